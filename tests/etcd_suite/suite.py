@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs a black-box suite of etcd 3.7.1 on a server: tests/common or tests/e2e.
+"""Runs a black-box suite of etcd 3.7.4 on a server: tests/common or tests/e2e.
 
   suite.py common|e2e --server PATH [--tests PATTERN] [--reference] [--table FILE] [--jobs N]
 
@@ -155,7 +155,7 @@ def write_table(path, suite, column, results, known):
     ours = [rows[name][0] for name in names]
     summary = ", ".join(f"{ours.count(verdict)} {verdict}" for verdict in sorted(set(ours)))
     lines = [f"# etcd's tests/{suite} on Datum", "",
-             "This is a black-box suite of etcd 3.7.1. This command runs it and updates this page:",
+             "This is a black-box suite of etcd 3.7.4. This command runs it and updates this page:",
              f"`tools/dev compat {suite} --table`.", "",
              f"Datum: {summary}, of {len(names)} tests.", "",
              "| test | Datum | etcd | why not |", "|---|---|---|---|"]
