@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstring>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,7 @@ DEFINE_uint64(connections, 4, "number of connections, spread over the endpoints"
 DEFINE_uint64(keys, 10'000, "number of keys");
 DEFINE_uint64(key_size, 16, "size of a key in bytes");
 DEFINE_uint64(value_size, 256, "size of a value in bytes");
+DEFINE_bool(random_values, false, "values that cannot be compressed, instead of one repeated byte");
 DEFINE_double(seconds, 3, "measured time");
 DEFINE_double(warmup, 0.5, "time before the measurement, in seconds");
 DEFINE_uint64(count, 0, "if not 0: end after this number of calls");
@@ -39,6 +41,8 @@ namespace bench {
 namespace {
 
 constexpr uint64_t kPageKeys = 500;
+constexpr uint64_t kFillBytes = 32 << 10;
+constexpr uint64_t kFillKeysMax = 100;
 // With --count, the benchmark must also end if the server stops responding.
 constexpr double kCountSecondsMax = 120;
 
@@ -48,7 +52,7 @@ std::string KeyText(uint64_t number) {
   return std::string(size - digits.size(), '0') + digits;
 }
 
-// Encodes the request once. Only the digits of the key change from call to call.
+// Encodes the request once. Only the key and a random value change from call to call.
 class PreparedRequest {
  public:
   explicit PreparedRequest(const std::string& workload) {
@@ -62,15 +66,20 @@ class PreparedRequest {
     if (workload == "page") AppendNumberField(3, kPageKeys, &message);  // limit
     if (workload == "range-serializable") AppendNumberField(7, 1, &message);
     if (workload == "count") AppendNumberField(9, 1, &message);  // count_only
+    if (!range && FLAGS_random_values) random_bytes_ = FLAGS_value_size;
     framed_ = Framed(message);
     key_at_ = framed_.find(KeyText(FLAGS_keys - 1), kPrefixBytes);
   }
 
   const std::string& path() const { return path_; }
-  std::string ForKey(uint64_t number) const {
+  std::string ForKey(uint64_t number, base::Random* random) const {
     std::string bytes = framed_;
     const std::string key = KeyText(number);
     std::copy(key.begin(), key.end(), bytes.begin() + static_cast<ptrdiff_t>(key_at_));
+    for (size_t at = bytes.size() - random_bytes_; at < bytes.size(); at += sizeof(uint64_t)) {
+      const uint64_t word = random->Next();
+      std::memcpy(&bytes[at], &word, std::min(sizeof word, bytes.size() - at));
+    }
     return bytes;
   }
 
@@ -78,7 +87,26 @@ class PreparedRequest {
   std::string path_;
   std::string framed_;
   size_t key_at_ = 0;
+  // This many bytes at the end of the request are random.
+  size_t random_bytes_ = 0;
 };
+
+// The number of puts in one Txn of the workload "fill".
+uint64_t FillKeys() {
+  return std::clamp<uint64_t>(kFillBytes / (FLAGS_key_size + FLAGS_value_size + 1), 1,
+                              kFillKeysMax);
+}
+
+std::string FillRequest(const PreparedRequest& put, uint64_t number, base::Random* random) {
+  std::string txn;
+  const uint64_t end = std::min((number + 1) * FillKeys(), FLAGS_keys);
+  for (uint64_t key = number * FillKeys(); key < end; ++key) {
+    std::string operation;
+    AppendBytesField(2, put.ForKey(key, random).substr(kPrefixBytes), &operation);  // request_put
+    AppendBytesField(2, operation, &txn);                                           // success
+  }
+  return Framed(txn);
+}
 
 class Load {
  public:
@@ -99,6 +127,7 @@ class Load {
   void Begin(uint32_t caller);
   void End(uint32_t caller, const CallResult& result);
 
+  const std::string txn_path_ = "/etcdserverpb.KV/Txn";
   const PreparedRequest put_{"put"};
   const PreparedRequest range_;
   // The share of calls that are ranges, in percent.
@@ -114,14 +143,17 @@ class Load {
 };
 
 void Load::Begin(uint32_t caller) {
-  const uint64_t key =
-      FLAGS_workload == "fill" ? report_.all % FLAGS_keys : random_.Below(FLAGS_keys);
   ++report_.all;
   ++in_flight_;
   begun_at_[caller] = Clock::now();
+  if (FLAGS_workload == "fill") {
+    return connections_.Of(caller).Call(txn_path_, caller,
+                                        FillRequest(put_, report_.all - 1, &random_));
+  }
   ranges_[caller] = range_percent_ > 0 && random_.Below(100) < range_percent_;
   const PreparedRequest& request = ranges_[caller] ? range_ : put_;
-  connections_.Of(caller).Call(request.path(), caller, request.ForKey(key));
+  connections_.Of(caller).Call(request.path(), caller,
+                               request.ForKey(random_.Below(FLAGS_keys), &random_));
 }
 
 void Load::End(uint32_t caller, const CallResult& result) {
@@ -170,6 +202,7 @@ int Main() {
     std::fprintf(stderr, "load: --workload, --clients, --connections or --keys is not usable\n");
     return 2;
   }
+  if (FLAGS_workload == "fill") FLAGS_count = (FLAGS_keys + FillKeys() - 1) / FillKeys();
   Report report;
   bool connected = false;
   if (FLAGS_workload == "watch" || FLAGS_workload == "keep-alive") {

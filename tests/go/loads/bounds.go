@@ -8,13 +8,18 @@ const (
 	memoryRise             = "memory rose by"
 	pauseOfCompaction      = "pause that compacting adds"
 	pauseOfDefragmentation = "pause that defragmenting adds"
+	peakMemory             = "peak memory"
+	pageOf500              = "page of 500"
+	countOfAll             = "count of all"
+	oldestVersion          = "one key, first version"
+	restartTime            = "restart until the first read"
 )
 
-// The highest allowed results of Datum at full scale: the memory for responses (MiB), and the
-// longest put during background work (ms).
+// The highest allowed results of Datum at full scale, in the units of the figures.
 var bounds = map[string]map[string]float64{
-	"ranges":  {memoryRise: 256},
-	"compact": {pauseOfCompaction: 50, pauseOfDefragmentation: 50},
+	"ranges":    {memoryRise: 256},
+	"many-keys": {peakMemory: 1000, pageOf500: 2, countOfAll: 5, oldestVersion: 2, restartTime: 8},
+	"compact":   {pauseOfCompaction: 50, pauseOfDefragmentation: 50},
 }
 
 // BrokenBounds describes the figures that are above their bound. Smaller scales are not checked.

@@ -62,7 +62,7 @@ var All = []Load{
 	{"keep-alive", "10,000 leases, kept alive over 8 streams", runKeepAlive},
 	{"ranges", "32 ranges of 30 MB at once", runRanges},
 	{"streams", "5 range streams of 1 GB at once", runStreams},
-	{"many-keys", "10,000,000 keys of 256 bytes, and a key with 100,000 versions", runManyKeys},
+	{"many-keys", "10,000,000 keys of 256 bytes, and a key with 1,000,000 versions", runManyKeys},
 	{"compact", "4 GB of versions, compacted and defragmented under load", runCompact},
 }
 

@@ -50,28 +50,23 @@ func change(ctx context.Context, client *clientv3.Client, key string, times int)
 	})
 }
 
-// runManyKeys measures requests whose cost must not grow with the number of keys or versions.
-func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, error) {
-	client, err := connect(server)
-	if err != nil {
-		return nil, err
+type request struct {
+	name string
+	call func() error
+}
+
+func firstVersion(ctx context.Context, client *clientv3.Client, then clientv3.OpOption) func() error {
+	return func() error {
+		got, err := client.Get(ctx, keyMeasured, then)
+		if err == nil && (len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "first") {
+			err = fmt.Errorf("the first version of a key is missing")
+		}
+		return err
 	}
-	defer client.Close()
-	keys, versions := scale.of(10_000_000), scale.of(100_000)
-	began := time.Now()
-	if err := fillInTxns(ctx, client, keys); err != nil {
-		return nil, err
-	}
-	figures := []Figure{{"keys written", float64(keys) / time.Since(began).Seconds(), "/s"},
-		{"memory", server.memory("VmRSS") / (1 << 20), "MiB"}}
-	first, err := client.Put(ctx, keyMeasured, "first")
-	if err != nil {
-		return nil, err
-	}
-	if err := change(ctx, client, keyMeasured, versions); err != nil {
-		return nil, err
-	}
-	then := clientv3.WithRev(first.Header.Revision)
+}
+
+// requestsFor returns one request of each kind. `then` selects the old revision.
+func requestsFor(ctx context.Context, client *clientv3.Client, keys int, then clientv3.OpOption) []request {
 	all := clientv3.WithRange("many0")
 	page := func(options ...clientv3.OpOption) func() error {
 		return func() error {
@@ -92,25 +87,22 @@ func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, err
 			return err
 		}
 	}
-	for _, measured := range []struct {
-		name string
-		call func() error
-	}{
-		{"page of 500", page()},
-		{"page of 500, all changes ago", page(then)},
-		{"count of all", count()},
-		{"count of all, all changes ago", count(then)},
-		{"one key, all changes ago", func() error {
-			got, err := client.Get(ctx, keyMeasured, then)
-			if err == nil && (len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "first") {
-				err = fmt.Errorf("the first version of a key is missing")
-			}
-			return err
-		}},
-	} {
+	return []request{
+		{countOfAll, count()},
+		{"count of all, old revision", count(then)},
+		{pageOf500, page()},
+		{"page of 500, old revision", page(then)},
+		{"one key", func() error { _, err := client.Get(ctx, nameOf(rand.IntN(keys))); return err }},
+		{"put", func() error { _, err := client.Put(ctx, nameOf(rand.IntN(keys)), "v"); return err }},
+	}
+}
+
+func timesOf(requests []request) ([]Figure, error) {
+	var figures []Figure
+	for _, measured := range requests {
 		// The first calls may start background work, such as counting.
 		var latencies []time.Duration
-		for range 21 {
+		for range 101 {
 			began := time.Now()
 			if err := measured.call(); err != nil {
 				return figures, fmt.Errorf("%s: %w", measured.name, err)
@@ -120,8 +112,45 @@ func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, err
 		figures = append(figures, Figure{measured.name, percentile(latencies, 0.5), "ms"},
 			Figure{measured.name + ", longest", percentile(latencies, 1), "ms"})
 	}
+	return figures, nil
+}
+
+// runManyKeys measures requests whose cost must not grow with the number of keys or versions.
+func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, error) {
+	client, err := connect(server)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	keys, versions := scale.of(10_000_000), scale.of(100_000)
+	began := time.Now()
+	if err := fillInTxns(ctx, client, keys); err != nil {
+		return nil, err
+	}
+	figures := []Figure{{"keys written", float64(keys) / time.Since(began).Seconds(), "/s"},
+		{"memory", server.memory("VmRSS") / 1e6, "MB"}}
+	first, err := client.Put(ctx, keyMeasured, "first")
+	if err != nil {
+		return nil, err
+	}
+	if err := change(ctx, client, keyMeasured, versions); err != nil {
+		return nil, err
+	}
+	then := clientv3.WithRev(first.Header.Revision)
+	more, err := timesOf(requestsFor(ctx, client, keys, then))
+	if figures = append(figures, more...); err != nil {
+		return figures, err
+	}
+	if err := change(ctx, client, keyMeasured, 9*versions); err != nil {
+		return figures, err
+	}
+	more, err = timesOf([]request{{oldestVersion, firstVersion(ctx, client, then)}})
+	if err != nil {
+		return figures, err
+	}
+	figures = append(append(figures, more...), Figure{peakMemory, server.memory("VmHWM") / 1e6, "MB"})
 	took, err := timeOfRestart(ctx, server)
-	return append(figures, Figure{"restart until the first read", took, "s"}), err
+	return append(figures, Figure{restartTime, took, "s"}), err
 }
 
 func timeOfRestart(ctx context.Context, server Server) (float64, error) {
