@@ -163,6 +163,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   // Keep index and filter blocks within the cache limit. Otherwise memory use would grow with the
   // number of keys.
   table.cache_index_and_filter_blocks = true;
+  // The filter of a whole file can be larger than a shard of the cache. Each lookup would then read
+  // it from the disk again.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
 
   rocksdb::ColumnFamilyOptions family_options;
@@ -170,9 +174,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   family_options.write_buffer_size = options.family_write_buffer_bytes;
   family_options.max_write_buffer_number = 4;
   family_options.level_compaction_dynamic_level_bytes = true;
+  // With one compression for all levels, files of `revision` move down without being rewritten.
   family_options.compression = rocksdb::kLZ4Compression;
-  family_options.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
-                                          rocksdb::kLZ4Compression};
+  // Keys are written at random, so each compaction of level 0 rewrites the whole next level.
+  if (family == Family::kDatum) family_options.level0_file_num_compaction_trigger = 10;
   if (family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence) {
     // With this filter, a lookup of a missing key takes 1.0 us instead of 3.5 us.
     family_options.memtable_prefix_bloom_size_ratio = 0.02;
@@ -198,6 +203,9 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   // There is only one writer. This makes a record cost 0.43 us instead of 0.64 us.
   database_options.allow_concurrent_memtable_write = false;
   database_options.enable_write_thread_adaptive_yield = false;
+  // Nothing is ingested. But without this option, RocksDB rewrites each file of the last level when
+  // a view is released, only to set its sequence numbers to zero.
+  database_options.allow_ingest_behind = true;
   database_options.max_open_files = -1;
   database_options.max_background_jobs = options.background_jobs;
   database_options.write_buffer_manager =

@@ -30,14 +30,18 @@ using raft_log_format::kSectorBytes;
 
 constexpr char kSpareName[] = "spare";
 constexpr size_t kZeroChunkBytes = 1 << 20;
+// Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
+// of a part of it.
+constexpr size_t kZeroWriteBytes = 16 << 10;
 
 // Syncs each chunk, so that a sync of the log at the same time waits only for one chunk.
 absl::Status FillWithZeros(base::File* file, uint64_t to) {
-  const std::string zeros(kZeroChunkBytes, '\0');
+  const std::string zeros(kZeroWriteBytes, '\0');
   for (uint64_t at = 0; at < to; at += zeros.size()) {
     const uint64_t length = std::min<uint64_t>(zeros.size(), to - at);
     RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, length)));
-    RETURN_IF_ERROR(file->Sync());
+    const uint64_t end = at + length;
+    if (end % kZeroChunkBytes == 0 || end == to) RETURN_IF_ERROR(file->Sync());
   }
   return absl::OkStatus();
 }

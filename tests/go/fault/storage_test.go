@@ -351,8 +351,10 @@ func (d *damaged) flipInState(member *launcher.Member) string {
 		content, err := os.ReadFile(file)
 		d.must(err)
 		for key, value := range d.promised {
-			if at := bytes.Index(content, []byte(value)); at >= 0 {
-				d.flip(file, at+len(value)-2)
+			// Compression leaves only the random end of a value as it is.
+			end := value[len(value)-8:]
+			if at := bytes.Index(content, []byte(end)); at >= 0 {
+				d.flip(file, at+len(end)-2)
 				return key
 			}
 		}
