@@ -40,6 +40,8 @@ class AuthTable {
   void TakeFrom(const AuthTable& other) { Publish(other.view()); }
 
   std::shared_ptr<const AuthView> view() const;
+  // Like view(), without a lock. Valid until the next change. Threads: the apply thread.
+  const AuthView& current() const { return *view_; }
   // Readers use `view` from now on.
   void OnVisible(const AuthView& view);
   // True while readers use a view with authentication, and before that from the moment at which it

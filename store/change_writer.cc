@@ -9,17 +9,6 @@
 namespace store {
 
 absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prior* prior) const {
-  if (HeadCache::Head head; !want_value && heads_ != nullptr && heads_->Find(key, &head) &&
-                            head.datum.mod_revision.main > numbers_->compact_revision) {
-    prior->exists = true;
-    prior->datum = head.datum;
-    const size_t links = head.datum.links.size();
-    prior->bytes.assign(head.datum.links).append(head.datum.origin.user);
-    prior->datum.links = std::string_view(prior->bytes).substr(0, links);
-    prior->datum.origin.user = std::string_view(prior->bytes).substr(links);
-    prior->value_bytes = head.value_bytes;
-    return absl::OkStatus();
-  }
   absl::Status decoded;
   auto found = pending_->Get(Family::kDatum, key, [&](std::string_view bytes) {
     auto datum = DecodeDatum(bytes);
@@ -31,7 +20,6 @@ absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prio
     prior->bytes.assign(bytes);
     prior->datum = *DecodeDatum(prior->bytes);
     prior->value_bytes = datum->value.size();
-    if (heads_ != nullptr) heads_->Put(key, *datum);
   });
   if (!found.ok()) return found.status();
   RETURN_IF_ERROR(decoded);
@@ -70,7 +58,6 @@ absl::Status ChangeWriter::Put(std::string_view key, std::string_view value, int
   // The key within the encoded change, directly before the datum.
   const std::string_view own_key(datum_bytes.data() - key.size(), key.size());
   pending_->Put(Family::kDatum, own_key, datum_bytes);
-  if (heads_ != nullptr) heads_->Put(key, change.datum);
   if (!prior.exists) pending_->Put(Family::kPresence, own_key, {});
   MoveLease(key, prior.exists ? prior.datum.lease : 0, lease);
   numbers_->live_bytes += static_cast<int64_t>(key.size() + value.size());
@@ -95,7 +82,6 @@ void ChangeWriter::Delete(std::string_view key, const Prior& prior) {
   char* const tombstone = pending_->Allocate(kRevisionBytes);
   EncodeRevision(tombstone, revision);
   pending_->Delete(Family::kDatum, own_key);
-  if (heads_ != nullptr) heads_->Erase(key);
   pending_->Delete(Family::kPresence, own_key);
   pending_->Put(Family::kDeleted, own_key, {tombstone, kRevisionBytes});
   MoveLease(key, prior.datum.lease, 0);

@@ -15,7 +15,6 @@
 #include "absl/status/statusor.h"
 #include "store/applied_record.h"
 #include "store/datum.h"
-#include "store/head_cache.h"
 #include "store/limit_table.h"
 #include "store/pending_writes.h"
 
@@ -39,10 +38,9 @@ struct Prior {
 class ChangeWriter {
  public:
   // All must outlive this. The changes update the revision and the live bytes in `numbers`, and the
-  // uses in `limits`. `heads` and `limits` may be null.
-  ChangeWriter(PendingWrites* pending, AppliedRecord* numbers, HeadCache* heads = nullptr,
-               LimitTable* limits = nullptr)
-      : pending_(pending), numbers_(numbers), heads_(heads), limits_(limits) {}
+  // uses in `limits`. `limits` may be null.
+  ChangeWriter(PendingWrites* pending, AppliedRecord* numbers, LimitTable* limits = nullptr)
+      : pending_(pending), numbers_(numbers), limits_(limits) {}
 
   // Reads the current datum of `key`, including pending changes.
   absl::Status ReadPrior(std::string_view key, bool want_value, Prior* prior) const;
@@ -81,8 +79,6 @@ class ChangeWriter {
 
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
-  // The newest datums, with all pending changes.
-  HeadCache* const heads_;
   LimitTable* const limits_;
   int32_t changes_ = 0;
   Origin origin_;

@@ -48,12 +48,6 @@ Timestamp TimestampOf(std::string_view datum) {
   return static_cast<Timestamp>(DecodeFixed64(datum.data() + kLinkCountAt) & kTimestampMask);
 }
 
-size_t EncodedHeadBytes(const char* datum) {
-  const auto links = static_cast<uint8_t>(datum[kLinkCountAt]);
-  const size_t bytes = kDatumHeadBytes + (links & ~kHasOrigin) * kRevisionBytes;
-  return (links & kHasOrigin) == 0 ? bytes : bytes + kOriginHeadBytes + UserBytesIn(datum + bytes);
-}
-
 std::string LinksAfter(const Datum& replaced) {
   std::string links(replaced.links);
   int64_t span = kLinkSpan;

@@ -56,8 +56,6 @@ size_t EncodedDatumBytes(const Datum& datum);
 // Parts of an encoded datum.
 Revision RevisionOf(std::string_view datum);
 Timestamp TimestampOf(std::string_view datum);
-// The size of an encoded datum without its value. Reads no byte behind that.
-size_t EncodedHeadBytes(const char* datum);
 // The links of the version that replaces `replaced`.
 std::string LinksAfter(const Datum& replaced);
 // Returns the oldest linked version that is newer than `at`. Main 0 if there is none.

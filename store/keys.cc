@@ -10,28 +10,6 @@ std::ostream& operator<<(std::ostream& out, const Revision& revision) {
   return out << revision.main << "." << revision.sub;
 }
 
-void EncodeFixed32(char* out, uint32_t number) {
-  const uint32_t big_endian = __builtin_bswap32(number);
-  std::memcpy(out, &big_endian, sizeof big_endian);
-}
-
-void EncodeFixed64(char* out, uint64_t number) {
-  const uint64_t big_endian = __builtin_bswap64(number);
-  std::memcpy(out, &big_endian, sizeof big_endian);
-}
-
-uint32_t DecodeFixed32(const char* bytes) {
-  uint32_t big_endian;
-  std::memcpy(&big_endian, bytes, sizeof big_endian);
-  return __builtin_bswap32(big_endian);
-}
-
-uint64_t DecodeFixed64(const char* bytes) {
-  uint64_t big_endian;
-  std::memcpy(&big_endian, bytes, sizeof big_endian);
-  return __builtin_bswap64(big_endian);
-}
-
 void AppendFixed32(std::string* out, uint32_t number) {
   char bytes[4];
   EncodeFixed32(bytes, number);

@@ -14,6 +14,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <cstring>
 #include <ostream>
 #include <string>
 #include <string_view>
@@ -41,10 +42,28 @@ inline constexpr size_t kLeaseBytes = 8;
 // Appends a number with a fixed size of 4 or 8 bytes, big endian.
 void AppendFixed32(std::string* out, uint32_t number);
 void AppendFixed64(std::string* out, uint64_t number);
-void EncodeFixed32(char* out, uint32_t number);
-void EncodeFixed64(char* out, uint64_t number);
-uint32_t DecodeFixed32(const char* bytes);
-uint64_t DecodeFixed64(const char* bytes);
+
+inline void EncodeFixed32(char* out, uint32_t number) {
+  const uint32_t big_endian = __builtin_bswap32(number);
+  std::memcpy(out, &big_endian, sizeof big_endian);
+}
+
+inline void EncodeFixed64(char* out, uint64_t number) {
+  const uint64_t big_endian = __builtin_bswap64(number);
+  std::memcpy(out, &big_endian, sizeof big_endian);
+}
+
+inline uint32_t DecodeFixed32(const char* bytes) {
+  uint32_t big_endian;
+  std::memcpy(&big_endian, bytes, sizeof big_endian);
+  return __builtin_bswap32(big_endian);
+}
+
+inline uint64_t DecodeFixed64(const char* bytes) {
+  uint64_t big_endian;
+  std::memcpy(&big_endian, bytes, sizeof big_endian);
+  return __builtin_bswap64(big_endian);
+}
 
 std::string RevisionKey(Revision revision);
 void EncodeRevision(char* out, Revision revision);

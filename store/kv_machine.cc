@@ -62,6 +62,26 @@ bool DecodeCommand(std::string_view bytes, etcdserverpb::InternalRaftRequest* re
   return request->ParseFromCodedStream(&stream) && stream.ConsumedEntireMessage();
 }
 
+// The keys of the commands that are plain puts. It is only a hint, and validates nothing.
+std::vector<std::string_view> KeysOfPuts(std::span<const raft::ApplyItem> items) {
+  std::vector<std::string_view> keys;
+  keys.reserve(items.size());
+  for (const raft::ApplyItem& item : items) {
+    const std::string_view command = item.entry->command;
+    google::protobuf::io::CodedInputStream stream(reinterpret_cast<const uint8_t*>(command.data()),
+                                                  static_cast<int>(command.size()));
+    uint32_t length = 0;
+    const auto enters = [&](uint32_t field) {
+      return stream.ReadTag() >> 3 == field && stream.ReadVarint32(&length);
+    };
+    if (enters(etcdserverpb::InternalRaftRequest::kPutFieldNumber) &&
+        enters(etcdserverpb::PutRequest::kKeyFieldNumber)) {
+      keys.push_back(command.substr(static_cast<size_t>(stream.CurrentPosition()), length));
+    }
+  }
+  return keys;
+}
+
 // True if the writes to this family are part of the state hash. These are equal on all members. The
 // other families repeat the same data, or depend on the progress of background work.
 bool IsHashed(Family family) {
@@ -92,10 +112,9 @@ struct KvMachine::Workbench {
         // Most datums that are read here are replaced at once.
         newest(view.get(), backing->engine->cache(), CachedReader::Missing::kRead),
         pending(&newest),
-        heads(options.head_cache_bytes),
         requests({options.cluster_id, options.member_id}, options.answer_bytes_max, &pending,
-                 History(&pending, backing->compaction.dropped_to()), &numbers, &heads, &leases,
-                 cluster, auth, limits),
+                 History(&pending, backing->compaction.dropped_to()), &numbers, &leases, cluster,
+                 auth, limits),
         memberships({options.cluster_id, options.member_id}, &pending, cluster) {}
 
   const std::shared_ptr<Backing> backing;
@@ -105,7 +124,6 @@ struct KvMachine::Workbench {
   std::shared_ptr<const IndexView> view;
   CachedReader newest;
   PendingWrites pending;
-  HeadCache heads;
   RequestApplier requests;
   MembershipApplier memberships;
   etcdserverpb::InternalRaftRequest request;
@@ -239,6 +257,7 @@ void KvMachine::Apply(std::span<const raft::ApplyItem> items,
 bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
                            std::vector<raft::ApplyResult>* results) {
   AppliedRecord& numbers = bench_->numbers;
+  bench_->backing->engine->cache()->Prefetch(KeysOfPuts(items));
   for (size_t i = 0; i < items.size(); ++i) {
     const raft::Entry& entry = *items[i].entry;
     CHECK_EQ(entry.index, numbers.applied.index + 1) << "entries must come without gaps";
@@ -272,7 +291,6 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, std::string* res
       break;
   }
   etcdserverpb::InternalRaftRequest& request = bench_->request;
-  request.Clear();
   if (!DecodeCommand(entry.command, &request)) {
     LOG(ERROR) << "entry ignored position=" << entry.position() << " cause=\"it holds no request\"";
     return ErrorStatus(Error::kUndecodable);

@@ -48,8 +48,6 @@ struct KvMachineOptions {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   LateIndexOptions index;
-  // The memory for the heads of datums (head_cache.h). It is enough for a million short keys.
-  size_t head_cache_bytes = 80 << 20;
   // A flush is due after this many bytes of applied commands, or this long after the first of them.
   uint64_t flush_bytes = 256 << 20;
   base::Duration flush_interval = std::chrono::minutes(5);

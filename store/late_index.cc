@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
+#include "base/prefetch.h"
 #include "base/status.h"
 #include "store/datum.h"
 #include "store/engine/overlay_cursor.h"
@@ -20,6 +21,9 @@ namespace {
 // never waits long for the engine.
 constexpr size_t kKeysPerWrite = 256;
 constexpr size_t kBytesPerWrite = 1 << 20;
+// Sorted keys are scattered in memory, so Settle prefetches them. A key's first version follows it.
+constexpr size_t kKeysAhead = 8;
+constexpr size_t kKeyBytes = 448;
 // If the recent keys have grown to this many times their limit, the writer settles them itself.
 constexpr size_t kOverdue = 4;
 
@@ -85,12 +89,8 @@ absl::StatusOr<bool> CachedReader::Get(Family family, std::string_view key,
     if (missing_ == Missing::kLeave) return complete_ = false;
     return view_->Get(family, key, on_value);
   }
-  if (const std::optional<bool> found = view_->GetRecent(family, key, on_value)) return *found;
-  if (const auto answer = cache_->Find(key, view_->revision_)) {
-    if (*answer == nullptr) return false;
-    on_value(**answer);
-    return true;
-  }
+  if (const auto found = cache_->Find(key, view_->revision_, on_value)) return *found;
+  if (const auto found = view_->GetRecent(family, key, on_value)) return *found;
   if (missing_ == Missing::kLeave) return complete_ = false;
   if (missing_ == Missing::kRead) return view_->base_->Get(family, key, on_value);
   auto found = view_->base_->Get(family, key, [&](std::string_view bytes) {
@@ -157,6 +157,10 @@ void LateIndex::Write(std::span<const WriteOperation> operations) {
   direct.reserve(operations.size());
   int64_t revision = 0;
   for (const WriteOperation& operation : operations) {
+    if (operation.family == Family::kDatum) {
+      if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
+      cache_.Update(operation.key, operation.value, revision);
+    }
     if (IsIndex(operation.family)) continue;
     direct.push_back(operation);
     if (operation.family == Family::kRevision) revision = DecodeRevision(operation.key.data()).main;
@@ -257,7 +261,10 @@ void LateIndex::WriteKeys(const RecentKeys& keys) {
   std::vector<WriteOperation> operations;
   size_t keys_in_write = 0;
   size_t bytes_in_write = 0;
-  for (const RecentKeys::Key* key : keys.AllInOrder()) {
+  const std::vector<const RecentKeys::Key*> in_order = keys.AllInOrder();
+  for (size_t i = 0; i < in_order.size(); ++i) {
+    if (i + kKeysAhead < in_order.size()) base::Prefetch(in_order[i + kKeysAhead], kKeyBytes);
+    const RecentKeys::Key* const key = in_order[i];
     const RecentKeys::Version* const version = key->At(kAnyRevision);
     if (version == nullptr) continue;
     if (version->deleted) {
@@ -266,12 +273,10 @@ void LateIndex::WriteKeys(const RecentKeys& keys) {
         operations.push_back({Family::kPresence, true, key->text, {}});
       }
       operations.push_back({Family::kDeleted, false, key->text, version->record});
-      cache_.Update(key->text, {}, version->revision);
     } else {
       operations.push_back({Family::kDatum, false, key->text, version->record});
       if (!key->has_presence) operations.push_back({Family::kPresence, false, key->text, {}});
       if (key->has_tombstone) operations.push_back({Family::kDeleted, true, key->text, {}});
-      cache_.Update(key->text, version->record, version->revision);
     }
     bytes_in_write += version->record.size();
     if (++keys_in_write == kKeysPerWrite || bytes_in_write >= kBytesPerWrite) {

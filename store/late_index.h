@@ -38,7 +38,7 @@ inline constexpr std::string_view kSettledName = "settled";
 struct LateIndexOptions {
   // Settle is due when the recent keys use this much memory.
   size_t recent_bytes = 64 << 20;
-  // The memory for datums that were read from the engine.
+  // The memory limit of the datum cache.
   size_t cache_bytes = 64 << 20;
   // Keys are counted in blocks of about this size (key_counts.h).
   int64_t counted_block_keys = 700;
@@ -90,7 +90,8 @@ class LateIndex final : public Engine {
   DatumCache* cache() { return &cache_; }
   KeyCounts* counts() { return &counts_; }
 
-  // Each call of Write has either no changes of keys, or all records of these changes.
+  // Each call of Write has either no changes of keys, or all records of these changes. The
+  // record in `revision` is the first one of each change.
   void Write(std::span<const WriteOperation> operations) override;
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override;
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override;

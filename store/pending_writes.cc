@@ -11,7 +11,7 @@ namespace store {
 // Iterates over the pending writes of one family.
 class PendingLayer {
  public:
-  PendingLayer(const PendingWrites::Index* newest, std::string_view upper_bound)
+  PendingLayer(const PendingWrites::Ordered* newest, std::string_view upper_bound)
       : newest_(newest), upper_bound_(upper_bound), at_(newest->end()) {}
 
   void Seek(std::string_view target) { at_ = newest_->lower_bound(target); }
@@ -24,26 +24,35 @@ class PendingLayer {
   bool deleted() const { return at_->second.deleted; }
 
  private:
-  const PendingWrites::Index* newest_;
+  const PendingWrites::Ordered* newest_;
   std::string upper_bound_;
-  PendingWrites::Index::const_iterator at_;
+  PendingWrites::Ordered::const_iterator at_;
 };
+
+template <typename Map>
+const Map& PendingWrites::Index<Map>::Of(Family family,
+                                         std::span<const WriteOperation> operations) {
+  for (; indexed < operations.size(); ++indexed) {
+    const WriteOperation& write = operations[indexed];
+    if (write.family == family)
+      map.insert_or_assign(write.key, Newest{write.is_delete, write.value});
+  }
+  return map;
+}
 
 PendingWrites::PendingWrites(const Reader* base) : base_(base) {}
 
 void PendingWrites::Put(Family family, std::string_view key, std::string_view value) {
   operations_.push_back({family, false, key, value});
-  newest_[FamilyNumber(family)].insert_or_assign(key, Newest{false, value});
 }
 
 void PendingWrites::Delete(Family family, std::string_view key) {
   operations_.push_back({family, true, key, {}});
-  newest_[FamilyNumber(family)].insert_or_assign(key, Newest{true, {}});
 }
 
 absl::StatusOr<bool> PendingWrites::Get(Family family, std::string_view key,
                                         OnValue on_value) const {
-  const Index& newest = newest_[FamilyNumber(family)];
+  const auto& newest = by_key_[FamilyNumber(family)].Of(family, operations_);
   const auto at = newest.find(key);
   if (at == newest.end()) return base_->Get(family, key, on_value);
   if (at->second.deleted) return false;
@@ -54,13 +63,14 @@ absl::StatusOr<bool> PendingWrites::Get(Family family, std::string_view key,
 std::unique_ptr<Cursor> PendingWrites::NewCursor(Family family,
                                                  std::string_view upper_bound) const {
   return std::make_unique<OverlayCursor<PendingLayer>>(
-      PendingLayer(&newest_[FamilyNumber(family)], upper_bound),
+      PendingLayer(&in_order_[FamilyNumber(family)].Of(family, operations_), upper_bound),
       base_->NewCursor(family, upper_bound));
 }
 
 void PendingWrites::Clear() {
   operations_.clear();
-  for (Index& newest : newest_) newest.clear();
+  by_key_ = {};
+  in_order_ = {};
   arena_.Clear();
 }
 

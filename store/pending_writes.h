@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
 #include "store/arena.h"
 #include "store/engine/engine.h"
 
@@ -47,11 +48,22 @@ class PendingWrites final : public Reader {
     bool deleted = false;
     std::string_view value;
   };
-  using Index = absl::btree_map<std::string_view, Newest>;
+  using Ordered = absl::btree_map<std::string_view, Newest>;
+  // The newest write of each key of one family. Most writes are never read back, so an index is
+  // brought up to date only when it is read.
+  template <typename Map>
+  struct Index {
+    const Map& Of(Family family, std::span<const WriteOperation> operations);
+
+    Map map;
+    // The number of operations that `map` reflects.
+    size_t indexed = 0;
+  };
 
   const Reader* const base_;
   std::vector<WriteOperation> operations_;
-  std::array<Index, kFamilyCount> newest_;
+  mutable std::array<Index<absl::flat_hash_map<std::string_view, Newest>>, kFamilyCount> by_key_;
+  mutable std::array<Index<Ordered>, kFamilyCount> in_order_;
   Arena arena_;
 };
 

@@ -8,6 +8,7 @@
 #include <new>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "store/datum.h"
 #include "store/keys.h"
 
@@ -16,8 +17,8 @@ namespace {
 
 constexpr size_t kPartMin = 16;
 constexpr size_t kPartMax = 1024;
-// The size of a typical key with its versions.
-constexpr size_t kBytesPerBucket = 512;
+// Most buckets stay empty, so a new key is rarely compared with another one.
+constexpr size_t kBytesPerBucket = 128;
 
 size_t SharedBytes(std::string_view a, std::string_view b) {
   const size_t bytes = std::min(a.size(), b.size());
@@ -46,6 +47,9 @@ RecentKeys::RecentKeys(size_t bytes)
     : buckets_(std::bit_ceil(std::max<size_t>(bytes / kBytesPerBucket, 16))) {}
 
 void RecentKeys::Add(std::span<const WriteOperation> operations) {
+  for (const WriteOperation& operation : operations) {
+    if (operation.family == Family::kDatum) base::Prefetch(&BucketOf(operation.key));
+  }
   for (const WriteOperation& operation : operations) {
     if (operation.family == Family::kDatum && !operation.is_delete) {
       const int64_t revision = RevisionOf(operation.value).main;

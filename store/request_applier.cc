@@ -44,8 +44,8 @@ void AddAlarm(const Alarm& alarm, etcdserverpb::AlarmResponse* response) {
 
 RequestApplier::RequestApplier(const Identity& identity, uint64_t answer_bytes_max,
                                PendingWrites* pending, History history, AppliedRecord* numbers,
-                               HeadCache* heads, LeaseTable* leases, ClusterRecord* cluster,
-                               AuthTable* auth, LimitTable* limits)
+                               LeaseTable* leases, ClusterRecord* cluster, AuthTable* auth,
+                               LimitTable* limits)
     : identity_(identity),
       pending_(pending),
       numbers_(numbers),
@@ -55,7 +55,7 @@ RequestApplier::RequestApplier(const Identity& identity, uint64_t answer_bytes_m
       limits_(limits),
       keys_(pending, history),
       budget_(answer_bytes_max),
-      writer_(pending, numbers, heads, limits),
+      writer_(pending, numbers, limits),
       operations_(&keys_, &budget_, &writer_) {}
 
 absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
@@ -70,7 +70,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   caller_ = {request.header().username(), request.by_server() || request.in_term() != 0,
              request.header().auth_revision()};
   // The member that took the command may not have known yet that the token is invalid.
-  if (caller_.token_revision != 0) RETURN_IF_ERROR(auth_->view()->CheckToken(caller_));
+  if (caller_.token_revision != 0) RETURN_IF_ERROR(auth_->current().CheckToken(caller_));
   time_ms_ = static_cast<int64_t>(request.time_ms());
   unlimited_ = caller_.is_server || request.unlimited();
   if (request.has_put()) return Put(request.put());
@@ -89,10 +89,10 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
 
 template <typename Request>
 absl::Status RequestApplier::CheckRights(const Request& request) const {
-  const std::shared_ptr<const AuthView> view = auth_->view();
-  if (!view->enabled || caller_.is_server) return absl::OkStatus();
+  const AuthView& view = auth_->current();
+  if (!view.enabled || caller_.is_server) return absl::OkStatus();
   const auto keys_of_lease = [this](int64_t lease) { return LeaseTable::KeysOf(lease, *pending_); };
-  return Rights(*view, caller_, keys_of_lease).Check(request);
+  return Rights(view, caller_, keys_of_lease).Check(request);
 }
 
 absl::Status RequestApplier::ChangeAuth(const etcdserverpb::InternalRaftRequest& request) {
@@ -103,7 +103,7 @@ absl::Status RequestApplier::ChangeAuth(const etcdserverpb::InternalRaftRequest&
 }
 
 absl::Status RequestApplier::SetLimit(const datum::limits::LimitSetRequest& request) {
-  RETURN_IF_ERROR(auth_->view()->CheckAdmin(caller_));
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
   const Limit& limit = request.limit();
   Use use;
   if (HasCount(limit)) {
@@ -121,7 +121,7 @@ absl::Status RequestApplier::SetLimit(const datum::limits::LimitSetRequest& requ
 }
 
 absl::Status RequestApplier::RemoveLimit(const datum::limits::LimitRemoveRequest& request) {
-  RETURN_IF_ERROR(auth_->view()->CheckAdmin(caller_));
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
   return limits_->Remove(request.name(), pending_);
 }
 

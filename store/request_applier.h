@@ -37,7 +37,7 @@ class RequestApplier {
 
   // All pointers must outlive this. `history` reads through `pending`.
   RequestApplier(const Identity& identity, uint64_t answer_bytes_max, PendingWrites* pending,
-                 History history, AppliedRecord* numbers, HeadCache* heads, LeaseTable* leases,
+                 History history, AppliedRecord* numbers, LeaseTable* leases,
                  ClusterRecord* cluster, AuthTable* auth, LimitTable* limits);
 
   // Encodes the response into `response`, unless that is null.

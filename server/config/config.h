@@ -101,8 +101,9 @@ struct Config {
   uint64_t snapshot_rate_bytes = 128 << 20;
   // The NOSPACE alarm is raised when less disk space than this is free.
   uint64_t min_free_bytes = 256 << 20;
-  uint64_t block_cache_bytes = 256 << 20;
-  uint64_t write_buffer_bytes = 256 << 20;
+  uint64_t datum_cache_bytes = 400 << 20;
+  uint64_t block_cache_bytes = 128 << 20;
+  uint64_t write_buffer_bytes = 128 << 20;
   uint64_t rpc_memory_bytes = 1 << 30;
 
   ClientTls client_tls;

@@ -96,10 +96,14 @@ std::vector<Flag> MemoryFlags() {
        "until there is space again. On a small disk the limit is a twentieth of the disk, if that "
        "is less.",
        SetNumber(&Config::min_free_bytes)},
-      {"block-cache-bytes", kGroup, "bytes", "268435456",
+      {"datum-cache-bytes", kGroup, "bytes", "419430400",
+       "The memory limit of the cache for current keys and values. The default holds a million "
+       "keys with values of 256 bytes.",
+       SetNumber(&Config::datum_cache_bytes)},
+      {"block-cache-bytes", kGroup, "bytes", "134217728",
        "The size of the cache for blocks of the state's files.",
        SetNumber(&Config::block_cache_bytes)},
-      {"write-buffer-bytes", kGroup, "bytes", "268435456",
+      {"write-buffer-bytes", kGroup, "bytes", "134217728",
        "How much of the state is buffered in memory before it is written to a file.",
        SetNumber(&Config::write_buffer_bytes)},
       {"rpc-memory-bytes", kGroup, "bytes", "1073741824",

@@ -202,6 +202,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> Storage::OpenEngine(const std::st
 
 absl::Status Storage::OpenState() {
   directory->RemoveOtherStates(promises->state_number());
+  machine_options_.index.cache_bytes = config_.datum_cache_bytes;
   machine_options_.cluster_id = identity().cluster_id();
   machine_options_.member_id = identity().member_id();
   const bool must_exist = promises->boots() > 0;

@@ -49,7 +49,6 @@ class SimNode {
     size_t append_bytes_max = 1 << 20;
     size_t in_flight_messages_max = 512;
     store::LateIndexOptions index;
-    size_t head_cache_bytes = 16 << 10;
     uint64_t digest_interval = raft::kDigestInterval;
     // The log keeps this many bytes for members that lag behind.
     uint64_t log_reserve_bytes = 256 << 20;

@@ -40,7 +40,6 @@ store::KvMachineOptions SimNode::MachineOptions() const {
   options.cluster_id = 1;
   options.member_id = id_.value();
   options.index = settings_.index;
-  options.head_cache_bytes = settings_.head_cache_bytes;
   options.digest_interval = settings_.digest_interval;
   return options;
 }

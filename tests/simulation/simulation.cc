@@ -196,7 +196,6 @@ void Simulation::BuildNodes(size_t members, size_t hosts) {
     settings.index.cache_bytes = random->Chance(0.5) ? 0 : 64 << 10;
     settings.index.recent_bytes = random->Chance(0.5) ? 0 : 64 << 10;
     settings.index.counted_block_keys = 1 + static_cast<int64_t>(random->Below(4));
-    settings.head_cache_bytes = random->Chance(0.5) ? 0 : 16 << 10;
     if (reserves_differ) settings.log_reserve_bytes = random->Chance(0.5) ? 0 : 256 << 10;
     nodes_.push_back(std::make_unique<SimNode>(host, settings, AroundNodes()));
   }

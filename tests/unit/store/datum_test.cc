@@ -68,8 +68,7 @@ TEST(DatumTest, AnOriginIsStoredBetweenLinksAndValue) {
       EXPECT_EQ(decoded->datum.origin.user, origin.user);
       EXPECT_EQ(decoded->datum.links, present);
       EXPECT_EQ(decoded->datum.value, "value");
-      const std::string_view datum = DatumBytesOf(*decoded, bytes);
-      EXPECT_EQ(EncodedHeadBytes(datum.data()), datum.size() - 5);
+      EXPECT_EQ(DecodeDatum(DatumBytesOf(*decoded, bytes))->origin.user, origin.user);
     }
   }
 }

@@ -149,8 +149,8 @@ class MachineDriver {
     KvMachineOptions options;
     options.cluster_id = 11;
     options.member_id = 22;
+    options.index.cache_bytes = 1 << 20;
     options.flush_bytes = 1000;
-    options.head_cache_bytes = 64 << 10;
     options.answer_bytes_max = answer_bytes_max_;
     auto machine = KvMachine::Open(std::make_unique<MemoryEngine>(disk_), options);
     ASSERT_TRUE(machine.ok()) << machine.status();

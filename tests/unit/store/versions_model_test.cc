@@ -150,7 +150,6 @@ class RandomHistory {
     options.index.cache_bytes = random_.Chance(0.5) ? 0 : 1 << 20;
     options.index.recent_bytes = random_.Chance(0.5) ? 0 : 100 << 10;
     options.index.counted_block_keys = 1 + static_cast<int64_t>(random_.Below(4));
-    options.head_cache_bytes = random_.Chance(0.5) ? 0 : 10 << 10;
     auto machine = KvMachine::Open(ground_->Open(), options);
     ASSERT_TRUE(machine.ok()) << machine.status();
     machine_ = *std::move(machine);
