@@ -2,8 +2,7 @@
 //
 // batch_queue.h: a queue between two threads. The reader takes all items at once.
 //
-// Each batch needs one lock and at most one wake-up. A reader that can do nothing for some items at
-// the moment need not be woken up for them: these are pushed as not urgent. The queue has no size
+// Each batch needs one lock and at most one wake-up. The queue has no size
 // limit, so the callers of Push must have one.
 //
 // Threads: Push from any thread, TakeNow and Wait from one.
@@ -26,15 +25,13 @@ class BatchQueue {
   void Push(T item) { TryPush(&item); }
 
   // False if the queue is closed. *item is then unchanged.
-  bool TryPush(T* item, bool urgent = true) {
+  bool TryPush(T* item) {
     bool wake;
     {
       std::lock_guard lock(mutex_);
       if (closed_) return false;
-      const bool was_ready = IsReady();
+      wake = items_.empty();
       items_.push_back(std::move(*item));
-      has_urgent_ = has_urgent_ || urgent;
-      wake = !was_ready && IsReady();
     }
     if (wake) filled_.notify_one();
     return true;
@@ -45,16 +42,14 @@ class BatchQueue {
     std::vector<T> taken;
     std::lock_guard lock(mutex_);
     taken.swap(items_);
-    has_urgent_ = false;
     return taken;
   }
 
   // Returns when the queue has an item or is closed, or when `until` (a SystemClock time) has
-  // passed. With `urgent_only`, other items do not end the wait.
-  void Wait(TimePoint until = kForever, bool urgent_only = false) {
+  // passed.
+  void Wait(TimePoint until = kForever) {
     std::unique_lock lock(mutex_);
-    urgent_only_ = urgent_only;
-    const auto ready = [this] { return IsReady(); };
+    const auto ready = [this] { return closed_ || !items_.empty(); };
     if (until == kForever) {
       filled_.wait(lock, ready);
     } else {
@@ -76,15 +71,10 @@ class BatchQueue {
   }
 
  private:
-  bool IsReady() const { return closed_ || has_urgent_ || (!urgent_only_ && !items_.empty()); }
-
   mutable std::mutex mutex_;
   std::condition_variable filled_;
   // The fields below are guarded by mutex_.
   std::vector<T> items_;
-  bool has_urgent_ = false;
-  // The reader waits, or has waited last, only for urgent items.
-  bool urgent_only_ = false;
   bool closed_ = false;
 };
 

@@ -17,7 +17,7 @@ namespace rpc {
 
 class Newcomers final : public Loop::Participant {
  public:
-  // `loop` must end before this object is destroyed.
+  // Destroy this object with Loop::DestroyLater, or after `loop` has ended.
   explicit Newcomers(Loop* loop);
   ~Newcomers() override;
   Newcomers(const Newcomers&) = delete;

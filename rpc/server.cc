@@ -52,7 +52,8 @@ class ServerImpl final : public Server {
         acceptor_(AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
                                   .unacknowledged_max = options.keepalive_timeout}) {
     for (int i = 0; i < options.loops; ++i) {
-      loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock));
+      loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock,
+                                                    options.shared_loop));
     }
   }
   ~ServerImpl() override { Stop(base::Duration::zero()); }
@@ -108,8 +109,15 @@ class ServerImpl final : public Server {
 
  private:
   struct ServerLoop {
-    ServerLoop(const std::string& name, const base::Clock* clock) : loop(name, clock) {
+    ServerLoop(const std::string& name, const base::Clock* clock, Loop* shared)
+        : own_loop(shared == nullptr ? std::make_unique<Loop>(name, clock) : nullptr),
+          loop(shared == nullptr ? *own_loop : *shared) {
       newcomers = std::make_unique<Newcomers>(&loop);
+    }
+    ~ServerLoop() {
+      loop.RunAndWait([this] { loop.DestroyLater(std::move(newcomers)); });
+      // This job runs in a later turn. By then the loop has destroyed all parts of this server.
+      loop.RunAndWait([] {});
     }
     // New connections that the acceptor has passed to the loop, and the loop has not taken yet.
     std::atomic<int> arriving = 0;
@@ -119,7 +127,8 @@ class ServerImpl final : public Server {
     Owned<ServerConnection> http2;
     std::unique_ptr<Newcomers> newcomers;
     // Declared last, because its thread uses the others.
-    Loop loop;
+    const std::unique_ptr<Loop> own_loop;
+    Loop& loop;
   };
 
   static std::unique_ptr<Socket> SocketOf(const ServerAddress& from, int fd) {

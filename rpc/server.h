@@ -23,6 +23,8 @@
 
 namespace rpc {
 
+class Loop;
+
 // An address at which a server listens, and the protocols that it serves there.
 struct ServerAddress {
   ServerAddress(std::string address) : address(std::move(address)) {}  // NOLINT: implicit
@@ -45,6 +47,8 @@ struct ServerOptions {
   // At most 9 characters. Part of the names of the threads.
   std::string name = "rpc";
   int loops = 1;
+  // If set, the server uses this loop instead of starting its own. It must outlive the server.
+  Loop* shared_loop = nullptr;
   // A larger message ends its call with ResourceExhausted.
   size_t receive_bytes_max = 2 << 20;
   uint32_t concurrent_streams_max = 10'000;

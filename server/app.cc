@@ -42,7 +42,6 @@ constexpr size_t kBackgroundThreads = 2;
 constexpr size_t kBackgroundJobsMax = 64;
 // The same two numbers for backups.
 constexpr size_t kBackupsMax = 2;
-// The maximum number of passwords that wait to be checked or hashed.
 // The maximum number of large answers that wait for memory, and that wait to be read.
 constexpr size_t kAnswersWaitingMax = 10'000;
 constexpr size_t kLargeReadThreads = 2;
@@ -79,7 +78,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       state_(storage_->machine.get()),
       book_(storage_->identity().member_id(), storage_->known),
       log_(storage_->log.get(), &book_, [this] { keeper_.OnNews(); }),
-      dialer_("members out", &clock_, tls_.to_peers),
+      dialer_("raft", &clock_, tls_.to_peers),
       peers_(IdentityOf(*storage_), &clock_, &dialer_, TransportHooks()),
       snapshots_in_(
           storage_->directory->path() + "/incoming", &clock_,
@@ -98,7 +97,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
           {&replica_, &state_, &peers_, &clock_, config.election_timeout, &lease_file_, &dialer_}),
       node_(NodeOptionsOf(config, *storage_), storage_->start,
             metrics_.node().Measure({&clock_, &log_, storage_->promises.get(),
-                                     storage_->machine.get(), &peers_, &snapshots_out_}),
+                                     storage_->machine.get(), &peers_, &snapshots_out_,
+                                     &raft_runner_}),
             [this](const raft::NodeStatus& status) {
               LogStatus(config_.name, status);
               metrics_.node().OnStatus(status);
@@ -357,7 +357,7 @@ std::vector<rpc::ServerAddress> App::ClientAddresses() const {
 
 absl::Status App::Listen() {
   rpc::ServerOptions options;
-  options.name = "members in";
+  options.shared_loop = &dialer_.loop();
   options.addresses =
       AddressesOf(config_.listen_peer_urls, tls_.for_peers, router_.HandlerOf(Port::kPeer));
   options.receive_bytes_max = kPeerMessageBytesMax;
@@ -374,6 +374,7 @@ absl::Status App::Listen() {
 
   options = rpc::ServerOptions();
   options.name = "clients";
+  options.descriptors_percent = 60;
   options.addresses = ClientAddresses();
   options.receive_bytes_max = config_.max_request_bytes + kRequestOverheadBytes;
   options.concurrent_streams_max =

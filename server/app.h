@@ -21,6 +21,7 @@
 #include "rpc/dialer.h"
 #include "rpc/handler.h"
 #include "rpc/health.h"
+#include "rpc/loop_runner.h"
 #include "rpc/server.h"
 #include "server/api/answer_memory.h"
 #include "server/api/auth_service.h"
@@ -128,8 +129,9 @@ class App {
   Transfers transfers_;
   PeerBook book_;
   BookedLog log_;
-  // For connections to other members.
+  // Its loop is the raft thread. It also serves all connections between members (docs/adr/0009).
   rpc::Dialer dialer_;
+  rpc::LoopRunner raft_runner_{&dialer_.loop()};
   PeerTransport peers_;
   SnapshotReceiver snapshots_in_;
   SnapshotSender snapshots_out_;

@@ -71,7 +71,6 @@ GatewayOptions GatewayOptionsOf(const Config& config, const State* state) {
           }};
 }
 
-// Null if there is none. Errors: InvalidArgument if the file cannot be opened.
 int BcryptCostOf(const Config& config) {
   const bool is_allowed =
       config.bcrypt_cost >= kBcryptCostMin && config.bcrypt_cost <= kBcryptCostMax;

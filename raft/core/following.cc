@@ -28,11 +28,16 @@ void Core::OnAppendEntries(const Envelope& envelope) {
   }
   AppendFromLeader(append.entries);
   const Index proven = std::max(append.prev_log.index + append.entries.size(), commit_index_);
+  // A message that only raises the commit index needs no reply. If it was also meant as a probe,
+  // the leader repeats it, and gets a reply once the commit index has reached matched_index_.
+  const bool only_commits = append.entries.empty() && proven <= matched_index_ &&
+                            std::min(append.leader_commit, matched_index_) > commit_index_;
   matched_index_ = std::max(matched_index_, proven);
   // Paper, figure 2: set commitIndex = min(leaderCommit, index of last new entry).
   if (base::Planted("commit-beyond-proven")) matched_index_ = log_.last().index;
   CommitUpTo(std::min(append.leader_commit, matched_index_));
   VoteAgainIfComplete();
+  if (only_commits) return;
   SendAfterPersist(envelope.from, AppendEntriesReply{true, matched_index_, Index{}, {}});
 }
 

@@ -31,11 +31,12 @@ class AnswerQueue {
   // False if the queue is closed; then nothing is added.
   bool Push(std::vector<Answer> answers) {
     if (answers.empty()) return true;
-    const bool many = answers.size() > 1;
+    bool many;
     {
       std::lock_guard lock(mutex_);
       if (closed_) return false;
       for (Answer& answer : answers) answers_.push_back(std::move(answer));
+      many = answers_.size() > batch_;
     }
     if (many) {
       filled_.notify_all();

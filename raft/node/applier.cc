@@ -3,7 +3,6 @@
 #include "raft/node/applier.h"
 #include "base/log_values.h"
 
-#include <memory>
 #include <utility>
 #include <variant>
 
@@ -17,8 +16,9 @@ constexpr size_t kBatchEntriesMax = 1024;
 constexpr size_t kBatchBytesMax = 4 << 20;
 
 AnswerQueue::Answer Answering(PublishDone done, PublishOutcome outcome) {
-  auto shared = std::make_shared<PublishOutcome>(std::move(outcome));
-  return [done = std::move(done), shared] { done(std::move(*shared)); };
+  return [done = std::move(done), outcome = std::move(outcome)]() mutable {
+    done(std::move(outcome));
+  };
 }
 
 }  // namespace

@@ -20,6 +20,8 @@ constexpr base::Duration kExpireInterval = milliseconds(50);
 // its own deadline has passed, it sends the write again. Without this delay, a small difference
 // between two clocks would cause that.
 constexpr base::Duration kTimeoutDelay = milliseconds(5);
+// A slow disk delays the replication of a publish by at most this time.
+constexpr base::Duration kGroupWaitMax = milliseconds(3);
 // A read index request without an answer for this many heartbeat intervals is considered lost.
 constexpr int kReadPatienceHeartbeats = 3;
 // An id is the boot number, followed by a counter of this many bits. That is enough for a million
@@ -98,7 +100,9 @@ void Driver::HandOutAnswers() {
   parts_.reads->Push(std::exchange(read_answers_, {}));
 }
 
-base::TimePoint Driver::next_due() const { return std::min(core_.next_due(), expire_due_); }
+base::TimePoint Driver::next_due() const {
+  return std::min({core_.next_due(), expire_due_, propose_due_});
+}
 
 void Driver::Take(InboxItem item) {
   if (auto* publish = std::get_if<WaitingPublish>(&item)) {
@@ -135,12 +139,20 @@ void Driver::Step(Event event) {
 
 // Gives ids to all waiting publishes and passes them to the core as one event.
 void Driver::StepPublishes() {
+  propose_due_ = base::kForever;
   // During a leadership transfer, publishes wait for the next leader.
   const NodeId leader = core_.leader();
   if (held_publishes_.empty() || leader == kNobody || core_.transferring()) return;
   // After a start, the leader's messages can arrive before this member has connected to the leader.
   // A publish that is forwarded too early is lost, and its client waits until the deadline.
   if (leader != options_.self && !parts_.sender->Reaches(leader)) return;
+  // Publishes that arrive during a write of the log join the next one. So they share their
+  // messages too, not only their sync.
+  const auto writes_since = core_.oldest_write_at();
+  if (writes_since && effects_.append.empty() && now_ < *writes_since + kGroupWaitMax) {
+    propose_due_ = *writes_since + kGroupWaitMax;
+    return;
+  }
   Publish publish;
   held_bytes_ = 0;
   for (WaitingPublish& waiting : std::exchange(held_publishes_, {})) {

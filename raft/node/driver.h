@@ -102,9 +102,11 @@ class Driver {
   std::vector<AnswerQueue::Answer> answers_;
   std::vector<AnswerQueue::Answer> read_answers_;
 
-  // Publishes that have no id yet, because no leader is known.
+  // Publishes that have no id yet, because no leader is known or because the log is busy.
   std::vector<WaitingPublish> held_publishes_;
   size_t held_bytes_ = 0;
+  // When the publishes that wait for the log are proposed in any case.
+  base::TimePoint propose_due_ = base::kForever;
   ReadTable reads_;
   uint64_t next_id_;  // the last id of a publish or read; begins with the boot number
 

@@ -28,7 +28,7 @@ bool Inbox::Pending::Reserve(size_t more, size_t requests_max, size_t bytes_max)
       bytes.load(std::memory_order_relaxed) + more > bytes_max) {
     return false;
   }
-  requests.fetch_add(1, std::memory_order_relaxed);
+  ++requests;
   bytes.fetch_add(more, std::memory_order_relaxed);
   return true;
 }
@@ -42,10 +42,13 @@ template <typename T>
 bool Inbox::TryPush(T* item, size_t bytes, Pending* pending) {
   if (!pending->Reserve(bytes, requests_max_, bytes_max_)) return false;
   InboxItem wrapped(std::move(*item));
-  // Reads that wait here must not take the places of writes.
-  const bool urgent =
-      !std::is_same_v<T, WaitingRead> || pending->requests.load() >= requests_max_ / 2;
-  if (queue_.TryPush(&wrapped, urgent)) return true;
+  if (queue_.TryPush(&wrapped)) {
+    // Reads that wait here must not take the places of writes.
+    const bool can_wait =
+        std::is_same_v<T, WaitingRead> && reads_can_wait_ && pending->requests < requests_max_ / 2;
+    if (!can_wait) wake_();
+    return true;
+  }
   *item = std::move(std::get<T>(wrapped));
   pending->Free(1, bytes);
   return false;
@@ -61,6 +64,16 @@ bool Inbox::TryPush(Envelope* item) {
   if (TryPush(&event, bytes, &peers_)) return true;
   *item = std::get<Envelope>(std::move(event));
   return false;
+}
+
+void Inbox::PushReport(Event report) {
+  queue_.Push(std::move(report));
+  wake_();
+}
+
+// TryPush counts a read before it looks at the flag. So one of the two functions wakes the thread.
+void Inbox::SetReadsCanWait(bool can_wait) {
+  if (reads_can_wait_.exchange(can_wait) && !can_wait && clients_.requests > 0) wake_();
 }
 
 std::vector<InboxItem> Inbox::TakeNow() {

@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -43,8 +44,10 @@ using InboxItem = std::variant<Event, WaitingPublish, WaitingRead>;
 
 class Inbox {
  public:
-  Inbox(size_t requests_max, size_t bytes_max)
-      : requests_max_(requests_max), bytes_max_(bytes_max) {}
+  // `wake` asks the raft thread to call TakeNow. It runs on the thread that has pushed an item.
+  Inbox(
+      size_t requests_max, size_t bytes_max, std::function<void()> wake = [] {})
+      : requests_max_(requests_max), bytes_max_(bytes_max), wake_(std::move(wake)) {}
 
   // False if the limit is reached or the inbox is closed; `item` is then unchanged.
   bool TryPush(WaitingPublish* item);
@@ -53,13 +56,11 @@ class Inbox {
 
   // Accepts reports of this node's own threads and of the server, without a limit. Their number is
   // limited by the work that they report on.
-  void PushReport(Event report) { queue_.Push(std::move(report)); }
+  void PushReport(Event report);
 
   std::vector<InboxItem> TakeNow();
-  // With `reads_can_wait`, new reads alone do not end the wait.
-  void Wait(base::TimePoint until, bool reads_can_wait = false) {
-    queue_.Wait(until, reads_can_wait);
-  }
+  // While reads can wait, they do not wake the raft thread.
+  void SetReadsCanWait(bool can_wait);
   void Close() { queue_.Close(); }
 
  private:
@@ -77,6 +78,8 @@ class Inbox {
 
   const size_t requests_max_;
   const size_t bytes_max_;
+  const std::function<void()> wake_;
+  std::atomic<bool> reads_can_wait_ = false;
   Pending clients_;
   Pending peers_;
   base::BatchQueue<InboxItem> queue_;

@@ -11,6 +11,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <vector>
 
@@ -54,6 +55,8 @@ class LogWriter {
   Sender* const sender_;
   Inbox* const inbox_;
   base::BatchQueue<Job> queue_;
+  // The jobs that are queued, or whose messages have not been sent yet.
+  std::atomic<size_t> unfinished_ = 0;
 };
 
 }  // namespace raft

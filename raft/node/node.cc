@@ -40,8 +40,9 @@ class Node::Impl {
   Impl(const NodeOptions& options, NodeStart start, const NodePorts& ports,
        std::function<void(const NodeStatus&)> on_status)
       : clock_(ports.clock),
+        runner_(ports.runner),
         reads_max_(options.inbox_publishes_max),
-        inbox_(options.inbox_publishes_max, options.inbox_bytes_max),
+        inbox_(options.inbox_publishes_max, options.inbox_bytes_max, [this] { runner_->Wake(); }),
         sender_(ports.transport),
         log_writer_(ports.log, ports.promises, &sender_, &inbox_),
         applier_(options.self, ports.machine, &publishes_, &answers_, &inbox_),
@@ -55,7 +56,7 @@ class Node::Impl {
   ~Impl() { Stop(); }
 
   void Start() {
-    raft_thread_.Start("raft", [this] { RaftLoop(); });
+    runner_->Start([this] { return RaftTurn(); });
     log_thread_.Start("raft log", [this] {
       while (!log_writer_.closed() || log_writer_.RunOnce()) {
         log_writer_.Wait();
@@ -77,7 +78,7 @@ class Node::Impl {
   void Stop() {
     stopping_ = true;
     inbox_.Close();
-    raft_thread_.Join();
+    runner_->Stop();
     log_writer_.Close();
     log_thread_.Join();
     applier_.Close();
@@ -136,27 +137,26 @@ class Node::Impl {
     });
   }
 
-  void RaftLoop() {
-    while (!stopping_) {
-      driver_.RunOnce(clock_->Now());
-      inbox_.Wait(driver_.next_due(), driver_.reads_can_wait());
-    }
+  base::TimePoint RaftTurn() {
+    driver_.RunOnce(clock_->Now());
+    inbox_.SetReadsCanWait(driver_.reads_can_wait());
+    return driver_.next_due();
   }
 
   const base::Clock* const clock_;
+  base::TaskRunner* const runner_;
   const size_t reads_max_;
   std::atomic<bool> stopping_{false};
   Inbox inbox_;
   Sender sender_;
   PublishTable publishes_;
-  AnswerQueue answers_;
+  AnswerQueue answers_{/*batch=*/128};
   // Small, because a read may take long.
   AnswerQueue reads_{/*batch=*/8};
   AnswerQueue fetches_{/*batch=*/1};
   LogWriter log_writer_;
   Applier applier_;
   Driver driver_;
-  base::NamedThread raft_thread_;
   base::NamedThread log_thread_;
   base::NamedThread apply_thread_;
   std::vector<base::NamedThread> answer_threads_;

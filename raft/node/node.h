@@ -2,10 +2,10 @@
 //
 // node.h: the Raft node of one member, as the server uses it.
 //
-// It runs three threads: raft (the only one that uses the Core), log (the only one that syncs) and
-// apply (the only one that writes the state). Callbacks run on answer threads, and those of reads
-// on read threads. They may read the state and encode a response. Only `on_status` runs on the raft
-// thread and must not block.
+// It uses three threads: raft (the only one that uses the Core; the server provides it), log (the
+// only one that syncs) and apply (the only one that writes the state). Callbacks run on answer
+// threads, and those of reads on read threads. They may read the state and encode a response. Only
+// `on_status` runs on the raft thread and must not block.
 
 #pragma once
 
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/task_runner.h"
 #include "base/time.h"
 #include "raft/core/core.h"
 #include "raft/core/types.h"
@@ -101,7 +102,7 @@ struct NodeOptions {
   size_t append_bytes_max = 1 << 20;
   size_t in_flight_messages_max = 512;
   // The size of the log entries that are kept in memory for slow peers.
-  size_t log_cache_bytes_max = 64 << 20;
+  size_t log_cache_bytes_max = 32 << 20;
   // The size of the committed entries that may wait to be applied. More are read from disk later.
   size_t applying_bytes_max = 64 << 20;
   // The process ends if the disk does not finish a write for this long. 0: never.
@@ -119,6 +120,8 @@ struct NodePorts {
   StateMachine* machine;
   Transport* transport;
   SnapshotTransport* snapshots;
+  // Provides the raft thread.
+  base::TaskRunner* runner;
   // May be null.
   NodeObserver* observer = nullptr;
 };

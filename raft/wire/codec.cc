@@ -134,6 +134,8 @@ void AppendWithEntries(const wire::Envelope& envelope, const std::vector<EntryRe
                        std::string* bytes) {
   std::vector<wire::Entry> heads;
   std::vector<size_t> lengths;
+  heads.reserve(entries.size());
+  lengths.reserve(entries.size());
   size_t entries_bytes = 0;
   for (const EntryRef& entry : entries) {
     heads.push_back(EntryHead(*entry));
@@ -153,7 +155,7 @@ void AppendWithEntries(const wire::Envelope& envelope, const std::vector<EntryRe
   append.SerializeToCodedStream(&out);
   for (size_t i = 0; i < entries.size(); ++i) {
     WriteTag(wire::AppendEntries::kEntriesFieldNumber, lengths[i], &out);
-    heads[i].SerializeToCodedStream(&out);
+    heads[i].SerializeWithCachedSizes(&out);
     WriteTag(wire::Entry::kCommandFieldNumber, entries[i]->command.size(), &out);
     out.WriteString(entries[i]->command);
   }

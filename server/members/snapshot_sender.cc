@@ -57,19 +57,24 @@ void SnapshotSender::SendSnapshot(raft::NodeId peer, raft::Term term, Done done)
 }
 
 void SnapshotSender::Stop() {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   stopped_ = true;
-  if (client_ != nullptr) client_->Cancel();
   changed_.notify_all();
   jobs_.Stop();
+  const std::shared_ptr<rpc::UnaryClient> client = client_;
+  // Cancel waits for the raft thread, which may need the lock in SendSnapshot.
+  lock.unlock();
+  if (client != nullptr) client->Cancel();
 }
 
 absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::Term term) {
   ASSIGN_OR_RETURN(const PeerAddress address, find_peer_(peer));
+  // Its destructor waits for the raft thread, so it must run without the lock.
+  const auto client = std::make_shared<rpc::UnaryClient>(&dialer_, address.address);
   {
     std::lock_guard lock(mutex_);
     if (stopped_) return absl::CancelledError("the server stops");
-    client_ = std::make_shared<rpc::UnaryClient>(&dialer_, address.address);
+    client_ = client;
   }
   const std::string directory = absl::StrCat(options_.directory, "/", kCheckpointName);
   // Removes what is left of an earlier checkpoint.

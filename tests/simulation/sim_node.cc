@@ -549,6 +549,8 @@ void SimNode::RunAnswers() {
 
 void SimNode::RaftTurn() {
   running_->driver->RunOnce(clock_.Now());
+  // The log writer sends at once if no write is pending.
+  if (!running_->write_under_way) running_->held_messages->SendAll(running_->transport.get());
   RunAnswers();
   PlanLog();
   PlanApply();

@@ -33,22 +33,6 @@ TEST(BatchQueue, DoesNotWaitIfThereAreItemsOrTheTimeIsPast) {
   EXPECT_EQ(queue.TakeNow().size(), 1u);
 }
 
-TEST(BatchQueue, OnlyUrgentItemsEndAWaitForThem) {
-  BatchQueue<int> queue;
-  int item = 1;
-  EXPECT_TRUE(queue.TryPush(&item, /*urgent=*/false));
-  queue.Wait(TimePoint{}, /*urgent_only=*/true);  // returns because of the time
-  queue.Wait();
-  std::thread taker([&queue] { queue.Wait(kForever, /*urgent_only=*/true); });
-  queue.Push(2);
-  taker.join();
-  EXPECT_EQ(queue.TakeNow(), (std::vector<int>{1, 2}));
-  // The urgent item is gone, so the next item does not end such a wait.
-  EXPECT_TRUE(queue.TryPush(&item, /*urgent=*/false));
-  queue.Wait(TimePoint{}, /*urgent_only=*/true);
-  EXPECT_EQ(queue.TakeNow().size(), 1u);
-}
-
 TEST(BatchQueue, CloseWakesTheReaderAndKeepsTheItems) {
   BatchQueue<int> queue;
   std::thread taker([&queue] { queue.Wait(); });

@@ -43,8 +43,9 @@ class ClientTest : public testing::Test {
     });
   }
 
-  void StartServer() {
+  void StartServer(Loop* shared_loop = nullptr) {
     ServerOptions options;
+    options.shared_loop = shared_loop;
     options.addresses = {address_};
     auto server = Server::Start(options, &registry_, &clock_);
     ASSERT_TRUE(server.ok()) << server.status();
@@ -79,6 +80,15 @@ class FrameCollector : public StreamHandler {
   std::promise<void>* all_;
   size_t wanted_;
 };
+
+TEST_F(ClientTest, ASharedLoopOutlivesItsServers) {
+  for (int i = 0; i < 3; ++i) {
+    StartServer(&dialer_.loop());
+    UnaryClient client(&dialer_, address_);
+    EXPECT_EQ(client.CallAndWait("/t.T/Echo", {}, "a", kPatience).value_or(""), "a");
+    server_.reset();
+  }
+}
 
 TEST_F(ClientTest, SendStreamKeepsTheOrderAndSendsItsMetadata) {
   constexpr size_t kFrames = 500;

@@ -61,6 +61,23 @@ NodeId Other(NodeId leader, uint64_t which = 1) {
   return NodeId((leader.value() - 1 + which) % 3 + 1);
 }
 
+TEST(Driver, PublishesWaitForABusyLogOnlyBriefly) {
+  VirtualCluster cluster(3);
+  const NodeId leader = cluster.AwaitLeader();
+  Driver& driver = cluster.at(leader).driver;
+  const Index before = driver.status().last_index;
+  const base::TimePoint now = cluster.ClockOf(leader);
+  // The log writer does not run, so the first write stays pending.
+  for (const char* command : {"a", "b", "c"}) {
+    PublishOn(&cluster, leader, command);
+    driver.RunOnce(now);
+    EXPECT_EQ(driver.status().last_index, before + 1);
+  }
+  EXPECT_LE(driver.next_due(), now + milliseconds(3));
+  driver.RunOnce(now + milliseconds(3));
+  EXPECT_EQ(driver.status().last_index, before + 3);
+}
+
 TEST(Driver, APublishOnAnyMemberIsAppliedOnAllAndAnsweredThere) {
   VirtualCluster cluster(3);
   const NodeId leader = cluster.AwaitLeader();

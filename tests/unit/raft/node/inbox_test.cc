@@ -39,15 +39,27 @@ TEST(Inbox, RefusesTooManyRequestsAndLeavesThemUnchanged) {
   EXPECT_TRUE(inbox.TryPush(&third));  // there is room again
 }
 
-TEST(Inbox, ManyReadsEndAWaitThatFewReadsDoNotEnd) {
-  Inbox inbox(4, 1000);
+TEST(Inbox, ReadsThatCanWaitWakeTheThreadOnlyIfTheyAreMany) {
+  int wakes = 0;
+  Inbox inbox(4, 1000, [&] { ++wakes; });
+  inbox.SetReadsCanWait(true);
   for (int i = 0; i < 2; ++i) {
     WaitingRead read{Seconds(1), nullptr};
     EXPECT_TRUE(inbox.TryPush(&read));
-    if (i == 0) inbox.Wait(base::TimePoint{}, /*reads_can_wait=*/true);  // ends because of the time
+    EXPECT_EQ(wakes, i);
   }
-  inbox.Wait(base::kForever, /*reads_can_wait=*/true);
   EXPECT_EQ(inbox.TakeNow().size(), 2u);
+}
+
+TEST(Inbox, AReadWakesTheThreadWhenItCanWaitNoLonger) {
+  int wakes = 0;
+  Inbox inbox(100, 1000, [&] { ++wakes; });
+  inbox.SetReadsCanWait(true);
+  WaitingRead read{Seconds(1), nullptr};
+  EXPECT_TRUE(inbox.TryPush(&read));
+  EXPECT_EQ(wakes, 0);
+  inbox.SetReadsCanWait(false);
+  EXPECT_EQ(wakes, 1);
 }
 
 TEST(Inbox, RefusesTooManyBytes) {

@@ -110,7 +110,7 @@ TEST_F(LogWriterTest, MessagesWaitForEarlierWrites) {
   Effects third;
   third.send_after_persist.push_back({NodeId(1), NodeId(2), Term(1), Boot(1), HeartbeatReply{}});
   writer_.Write(&third);
-  EXPECT_TRUE(writer_.RunOnce());
+  EXPECT_FALSE(writer_.RunOnce()) << "no write is pending, so the message is sent at once";
   EXPECT_EQ(journal_.Take(), (Lines{"send HeartbeatReply to 2"}));  // and no sync
   EXPECT_EQ(Reported(), 0u);
 }

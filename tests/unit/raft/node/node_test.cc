@@ -13,6 +13,7 @@
 
 #include "base/time.h"
 #include "gtest/gtest.h"
+#include "rpc/loop_runner.h"
 #include "tests/unit/raft/node/fakes.h"
 
 namespace raft {
@@ -39,7 +40,7 @@ class Cluster {
       member->node = std::make_unique<Node>(
           options, NodeStart{},
           NodePorts{&clock_, &member->log, &member->promises, &member->machine,
-                    member->transport.get(), &member->snapshots},
+                    member->transport.get(), &member->snapshots, &member->runner},
           nullptr);
       members_.push_back(std::move(member));
     }
@@ -75,6 +76,9 @@ class Cluster {
     FakeMachine machine;
     FakeSnapshots snapshots{&journal};
     std::unique_ptr<FakeTransport> transport;
+    const base::SystemClock clock;
+    rpc::Loop loop{"raft", &clock};
+    rpc::LoopRunner runner{&loop};
     std::unique_ptr<Node> node;
   };
   const base::SystemClock clock_;
