@@ -27,8 +27,7 @@ import (
 )
 
 const (
-	// Clients may use half of a server's descriptors, of which many machines allow 20,000.
-	idleConnections = 9_000
+	idleConnections = 10_000
 	callPause       = 5 * time.Millisecond
 	p99RatioMax     = 2
 	idlePlainKiB    = 40
@@ -158,20 +157,29 @@ type target struct {
 	plain, tls string // addresses
 }
 
-func measure(server, only string, duration time.Duration, rounds int) error {
+// start returns a new member, and the function that ends it.
+func start(server string) (target, func(), error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return err
+		return target{}, nil, err
 	}
 	secure := listener.Addr().String()
 	_ = listener.Close()
 	cluster, err := launcher.Start(1, server, "--auto-tls", "--listen-metrics-urls=https://"+secure)
 	if err != nil {
+		return target{}, nil, err
+	}
+	member := cluster.Member(0)
+	return target{member, member.Endpoint(), secure}, func() { cluster.Close() }, nil
+}
+
+func measure(server, only string, duration time.Duration, rounds int) error {
+	at, end, err := start(server)
+	if err != nil {
 		return err
 	}
-	defer cluster.Close()
-	member := cluster.Member(0)
-	at := target{member, member.Endpoint(), secure}
+	defer end()
+	member := at.member
 	client, err := launcher.Connect(member.Endpoint())
 	if err != nil {
 		return err
@@ -185,7 +193,13 @@ func measure(server, only string, duration time.Duration, rounds int) error {
 	wanted := func(name string) bool { return only == "" || strings.Contains(","+only+",", ","+name+",") }
 	broken := false
 	if wanted("idle") {
-		broken = idle(at) || broken
+		for _, secure := range []bool{false, true} {
+			bad, err := idle(server, secure)
+			if err != nil {
+				return fmt.Errorf("idle: %w", err)
+			}
+			broken = broken || bad
+		}
 	}
 	for _, attack := range attacks.All {
 		if !wanted(attack.Name) {
@@ -204,31 +218,29 @@ func measure(server, only string, duration time.Duration, rounds int) error {
 }
 
 // idle prints how much memory connections without calls need. It returns true if that is too much.
-func idle(at target) bool {
-	broken := false
-	for _, kind := range []struct {
-		name, address string
-		security      *tls.Config
-		kibMax        float64
-	}{
-		{"plain", at.plain, nil, idlePlainKiB},
-		{"TLS", at.tls, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}, idleTLSKiB},
-	} {
-		before := residentMiB(at.member)
-		open, err := attacks.OpenIdle(kind.address, idleConnections, kind.security)
-		each := (residentMiB(at.member) - before) * 1024 / idleConnections
-		fmt.Printf("idle       %-5s %d connections: %.1f KiB each (limit %.0f)\n", kind.name, len(open), each, kind.kibMax)
-		if err != nil {
-			fmt.Println("  failed:", err)
-		}
-		broken = broken || err != nil || each > kind.kibMax
-		for _, connection := range open {
-			if connection != nil {
-				_ = connection.Close()
-			}
+// It starts a new member, because an old one could reuse memory that it has freed.
+func idle(server string, secure bool) (bool, error) {
+	at, end, err := start(server)
+	if err != nil {
+		return false, err
+	}
+	defer end()
+	name, address, kibMax := "plain", at.plain, float64(idlePlainKiB)
+	var security *tls.Config
+	if secure {
+		name, address, kibMax = "TLS", at.tls, idleTLSKiB
+		security = &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
+	}
+	before := residentMiB(at.member)
+	open, err := attacks.OpenIdle(address, idleConnections, security)
+	each := (residentMiB(at.member) - before) * 1024 / idleConnections
+	fmt.Printf("idle       %-5s %d connections: %.1f KiB each (limit %.0f)\n", name, len(open), each, kibMax)
+	for _, connection := range open {
+		if connection != nil {
+			_ = connection.Close()
 		}
 	}
-	return broken
+	return each > kibMax, err
 }
 
 // disturb measures one attack, and returns true if it disturbs others too much.
