@@ -22,6 +22,7 @@
 #include "rocksdb/rate_limiter.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/checkpoint.h"
+#include "rocksdb/utilities/table_properties_collectors.h"
 #include "rocksdb/write_buffer_manager.h"
 #include "store/engine/rocks_checksum.h"
 #include "store/engine/rocks_status.h"
@@ -30,9 +31,9 @@ namespace store {
 namespace {
 
 constexpr int kCheckpointTries = 5;
-// The age at which a file is compacted in any case. The compaction filter then removes the dropped
-// records of the file.
-constexpr uint64_t kDropperPeriodSeconds = 6 * 3600;
+// The age at which a file is compacted in any case. This removes its dropped and deleted records.
+constexpr uint64_t kCompactionPeriodSeconds = 6 * 3600;
+constexpr size_t kManyDeletes = 4096;
 
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ViewOf(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -176,8 +177,14 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   family_options.level_compaction_dynamic_level_bytes = true;
   // With one compression for all levels, files of `revision` move down without being rewritten.
   family_options.compression = rocksdb::kLZ4Compression;
-  // Keys are written at random, so each compaction of level 0 rewrites the whole next level.
-  if (family == Family::kDatum) family_options.level0_file_num_compaction_trigger = 10;
+  family_options.periodic_compaction_seconds = kCompactionPeriodSeconds;
+  if (family == Family::kDatum) {
+    // Keys are written at random, so each compaction of level 0 rewrites the whole next level.
+    family_options.level0_file_num_compaction_trigger = 10;
+    // After many deletes, the space is freed without waiting for so many files.
+    family_options.table_properties_collector_factories = {
+        rocksdb::NewCompactOnDeletionCollectorFactory(kManyDeletes * 2, kManyDeletes)};
+  }
   if (family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence) {
     // With this filter, a lookup of a missing key takes 1.0 us instead of 3.5 us.
     family_options.memtable_prefix_bloom_size_ratio = 0.02;
@@ -185,7 +192,6 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   }
   if (LosesRecords(family)) {
     family_options.compaction_filter_factory = std::make_shared<DropperFactory>(bounds);
-    family_options.periodic_compaction_seconds = kDropperPeriodSeconds;
   }
   return family_options;
 }
@@ -205,6 +211,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   database_options.enable_write_thread_adaptive_yield = false;
   // Nothing is ingested. But without this option, RocksDB rewrites each file of the last level when
   // a view is released, only to set its sequence numbers to zero.
+  static_assert(ROCKSDB_MAJOR == 7, "later versions may keep tombstones with this option");
   database_options.allow_ingest_behind = true;
   database_options.max_open_files = -1;
   database_options.max_background_jobs = options.background_jobs;

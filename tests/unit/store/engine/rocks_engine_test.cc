@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -36,6 +37,21 @@ std::string ValueOf(const Reader& reader, Family family, std::string_view key) {
 void Put(Engine* engine, Family family, std::string_view key, std::string_view value) {
   const WriteOperation operation{family, false, key, value};
   engine->Write({&operation, 1});
+}
+
+TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
+  const std::unique_ptr<Engine> engine = Open(Directory("deletes")).value();
+  for (const bool is_delete : {false, true}) {
+    for (int i = 0; i < 10'000; ++i) {
+      const std::string key = std::to_string(i);
+      const WriteOperation operation{Family::kDatum, is_delete, key, key};
+      engine->Write({&operation, 1});
+    }
+    engine->Flush();
+    ASSERT_TRUE(is_delete || engine->EstimateBytes(Family::kDatum, "", "") > 0);
+  }
+  // RocksDB compacts on its own thread. The test times out if anything is left.
+  while (engine->EstimateBytes(Family::kDatum, "", "") > 0) std::this_thread::yield();
 }
 
 TEST(RocksEngineTest, OnlyFlushedDataSurvivesAClose) {
