@@ -288,7 +288,9 @@ void Driver::Expire() {
                             [&](const WaitingPublish& w) { return w.deadline > expired_at; });
   for (auto waiting = expired; waiting != held_publishes_.end(); ++waiting) {
     held_bytes_ -= waiting->command.size();
-    Answer(std::move(waiting->done), PublishOutcome::Kind::kNoLeader);
+    const bool waited_for_log = propose_due_ != base::kForever;
+    Answer(std::move(waiting->done),
+           waited_for_log ? PublishOutcome::Kind::kTimedOut : PublishOutcome::Kind::kNoLeader);
   }
   held_publishes_.erase(expired, held_publishes_.end());
   reads_.AskStaleAgain(now_ - kReadPatienceHeartbeats * options_.heartbeat_interval);

@@ -78,6 +78,23 @@ TEST(Driver, PublishesWaitForABusyLogOnlyBriefly) {
   EXPECT_EQ(driver.status().last_index, before + 3);
 }
 
+TEST(Driver, APublishThatExpiresBehindABusyLogDoesNotBlameTheLeader) {
+  VirtualCluster cluster(3);
+  const NodeId leader = cluster.AwaitLeader();
+  std::vector<PublishEnding> late;
+  VirtualMember& member = cluster.at(leader);
+  // Deadlines are checked in one of these milliseconds. A write is pending in each of them.
+  for (int i = 0; i < 60; ++i) {
+    PublishOn(&cluster, leader, "a");
+    member.driver.RunOnce(cluster.ClockOf(leader));
+    cluster.StandStill(milliseconds(1));
+    late.push_back(PublishOn(&cluster, leader, "late", -seconds(1)));
+    cluster.Settle();
+  }
+  cluster.Run(seconds(1));
+  for (const PublishEnding& ending : late) ExpectEnd(ending, Kind::kTimedOut);
+}
+
 TEST(Driver, APublishOnAnyMemberIsAppliedOnAllAndAnsweredThere) {
   VirtualCluster cluster(3);
   const NodeId leader = cluster.AwaitLeader();
