@@ -25,6 +25,13 @@ namespace {
 
 constexpr char kKeepAlive[] = "/etcdserverpb.Lease/LeaseKeepAlive";
 constexpr char kWatch[] = "/etcdserverpb.Watch/Watch";
+constexpr char kRangeStream[] = "/etcdserverpb.KV/RangeStream";
+
+// The header of a chunk is one level deeper than that of other responses.
+int64_t RevisionOfChunk(const std::string& message) {
+  etcdserverpb::RangeStreamResponse chunk;
+  return chunk.ParseFromString(message) ? chunk.range_response().header().revision() : 0;
+}
 
 // How the request for a watch ended. The reason of a refusal is a text that begins with a code.
 absl::Status StatusOf(const etcdserverpb::WatchResponse& created) {
@@ -101,7 +108,9 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
       ReportWatch(message);
     } else {
       std::lock_guard lock(mutex_);
-      if (revision_ == 0) revision_ = RevisionOf(message);
+      if (revision_ == 0) {
+        revision_ = method_.path == kRangeStream ? RevisionOfChunk(message) : RevisionOf(message);
+      }
     }
     return ForwardedStream::Write(std::move(message));
   }

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package users
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	reflection "google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
+)
+
+const secretValue = "a-value-that-no-log-may-have"
+
+type auditLine struct {
+	User, Certificate, Method, Code string
+	Request                         json.RawMessage
+	Revision                        int64
+}
+
+// Each RPC that the server lists is called by an administrator and by a user without rights, with a
+// token and with a certificate.
+func TestEachCallHasOneAuditLine(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "audit.log")
+	cluster, err := launcher.StartWith(launcher.Options{Members: 1, TLS: true,
+		Binary: os.Getenv(launcher.ServerVariable),
+		Flags:  []string{"--audit-log=" + path, "--audit-log-methods=/", "--log-level=debug"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Close)
+	g := guard(t, cluster)
+	g.add("admin")
+	_, err = g.root.UserGrantRole(g.ctx, "admin", "root")
+	g.must(err)
+	secrets := []string{launcher.Password, secretValue}
+	methods := g.methods()
+	for _, caller := range []struct{ user, certificate string }{
+		{"limited", "limited"}, {"limited", "first"}, {"admin", "admin"}, {"admin", "second"},
+	} {
+		connection, denied := g.withCertificate(caller.certificate), 0
+		for i, method := range methods {
+			ctx := g.ctx
+			if caller.certificate != caller.user {
+				login, err := g.root.Authenticate(g.ctx, caller.user, launcher.Password)
+				g.must(err)
+				ctx, secrets = g.with(login.Token), append(secrets, login.Token)
+			}
+			key := caller.certificate + "-" + string(method.Parent().Name())
+			request := dynamicpb.NewMessage(method.Input())
+			hasKey := fill(request, key)
+			revision, code := g.call(ctx, connection, method, request)
+			line := g.auditLines(path, caller.certificate, i+1)[i]
+			// The client leaves a stream after its first response.
+			left := method.IsStreamingServer() && code == codes.OK && line.Code == "CANCELLED"
+			if line.User != caller.user || line.Method != pathOf(method) || line.Revision != revision ||
+				hasKey != strings.Contains(string(line.Request), key) ||
+				!left && !strings.EqualFold(strings.ReplaceAll(line.Code, "_", ""), code.String()) {
+				t.Errorf("%v got %v at revision %d; the log has %+v", caller, code, revision, line)
+			}
+			if code == codes.PermissionDenied {
+				denied++
+			} else if method.Name() == "AuthDisable" {
+				_, err := g.root.AuthEnable(g.ctx)
+				g.must(err)
+			}
+		}
+		if len(methods) < 50 || (denied > 20) != (caller.user == "limited") {
+			t.Errorf("%v: %d of %d calls were denied", caller, denied, len(methods))
+		}
+	}
+	audit, err := os.ReadFile(path)
+	g.must(err)
+	logs := string(audit) + g.Member(0).Log()
+	for _, secret := range secrets {
+		if strings.Contains(logs, secret) {
+			t.Errorf("a log has the secret %s", secret)
+		}
+	}
+}
+
+func pathOf(method protoreflect.MethodDescriptor) string {
+	return "/" + string(method.Parent().FullName()) + "/" + string(method.Name())
+}
+
+// fill sets the keys, names and secrets of a request. It returns true if there is a key or a name.
+func fill(request protoreflect.Message, key string) bool {
+	fields := request.Descriptor().Fields()
+	if create := fields.ByName("create_request"); create != nil {
+		return fill(request.Mutable(create).Message(), key)
+	}
+	hasKey := false
+	for name, text := range map[protoreflect.Name]string{
+		"key": key, "name": key, "value": secretValue, "password": launcher.Password,
+	} {
+		switch field := fields.ByName(name); {
+		case field == nil:
+			continue
+		case field.Kind() == protoreflect.BytesKind:
+			request.Set(field, protoreflect.ValueOfBytes([]byte(text)))
+		default:
+			request.Set(field, protoreflect.ValueOfString(text))
+		}
+		hasKey = hasKey || text == key
+	}
+	return hasKey
+}
+
+// call returns the revision of the first response, and the result.
+func (g *guarded) call(parent context.Context, connection *grpc.ClientConn,
+	method protoreflect.MethodDescriptor, request proto.Message) (int64, codes.Code) {
+	ctx, cancel := context.WithTimeout(parent, 20*time.Second)
+	defer cancel()
+	stream, err := connection.NewStream(ctx, &grpc.StreamDesc{
+		ServerStreams: method.IsStreamingServer(), ClientStreams: method.IsStreamingClient()}, pathOf(method))
+	g.must(err)
+	_ = stream.SendMsg(request) // RecvMsg returns the error
+	response := dynamicpb.NewMessage(method.Output())
+	code := status.Code(stream.RecvMsg(response))
+	if reason := method.Output().Fields().ByName("cancel_reason"); reason != nil &&
+		strings.Contains(response.Get(reason).String(), "permission denied") {
+		code = codes.PermissionDenied
+	}
+	return revisionIn(response), code
+}
+
+// The header is the first field of a response, or of the response that it wraps.
+func revisionIn(message protoreflect.Message) int64 {
+	fields := message.Descriptor().Fields()
+	if message.Descriptor().Name() == "ResponseHeader" {
+		return message.Get(fields.ByName("revision")).Int()
+	}
+	if first := fields.ByNumber(1); first != nil && first.Message() != nil && !first.IsList() {
+		return revisionIn(message.Get(first).Message())
+	}
+	return 0
+}
+
+// auditLines waits until the log has exactly this many lines for a certificate.
+func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
+	for ; ; time.Sleep(5 * time.Millisecond) {
+		text, err := os.ReadFile(path)
+		g.must(err)
+		var lines []auditLine
+		for each := range strings.Lines(string(text)) {
+			var line auditLine
+			if json.Unmarshal([]byte(each), &line) == nil && line.Certificate == certificate {
+				lines = append(lines, line)
+			}
+		}
+		if len(lines) == count {
+			return lines
+		}
+		if len(lines) > count || g.ctx.Err() != nil {
+			g.t.Fatalf("%d calls gave %d lines:\n%s", count, len(lines), text)
+		}
+	}
+}
+
+func (g *guarded) withCertificate(name string) *grpc.ClientConn {
+	config, err := g.Certificates.ClientNamed(name)
+	g.must(err)
+	connection, err := grpc.NewClient(g.Endpoints()[0],
+		grpc.WithTransportCredentials(credentials.NewTLS(config)))
+	g.must(err)
+	g.t.Cleanup(func() { connection.Close() })
+	return connection
+}
+
+// methods asks the server for its RPCs. It leaves out those of gRPC itself.
+func (g *guarded) methods() []protoreflect.MethodDescriptor {
+	stream, err := reflection.NewServerReflectionClient(g.root.ActiveConnection()).ServerReflectionInfo(g.ctx)
+	g.must(err)
+	ask := func(request *reflection.ServerReflectionRequest) *reflection.ServerReflectionResponse {
+		g.must(stream.Send(request))
+		response, err := stream.Recv()
+		g.must(err)
+		return response
+	}
+	var methods []protoreflect.MethodDescriptor
+	list := &reflection.ServerReflectionRequest_ListServices{}
+	for _, service := range ask(&reflection.ServerReflectionRequest{MessageRequest: list}).GetListServicesResponse().Service {
+		if strings.HasPrefix(service.Name, "grpc.") {
+			continue
+		}
+		symbol := &reflection.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service.Name}
+		var set descriptorpb.FileDescriptorSet
+		for _, encoded := range ask(&reflection.ServerReflectionRequest{MessageRequest: symbol}).GetFileDescriptorResponse().FileDescriptorProto {
+			file := new(descriptorpb.FileDescriptorProto)
+			g.must(proto.Unmarshal(encoded, file))
+			set.File = append(set.File, file)
+		}
+		files, err := protodesc.NewFiles(&set)
+		g.must(err)
+		found, err := files.FindDescriptorByName(protoreflect.FullName(service.Name))
+		g.must(err)
+		all := found.(protoreflect.ServiceDescriptor).Methods()
+		for i := range all.Len() {
+			methods = append(methods, all.Get(i))
+		}
+	}
+	return methods
+}
