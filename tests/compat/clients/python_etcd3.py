@@ -7,6 +7,8 @@ import os
 import queue
 
 import etcd3
+import grpc
+from etcd3 import etcdrpc
 
 
 def use(client, prefix):
@@ -37,13 +39,36 @@ def use(client, prefix):
     assert not lock.is_acquired()
 
 
+def change_rights(client, root):
+    """An administrator takes the right of the client away, and gives it back."""
+    auth = etcdrpc.AuthStub(root.channel)
+    auth.UserRevokeRole(etcdrpc.AuthUserRevokeRoleRequest(name="app", role="app"),
+                        metadata=root.metadata)
+    try:
+        client.put("etcd3/right", "1")
+        raise AssertionError("a put without the right was accepted")
+    except grpc.RpcError as error:
+        assert error.code() == grpc.StatusCode.PERMISSION_DENIED, error
+    auth.UserGrantRole(etcdrpc.AuthUserGrantRoleRequest(user="app", role="app"),
+                       metadata=root.metadata)
+    # This client never logs in again, so its token must still be valid.
+    client.put("etcd3/right", "2")
+
+
+def connect(address, user):
+    host, port = address.split(":")
+    return etcd3.client(host=host, port=int(port), timeout=10,
+                        ca_cert=os.environ.get("CACERT"), cert_cert=os.environ.get("CERT"),
+                        cert_key=os.environ.get("KEY"),
+                        user=user if "PASSWORD" in os.environ else None,
+                        password=os.environ.get("PASSWORD"))
+
+
 endpoints = os.environ["ENDPOINTS"].split(",")
 for endpoint in endpoints:
-    host, port = endpoint.split(":")
-    with etcd3.client(host=host, port=int(port), timeout=10,
-                      ca_cert=os.environ.get("CACERT"), cert_cert=os.environ.get("CERT"),
-                      cert_key=os.environ.get("KEY"),
-                      user="app" if "PASSWORD" in os.environ else None,
-                      password=os.environ.get("PASSWORD")) as connected:
+    with connect(endpoint, "app") as connected:
+        if "PASSWORD" in os.environ:
+            with connect(endpoint, "root") as administrator:
+                change_rights(connected, administrator)
         use(connected, f"etcd3/{endpoint}/")
         assert len(list(connected.members)) == len(endpoints)

@@ -111,9 +111,23 @@ async function election(client) {
   await first.resign();
 }
 
+// An administrator takes the right of the client away, and gives it back.
+async function changedRights(client) {
+  const root = new Etcd3({ hosts, credentials, auth: { ...auth, username: 'root' } });
+  const watcher = await client.watch().key('npm/right').create();
+  const ended = new Promise((resolve) => watcher.on('error', resolve));
+  await root.user('app').removeRole('app');
+  assert.match((await ended).message, /permission denied/);
+  await assert.rejects(client.put('npm/right').value('1').exec(), /permission denied/);
+  await root.user('app').addRole('app');
+  await client.put('npm/right').value('2');
+  root.close();
+}
+
 async function main() {
   const client = new Etcd3({ hosts, credentials, auth, dialTimeout: 3000 });
-  for (const [name, step] of Object.entries({ keyValue, watch, lease, lock, election })) {
+  const steps = process.env.CHANGE_RIGHTS ? { changedRights } : { keyValue, watch, lease, lock, election };
+  for (const [name, step] of Object.entries(steps)) {
     await step(client);
     console.log(`${name}: as it should be`);
   }

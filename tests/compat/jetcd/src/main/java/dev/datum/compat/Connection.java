@@ -20,6 +20,11 @@ final class Connection {
 
   /** Returns a client of the members at these endpoints (host:port). */
   static Client to(String... endpoints) throws SSLException {
+    return of("app", endpoints);
+  }
+
+  /** The same, for another user. */
+  static Client of(String user, String... endpoints) throws SSLException {
     String scheme = System.getenv("SCHEME");
     ClientBuilder builder = Client.builder()
         .endpoints(Stream.of(endpoints).map(e -> scheme + "://" + e).toArray(String[]::new));
@@ -29,7 +34,7 @@ final class Connection {
           .keyManager(new File(System.getenv("CERT")), new File(System.getenv("KEY")))
           .build());
     }
-    if (System.getenv("PASSWORD") != null) return as("app", builder);
+    if (System.getenv("PASSWORD") != null) return as(user, builder);
     return builder.build();
   }
 
