@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: "The memory for {{ $labels.use }} on {{ $labels.instance }} is nearly used up."
       - alert: DatumDescriptorsNearlyUsed
-        expr: process_open_fds{job="datum"} / process_max_fds{job="datum"} > 0.7
+        expr: process_open_fds{job="datum"} / process_max_fds{job="datum"} > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
 )
 
@@ -285,4 +286,30 @@ func TestAlertsOfAFullStore(t *testing.T) {
 	}
 	expectBoth(t, Record(t, cluster.Members),
 		[]string{"DatumAlarmRaised", "DatumQuotaNearlyUsed"}, []string{"etcdDatabaseQuotaLowSpace"})
+}
+
+func TestAlertsOfAFullDisk(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("this test needs root, because it mounts a disk")
+	}
+	disk, err := fault.NewDisk("alerts", 1024)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	cluster, err := launcher.StartWith(launcher.Options{Members: 1,
+		Binary: os.Getenv(launcher.ServerVariable), Places: []launcher.Place{{Directory: disk.Path}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	if err := disk.Fill(1 << 20); err != nil {
+		t.Fatal(err)
+	}
+	until := time.Now().Add(time.Minute)
+	for !strings.Contains(page(cluster.Member(0)), `alarm_type="NOSPACE"`) && time.Now().Before(until) {
+		time.Sleep(readInterval)
+	}
+	// etcd has no rule for the disk.
+	expectBoth(t, Record(t, cluster.Members), []string{"DatumAlarmRaised"}, nil)
 }
