@@ -237,7 +237,8 @@ def main():
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(1))
     print(f"{options.clients} calls in flight on {options.connections} connections to all "
-          f"members, {options.keys} keys of {options.key_size} B, values of "
+          f"members, {options.keys} keys of {options.key_size} B, "
+          f"{'random' if options.random_values else 'compressible'} values of "
           f"{options.value_size} B, {options.seconds:g} s each after 0.5 s of warm-up, "
           f"{options.rounds} round(s)")
     print_header()
@@ -253,11 +254,12 @@ def main():
         print(json.dumps({
             "at": int(time.time()), "cores": os.cpu_count(),
             "options": {name: getattr(options, name) for name in (
-                "clients", "connections", "key_size", "value_size", "keys", "seconds", "rounds")},
+                "clients", "connections", "key_size", "value_size", "random_values", "keys",
+                "seconds", "rounds")},
             "rounds": {size: [[{"server": name, **leg} for name, leg in legs] for legs in list_]
                        for size, list_ in rounds.items()},
             "ratios": ratios}))
-    return 0
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

@@ -17,15 +17,16 @@ const (
 	keyMeasured = "measured"
 )
 
+var manyValue = string(bytes.Repeat([]byte("v"), 256))
+
 // fillInTxns puts keys of 256 bytes. Their names are "many/" and a number.
 func fillInTxns(ctx context.Context, client *clientv3.Client, keys int) error {
-	value := string(bytes.Repeat([]byte("v"), 256))
 	const clients = 16
 	return together(clients, func(i int) error {
 		for first := i * keysInTxn; first < keys; first += clients * keysInTxn {
 			puts := make([]clientv3.Op, 0, keysInTxn)
 			for key := first; key < min(keys, first+keysInTxn); key++ {
-				puts = append(puts, clientv3.OpPut(nameOf(key), value))
+				puts = append(puts, clientv3.OpPut(nameOf(key), manyValue))
 			}
 			if _, err := client.Txn(ctx).Then(puts...).Commit(); err != nil {
 				return err
@@ -37,12 +38,12 @@ func fillInTxns(ctx context.Context, client *clientv3.Client, keys int) error {
 
 func nameOf(key int) string { return fmt.Sprintf("many/%09d", key) }
 
-// change puts one key again and again.
-func change(ctx context.Context, client *clientv3.Client, key string, times int) error {
+// change puts a key again and again. `key` chooses it each time.
+func change(ctx context.Context, client *clientv3.Client, key func() string, times int) error {
 	const clients = 64
 	return together(clients, func(int) error {
 		for range times / clients {
-			if _, err := client.Put(ctx, key, "v"); err != nil {
+			if _, err := client.Put(ctx, key(), manyValue); err != nil {
 				return err
 			}
 		}
@@ -122,7 +123,7 @@ func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, err
 		return nil, err
 	}
 	defer client.Close()
-	keys, versions := scale.of(10_000_000), scale.of(100_000)
+	keys, changes := scale.of(10_000_000), scale.of(100_000)
 	began := time.Now()
 	if err := fillInTxns(ctx, client, keys); err != nil {
 		return nil, err
@@ -133,7 +134,7 @@ func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, err
 	if err != nil {
 		return nil, err
 	}
-	if err := change(ctx, client, keyMeasured, versions); err != nil {
+	if err := change(ctx, client, func() string { return nameOf(rand.IntN(keys)) }, changes); err != nil {
 		return nil, err
 	}
 	then := clientv3.WithRev(first.Header.Revision)
@@ -141,7 +142,7 @@ func runManyKeys(ctx context.Context, server Server, scale Scale) ([]Figure, err
 	if figures = append(figures, more...); err != nil {
 		return figures, err
 	}
-	if err := change(ctx, client, keyMeasured, 9*versions); err != nil {
+	if err := change(ctx, client, func() string { return keyMeasured }, scale.of(1_000_000)); err != nil {
 		return figures, err
 	}
 	more, err = timesOf([]request{{oldestVersion, firstVersion(ctx, client, then)}})

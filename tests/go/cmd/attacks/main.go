@@ -17,7 +17,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -142,15 +141,16 @@ func p99During(member *launcher.Member, attack, address string, duration time.Du
 	return latencies[len(latencies)*99/100], strings.TrimSpace(done.String()), nil
 }
 
-func residentMiB(member *launcher.Member) float64 {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", member.Pid()))
-	fields := strings.Fields(string(status))
-	if err != nil || len(fields) < 2 {
-		return 0
-	}
-	pages, _ := strconv.ParseFloat(fields[1], 64)
-	return pages * float64(os.Getpagesize()) / (1 << 20)
+// memoryMiB returns a field of /proc/PID/status.
+func memoryMiB(member *launcher.Member, field string) float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", member.Pid()))
+	_, rest, _ := strings.Cut(string(status), field+":")
+	var kib float64
+	_, _ = fmt.Sscan(rest, &kib)
+	return kib / 1024
 }
+
+func residentMiB(member *launcher.Member) float64 { return memoryMiB(member, "VmRSS") }
 
 type target struct {
 	member     *launcher.Member
@@ -252,7 +252,10 @@ func disturb(at target, attack attacks.Attack, duration time.Duration, rounds in
 	}
 	var attacked, controls []time.Duration // the 99th percentile of each round
 	before := residentMiB(at.member)
-	highest := before
+	// This resets the peak of the resident memory (proc(5)).
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", at.member.Pid()), []byte("5"), 0); err != nil {
+		return false, err
+	}
 	for range rounds {
 		sink, end, err := startSink()
 		if err != nil {
@@ -267,14 +270,14 @@ func disturb(at target, attack attacks.Attack, duration time.Duration, rounds in
 		if err != nil {
 			return false, err
 		}
-		highest = max(highest, residentMiB(at.member))
 		attacked, controls = append(attacked, during), append(controls, control)
 		fmt.Printf("  p99 %8.2f ms, on a discarding socket %8.2f ms; done: %s; memory %.0f MiB\n",
 			during.Seconds()*1e3, control.Seconds()*1e3, done, residentMiB(at.member))
 	}
 	ratio := float64(median(attacked)) / float64(median(controls))
-	growth := highest - before
-	fmt.Printf("  median: p99 %.2f ms, ratio %.2f\n", median(attacked).Seconds()*1e3, ratio)
+	growth := memoryMiB(at.member, "VmHWM") - before
+	fmt.Printf("  median: p99 %.2f ms, ratio %.2f; memory grew by at most %.0f MiB\n",
+		median(attacked).Seconds()*1e3, ratio, growth)
 	broken := ratio > p99RatioMax || growth > growthMaxMiB
 	if broken {
 		fmt.Printf("  failed: ratio %.2f (limit %d), memory grew by %.0f MiB (limit %d)\n", ratio, p99RatioMax, growth, growthMaxMiB)
