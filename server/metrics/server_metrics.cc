@@ -188,9 +188,9 @@ void ServerMetrics::WriteCache(MetricsPage* page) const {
   }
   const store::DatumCache::Uses uses =
       machine == nullptr ? store::DatumCache::Uses() : machine->cache_uses();
-  page->Counter("datum_cache_hits_total", "Reads of one key that the cache has answered.")
+  page->Counter("datum_cache_hits_total", "Lookups of gets and puts that the cache has answered.")
       .Add(static_cast<double>(uses.hits));
-  page->Counter("datum_cache_misses_total", "Reads of one key that were not in the cache.")
+  page->Counter("datum_cache_misses_total", "Lookups of gets and puts that were not in the cache.")
       .Add(static_cast<double>(uses.misses));
 }
 
