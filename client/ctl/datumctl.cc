@@ -25,7 +25,7 @@ namespace client {
 namespace {
 
 // etcd's version numbers of the API that datumctl uses.
-constexpr std::string_view kVersion = "3.7.1";
+constexpr std::string_view kVersion = "3.7.4";
 constexpr std::string_view kApiVersion = "3.7";
 
 std::string ReadStdin() {

@@ -21,7 +21,7 @@
 namespace server {
 
 // The version of etcd's API that Datum reports. Clients read it to decide which features to use.
-inline constexpr char kApiVersion[] = "3.7.1";
+inline constexpr char kApiVersion[] = "3.7.4";
 inline constexpr char kClusterVersion[] = "3.7";
 inline constexpr char kDatumVersion[] = "0.1.0";
 

@@ -64,7 +64,7 @@ TEST_F(ServicesTest, StatusReportsTheConditionOfTheMember) {
   auto status =
       Ask<etcdserverpb::StatusResponse>("Maintenance/Status", etcdserverpb::StatusRequest());
   ASSERT_TRUE(status.ok()) << status.status();
-  EXPECT_EQ(status->version(), "3.7.1");
+  EXPECT_EQ(status->version(), "3.7.4");
   EXPECT_EQ(status->header().cluster_id(), 11u);
   EXPECT_EQ(status->header().member_id(), 22u);
   EXPECT_EQ(status->header().revision(), 5);
