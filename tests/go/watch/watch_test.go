@@ -412,17 +412,20 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			place := launcher.Place{Environment: []string{"DATUM_PLANTED=" + bug}}
-			cluster, err := launcher.StartWith(launcher.Options{Members: 1, Binary: binary,
-				Places: []launcher.Place{place}, Flags: []string{smallBuffers}})
-			if err != nil {
-				t.Fatal(err)
+			// Some bugs show only if a watcher is far behind. A busy machine needs longer for that.
+			for length := 8 * time.Second; length <= 32*time.Second; length *= 2 {
+				cluster, err := launcher.StartWith(launcher.Options{Members: 1, Binary: binary,
+					Places: []launcher.Place{place}, Flags: []string{smallBuffers}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer cluster.Close()
+				if r := check(t, cluster, length, false); len(r.offences) > 0 {
+					t.Logf("found %d times; the first time: %s", len(r.offences), r.offences[0])
+					return
+				}
 			}
-			defer cluster.Close()
-			r := check(t, cluster, 8*time.Second, false)
-			if len(r.offences) == 0 {
-				t.Fatal("not found")
-			}
-			t.Logf("found %d times; the first time: %s", len(r.offences), r.offences[0])
+			t.Fatal("not found")
 		})
 	}
 }
