@@ -125,3 +125,17 @@ tests:
         exp_alerts:
           - exp_labels: {job: datum, instance: n1, severity: warning}
             exp_annotations: {summary: "A certificate of n1 expires in 1d 0h 0m 0s."}
+
+  # A member refuses clients when 60 % of its descriptors are open. The alert must come before that.
+  - interval: 1m
+    input_series:
+      - series: process_open_fds{job="datum", instance="n1"}
+        values: 55x20
+      - series: process_max_fds{job="datum", instance="n1"}
+        values: 100x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumDescriptorsNearlyUsed
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, severity: warning}
+            exp_annotations: {summary: "n1 will soon refuse new connections. Raise LimitNOFILE."}

@@ -7,5 +7,5 @@ require (
 	go.etcd.io/etcd/etcdutl/v3 v3.7.4
 	go.etcd.io/etcd/server/v3 v3.7.4
 	go.etcd.io/etcd/tests/v3 v3.7.4
-	go.etcd.io/etcd/v3 v3.7.1
+	go.etcd.io/etcd/v3 v3.7.1 // only for tools/benchmark; the proxy may lack newer versions
 )
