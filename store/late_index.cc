@@ -10,6 +10,7 @@
 #include "base/canary.h"
 #include "base/prefetch.h"
 #include "base/status.h"
+#include "store/change_packs.h"
 #include "store/datum.h"
 #include "store/engine/overlay_cursor.h"
 #include "store/keys.h"
@@ -69,11 +70,11 @@ absl::StatusOr<bool> IndexView::Get(Family family, std::string_view key, OnValue
   if (IsIndex(family)) {
     if (const std::optional<bool> found = GetRecent(family, key, on_value)) return *found;
   }
-  return base_->Get(family, key, on_value);
+  return GetUnpacked(*base_, family, key, on_value);
 }
 
 std::unique_ptr<Cursor> IndexView::NewCursor(Family family, std::string_view upper_bound) const {
-  std::unique_ptr<Cursor> cursor = base_->NewCursor(family, upper_bound);
+  std::unique_ptr<Cursor> cursor = NewUnpackingCursor(*base_, family, upper_bound);
   if (!IsIndex(family)) return cursor;
   for (const RecentKeys* layer : {layers_.settling.get(), layers_.newest.get()}) {
     if (layer == nullptr || layer->empty()) continue;
@@ -134,7 +135,7 @@ absl::StatusOr<std::unique_ptr<LateIndex>> LateIndex::Open(std::unique_ptr<Engin
 }
 
 absl::Status LateIndex::ReadBack(int64_t settled) {
-  const std::unique_ptr<Cursor> changes = base_->NewCursor(Family::kRevision, {});
+  const std::unique_ptr<Cursor> changes = NewCursor(Family::kRevision, {});
   for (changes->Seek(RevisionKey({settled + 1, 0})); changes->Valid(); changes->Next()) {
     ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
     if (change.kind == ChangeKind::kPut) {
@@ -154,17 +155,23 @@ IndexView::Layers LateIndex::layers() const {
 
 void LateIndex::Write(std::span<const WriteOperation> operations) {
   std::vector<WriteOperation> direct;
-  direct.reserve(operations.size());
+  std::vector<WriteOperation> changes;
+  changes.reserve(operations.size());
   int64_t revision = 0;
   for (const WriteOperation& operation : operations) {
     if (operation.family == Family::kDatum) {
       if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
       cache_.Update(operation.key, operation.value, revision);
     }
-    if (IsIndex(operation.family)) continue;
-    direct.push_back(operation);
-    if (operation.family == Family::kRevision) revision = DecodeRevision(operation.key.data()).main;
+    if (operation.family == Family::kRevision) {
+      revision = DecodeRevision(operation.key.data()).main;
+      changes.push_back(operation);
+    } else if (!IsIndex(operation.family)) {
+      direct.push_back(operation);
+    }
   }
+  Arena packs;
+  PackChanges(changes, &packs, &direct);
   base_->Write(direct);
   if (revision == 0) return;
   size_t recent_bytes = 0;
@@ -217,12 +224,12 @@ std::shared_ptr<const IndexView> LateIndex::NewIndexView() const {
 }
 
 absl::StatusOr<bool> LateIndex::Get(Family family, std::string_view key, OnValue on_value) const {
-  if (!IsIndex(family)) return base_->Get(family, key, on_value);
+  if (!IsIndex(family)) return GetUnpacked(*base_, family, key, on_value);
   return NewIndexView()->Get(family, key, on_value);
 }
 
 std::unique_ptr<Cursor> LateIndex::NewCursor(Family family, std::string_view upper_bound) const {
-  if (!IsIndex(family)) return base_->NewCursor(family, upper_bound);
+  if (!IsIndex(family)) return NewUnpackingCursor(*base_, family, upper_bound);
   return std::make_unique<ViewCursor>(NewIndexView(), family, upper_bound);
 }
 
