@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -42,6 +43,13 @@ class PosixFile final : public File {
 
   absl::Status Sync() override {
     return fdatasync(descriptor_) == 0 ? absl::OkStatus() : ErrnoStatus("fdatasync", path_);
+  }
+
+  void Reserve(uint64_t bytes) override {
+    if (fallocate(descriptor_, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes)) == 0) return;
+    // A call that fails may have taken the last free blocks of the disk. This gives them back.
+    const absl::StatusOr<uint64_t> size = Size();
+    if (size.ok()) std::ignore = ftruncate(descriptor_, static_cast<off_t>(*size));
   }
 
   absl::StatusOr<std::string> ReadAt(uint64_t offset, size_t length) const override {

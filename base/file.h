@@ -31,6 +31,10 @@ class File {
   // sync may succeed although the data is lost.
   virtual absl::Status Sync() = 0;
 
+  // Tries to set disk space aside, so that the file can grow to `bytes` even if the disk fills up.
+  // Takes all of that space or none. The file's size does not change.
+  virtual void Reserve(uint64_t bytes) {}
+
   // Returns `length` bytes from `offset`, or fewer at the end of the file.
   virtual absl::StatusOr<std::string> ReadAt(uint64_t offset, size_t length) const = 0;
 

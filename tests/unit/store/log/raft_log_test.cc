@@ -2,6 +2,8 @@
 
 #include "store/log/raft_log.h"
 
+#include <sys/stat.h>
+
 #include <string>
 #include <vector>
 
@@ -31,6 +33,18 @@ TEST_F(RaftLogTest, KeepsSyncedEntriesAcrossAPowerFailure) {
   EXPECT_EQ(contents_.tail[0]->publish_id, raft::PublishId(20));
   EXPECT_EQ(contents_.tail[0]->origin, raft::NodeId(7));
   EXPECT_EQ(ReadAll(1), "1/1=a 1/2=b 3/3=c ");
+}
+
+TEST(RaftLogOnDiskTest, ASegmentWithoutASpareHasItsDiskSpaceFromTheStart) {
+  base::PosixFileSystem files;
+  RaftLogOptions options;
+  options.directory = std::string(std::getenv("TEST_TMPDIR")) + "/log";
+  options.segment_bytes = 1 << 20;
+  RaftLogContents contents;
+  RaftLog::Open(&files, options, &contents).value()->Restart({Term(1), Index(5)});
+  struct stat segment = {};
+  ASSERT_EQ(stat((options.directory + "/0000000000000002.log").c_str(), &segment), 0);
+  EXPECT_GE(segment.st_blocks * 512, 1 << 20);
 }
 
 TEST_F(RaftLogTest, CutsUnsyncedEntries) {
