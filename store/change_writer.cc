@@ -11,15 +11,14 @@ namespace store {
 absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prior* prior) const {
   absl::Status decoded;
   auto found = pending_->Get(Family::kDatum, key, [&](std::string_view bytes) {
-    auto datum = DecodeDatum(bytes);
-    decoded = datum.status();
-    if (!datum.ok()) return;
-    if (!want_value && datum->mod_revision.main > numbers_->compact_revision) {
-      bytes.remove_suffix(datum->value.size());
+    decoded = DecodeDatum(bytes, &prior->datum);
+    if (!decoded.ok()) return;
+    prior->value_bytes = prior->datum.value.size();
+    if (!want_value && prior->datum.mod_revision.main > numbers_->compact_revision) {
+      bytes.remove_suffix(prior->value_bytes);
     }
     prior->bytes.assign(bytes);
-    prior->datum = *DecodeDatum(prior->bytes);
-    prior->value_bytes = datum->value.size();
+    decoded = DecodeDatum(prior->bytes, &prior->datum);
   });
   if (!found.ok()) return found.status();
   RETURN_IF_ERROR(decoded);

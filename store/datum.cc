@@ -91,8 +91,16 @@ void EncodeDatum(char* out, const Datum& datum) {
 }
 
 absl::StatusOr<Datum> DecodeDatum(std::string_view bytes) {
-  if (bytes.size() < kDatumHeadBytes) return absl::DataLossError("a datum's record is too short");
   Datum datum;
+  const absl::Status status = DecodeDatum(bytes, &datum);
+  if (!status.ok()) return status;
+  return datum;
+}
+
+absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
+  if (bytes.size() < kDatumHeadBytes) return absl::DataLossError("a datum's record is too short");
+  Datum& datum = *decoded;
+  datum.origin = {};
   datum.create_revision = static_cast<int64_t>(DecodeFixed64(bytes.data()));
   datum.mod_revision = DecodeRevision(bytes.data() + 8);
   const uint64_t links_and_timestamp = DecodeFixed64(bytes.data() + kLinkCountAt);
@@ -116,7 +124,7 @@ absl::StatusOr<Datum> DecodeDatum(std::string_view bytes) {
     bytes.remove_prefix(kOriginHeadBytes + datum.origin.user.size());
   }
   datum.value = bytes;
-  return datum;
+  return absl::OkStatus();
 }
 
 size_t EncodedChangeBytes(const Change& change) {
@@ -160,9 +168,8 @@ absl::StatusOr<Change> DecodeChange(std::string_view bytes) {
     if (!bytes.empty()) return absl::DataLossError("a delete's record has a datum");
     return change;
   }
-  auto datum = DecodeDatum(bytes);
-  if (!datum.ok()) return datum.status();
-  change.datum = *datum;
+  const absl::Status status = DecodeDatum(bytes, &change.datum);
+  if (!status.ok()) return status;
   return change;
 }
 

@@ -63,6 +63,8 @@ Revision LinkAfter(const Datum& datum, int64_t at);
 // Requires: EncodedDatumBytes(datum) bytes at `out`.
 void EncodeDatum(char* out, const Datum& datum);
 absl::StatusOr<Datum> DecodeDatum(std::string_view bytes);
+// The same without a copy of the result, which costs as much as the decoding.
+absl::Status DecodeDatum(std::string_view bytes, Datum* decoded);
 
 enum class ChangeKind : uint8_t { kPut = 0, kDelete = 1 };
 

@@ -2,7 +2,8 @@
 
 #include "store/kv_machine.h"
 
-#include <limits>
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,8 +11,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "google/protobuf/io/coded_stream.h"
-#include "store/command.h"
+#include "store/command_decoder.h"
 #include "store/engine/memory_engine.h"
 #include "store/errors.h"
 #include "store/key_space.h"
@@ -54,32 +54,17 @@ absl::StatusOr<AppliedRecord> DecodeFound(absl::FunctionRef<absl::StatusOr<bool>
   return numbers;
 }
 
-bool DecodeCommand(std::string_view bytes, etcdserverpb::InternalRaftRequest* request) {
-  if (bytes.size() > std::numeric_limits<int32_t>::max()) return false;
-  google::protobuf::io::CodedInputStream stream(reinterpret_cast<const uint8_t*>(bytes.data()),
-                                                static_cast<int>(bytes.size()));
-  stream.SetRecursionLimit(kCommandNestingMax);
-  return request->ParseFromCodedStream(&stream) && stream.ConsumedEntireMessage();
-}
+// Datums are prefetched for this many entries at a time. With more, the CPU would forget their
+// pages before they are used.
+constexpr size_t kPrefetchedEntries = 16;
 
-// The keys of the commands that are plain puts. It is only a hint, and validates nothing.
-std::vector<std::string_view> KeysOfPuts(std::span<const raft::ApplyItem> items) {
-  std::vector<std::string_view> keys;
-  keys.reserve(items.size());
-  for (const raft::ApplyItem& item : items) {
-    const std::string_view command = item.entry->command;
-    google::protobuf::io::CodedInputStream stream(reinterpret_cast<const uint8_t*>(command.data()),
-                                                  static_cast<int>(command.size()));
-    uint32_t length = 0;
-    const auto enters = [&](uint32_t field) {
-      return stream.ReadTag() >> 3 == field && stream.ReadVarint32(&length);
-    };
-    if (enters(etcdserverpb::InternalRaftRequest::kPutFieldNumber) &&
-        enters(etcdserverpb::PutRequest::kKeyFieldNumber)) {
-      keys.push_back(command.substr(static_cast<size_t>(stream.CurrentPosition()), length));
-    }
+void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
+  std::array<std::string_view, kPrefetchedEntries> keys;
+  size_t count = 0;
+  for (const raft::ApplyItem& item : items.first(std::min(items.size(), keys.size()))) {
+    if (const auto key = KeyOfPut(item.entry->command)) keys[count++] = *key;
   }
-  return keys;
+  cache->Prefetch({keys.data(), count});
 }
 
 // True if the writes to this family are part of the state hash. These are equal on all members. The
@@ -126,7 +111,7 @@ struct KvMachine::Workbench {
   PendingWrites pending;
   RequestApplier requests;
   MembershipApplier memberships;
-  etcdserverpb::InternalRaftRequest request;
+  CommandDecoder commands;
 };
 
 KvMachine::KvMachine(const KvMachineOptions& options) : options_(options) {}
@@ -257,8 +242,9 @@ void KvMachine::Apply(std::span<const raft::ApplyItem> items,
 bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
                            std::vector<raft::ApplyResult>* results) {
   AppliedRecord& numbers = bench_->numbers;
-  bench_->backing->engine->cache()->Prefetch(KeysOfPuts(items));
+  LateIndex* const engine = bench_->backing->engine.get();
   for (size_t i = 0; i < items.size(); ++i) {
+    if (i % kPrefetchedEntries == 0) PrefetchDatums(items.subspan(i), engine->cache());
     const raft::Entry& entry = *items[i].entry;
     CHECK_EQ(entry.index, numbers.applied.index + 1) << "entries must come without gaps";
     raft::ApplyResult& result = (*results)[i];
@@ -274,6 +260,7 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
       }
       result.response.clear();
     }
+    engine->UpdateCache(bench_->pending.operations().subspan(first_operation));
     numbers.applied = entry.position();
     ChainHash(entry, result.status, first_operation);
   }
@@ -290,15 +277,15 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, std::string* res
     case raft::EntryKind::kCommand:
       break;
   }
-  etcdserverpb::InternalRaftRequest& request = bench_->request;
-  if (!DecodeCommand(entry.command, &request)) {
+  const etcdserverpb::InternalRaftRequest* const request = bench_->commands.Decode(entry.command);
+  if (request == nullptr) {
     LOG(ERROR) << "entry ignored position=" << entry.position() << " cause=\"it holds no request\"";
     return ErrorStatus(Error::kUndecodable);
   }
-  if (request.has_cluster_member_attr_set()) {
-    return bench_->memberships.Publish(request.cluster_member_attr_set());
+  if (request->has_cluster_member_attr_set()) {
+    return bench_->memberships.Publish(request->cluster_member_attr_set());
   }
-  return bench_->requests.Apply(request, entry.term, response);
+  return bench_->requests.Apply(*request, entry.term, response);
 }
 
 void KvMachine::ChainHash(const raft::Entry& entry, const absl::Status& result,

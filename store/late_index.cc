@@ -18,13 +18,9 @@
 namespace store {
 namespace {
 
-// Settle writes up to this many keys at a time, and up to about this size, so that the apply thread
-// never waits long for the engine.
-constexpr size_t kKeysPerWrite = 256;
-constexpr size_t kBytesPerWrite = 1 << 20;
 // Sorted keys are scattered in memory, so Settle prefetches them. A key's first version follows it.
 constexpr size_t kKeysAhead = 8;
-constexpr size_t kKeyBytes = 448;
+constexpr size_t kKeyBytes = 128;
 // If the recent keys have grown to this many times their limit, the writer settles them itself.
 constexpr size_t kOverdue = 4;
 
@@ -153,16 +149,22 @@ IndexView::Layers LateIndex::layers() const {
   return layers_;
 }
 
+void LateIndex::UpdateCache(std::span<const WriteOperation> operations) {
+  int64_t revision = 0;
+  for (const WriteOperation& operation : operations) {
+    if (operation.family == Family::kRevision) revision = DecodeRevision(operation.key.data()).main;
+    if (operation.family != Family::kDatum) continue;
+    if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
+    cache_.Update(operation.key, operation.value, revision);
+  }
+}
+
 void LateIndex::Write(std::span<const WriteOperation> operations) {
   std::vector<WriteOperation> direct;
   std::vector<WriteOperation> changes;
   changes.reserve(operations.size());
   int64_t revision = 0;
   for (const WriteOperation& operation : operations) {
-    if (operation.family == Family::kDatum) {
-      if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
-      cache_.Update(operation.key, operation.value, revision);
-    }
     if (operation.family == Family::kRevision) {
       revision = DecodeRevision(operation.key.data()).main;
       changes.push_back(operation);
@@ -265,10 +267,11 @@ void LateIndex::WriteSettled(int64_t revision) {
 }
 
 void LateIndex::WriteKeys(const RecentKeys& keys) {
-  std::vector<WriteOperation> operations;
-  size_t keys_in_write = 0;
-  size_t bytes_in_write = 0;
   const std::vector<const RecentKeys::Key*> in_order = keys.AllInOrder();
+  std::vector<WriteOperation> datums;
+  std::vector<WriteOperation> presence;
+  std::vector<WriteOperation> tombstones;
+  datums.reserve(in_order.size());
   for (size_t i = 0; i < in_order.size(); ++i) {
     if (i + kKeysAhead < in_order.size()) base::Prefetch(in_order[i + kKeysAhead], kKeyBytes);
     const RecentKeys::Key* const key = in_order[i];
@@ -276,23 +279,19 @@ void LateIndex::WriteKeys(const RecentKeys& keys) {
     if (version == nullptr) continue;
     if (version->deleted) {
       if (key->has_datum) {
-        operations.push_back({Family::kDatum, true, key->text, {}});
-        operations.push_back({Family::kPresence, true, key->text, {}});
+        datums.push_back({Family::kDatum, true, key->text, {}});
+        presence.push_back({Family::kPresence, true, key->text, {}});
       }
-      operations.push_back({Family::kDeleted, false, key->text, version->record});
+      tombstones.push_back({Family::kDeleted, false, key->text, version->record});
     } else {
-      operations.push_back({Family::kDatum, false, key->text, version->record});
-      if (!key->has_presence) operations.push_back({Family::kPresence, false, key->text, {}});
-      if (key->has_tombstone) operations.push_back({Family::kDeleted, true, key->text, {}});
-    }
-    bytes_in_write += version->record.size();
-    if (++keys_in_write == kKeysPerWrite || bytes_in_write >= kBytesPerWrite) {
-      base_->Write(operations);
-      operations.clear();
-      keys_in_write = bytes_in_write = 0;
+      datums.push_back({Family::kDatum, false, key->text, version->record});
+      if (!key->has_presence) presence.push_back({Family::kPresence, false, key->text, {}});
+      if (key->has_tombstone) tombstones.push_back({Family::kDeleted, true, key->text, {}});
     }
   }
-  base_->Write(operations);
+  base_->WriteSorted(tombstones);
+  base_->WriteSorted(presence);
+  base_->WriteSorted(datums);
 }
 
 void LateIndex::Flush() {

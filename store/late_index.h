@@ -11,6 +11,8 @@
 // to it, and perhaps some later ones. Open reads the later changes back from `revision`. So a flush
 // may happen at any moment.
 //
+// The engine below also stores changes in packs (change_packs.h). Readers see single changes.
+//
 // Readers get a view, which combines both parts. Threads: Write and NewIndexView from the apply
 // thread, for the index; the rest from any. Errors: those of the engine below.
 
@@ -90,6 +92,10 @@ class LateIndex final : public Engine {
   DatumCache* cache() { return &cache_; }
   KeyCounts* counts() { return &counts_; }
 
+  // Must be called for all changes, in order, before they are written. It is fastest directly after
+  // the replaced datums were read.
+  void UpdateCache(std::span<const WriteOperation> operations);
+
   // Each call of Write has either no changes of keys, or all records of these changes. The
   // record in `revision` is the first one of each change.
   void Write(std::span<const WriteOperation> operations) override;
@@ -144,8 +150,7 @@ class LateIndex final : public Engine {
   KeyCounts counts_;
 };
 
-// Reads a view, and uses the cache for what the view would read from the engine. Threads: those of
-// the view.
+// Reads a view, but looks for datums in the cache first. Threads: those of the view.
 class CachedReader final : public Reader {
  public:
   // What to do with datums that are not in memory.

@@ -2,6 +2,7 @@
 
 #include "store/pending_writes.h"
 
+#include <algorithm>
 #include <string>
 
 #include "store/engine/overlay_cursor.h"
@@ -68,8 +69,14 @@ std::unique_ptr<Cursor> PendingWrites::NewCursor(Family family,
 }
 
 void PendingWrites::Clear() {
+  constexpr size_t kReservedKeysMax = 1024;
   operations_.clear();
-  by_key_ = {};
+  // The next batch is probably as large as this one, so its table need not grow in steps.
+  for (auto& index : by_key_) {
+    const size_t keys = std::min(index.map.size(), kReservedKeysMax);
+    index = {};
+    index.map.reserve(keys);
+  }
   in_order_ = {};
   arena_.Clear();
 }

@@ -42,15 +42,14 @@ void ServerMetrics::OnCommit(std::span<const store::WriteOperation> batch,
   uint64_t puts = 0;
   uint64_t put_bytes = 0;
   uint64_t deletes = 0;
+  store::Datum datum;
   for (const store::WriteOperation& operation : batch) {
-    if (operation.family != store::Family::kRevision || operation.is_delete) continue;
-    const auto change = store::DecodeChange(operation.value);
-    if (!change.ok()) continue;
-    if (change->kind == store::ChangeKind::kDelete) {
+    if (operation.family != store::Family::kDatum) continue;
+    if (operation.is_delete) {
       ++deletes;
-    } else {
+    } else if (store::DecodeDatum(operation.value, &datum).ok()) {
       ++puts;
-      put_bytes += change->key.size() + change->datum.value.size();
+      put_bytes += operation.key.size() + datum.value.size();
     }
   }
   if (puts > 0) puts_.Add(puts);

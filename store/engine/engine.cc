@@ -2,7 +2,24 @@
 
 #include "store/engine/engine.h"
 
+#include <algorithm>
+
 namespace store {
+
+void Engine::WriteSorted(std::span<const WriteOperation> operations) {
+  // Other writers wait for one part.
+  constexpr size_t kPartOperationsMax = 256;
+  constexpr size_t kPartBytesMax = 1 << 20;
+  while (!operations.empty()) {
+    const size_t count_max = std::min(operations.size(), kPartOperationsMax);
+    size_t count = 0;
+    for (size_t bytes = 0; count < count_max && bytes < kPartBytesMax; ++count) {
+      bytes += operations[count].key.size() + operations[count].value.size();
+    }
+    Write(operations.first(count));
+    operations = operations.subspan(count);
+  }
+}
 
 const char* FamilyName(Family family) {
   switch (family) {

@@ -93,6 +93,11 @@ class Engine : public Reader {
   // if the engine is damaged.
   virtual void Write(std::span<const WriteOperation> operations) = 0;
 
+  // Like Write, for very many operations. It is not atomic, and other writers do not wait for its
+  // end. None of the operations becomes durable before all earlier writes are.
+  // Requires: one family, ascending keys, and no other write to that family at the same time.
+  virtual void WriteSorted(std::span<const WriteOperation> operations);
+
   // A view of the present state. Later writes do not change it, but DropKeysBelow and
   // DropValuesBelow may remove records from it. It may outlive the engine object, but not its
   // directory.

@@ -4,13 +4,16 @@
 #include "base/log_values.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <mutex>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/prefetch.h"
 #include "glog/logging.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/compaction_filter.h"
@@ -20,6 +23,7 @@
 #include "rocksdb/listener.h"
 #include "rocksdb/options.h"
 #include "rocksdb/rate_limiter.h"
+#include "rocksdb/sst_file_writer.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/utilities/table_properties_collectors.h"
@@ -34,6 +38,9 @@ constexpr int kCheckpointTries = 5;
 // The age at which a file is compacted in any case. This removes its dropped and deleted records.
 constexpr uint64_t kCompactionPeriodSeconds = 6 * 3600;
 constexpr size_t kManyDeletes = 4096;
+// Sorted records are scattered in memory, so they are prefetched.
+constexpr size_t kRecordsAhead = 8;
+constexpr size_t kPrefetchedBytesMax = 512;
 
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ViewOf(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -209,8 +216,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   // There is only one writer. This makes a record cost 0.43 us instead of 0.64 us.
   database_options.allow_concurrent_memtable_write = false;
   database_options.enable_write_thread_adaptive_yield = false;
-  // Nothing is ingested. But without this option, RocksDB rewrites each file of the last level when
-  // a view is released, only to set its sequence numbers to zero.
+  // Nothing is ingested behind. But without this option, RocksDB rewrites each file of the last
+  // level when a view is released, only to set its sequence numbers to zero.
   static_assert(ROCKSDB_MAJOR == 7, "later versions may keep tombstones with this option");
   database_options.allow_ingest_behind = true;
   database_options.max_open_files = -1;
@@ -227,6 +234,24 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   database_options.keep_log_file_num = 3;
   database_options.info_log_level = rocksdb::WARN_LEVEL;
   return database_options;
+}
+
+rocksdb::Status WriteFile(const rocksdb::Options& options, const std::string& path,
+                          std::span<const WriteOperation> operations) {
+  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, /*column_family=*/nullptr,
+                                /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
+  rocksdb::Status status = writer.Open(path);
+  for (size_t i = 0; i < operations.size() && status.ok(); ++i) {
+    if (i + kRecordsAhead < operations.size()) {
+      const WriteOperation& ahead = operations[i + kRecordsAhead];
+      base::Prefetch(ahead.key.data());
+      base::Prefetch(ahead.value.data(), std::min(ahead.value.size(), kPrefetchedBytesMax));
+    }
+    const WriteOperation& operation = operations[i];
+    status = operation.is_delete ? writer.Delete(SliceOf(operation.key))
+                                 : writer.Put(SliceOf(operation.key), SliceOf(operation.value));
+  }
+  return status.ok() ? writer.Finish() : status;
 }
 
 class RocksCursor final : public Cursor {
@@ -290,6 +315,8 @@ class RocksEngine::Database {
           damage ? absl::StatusCode::kDataLoss : StatusOf(status).code(),
           absl::StrCat("cannot open the state in ", options.directory, ": ", status.ToString()));
     }
+    database->ingested_records_min_ = options.ingested_records_min;
+    unlink(database->IngestedPath().c_str());
     return database;
   }
 
@@ -316,7 +343,36 @@ class RocksEngine::Database {
     return db_->Flush(flush_options, handles_);
   }
 
+  bool ShouldIngest(std::span<const WriteOperation> operations) const {
+    if (operations.empty() || operations.front().family != Family::kDatum) return false;
+    // The deletes in an ingested file would not start a compaction.
+    const size_t deletes = std::count_if(operations.begin(), operations.end(),
+                                         [](const auto& operation) { return operation.is_delete; });
+    return operations.size() >= ingested_records_min_ && deletes < kManyDeletes;
+  }
+
+  // See docs/adr/0010.
+  rocksdb::Status Ingest(std::span<const WriteOperation> datums) {
+    const std::string path = IngestedPath();
+    // A file with this name can be a hard link to a live file, so it must not be overwritten.
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) return rocksdb::Status::IOError(path);
+    rocksdb::Status status = WriteFile(db_->GetOptions(handle(Family::kDatum)), path, datums);
+    // An ingested file is durable at once, so all earlier writes must be durable first.
+    if (status.ok()) status = FlushAll();
+    rocksdb::IngestExternalFileOptions options;
+    options.move_files = true;
+    options.write_global_seqno = false;
+    // RocksDB's own flush could leave out a family (facebook/rocksdb#11148).
+    options.allow_blocking_flush = false;
+    if (status.ok()) status = db_->IngestExternalFile(handle(Family::kDatum), {path}, options);
+    unlink(path.c_str());
+    return status;
+  }
+
  private:
+  std::string IngestedPath() const { return db_->GetName() + "/ingesting"; }
+
+  size_t ingested_records_min_ = 0;
   const std::shared_ptr<DamageNote> note_ = std::make_shared<DamageNote>();
   std::unique_ptr<rocksdb::DB> db_;
   // The index is the family number. The default family is the last one.
@@ -391,6 +447,17 @@ void RocksEngine::Write(std::span<const WriteOperation> operations) {
   write_options.disableWAL = true;
   status = database_->db()->Write(write_options, &batch);
   database_->note().Take("a write to the state", status);
+}
+
+void RocksEngine::WriteSorted(std::span<const WriteOperation> operations) {
+  if (damage().ok() && database_->ShouldIngest(operations)) {
+    const rocksdb::Status status = database_->Ingest(operations);
+    if (status.ok()) return;
+    LOG_IF(WARNING, !status.IsShutdownInProgress())
+        << "file of datums not added error=" << base::Quoted(status.ToString())
+        << " action=\"uses the write buffer\"";
+  }
+  Engine::WriteSorted(operations);
 }
 
 std::shared_ptr<const Reader> RocksEngine::NewView() const {

@@ -34,6 +34,8 @@ struct RocksOptions {
   size_t write_buffers_bytes = 256 << 20;
   // The limit for the write buffer of one family. Reaching it flushes all families.
   size_t family_write_buffer_bytes = 64 << 20;
+  // From this many datums on, WriteSorted makes a file itself and bypasses the write buffer.
+  size_t ingested_records_min = 16 << 10;
   // RocksDB's own threads for flushes and compactions.
   int background_jobs = 2;
   // A limit on what RocksDB writes in flushes and compactions. 0: no limit.
@@ -52,6 +54,7 @@ class RocksEngine final : public Engine {
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override;
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override;
   void Write(std::span<const WriteOperation> operations) override;
+  void WriteSorted(std::span<const WriteOperation> operations) override;
   std::shared_ptr<const Reader> NewView() const override;
   void Flush() override;
   absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,

@@ -103,6 +103,7 @@ class RocksGround final : public Ground {
     RocksOptions options;
     options.directory = directory_;
     options.family_write_buffer_bytes = 64 << 10;
+    options.ingested_records_min = 3;
     auto engine = RocksEngine::Open(options);
     EXPECT_TRUE(engine.ok()) << engine.status();
     return *std::move(engine);
@@ -128,7 +129,10 @@ class RandomHistory {
  private:
   void Step() {
     const uint64_t what = random_.Below(100);
-    if (what < 60) {
+    if (what < 2) {
+      // These changes are stored in packs.
+      ApplyNew(40, /*only_puts=*/true);
+    } else if (what < 60) {
       ApplyNew(1 + random_.Below(6));
     } else if (what < 80) {
       auto more = machine_->CompactStep(1 + random_.Below(8));
@@ -155,13 +159,14 @@ class RandomHistory {
     machine_ = *std::move(machine);
   }
 
-  void ApplyNew(uint64_t count) {
+  void ApplyNew(uint64_t count, bool only_puts = false) {
     std::vector<raft::ApplyItem> items;
     for (uint64_t i = 0; i < count; ++i) {
       auto entry = std::make_shared<raft::Entry>();
       entry->index = raft::Index(log_.size() + 1);
       entry->term = raft::Term(3);
-      const InternalRaftRequest request = RandomRequest();
+      InternalRaftRequest request = only_puts ? InternalRaftRequest() : RandomRequest();
+      if (only_puts) request.mutable_put()->set_key(RandomKey());
       entry->command = request.SerializeAsString();
       log_.push_back(entry);
       refusals_.emplace_back();

@@ -54,6 +54,28 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
   while (engine->EstimateBytes(Family::kDatum, "", "") > 0) std::this_thread::yield();
 }
 
+TEST(RocksEngineTest, ManySortedDatumsAreIngestedAfterAFlush) {
+  const RocksOptions options{.directory = Directory("ingested"), .ingested_records_min = 2};
+  std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
+  Put(engine.get(), Family::kApplied, "position", "1");
+  const WriteOperation datums[] = {{Family::kDatum, false, "a", "1"},
+                                   {Family::kDatum, false, "b", "2"}};
+  engine->WriteSorted(datums);
+  engine.reset();
+  engine = RocksEngine::Open(options).value();
+  EXPECT_EQ(ValueOf(*engine, Family::kDatum, "b"), "2");
+  EXPECT_EQ(ValueOf(*engine, Family::kApplied, "position"), "1");
+}
+
+TEST(RocksEngineTest, SortedDatumsAreWrittenEvenIfTheirFileIsNot) {
+  const RocksOptions options{.directory = Directory("not-ingested"), .ingested_records_min = 1};
+  const std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
+  std::filesystem::create_directory(options.directory + "/ingesting");
+  const WriteOperation datum{Family::kDatum, false, "a", "1"};
+  engine->WriteSorted({&datum, 1});
+  EXPECT_EQ(ValueOf(*engine, Family::kDatum, "a"), "1");
+}
+
 TEST(RocksEngineTest, OnlyFlushedDataSurvivesAClose) {
   const std::string directory = Directory("survive");
   {

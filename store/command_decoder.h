@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// command_decoder.h: decodes the commands of the log.
+//
+// Most commands are a put, followed by its sender and its time. Under load, these trailing fields
+// are often the same as in the previous put. Then only the put is decoded, into memory that is
+// already allocated. The result is always that of protobuf's own parser. Threads: one.
+
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/etcd/raft_internal.pb.h"
+
+namespace store {
+
+class CommandDecoder {
+ public:
+  // Null if `command` is no request. The result is valid until the next call.
+  const etcdserverpb::InternalRaftRequest* Decode(std::string_view command);
+
+ private:
+  bool DecodePut(std::string_view command);
+
+  etcdserverpb::InternalRaftRequest request_;
+  // If set, `request_` consists of a put and of these encoded fields.
+  std::optional<std::string> after_put_;
+};
+
+// The key of a command that begins with a put. It is only a hint, and validates nothing.
+std::optional<std::string_view> KeyOfPut(std::string_view command);
+
+}  // namespace store
