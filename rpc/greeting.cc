@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "base/log_values.h"
 #include "glog/logging.h"
 
 namespace rpc {
@@ -28,9 +29,10 @@ Protocol ProtocolOf(std::string_view first_bytes) {
 }
 
 Greeting::Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket,
-                   base::Duration timeout, Done done)
+                   std::string_view endpoint, base::Duration timeout, Done done)
     : newcomers_(*newcomers),
       socket_(std::move(socket)),
+      endpoint_(endpoint),
       done_(std::move(done)),
       timer_(loop, [this] { End(); }) {
   newcomers_.Watch(socket_->descriptor(), EPOLLIN, this);
@@ -44,8 +46,9 @@ void Greeting::OnReady(uint32_t) {
   if (result.outcome == Socket::Outcome::kClosed) {
     const std::string why = socket_->why_closed();
     if (!why.empty()) {
-      LOG_EVERY_T(WARNING, 1) << "connection refused peer=" << PeerOf(socket_->descriptor())
-                              << " cause=\"" << why << "\"";
+      LOG_EVERY_T(WARNING, 1) << "rejected connection on " << endpoint_
+                              << " endpoint address=" << PeerOf(socket_->descriptor())
+                              << " cause=" << base::Quoted(why);
     }
     return End();
   }

@@ -35,8 +35,9 @@ class Greeting final : public Loop::Participant {
                                   std::string bytes, Protocol protocol)>;
 
   // `done` is called once. The greeting must then be destroyed when the turn is over.
-  Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket, base::Duration timeout,
-           Done done);
+  // `endpoint` names the port in the log, and must outlive the greeting.
+  Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket,
+           std::string_view endpoint, base::Duration timeout, Done done);
 
   // Gives up at once.
   void End() { Finish(Protocol::kNone); }
@@ -47,6 +48,7 @@ class Greeting final : public Loop::Participant {
 
   Newcomers& newcomers_;
   std::unique_ptr<Socket> socket_;
+  const std::string_view endpoint_;
   const Done done_;
   std::string bytes_;
   Loop::Timer timer_;

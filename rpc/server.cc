@@ -141,7 +141,8 @@ class ServerImpl final : public Server {
     const ServerAddress& from = state_.options.addresses[address];
     Count(1);
     on->greetings.Add(std::make_unique<Greeting>(
-        &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.handshake_timeout,
+        &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
+        state_.options.handshake_timeout,
         [this, on, &from](Greeting* greeting, std::unique_ptr<Socket> socket, std::string bytes,
                           Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);

@@ -46,6 +46,8 @@ struct ServerOptions {
   std::vector<ServerAddress> addresses;
   // At most 9 characters. Part of the names of the threads.
   std::string name = "rpc";
+  // Names the port in the log: "client" or "peer".
+  std::string endpoint = "client";
   int loops = 1;
   // If set, the server uses this loop instead of starting its own. It must outlive the server.
   Loop* shared_loop = nullptr;

@@ -40,6 +40,13 @@ std::string Reason() {
   const unsigned long code = ERR_peek_last_error();  // NOLINT: OpenSSL's type
   const char* const reason = ERR_reason_error_string(code);
   ERR_clear_error();
+  // OpenSSL's text for an alert ("sslv3 alert ...") does not say that the other side sent it.
+  const int alert = ERR_GET_REASON(code) - SSL_AD_REASON_OFFSET;
+  if (ERR_GET_LIB(code) == ERR_LIB_SSL && alert >= 0 && alert <= UINT8_MAX && reason != nullptr) {
+    constexpr std::string_view kAlert = " alert ";
+    const char* const found = std::strstr(reason, kAlert.data());
+    return absl::StrCat("remote error: tls: ", found == nullptr ? reason : found + kAlert.size());
+  }
   return reason == nullptr ? "unknown error" : reason;
 }
 
@@ -350,7 +357,9 @@ class TlsSocket final : public Socket {
   std::string WhyRefused(const Certificate& certificate) const {
     const std::string why = loaded_->WhyRefused(certificate);
     if (why.empty()) return "";
-    return absl::StrCat("certificate of ", certificate.common_name(), " refused: ", why);
+    return absl::StrCat(SSL_is_server(session_.get()) ? "client" : "server",
+                        " certificate authentication failed for ", certificate.common_name(), ": ",
+                        why);
   }
 
   // Returns false if the handshake is not complete or has failed.

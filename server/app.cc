@@ -357,6 +357,7 @@ std::vector<rpc::ServerAddress> App::ClientAddresses() const {
 
 absl::Status App::Listen() {
   rpc::ServerOptions options;
+  options.endpoint = "peer";
   options.shared_loop = &dialer_.loop();
   options.addresses =
       AddressesOf(config_.listen_peer_urls, tls_.for_peers, router_.HandlerOf(Port::kPeer));

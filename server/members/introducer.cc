@@ -201,6 +201,7 @@ absl::StatusOr<Introduced> Introducer::Run(bool may_found,
                                             rpc::Reply(done, absl::OkStatus(), Answer(request));
                                           }));
   rpc::ServerOptions options;
+  options.endpoint = "peer";
   options.addresses = AddressesOf(config_.listen_peer_urls, tls_.for_peers, {});
   ASSIGN_OR_RETURN(const auto server, rpc::Server::Start(options, &registry, clock_));
   for (;;) {

@@ -28,7 +28,7 @@ thread_local const SlowCalls::Delivery* SlowCalls::Delivery::current_ = nullptr;
 
 std::string SlowCalls::LineOf(const Ended& call) const {
   std::string line =
-      absl::StrCat("slow request method=", call.method, " client=", call.client,
+      absl::StrCat("slow request stats method=", call.method, " client=", call.client,
                    " status=", absl::StatusCodeToString(call.code),
                    Milliseconds("duration", call.ended - call.began),
                    " request_bytes=", call.request_bytes, " response_bytes=", call.response_bytes);

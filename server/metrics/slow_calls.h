@@ -2,7 +2,7 @@
 //
 // slow_calls.h: writes one log line for a slow request, with the time that it spent in each stage.
 //
-//   slow request method=/etcdserverpb.KV/Put client=10.0.0.7:51234 status=OK duration_ms=412
+//   slow request stats method=/etcdserverpb.KV/Put client=10.0.0.7:51234 status=OK duration_ms=412
 //       request_bytes=96 response_bytes=28 queue_ms=0 log_ms=3 quorum_ms=406 apply_ms=1 rest_ms=2
 //
 // Services do not know this file. They answer a request inside the callback that gets the result

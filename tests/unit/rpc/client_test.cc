@@ -252,8 +252,8 @@ TEST_F(ClientTest, TheReasonWhyTlsHasFailedIsReported) {
             begin + "certificate verify failed: self-signed certificate in certificate chain");
   TlsFiles stranger = other_ca.Issue("a");
   stranger.trusted_ca = ca.path();
-  EXPECT_EQ(why(stranger), begin + "tlsv1 alert unknown ca");
-  EXPECT_EQ(why(ca.Issue("b")), begin + "sslv3 alert bad certificate");
+  EXPECT_EQ(why(stranger), begin + "remote error: tls: unknown ca");
+  EXPECT_EQ(why(ca.Issue("b")), begin + "remote error: tls: bad certificate");
 }
 
 TEST_F(ClientTest, SendStreamConnectsNowInsteadOfAfterItsPause) {

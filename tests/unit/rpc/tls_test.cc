@@ -149,6 +149,12 @@ TEST_F(TlsTest, OnlyAllowedNamesMayConnect) {
   EXPECT_NE(Connect({.files = client_files_}), "");
 }
 
+TEST_F(TlsTest, AnAlertIsReportedAsAnErrorOfTheOtherSide) {
+  Serve({.files = server_files_, .version_min = 0x0304});
+  EXPECT_EQ(Connect({.files = client_files_, .version_max = 0x0303}),
+            "refused: remote error: tls: protocol version");
+}
+
 TEST_F(TlsTest, ARevokedCertificateIsRefusedFromTheNextConnectionOn) {
   TlsFiles files = server_files_;
   files.revoked = ca_.Revoke({});

@@ -162,10 +162,10 @@ TEST_F(NodeMetricsTest, ASlowWriteIsLoggedWithItsStages) {
     clock_.now += milliseconds(1);
     holding.held.back()({raft::PublishOutcome::Kind::kApplied, {}, raft::Index(index)});
   }
-  EXPECT_THAT(lines.all,
-              testing::ElementsAre("slow request method=/etcdserverpb.KV/Put client=test status=OK "
-                                   "duration_ms=410 request_bytes=3 response_bytes=4 queue_ms=2 "
-                                   "log_ms=7 quorum_ms=400 apply_ms=0 rest_ms=1"));
+  EXPECT_THAT(lines.all, testing::ElementsAre(
+                             "slow request stats method=/etcdserverpb.KV/Put client=test status=OK "
+                             "duration_ms=410 request_bytes=3 response_bytes=4 queue_ms=2 "
+                             "log_ms=7 quorum_ms=400 apply_ms=0 rest_ms=1"));
 }
 
 TEST_F(NodeMetricsTest, CountsPendingAndFailedRequests) {

@@ -29,7 +29,7 @@ class SlowCallsTest : public testing::Test {
 
   const std::string method_ = "/etcdserverpb.KV/Put";
   const std::string common_ =
-      "slow request method=/etcdserverpb.KV/Put client=10.0.0.7:5 status=OK duration_ms=412 "
+      "slow request stats method=/etcdserverpb.KV/Put client=10.0.0.7:5 status=OK duration_ms=412 "
       "request_bytes=96 response_bytes=28";
   WriteStages stages_;
   SlowCalls calls_{milliseconds(300), &stages_};
