@@ -115,7 +115,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       upkeep_(config, storage_.get(), &node_, &alarm_, &compactions_),
       authenticator_(
           {std::move(tokens), config.client_tls.client_cert_auth, KnowsRights(storage_->start),
-           BcryptCostOf(config)},
+           BcryptCostOf(config), config.min_password_length},
           &state_, &clock_,
           [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
       gate_(GateOptionsOf(config, *storage_), metrics_.node().Measure(&replica_), &clock_,

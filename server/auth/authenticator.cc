@@ -39,6 +39,11 @@ std::optional<std::string_view> TokenIn(const rpc::Call& call) {
   return token;
 }
 
+// In UTF-8, each byte of a character but the first has the form 10xxxxxx.
+size_t CountCharacters(std::string_view text) {
+  return std::count_if(text.begin(), text.end(), [](char byte) { return (byte & 0xc0) != 0x80; });
+}
+
 uint64_t NextNumber() {
   static std::atomic<uint64_t> last = 0;
   return ++last;
@@ -202,6 +207,11 @@ void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,
 
 void Authenticator::Hash(const rpc::Call& call, const std::string& password,
                          PasswordChecker::Hashed done) const {
+  if (CountCharacters(password) < options_.min_password_length) {
+    return done(absl::InvalidArgumentError(absl::StrFormat(
+        "datum: a password must have at least %d characters (--min-password-length)",
+        options_.min_password_length)));
+  }
   passwords_.Hash(call.peer(), password, options_.bcrypt_cost, std::move(done));
 }
 

@@ -42,6 +42,8 @@ struct AuthenticatorOptions {
   bool knows_rights = true;
   // From kBcryptCostMin to kBcryptCostMax (password.h).
   int bcrypt_cost = 10;
+  // New passwords must have at least this many characters.
+  uint64_t min_password_length = 0;
   // Tokens of one member are checked by others, so their times are those of the calendar.
   std::function<int64_t()> unix_seconds = [] { return int64_t{time(nullptr)}; };
 };
@@ -68,8 +70,8 @@ class Authenticator final : public Callers {
   // True if the cluster must first choose a key for its tokens.
   bool lacks_key() const;
 
-  // Calls `done` with the hash of a password (password.h). Errors: as above, and Unknown for a
-  // password that is too long.
+  // Calls `done` with the hash of a password (password.h). Errors: as above, Unknown for a
+  // password that is too long, and InvalidArgument for one that is too short.
   void Hash(const rpc::Call& call, const std::string& password, PasswordChecker::Hashed done) const;
 
  private:

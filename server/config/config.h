@@ -114,6 +114,8 @@ struct Config {
   std::string auth_token = "simple";
   uint64_t auth_token_ttl_s = 300;
   uint64_t bcrypt_cost = 10;
+  // In characters. 0: no minimum.
+  uint64_t min_password_length = 0;
 
   // The file of the audit log (server/audit/audit_trail.h). Empty: none.
   std::string audit_log;

@@ -120,6 +120,9 @@ std::vector<Flag> AuthFlags() {
        SetNumber(&Config::auth_token_ttl_s)},
       {"bcrypt-cost", kGroup, "number", "10", "The cost of hashing passwords, from 4 to 31.",
        SetNumber(&Config::bcrypt_cost)},
+      {"min-password-length", kGroup, "characters", "0",
+       "New passwords must have at least this many characters. 0: no minimum.",
+       SetNumber(&Config::min_password_length)},
   };
 }
 
