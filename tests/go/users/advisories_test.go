@@ -39,10 +39,11 @@ func TestAdvisories(t *testing.T) {
 		{"GHSA-xg4h-6gfc-h4m8", watchWithAnOpenEnd},
 		{"22065", readAfterAnAdministrator},
 		{"15621", permissionWithAnEmptyRange},
-		{"14070", promotionOnAFollower},
+		{"14070 20757", promotionOnAFollower},
+		{"21516", healthOfTheCluster},
 		{"18437", tokenOfAnotherMember},
-		{"11651 14355", changeWhileAMemberIsDown},
-		{"11689 13172", leaseAfterALeader},
+		{"11651 14355 13883", changeWhileAMemberIsDown},
+		{"11689", leaseAfterALeader},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			g := *shared
@@ -197,6 +198,14 @@ func promotionOnAFollower(g *guarded) {
 	g.must(err)
 }
 
+// The command gets the endpoints from MemberList, which needs the user's token.
+func healthOfTheCluster(g *guarded) {
+	output := must(g.t, g.Cluster, login("limited")+" endpoint health --cluster")
+	if strings.Count(output, "is healthy") != len(g.Members) {
+		g.t.Errorf("not all members are healthy: %s", output)
+	}
+}
+
 func tokenOfAnotherMember(g *guarded) {
 	for i, from := range g.Endpoints() {
 		_, err := g.root.UserChangePassword(g.ctx, "limited", launcher.Password)
@@ -246,20 +255,12 @@ func leaseAfterALeader(g *guarded) {
 	leader, err := g.Leader(g.ctx)
 	g.must(err)
 	g.must(leader.Kill9())
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		answer, err := g.root.Get(g.ctx, "both/leased")
-		if err == nil && len(answer.Kvs) == 0 {
-			break
-		}
-		if time.Since(began) > 30*time.Second {
-			g.t.Fatalf("the lease of 2 s does not end: %v", err)
-		}
-	}
+	g.expires("both/leased")
 	g.must(leader.Restart())
 	g.missing("both/leased")
 }
 
-// An expired token must be named as the reason. Clients then log in again.
+// 12385, 8914: an expired token must be named as the reason. Clients then log in again.
 func TestAWatchWithAnExpiredToken(t *testing.T) {
 	g := guard(t, launcher.ForTest(t, 1, "--auth-token-ttl=1"))
 	endpoint := g.Endpoints()[0]

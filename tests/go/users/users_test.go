@@ -100,6 +100,38 @@ func (g *guarded) missing(key string) {
 	}
 }
 
+// eventually waits until the condition is true.
+func (g *guarded) eventually(what string, condition func() bool) {
+	g.t.Helper()
+	for began := time.Now(); !condition(); time.Sleep(100 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			g.t.Fatalf("waited for a minute until %s", what)
+		}
+	}
+}
+
+// expires waits until a key with a short lease is deleted.
+func (g *guarded) expires(key string) {
+	g.t.Helper()
+	g.eventually(key+" expires", func() bool {
+		answer, err := g.root.Get(g.ctx, key)
+		return err == nil && len(answer.Kvs) == 0
+	})
+}
+
+// putWithShortLease writes a key that expires soon.
+func (g *guarded) putWithShortLease(key string) {
+	g.t.Helper()
+	// On a busy machine, a lease may expire before the put.
+	g.eventually(key+" is written", func() bool {
+		lease, err := g.root.Grant(g.ctx, 2)
+		if err == nil {
+			_, err = g.root.Put(g.ctx, key, "1", clientv3.WithLease(lease.ID))
+		}
+		return err == nil
+	})
+}
+
 // raw returns a connection without a token.
 func (g *guarded) raw(endpoint string) *grpc.ClientConn {
 	g.t.Helper()

@@ -37,6 +37,7 @@ TEST(DataDirTest, IsCreatedWithItsParents) {
   EXPECT_EQ(facts.st_mode & 0777, 0700u);
 }
 
+// CVE-2020-15113 of etcd: the directory exists before the first start.
 TEST(DataDirTest, IsClosedToOtherUsers) {
   const std::string path = NewPath();
   ASSERT_EQ(chmod(path.c_str(), 0775), 0);

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package users
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+)
+
+func guardWithTLS(t *testing.T, members int) *guarded {
+	t.Helper()
+	cluster, err := launcher.StartWith(launcher.Options{
+		Members: members, Binary: os.Getenv(launcher.ServerVariable), TLS: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Close)
+	return guard(t, cluster)
+}
+
+// sendRaw opens a TCP connection to an https URL, and sends the bytes without TLS.
+func (g *guarded) sendRaw(url, bytes string) net.Conn {
+	connection, err := net.Dial("tcp", strings.TrimPrefix(url, "https://"))
+	g.must(err)
+	g.t.Cleanup(func() { connection.Close() })
+	_, err = io.WriteString(connection, bytes)
+	g.must(err)
+	return connection
+}
+
+// GHSA-6vch-q96h-7gc3: a TLS handshake that never ends must not keep its connection.
+func TestUnfinishedHandshakesAreClosed(t *testing.T) {
+	const startOfHello = "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"
+	g := guardWithTLS(t, 1)
+	var connections []net.Conn
+	for _, url := range []string{g.Member(0).ClientURL, g.Member(0).PeerURL} {
+		connections = append(connections, g.sendRaw(url, ""), g.sendRaw(url, startOfHello))
+	}
+	for _, connection := range connections {
+		g.must(connection.SetReadDeadline(time.Now().Add(time.Minute)))
+		if _, err := io.ReadAll(connection); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("the connection to %v is still open", connection.RemoteAddr())
+		}
+	}
+}
+
+func TestTheLogNamesThePortOfARejectedConnection(t *testing.T) {
+	g := guardWithTLS(t, 1)
+	member := g.Member(0)
+	for port, url := range map[string]string{"client": member.ClientURL, "peer": member.PeerURL} {
+		// At most one such line is written in a second.
+		g.eventually("the log names the "+port+" port", func() bool {
+			g.sendRaw(url, "GET / HTTP/1.1\r\n\r\n")
+			return strings.Contains(member.Log(), "rejected connection on "+port+" endpoint")
+		})
+	}
+}
+
+// CVE-2020-15136: etcd's gateway did not check the certificates of endpoints from its flags. Datum
+// has no such proxy. Its members and datumctl connect to such endpoints, and must check each one.
+func TestTheCertificateOfEachEndpointIsChecked(t *testing.T) {
+	g := guardWithTLS(t, 3)
+	foreign, err := launcher.NewCertificates(t.TempDir())
+	g.must(err)
+	impostor := g.Member(2)
+	g.must(impostor.Stop())
+	g.must(impostor.Restart("--cert-file="+foreign.ServerCertificate, "--key-file="+foreign.ServerKey))
+	output, done := datumctl(t, g.Cluster, "--cacert="+g.Certificates.CA, login("root"),
+		"--cert="+g.Certificates.ClientCertificate, "--key="+g.Certificates.ClientKey,
+		"endpoint", "health")
+	if done || strings.Count(output, "is healthy") != 2 ||
+		!strings.Contains(output, impostor.Endpoint()+" is unhealthy") {
+		t.Errorf("datumctl must refuse only %s: %s", impostor.Endpoint(), output)
+	}
+
+	g.must(impostor.Stop())
+	g.must(impostor.Launch("--peer-cert-file="+foreign.ServerCertificate,
+		"--peer-key-file="+foreign.ServerKey))
+	alert := regexp.MustCompile("rejected connection on peer endpoint.*remote error: tls")
+	g.eventually("a member refuses the certificate", func() bool {
+		return alert.MatchString(impostor.LogOfThisProcess())
+	})
+}
