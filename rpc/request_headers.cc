@@ -16,7 +16,7 @@ constexpr std::string_view kGrpc = "application/grpc";
 // The headers of most requests fit into this size.
 constexpr size_t kUsualBytes = 256;
 // These headers are dropped, because no service needs them.
-constexpr std::array<std::string_view, 5> kIgnored = {"te", "user-agent", "grpc-accept-encoding",
+constexpr std::array<std::string_view, 4> kIgnored = {"te", "grpc-accept-encoding",
                                                       "accept-encoding", "content-length"};
 
 // The text as an error shows it.

@@ -38,7 +38,7 @@ class RequestHeaders {
   // The content type is one of gRPC.
   bool is_grpc() const;
   // For requests that are not of gRPC. Leaves out some fields that no handler needs, such as
-  // "user-agent".
+  // "content-length".
   HttpRequest ToHttpRequest() const;
 
   // "/package.Service/Method".

@@ -13,12 +13,25 @@
 namespace server {
 namespace {
 
+// Python's etcd3 drops the response that cancels a watch, so its user would wait for ever. It does
+// report the end of the stream to all watches. It has no user agent of its own, only that of gRPC.
+bool IgnoresCancellations(const rpc::Stream& stream) {
+  return stream.Metadata("user-agent").value_or("").starts_with("grpc-python/");
+}
+
 // Passes responses of the hub to the transport. The hub may keep it longer than the transport does.
 class StreamSink final : public store::WatchSink {
  public:
   StreamSink(std::shared_ptr<rpc::Stream> stream, const Gate* gate, const State* state)
-      : stream_(std::move(stream)), gate_(gate), state_(state) {}
-  size_t Send(std::string response) override { return stream_->Write(std::move(response)); }
+      : stream_(std::move(stream)),
+        gate_(gate),
+        state_(state),
+        ends_on_denial_(IgnoresCancellations(*stream_)) {}
+  size_t Send(std::string response) override {
+    const size_t unsent = stream_->Write(std::move(response));
+    if (!denial_.ok()) stream_->Finish(std::exchange(denial_, absl::OkStatus()));
+    return unsent;
+  }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();
@@ -32,6 +45,7 @@ class StreamSink final : public store::WatchSink {
     }
     if (allowed.ok()) allowed = rights->CheckRead(caller_, key, range_end);
     if (allowed.ok()) return "";
+    if (ends_on_denial_) denial_ = allowed;
     // The text of grpc-go, which clients search for etcd's.
     return absl::StrCat("rpc error: code = ", CodeNameOf(allowed.code()),
                         " desc = ", allowed.message());
@@ -53,6 +67,9 @@ class StreamSink final : public store::WatchSink {
   const std::shared_ptr<rpc::Stream> stream_;
   const Gate* const gate_;
   const State* const state_;
+  const bool ends_on_denial_;
+  // If not OK, the stream ends with it after the next response. Used by the watch thread only.
+  absl::Status denial_;
   // The client that opened the last watch. Used by the watch thread only.
   store::Caller caller_;
 };

@@ -7,6 +7,8 @@
 #   # go: a Go program, which is then in PATH
 #   # tls: more flags for servers with TLS
 #   # users: three members with TLS turn on authentication. The client logs in with PASSWORD
+#   # scenario: NAME [FLAG...]: one more run, with the argument NAME, on one member with
+#     TLS, authentication and these flags
 set -euo pipefail
 server=$(readlink -f "$1")
 client=$(readlink -f "$2")
@@ -36,11 +38,13 @@ python_packages() {
 
 tls_flags=
 knows_users=
+scenarios=()
 case "$client" in
   *.py)
     python_packages
     command=(/usr/bin/env python3 "$client")
     knows_users=$(needs users)
+    mapfile -t scenarios < <(needs scenario)
     ;;
   *.sh)
     for program in $(needs go); do
@@ -74,4 +78,10 @@ for members in 1 3; do
       -server "$server" -- \
       "${command[@]}"
   done
+done
+for scenario in "${scenarios[@]}"; do
+  read -r name flags <<<"$scenario"
+  echo "$(basename "$client"): $name"
+  "$work/with_cluster" -members=1 -tls -users -flags="$flags" -server "$server" -- \
+    "${command[@]}" "$name"
 done

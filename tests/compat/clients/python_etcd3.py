@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # packages: etcd3==0.12.0 protobuf==3.20.3 tenacity==6.3.1
 # users: as app
+# scenario: expire_token --auth-token-ttl=5
+# scenario: restart_member
 """Uses each member through PyPI's etcd3, which speaks gRPC. With PASSWORD, it logs in as app."""
 
 import os
 import queue
+import signal
+import sys
+import time
 
 import etcd3
 import grpc
@@ -39,16 +44,32 @@ def use(client, prefix):
     assert not lock.is_acquired()
 
 
+def watch_key(client, key, **options):
+    """Returns a queue that gets the responses and errors of a new watch."""
+    events = queue.Queue()
+    try:
+        client.add_watch_callback(key, events.put, **options)
+    except grpc.RpcError as error:
+        events.put(error)
+    return events
+
+
+def assert_put_fails(client, code):
+    try:
+        client.put("etcd3/refused", "1")
+        raise AssertionError(f"a put was accepted instead of {code}")
+    except grpc.RpcError as error:
+        assert error.code() == code and error.details().startswith("etcdserver: "), error
+
+
 def change_rights(client, root):
     """An administrator takes the right of the client away, and gives it back."""
+    events = watch_key(client, "etcd3/right")
     auth = etcdrpc.AuthStub(root.channel)
     auth.UserRevokeRole(etcdrpc.AuthUserRevokeRoleRequest(name="app", role="app"),
                         metadata=root.metadata)
-    try:
-        client.put("etcd3/right", "1")
-        raise AssertionError("a put without the right was accepted")
-    except grpc.RpcError as error:
-        assert error.code() == grpc.StatusCode.PERMISSION_DENIED, error
+    assert events.get(timeout=30).code() == grpc.StatusCode.PERMISSION_DENIED
+    assert_put_fails(client, grpc.StatusCode.PERMISSION_DENIED)
     auth.UserGrantRole(etcdrpc.AuthUserGrantRoleRequest(user="app", role="app"),
                        metadata=root.metadata)
     # This client never logs in again, so its token must still be valid.
@@ -64,11 +85,51 @@ def connect(address, user):
                         password=os.environ.get("PASSWORD"))
 
 
-endpoints = os.environ["ENDPOINTS"].split(",")
-for endpoint in endpoints:
-    with connect(endpoint, "app") as connected:
-        if "PASSWORD" in os.environ:
-            with connect(endpoint, "root") as administrator:
-                change_rights(connected, administrator)
-        use(connected, f"etcd3/{endpoint}/")
-        assert len(list(connected.members)) == len(endpoints)
+def expire_token(endpoint):
+    """This client never logs in again. So its user must see each effect of an expired token."""
+    client = connect(endpoint, "app")
+    events = watch_key(client, "etcd3/expiry")
+    time.sleep(7)
+    assert_put_fails(client, grpc.StatusCode.UNAUTHENTICATED)
+    connect(endpoint, "app").put("etcd3/expiry", "1")
+    assert events.get(timeout=30).events[0].value == b"1", "a watch outlives its token"
+    refused = watch_key(client, "etcd3/another")
+    for ended in (refused, events):
+        assert ended.get(timeout=30).code() == grpc.StatusCode.UNAUTHENTICATED
+
+
+def restart_member(endpoint):
+    """The watch reports the lost connection, and can be resumed with the old token."""
+    client = connect(endpoint, "app")
+    revision = client.put("etcd3/restart", "1").header.revision
+    events = watch_key(client, "etcd3/restart")
+    os.kill(int(os.environ["WITH_CLUSTER_PID"]), signal.SIGUSR1)
+    assert isinstance(events.get(timeout=30), grpc.RpcError)
+    deadline = time.monotonic() + 60
+    while True:
+        try:
+            client.put("etcd3/restart", "2")
+            break
+        except (etcd3.exceptions.ConnectionFailedError, etcd3.exceptions.ConnectionTimeoutError):
+            assert time.monotonic() < deadline, "the member has not come back"
+            time.sleep(0.2)
+    events = watch_key(client, "etcd3/restart", start_revision=revision + 1)
+    assert events.get(timeout=30).events[0].value == b"2"
+    use(client, "etcd3/restarted/")
+
+
+def use_each(endpoints):
+    for endpoint in endpoints:
+        with connect(endpoint, "app") as client:
+            if "PASSWORD" in os.environ:
+                with connect(endpoint, "root") as root:
+                    change_rights(client, root)
+            use(client, f"etcd3/{endpoint}/")
+            assert len(list(client.members)) == len(endpoints)
+
+
+SCENARIOS = {"expire_token": expire_token, "restart_member": restart_member}
+if len(sys.argv) > 1:
+    SCENARIOS[sys.argv[1]](os.environ["ENDPOINTS"])
+else:
+    use_each(os.environ["ENDPOINTS"].split(","))

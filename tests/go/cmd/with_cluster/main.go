@@ -4,7 +4,8 @@
 // (host:port, separated by commas), LEADER, FOLLOWER, and SCHEME (http or https). With -tls it also
 // has CACERT, CERT and KEY, which are paths of PEM files for the client. With -users,
 // authentication is on, and the users root and app have the password PASSWORD. The exit code is that
-// of the command. With -kill, one member after another is killed with kill -9 and restarted.
+// of the command. With -kill, one member after another is killed with kill -9 and restarted. The
+// command can also ask for the next kill, by sending SIGUSR1 to the process WITH_CLUSTER_PID.
 package main
 
 import (
@@ -14,7 +15,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"datum.dev/tests/launcher"
@@ -42,12 +45,18 @@ func main() {
 }
 
 // killAndRestart kills and restarts the members in turn until `ended` is closed.
-func killAndRestart(cluster *launcher.Cluster, pause time.Duration, ended <-chan struct{}) error {
+func killAndRestart(cluster *launcher.Cluster, pause time.Duration, asked <-chan os.Signal,
+	ended <-chan struct{}) error {
 	for i := 0; ; i++ {
+		var due <-chan time.Time
+		if pause > 0 {
+			due = time.After(pause)
+		}
 		select {
 		case <-ended:
 			return nil
-		case <-time.After(pause):
+		case <-due:
+		case <-asked:
 		}
 		member := cluster.Member(i % len(cluster.Members))
 		if err := member.Kill9(); err != nil {
@@ -102,16 +111,15 @@ func run(options launcher.Options, users bool, pause time.Duration, arguments []
 	command := exec.Command(arguments[0], arguments[1:]...)
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	command.Env = append(append(os.Environ(), connection(cluster)...),
-		"LEADER="+leader.Endpoint(), "FOLLOWER="+follower.Endpoint())
+		"LEADER="+leader.Endpoint(), "FOLLOWER="+follower.Endpoint(),
+		fmt.Sprint("WITH_CLUSTER_PID=", os.Getpid()))
 	if users {
 		command.Env = append(command.Env, "PASSWORD="+launcher.Password)
 	}
 	ended, killer := make(chan struct{}), make(chan error, 1)
-	if pause > 0 {
-		go func() { killer <- killAndRestart(cluster, pause, ended) }()
-	} else {
-		killer <- nil
-	}
+	asked := make(chan os.Signal, 1)
+	signal.Notify(asked, syscall.SIGUSR1)
+	go func() { killer <- killAndRestart(cluster, pause, asked, ended) }()
 	err = command.Run()
 	close(ended)
 	if killed := <-killer; killed != nil {
