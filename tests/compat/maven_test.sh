@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# maven_test.sh SERVER PROJECT [CLASS RIGHTS_CLASS]:
+# maven_test.sh SERVER PROJECT [CLASS RIGHTS_CLASS...]:
 # builds the Maven project and runs its main class on three members.
 # If CLASS is given, the main class also runs on one member and with TLS, and CLASS runs
 # while members are killed and restarted: once as a user with a password, and once with TLS.
-# RIGHTS_CLASS runs with tokens that last 5 seconds.
+# Each RIGHTS_CLASS runs with tokens that last 5 seconds.
 set -euo pipefail
 server=$(readlink -f "$1")
 project=$2
@@ -42,8 +42,10 @@ main_class -members 1
 main_class -members 1 -tls
 main_class -members 3 -tls
 
-"$work/with_cluster" -members 1 -users -flags=--auth-token-ttl=5 -server "$server" -- \
-  mvn --quiet --batch-mode exec:java "-Dmain.class=$4"
+for class in "${@:4}"; do
+  "$work/with_cluster" -members 1 -users -flags=--auth-token-ttl=5 -server "$server" -- \
+    mvn --quiet --batch-mode exec:java "-Dmain.class=$class"
+done
 
 for users in -users -tls; do
   # shellcheck disable=SC2086

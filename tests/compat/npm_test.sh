@@ -33,3 +33,4 @@ suite -members 3 -tls -kill 4s
 # The client's tokens expire whenever it pauses.
 suite -members 3 -users -flags=--auth-token-ttl=1 -kill 4s
 CHANGE_RIGHTS=1 suite -members 3 -users
+EXPIRE_TOKEN=1 suite -members 1 -users -flags=--auth-token-ttl=5

@@ -5,6 +5,7 @@
 'use strict';
 
 const assert = require('assert');
+const { once } = require('events');
 const { readFileSync } = require('fs');
 const { Etcd3, EtcdLockFailedError } = require('etcd3');
 
@@ -111,6 +112,16 @@ async function election(client) {
   await first.resign();
 }
 
+// Tokens must last 5 seconds. The client logs in again, and its watch continues.
+async function expiredToken(client) {
+  const watcher = await client.watch().key('npm/expiry').create();
+  const reported = once(watcher, 'put');
+  await sleep(7000);
+  await client.put('npm/expiry').value('1');
+  assert.strictEqual((await reported)[0].value.toString(), '1');
+  await watcher.cancel();
+}
+
 // An administrator takes the right of the client away, and gives it back.
 async function changedRights(client) {
   const root = new Etcd3({ hosts, credentials, auth: { ...auth, username: 'root' } });
@@ -126,7 +137,9 @@ async function changedRights(client) {
 
 async function main() {
   const client = new Etcd3({ hosts, credentials, auth, dialTimeout: 3000 });
-  const steps = process.env.CHANGE_RIGHTS ? { changedRights } : { keyValue, watch, lease, lock, election };
+  let steps = { keyValue, watch, lease, lock, election };
+  if (process.env.CHANGE_RIGHTS) steps = { changedRights };
+  if (process.env.EXPIRE_TOKEN) steps = { expiredToken };
   for (const [name, step] of Object.entries(steps)) {
     await step(client);
     console.log(`${name}: as it should be`);
