@@ -83,20 +83,26 @@ SeenTokens::Scope Authenticator::SeenScope() const {
 std::optional<absl::StatusOr<store::Caller>> Authenticator::CallerIfKnown(
     const rpc::Call& call) const {
   if (const auto token = options_.tokens == nullptr ? std::nullopt : TokenIn(call)) {
-    const store::Caller* const caller =
-        SeenTokens::OfThisThread().Find(*token, SeenScope(), clock_->Now());
-    if (caller != nullptr) return *caller;
-    if (IsAhead(*token)) return std::nullopt;
+    if (auto caller = CallerOfUsedToken(*token)) return *std::move(caller);
+    if (options_.tokens->IsAhead(*token, ScopeOf(*state_->auth()))) return std::nullopt;
   }
   return CallerOf(call);
 }
 
-bool Authenticator::IsAhead(std::string_view token) const {
-  {
-    std::lock_guard lock(mutex_);
-    if (used_.contains(AsKey(options_.tokens->SignedPart(token)))) return false;
+std::optional<store::Caller> Authenticator::CallerOfUsedToken(std::string_view text) const {
+  // The scope is read before the users. So if they change now, the token is checked again.
+  const SeenTokens::Scope scope = SeenScope();
+  const base::TimePoint now = clock_->Now();
+  if (const auto* const caller = SeenTokens::OfThisThread().Find(text, scope, now)) return *caller;
+  const std::shared_ptr<const store::AuthView> view = state_->auth();
+  if (!view->enabled || text.size() > kTokenBytesMax) return std::nullopt;
+  std::lock_guard lock(mutex_);
+  if (key_of_used_ != view->token_key || key_generation_of_used_ != scope.key_generation) {
+    return std::nullopt;
   }
-  return options_.tokens->IsAhead(token, ScopeOf(*state_->auth()));
+  const auto found = used_.find(AsKey(options_.tokens->SignedPart(text)));
+  if (found == used_.end() || !Renew(*view, now, &found->second)) return std::nullopt;
+  return MarkSeen(text, scope, found->second, now);
 }
 
 absl::StatusOr<store::Caller> Authenticator::CallerOf(const rpc::Call& call) const {
@@ -115,17 +121,21 @@ absl::StatusOr<store::Caller> Authenticator::CallerOfToken(std::string_view text
   if (options_.tokens == nullptr || text.size() > kTokenBytesMax) {
     return ErrorStatus(WireError::kInvalidAuthToken);
   }
-  SeenTokens& seen = SeenTokens::OfThisThread();
-  // The scope is read before the users. So if they change now, the token is checked again.
+  if (auto caller = CallerOfUsedToken(text)) return *std::move(caller);
+  // As above, the scope is read before the users.
   const SeenTokens::Scope scope = SeenScope();
-  const base::TimePoint now = clock_->Now();
-  if (const store::Caller* const caller = seen.Find(text, scope, now)) return *caller;
   ASSIGN_OR_RETURN(const Used used, Use(text, *state_->auth()));
-  const store::Caller caller{.user = used.user, .token_revision = used.revision};
+  return MarkSeen(text, scope, used, clock_->Now());
+}
+
+store::Caller Authenticator::MarkSeen(std::string_view text, const SeenTokens::Scope& scope,
+                                      const Used& used, base::TimePoint now) const {
+  store::Caller caller{.user = used.user, .token_revision = used.revision};
   const base::Duration renewal = options_.tokens->renewal();
   const bool is_renewed = renewal > base::Duration::zero();
-  seen.Add(text, scope, caller,
-           is_renewed ? std::min(used.until, now + renewal / kRenewalsPerLifetime) : used.until);
+  SeenTokens::OfThisThread().Add(
+      text, scope, caller,
+      is_renewed ? std::min(used.until, now + renewal / kRenewalsPerLifetime) : used.until);
   return caller;
 }
 
@@ -166,15 +176,17 @@ absl::StatusOr<Authenticator::Used> Authenticator::Use(std::string_view text,
                          Used{std::move(token->user), token->revision, now + left})
                 .first;
   }
-  Used& used = found->second;
-  const store::AuthView::User* const user = view.Find(used.user);
-  const bool is_stale = user == nullptr || user->since > used.revision || used.until <= now;
-  if (is_stale && !base::Planted("stale-token-accepted")) {
-    used_.erase(found);
-    return ErrorStatus(WireError::kInvalidAuthToken);
-  }
-  used.until = std::max(used.until, now + options_.tokens->renewal());
-  return used;
+  if (Renew(view, now, &found->second)) return found->second;
+  used_.erase(found);
+  return ErrorStatus(WireError::kInvalidAuthToken);
+}
+
+bool Authenticator::Renew(const store::AuthView& view, base::TimePoint now, Used* used) const {
+  const store::AuthView::User* const user = view.Find(used->user);
+  const bool is_stale = user == nullptr || user->since > used->revision || used->until <= now;
+  if (is_stale && !base::Planted("stale-token-accepted")) return false;
+  used->until = std::max(used->until, now + options_.tokens->renewal());
+  return true;
 }
 
 void Authenticator::ForgetExpired(base::TimePoint now) const {

@@ -84,10 +84,17 @@ class Authenticator final : public Callers {
 
   TokenScope ScopeOf(const store::AuthView& view) const;
   SeenTokens::Scope SeenScope() const;
-  bool IsAhead(std::string_view token) const;
+  // Finds the sender without checking a signature. Empty unless the token has been used on this
+  // member and is still valid.
+  std::optional<store::Caller> CallerOfUsedToken(std::string_view text) const;
   absl::StatusOr<store::Caller> CallerOfToken(std::string_view text) const;
   // Checks the token and postpones its end.
   absl::StatusOr<Used> Use(std::string_view text, const store::AuthView& view) const;
+  // Postpones the end of a token. False if it is no longer valid. Requires: mutex_ is held.
+  bool Renew(const store::AuthView& view, base::TimePoint now, Used* used) const;
+  // Adds a valid token to the SeenTokens of this thread, and returns its sender.
+  store::Caller MarkSeen(std::string_view text, const SeenTokens::Scope& scope, const Used& used,
+                         base::TimePoint now) const;
   // Makes room for one more token.
   void ForgetExpired(base::TimePoint now) const;
 

@@ -228,7 +228,7 @@ absl::StatusOr<std::shared_ptr<const JwtKeys::Keys>> JwtKeys::Load() const {
 std::shared_ptr<const JwtKeys::Keys> JwtKeys::Current(int64_t unix_seconds) const {
   std::lock_guard lock(mutex_);
   // Looks at the files at most once a second.
-  if (std::exchange(looked_at_, unix_seconds) == unix_seconds) return keys_;
+  if (looked_at_.exchange(unix_seconds) == unix_seconds) return keys_;
   std::string stamp = StampOf(files_.private_key);
   for (const std::string& path : files_.public_keys) stamp += StampOf(path);
   if (stamp == keys_->stamp) return keys_;
@@ -245,8 +245,7 @@ std::shared_ptr<const JwtKeys::Keys> JwtKeys::Current(int64_t unix_seconds) cons
 }
 
 uint64_t JwtKeys::Generation(int64_t unix_seconds) const {
-  Current(unix_seconds);
-  std::lock_guard lock(mutex_);
+  if (looked_at_ != unix_seconds) Current(unix_seconds);
   return generation_;
 }
 

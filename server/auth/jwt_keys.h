@@ -9,6 +9,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -56,8 +57,9 @@ class JwtKeys {
   mutable std::mutex mutex_;
   // The fields below are guarded by mutex_.
   mutable std::shared_ptr<const Keys> keys_;
-  mutable uint64_t generation_ = 1;
-  mutable int64_t looked_at_ = 0;
+  // Each request reads these two without the lock.
+  mutable std::atomic<uint64_t> generation_ = 1;
+  mutable std::atomic<int64_t> looked_at_ = 0;
 };
 
 }  // namespace server

@@ -2,6 +2,9 @@
 
 #include "server/auth/seen_tokens.h"
 
+#include <algorithm>
+#include <functional>
+
 namespace server {
 namespace {
 
@@ -15,6 +18,13 @@ SeenTokens& SeenTokens::OfThisThread() {
   return seen;
 }
 
+// A token can be long, but its signature is at one of its ends. So only the ends are hashed.
+size_t SeenTokens::SlotOf(std::string_view token) {
+  const size_t bytes = std::min<size_t>(token.size(), 8);
+  const std::hash<std::string_view> hash;
+  return (hash(token.substr(0, bytes)) + hash(token.substr(token.size() - bytes))) % kSlots;
+}
+
 const store::Caller* SeenTokens::Find(std::string_view token, const Scope& scope,
                                       base::TimePoint now) {
   if (last_->token != token) last_ = &slots_[SlotOf(token)];
@@ -25,7 +35,12 @@ const store::Caller* SeenTokens::Find(std::string_view token, const Scope& scope
 void SeenTokens::Add(std::string_view token, const Scope& scope, const store::Caller& caller,
                      base::TimePoint until) {
   if (token.size() > kTokenBytesMax) return;
-  slots_[SlotOf(token)] = {scope, std::string(token), caller, until};
+  // Field by field, so that the strings keep their memory.
+  Seen& seen = slots_[SlotOf(token)];
+  seen.scope = scope;
+  seen.token = token;
+  seen.caller = caller;
+  seen.until = until;
 }
 
 }  // namespace server

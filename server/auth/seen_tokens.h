@@ -11,7 +11,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 
@@ -48,9 +47,7 @@ class SeenTokens {
   };
   static constexpr size_t kSlots = 256;
 
-  static size_t SlotOf(std::string_view token) {
-    return std::hash<std::string_view>()(token) % kSlots;
-  }
+  static size_t SlotOf(std::string_view token);
 
   // Two tokens with the same slot replace each other.
   std::array<Seen, kSlots> slots_;
