@@ -101,7 +101,7 @@ void Driver::HandOutAnswers() {
 }
 
 base::TimePoint Driver::next_due() const {
-  return std::min({core_.next_due(), expire_due_, propose_due_});
+  return std::min({core_.next_due(), expire_due_, propose_due_, notices_.next_due()});
 }
 
 void Driver::Take(InboxItem item) {
@@ -189,7 +189,7 @@ bool Driver::reads_can_wait() const {
 
 // Carries out the effects, in the order given in effects.h.
 void Driver::Do(Effects effects) {
-  parts_.sender->Send(effects.send_now);
+  parts_.sender->Send(notices_.Filter(now_, std::move(effects.send_now)));
   parts_.log_writer->Write(&effects);
   if (!effects.apply.empty()) parts_.applier->Hand(std::move(effects.apply));
   TakeGrants(&effects);

@@ -20,6 +20,7 @@
 #include "raft/core/invariants.h"
 #include "raft/node/answer_queue.h"
 #include "raft/node/applier.h"
+#include "raft/node/commit_notices.h"
 #include "raft/node/inbox.h"
 #include "raft/node/log_writer.h"
 #include "raft/node/node.h"
@@ -99,6 +100,7 @@ class Driver {
   base::TimePoint now_;
   base::TimePoint expire_due_;
   Effects effects_;
+  CommitNotices notices_;
   std::vector<AnswerQueue::Answer> answers_;
   std::vector<AnswerQueue::Answer> read_answers_;
 
