@@ -27,11 +27,7 @@ class StreamSink final : public store::WatchSink {
         gate_(gate),
         state_(state),
         ends_on_denial_(IgnoresCancellations(*stream_)) {}
-  size_t Send(std::string response) override {
-    const size_t unsent = stream_->Write(std::move(response));
-    if (!denial_.ok()) stream_->Finish(std::exchange(denial_, absl::OkStatus()));
-    return unsent;
-  }
+  size_t Send(std::string response) override { return stream_->Write(std::move(response)); }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();
@@ -45,7 +41,8 @@ class StreamSink final : public store::WatchSink {
     }
     if (allowed.ok()) allowed = rights->CheckRead(caller_, key, range_end);
     if (allowed.ok()) return "";
-    if (ends_on_denial_) denial_ = allowed;
+    // Queued responses must be dropped, because the hub does not count those of an ended stream.
+    if (ends_on_denial_) End(allowed);
     // The text of grpc-go, which clients search for etcd's.
     return absl::StrCat("rpc error: code = ", CodeNameOf(allowed.code()),
                         " desc = ", allowed.message());
@@ -68,8 +65,6 @@ class StreamSink final : public store::WatchSink {
   const Gate* const gate_;
   const State* const state_;
   const bool ends_on_denial_;
-  // If not OK, the stream ends with it after the next response. Used by the watch thread only.
-  absl::Status denial_;
   // The client that opened the last watch. Used by the watch thread only.
   store::Caller caller_;
 };
