@@ -140,6 +140,9 @@ absl::Status Config::Validate() const {
   if (unread_timeout < std::chrono::seconds(1)) {
     return Invalid("unread-timeout", "it must be at least 1s");
   }
+  if (min_password_length > 72) {
+    return Invalid("min-password-length", "it must be at most 72, the longest possible password");
+  }
   if (max_watchers == 0) return Invalid("max-watchers", "it must not be 0");
   if (watch_stream_bytes < (64 << 10)) {
     return Invalid("watch-stream-bytes", "it must be at least 65536");
