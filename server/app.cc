@@ -330,6 +330,9 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
   RETURN_IF_ERROR(app->Listen());
   app->publisher_.Start("publisher", [raw = app.get()] { raw->PublishAttributes(); });
   app->upkeep_thread_.Start("upkeep", [raw = app.get()] { raw->KeepUp(); });
+  app->space_thread_.Start("space", [raw = app.get()] {
+    while (!raw->StopsWithin(raw->upkeep_.CheckSpace(raw->clock_.Now()))) continue;
+  });
   app->receiving_thread_.Start("state in", [raw = app.get()] { raw->snapshots_in_.Run(); });
   app->sending_thread_.Start("state out", [raw = app.get()] { raw->snapshots_out_.Run(); });
   app->leases_thread_.Start("leases", [raw = app.get()] { raw->leases_.Run(); });
@@ -440,7 +443,7 @@ void App::KeepUp() {
     const base::TimePoint now = clock_.Now();
     if (now >= prefixes_due) {
       prefixes_due = now + kPrefixesInterval;
-      // On another thread, because this one must not miss that the disk fills up.
+      // On another thread, because this one must prepare log segments in time.
       background_.Post([this] { upkeep_.MeasurePrefixes(); });
     }
     pause = upkeep_.Once(now);
@@ -545,6 +548,7 @@ void App::Stop() {
   password_thread_.Stop();
   publisher_.Join();
   upkeep_thread_.Join();
+  space_thread_.Join();
   members_thread_.Join();
   leases_thread_.Join();
   lease_file_thread_.Join();

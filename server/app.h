@@ -190,6 +190,7 @@ class App {
   std::string why_ended_;
   base::NamedThread publisher_;
   base::NamedThread upkeep_thread_;
+  base::NamedThread space_thread_;
   base::NamedThread receiving_thread_;
   base::NamedThread sending_thread_;
   base::NamedThread members_thread_;

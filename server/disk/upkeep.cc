@@ -54,11 +54,12 @@ base::Duration Upkeep::Once(base::TimePoint now) {
     storage_->machine->CheckFiles().IgnoreError();  // damage makes the state count as lost
     if (state_is_current_) CompactIfDue(now);
   }
-  if (state_is_current_ && now >= space_look_due_) {
-    space_look_due_ = now + kSpaceLookInterval;
-    alarm_->Update(now);
-  }
   return counting || (more.ok() && *more) ? base::Duration::zero() : kPause;
+}
+
+base::Duration Upkeep::CheckSpace(base::TimePoint now) {
+  if (state_is_current_ && !storage_->machine->lost()) alarm_->Update(now);
+  return kSpaceLookInterval;
 }
 
 void Upkeep::MeasurePrefixes() {

@@ -39,6 +39,9 @@ class Upkeep {
 
   // Does one round of work. Returns the pause before the next round.
   base::Duration Once(base::TimePoint now);
+  // Checks the free space. Returns the pause before the next check. Threads: one of its own,
+  // because the disk can fill up while Once waits for a flush.
+  base::Duration CheckSpace(base::TimePoint now);
 
  private:
   void ReleaseLog();
@@ -53,7 +56,6 @@ class Upkeep {
   AutoCompaction auto_compaction_;
   std::atomic<bool> state_is_current_{false};
   base::TimePoint look_due_;
-  base::TimePoint space_look_due_;
   mutable std::mutex mutex_;
   std::vector<store::PrefixSize> prefixes_;  // guarded by mutex_
 };
