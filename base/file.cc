@@ -4,13 +4,13 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
-#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -46,10 +46,11 @@ class PosixFile final : public File {
   }
 
   void Reserve(uint64_t bytes) override {
-    if (fallocate(descriptor_, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes)) == 0) return;
-    // A call that fails may have taken the last free blocks of the disk. This gives them back.
-    const absl::StatusOr<uint64_t> size = Size();
-    if (size.ok()) std::ignore = ftruncate(descriptor_, static_cast<off_t>(*size));
+    struct statvfs disk = {};
+    if (fstatvfs(descriptor_, &disk) != 0) return;
+    bytes = std::min<uint64_t>(bytes, disk.f_bavail * disk.f_frsize / 2);
+    // An error leaves a file that works until the disk is full.
+    fallocate(descriptor_, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes));
   }
 
   absl::StatusOr<std::string> ReadAt(uint64_t offset, size_t length) const override {

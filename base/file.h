@@ -32,7 +32,7 @@ class File {
   virtual absl::Status Sync() = 0;
 
   // Tries to set disk space aside, so that the file can grow to `bytes` even if the disk fills up.
-  // Takes all of that space or none. The file's size does not change.
+  // Takes at most half of the free space. The file's size does not change.
   virtual void Reserve(uint64_t bytes) {}
 
   // Returns `length` bytes from `offset`, or fewer at the end of the file.

@@ -205,8 +205,8 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   auto file = files_->Open(segment->path, true);
   OrDie(file.status());
   segment->file = *std::move(file);
-  // Without a spare, the file grows. It must be able to do so after another program has filled the
-  // disk, because deletes and alarms still need the log.
+  // A spare has its space already. A new file must be able to grow after another program has
+  // filled the disk, because deletes and alarms still need the log.
   segment->file->Reserve(options_.segment_bytes);
   segment->generation = random_.Next();
   segment->base = base;
