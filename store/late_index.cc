@@ -10,6 +10,7 @@
 #include "base/canary.h"
 #include "base/prefetch.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "store/change_packs.h"
 #include "store/datum.h"
 #include "store/engine/overlay_cursor.h"
@@ -150,12 +151,13 @@ IndexView::Layers LateIndex::layers() const {
 }
 
 void LateIndex::UpdateCache(std::span<const WriteOperation> operations) {
-  int64_t revision = 0;
   for (const WriteOperation& operation : operations) {
-    if (operation.family == Family::kRevision) revision = DecodeRevision(operation.key.data()).main;
+    if (operation.family == Family::kRevision) {
+      cached_revision_ = DecodeRevision(operation.key.data()).main;
+    }
     if (operation.family != Family::kDatum) continue;
     if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
-    cache_.Update(operation.key, operation.value, revision);
+    cache_.Update(operation.key, operation.value, cached_revision_);
   }
 }
 
@@ -176,6 +178,7 @@ void LateIndex::Write(std::span<const WriteOperation> operations) {
   PackChanges(changes, &packs, &direct);
   base_->Write(direct);
   if (revision == 0) return;
+  CHECK_EQ(revision, cached_revision_) << "UpdateCache must come first";
   size_t recent_bytes = 0;
   {
     std::lock_guard<std::mutex> lock(mutex_);

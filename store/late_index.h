@@ -80,7 +80,7 @@ class LateIndex final : public Engine {
                                                          int64_t revision,
                                                          const LateIndexOptions& options);
 
-  // Writes all recent records to the engine below. Writers and readers do not wait for it.
+  // Writes all recent records to the engine below. Writers and readers go on meanwhile.
   void Settle();
   // Settles if that is due. True if it was.
   bool SettleIfDue();
@@ -139,6 +139,8 @@ class LateIndex final : public Engine {
   const std::unique_ptr<Engine> base_;
   const LateIndexOptions options_;
   DatumCache cache_;
+  // The revision of the last change that UpdateCache has seen.
+  int64_t cached_revision_ = 0;
 
   // One Settle at a time.
   std::mutex settle_mutex_;

@@ -7,6 +7,9 @@
 // So a notice is held back for kDelay if entries followed the previous one within that time. It is
 // never held if the peer needs it to answer a write or a linearizable read.
 //
+// The price: watches and serializable reads on a follower see the last write of a series later, by
+// up to 2 ms, because timers round up.
+//
 // To Raft, this is a network that delays or loses a message. So it cannot affect safety.
 // Threads: the raft thread.
 

@@ -7,7 +7,7 @@
 //
 // Durability: a write stays in memory until the next flush, which covers all families. After a
 // crash, the engine has the state of a finished flush. That state contains the same batches in all
-// families. Later entries are applied again from the Raft log.
+// families, and perhaps the next WriteSorted. Later entries are applied again from the Raft log.
 //
 // Threads: any may read, write, flush and drop. Two threads must not write the same key at once.
 // Errors:  if the disk refuses a write or flush, the process ends. If written data is missing or
@@ -93,8 +93,8 @@ class Engine : public Reader {
   // if the engine is damaged.
   virtual void Write(std::span<const WriteOperation> operations) = 0;
 
-  // Like Write, for very many operations. It is not atomic, and other writers do not wait for its
-  // end. None of the operations becomes durable before all earlier writes are.
+  // Like Write, for very many operations. It is not atomic, and other writers wait for at most
+  // one sync. None of the operations becomes durable before all earlier writes are.
   // Requires: one family, ascending keys, and no other write to that family at the same time.
   virtual void WriteSorted(std::span<const WriteOperation> operations);
 

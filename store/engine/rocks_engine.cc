@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -73,6 +74,10 @@ class DamageNote {
     }
     LOG(FATAL) << (error.IsNoSpace() ? "the disk of the state is full: " : "") << what
                << " failed: " << error.ToString();
+  }
+  bool in_use() const {
+    std::lock_guard<std::mutex> lock(mutex_);
+    return !retired_ && damage_.ok();
   }
   absl::Status damage() const {
     std::lock_guard<std::mutex> lock(mutex_);
@@ -315,7 +320,7 @@ class RocksEngine::Database {
           damage ? absl::StatusCode::kDataLoss : StatusOf(status).code(),
           absl::StrCat("cannot open the state in ", options.directory, ": ", status.ToString()));
     }
-    database->ingested_records_min_ = options.ingested_records_min;
+    database->ingested_bytes_min_ = options.ingested_bytes_min;
     unlink(database->IngestedPath().c_str());
     return database;
   }
@@ -345,17 +350,23 @@ class RocksEngine::Database {
 
   bool ShouldIngest(std::span<const WriteOperation> operations) const {
     if (operations.empty() || operations.front().family != Family::kDatum) return false;
+    size_t bytes = 0;
+    size_t deletes = 0;
+    for (const WriteOperation& operation : operations) {
+      bytes += operation.key.size() + operation.value.size();
+      if (operation.is_delete) ++deletes;
+    }
     // The deletes in an ingested file would not start a compaction.
-    const size_t deletes = std::count_if(operations.begin(), operations.end(),
-                                         [](const auto& operation) { return operation.is_delete; });
-    return operations.size() >= ingested_records_min_ && deletes < kManyDeletes;
+    return bytes >= ingested_bytes_min_ && deletes < kManyDeletes && note_->in_use();
   }
 
   // See docs/adr/0010.
   rocksdb::Status Ingest(std::span<const WriteOperation> datums) {
     const std::string path = IngestedPath();
     // A file with this name can be a hard link to a live file, so it must not be overwritten.
-    if (unlink(path.c_str()) != 0 && errno != ENOENT) return rocksdb::Status::IOError(path);
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) {
+      return rocksdb::Status::IOError(path, strerror(errno));
+    }
     rocksdb::Status status = WriteFile(db_->GetOptions(handle(Family::kDatum)), path, datums);
     // An ingested file is durable at once, so all earlier writes must be durable first.
     if (status.ok()) status = FlushAll();
@@ -372,7 +383,7 @@ class RocksEngine::Database {
  private:
   std::string IngestedPath() const { return db_->GetName() + "/ingesting"; }
 
-  size_t ingested_records_min_ = 0;
+  size_t ingested_bytes_min_ = 0;
   const std::shared_ptr<DamageNote> note_ = std::make_shared<DamageNote>();
   std::unique_ptr<rocksdb::DB> db_;
   // The index is the family number. The default family is the last one.
@@ -450,10 +461,10 @@ void RocksEngine::Write(std::span<const WriteOperation> operations) {
 }
 
 void RocksEngine::WriteSorted(std::span<const WriteOperation> operations) {
-  if (damage().ok() && database_->ShouldIngest(operations)) {
+  if (database_->ShouldIngest(operations)) {
     const rocksdb::Status status = database_->Ingest(operations);
     if (status.ok()) return;
-    LOG_IF(WARNING, !status.IsShutdownInProgress())
+    LOG_IF(WARNING, database_->note().in_use())
         << "file of datums not added error=" << base::Quoted(status.ToString())
         << " action=\"uses the write buffer\"";
   }

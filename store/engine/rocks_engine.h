@@ -34,8 +34,8 @@ struct RocksOptions {
   size_t write_buffers_bytes = 256 << 20;
   // The limit for the write buffer of one family. Reaching it flushes all families.
   size_t family_write_buffer_bytes = 64 << 20;
-  // From this many datums on, WriteSorted makes a file itself and bypasses the write buffer.
-  size_t ingested_records_min = 16 << 10;
+  // From this size of datums on, WriteSorted makes a file itself and bypasses the write buffer.
+  size_t ingested_bytes_min = 1 << 20;
   // RocksDB's own threads for flushes and compactions.
   int background_jobs = 2;
   // A limit on what RocksDB writes in flushes and compactions. 0: no limit.

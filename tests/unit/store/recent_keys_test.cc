@@ -41,6 +41,7 @@ class LateIndexTest : public ::testing::Test {
       ASSERT_TRUE(writer.Put(key, value, 0, prior).ok());
     }
     writer.End();
+    index_->UpdateCache(pending.operations());
     index_->Write(pending.operations());
   }
 

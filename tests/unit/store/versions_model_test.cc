@@ -103,7 +103,7 @@ class RocksGround final : public Ground {
     RocksOptions options;
     options.directory = directory_;
     options.family_write_buffer_bytes = 64 << 10;
-    options.ingested_records_min = 3;
+    options.ingested_bytes_min = 120;
     auto engine = RocksEngine::Open(options);
     EXPECT_TRUE(engine.ok()) << engine.status();
     return *std::move(engine);

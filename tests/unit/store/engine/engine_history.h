@@ -29,7 +29,7 @@ inline std::unique_ptr<Engine> OpenRocks(const std::string& directory) {
   options.directory = directory;
   // Small, so that RocksDB also flushes and compacts by itself.
   options.family_write_buffer_bytes = 32 << 10;
-  options.ingested_records_min = 100;
+  options.ingested_bytes_min = 1500;
   auto engine = RocksEngine::Open(options);
   EXPECT_TRUE(engine.ok()) << engine.status();
   return engine.ok() ? *std::move(engine) : nullptr;

@@ -55,7 +55,7 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
 }
 
 TEST(RocksEngineTest, ManySortedDatumsAreIngestedAfterAFlush) {
-  const RocksOptions options{.directory = Directory("ingested"), .ingested_records_min = 2};
+  const RocksOptions options{.directory = Directory("ingested"), .ingested_bytes_min = 2};
   std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
   Put(engine.get(), Family::kApplied, "position", "1");
   const WriteOperation datums[] = {{Family::kDatum, false, "a", "1"},
@@ -68,7 +68,7 @@ TEST(RocksEngineTest, ManySortedDatumsAreIngestedAfterAFlush) {
 }
 
 TEST(RocksEngineTest, SortedDatumsAreWrittenEvenIfTheirFileIsNot) {
-  const RocksOptions options{.directory = Directory("not-ingested"), .ingested_records_min = 1};
+  const RocksOptions options{.directory = Directory("not-ingested"), .ingested_bytes_min = 1};
   const std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
   std::filesystem::create_directory(options.directory + "/ingesting");
   const WriteOperation datum{Family::kDatum, false, "a", "1"};
