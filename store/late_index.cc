@@ -294,6 +294,8 @@ void LateIndex::WriteKeys(const RecentKeys& keys) {
   }
   base_->WriteSorted(tombstones);
   base_->WriteSorted(presence);
+  // The engine's own way may flush. That is too much for an early Settle, such as that for metrics.
+  if (keys.bytes() < options_.recent_bytes / 2) return base_->Engine::WriteSorted(datums);
   base_->WriteSorted(datums);
 }
 

@@ -22,6 +22,15 @@ constexpr base::Duration kSpaceLookInterval = std::chrono::milliseconds(50);
 
 constexpr size_t kPrefixesMax = 20;
 
+// A spare segment must not take the last free space. A flush at that moment would end the process.
+void PrepareSegment(Storage* storage) {
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage->directory->path());
+  if (space.ok() && space->free_bytes < 2 * store::RaftLogOptions().segment_bytes) return;
+  const absl::Status spare = storage->log->PrepareSegment();
+  LOG_IF(WARNING, !spare.ok()) << "log segment not prepared error="
+                               << base::Quoted(spare.message());
+}
+
 }  // namespace
 
 Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpaceAlarm* alarm,
@@ -35,9 +44,7 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
           *ParseAutoCompaction(config.auto_compaction_mode, config.auto_compaction_retention)) {}
 
 base::Duration Upkeep::Once(base::TimePoint now) {
-  const absl::Status spare = storage_->log->PrepareSegment();
-  LOG_IF(WARNING, !spare.ok()) << "log segment not prepared error="
-                               << base::Quoted(spare.message());
+  PrepareSegment(storage_);
   // Calls that wait for a compaction must end in time, even if the state is lost.
   compactions_->EndFinished(storage_->machine->dropped_to(), now);
   // A lost state needs no upkeep.
