@@ -21,6 +21,7 @@
 #include "server/auth/authenticator.h"
 #include "server/auth/guard.h"
 #include "server/auth/simple_tokens.h"
+#include "server/limits/limit_service.h"
 #include "server/replica/configuration_changer.h"
 #include "server/replica/transfers.h"
 #include "store/watch/watch_hub.h"
@@ -34,6 +35,13 @@ class EndlessLeases final : public LeaseClock {
   void TimeToLive(int64_t, bool, base::TimePoint, TimeToLiveDone done) override {
     done(datum::peer::LeaseTimeToLiveAnswer());
   }
+};
+
+// The real Snapshot needs a thread and a disk. It checks no rights itself, so the real guard is
+// tested in front of this handler.
+class EmptySnapshot final : public rpc::StreamHandler {
+  void OnMessage(std::string) override {}
+  void OnHalfClose() override {}
 };
 
 class GuardedMember {
@@ -55,6 +63,10 @@ class GuardedMember {
     maintenance.Register(&registry);
     cluster.Register(&registry);
     auth.Register(&registry);
+    limits.Register(&registry);
+    registry.AddStream("/etcdserverpb.Maintenance/Snapshot", [](std::shared_ptr<rpc::Stream>) {
+      return std::make_unique<EmptySnapshot>();
+    });
     GuardMethods(&gate, &authenticator, &state, &registry);
   }
 
@@ -179,8 +191,11 @@ class GuardedMember {
   Transfers transfers;
   MaintenanceService maintenance{&gate, &state, &transfers, RunNow, 1 << 30};
   ConfigurationChanger changer{&replica, &state, &clock};
-  ClusterService cluster{&gate, &state, &changer, {.salt = [] { return uint64_t{1}; }}};
+  ClusterService cluster{&gate, &state, &changer, {.strict_reconfig_check = false, .salt = [] {
+                                                     return uint64_t{1};
+                                                   }}};
   AuthService auth{&gate, &state, &authenticator};
+  LimitService limits{&gate, &state, RunNow};
   rpc::Registry registry;
 };
 

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "server/api/validate.h"
 
 namespace server {
 namespace {
 
-using etcdserverpb::AlarmRequest;
 using etcdserverpb::Compare;
 using etcdserverpb::RequestOp;
 
@@ -59,7 +59,7 @@ void RandomClients::AddClient(const std::string& user, int password) {
 }
 
 void RandomClients::ChangeUsers() {
-  const std::string name = absl::StrCat("user", random_.Below(kNamesMax));
+  const std::string name = UserName();
   const auto found = model_.users.find(name);
   if (found == model_.users.end()) {
     model_.users[name] = {};
@@ -68,7 +68,7 @@ void RandomClients::ChangeUsers() {
     return AddClient(name, 0);
   }
   RightsModel::User& user = found->second;
-  const std::string role = absl::StrCat("role", random_.Below(kNamesMax));
+  const std::string role = RoleName();
   if (random_.Chance(0.1)) {
     etcdserverpb::AuthUserDeleteRequest request;
     request.set_name(name);
@@ -103,7 +103,7 @@ void RandomClients::ChangeUsers() {
 }
 
 void RandomClients::ChangeRoles() {
-  const std::string name = absl::StrCat("role", random_.Below(kNamesMax));
+  const std::string name = RoleName();
   const auto found = model_.roles.find(name);
   if (found == model_.roles.end()) {
     ASSERT_TRUE(member_.AddRole(root_, name).ok());
@@ -147,6 +147,10 @@ void RandomClients::ChangeRoles() {
   });
   permissions.push_back(granted);
 }
+
+std::string RandomClients::UserName() { return absl::StrCat("user", random_.Below(kNamesMax)); }
+
+std::string RandomClients::RoleName() { return absl::StrCat("role", random_.Below(kNamesMax)); }
 
 std::string RandomClients::Key() {
   std::string key;
@@ -223,8 +227,8 @@ std::map<int64_t, std::set<std::string>> RandomClients::Leases() const {
   return leases;
 }
 
-bool RandomClients::Compare(const Client& client, const std::string& what,
-                            const absl::Status& status, Answer wanted) {
+bool RandomClients::Compare(const Client& client, const std::string& path,
+                            const std::string& request, const absl::Status& status, Answer wanted) {
   const absl::string_view text = status.message();
   const auto says = [&](const char* reason) { return text.find(reason) != text.npos; };
   Answer answer = Answer::kAllowed;
@@ -232,9 +236,10 @@ bool RandomClients::Compare(const Client& client, const std::string& what,
   if (says("etcdserver: invalid auth token")) answer = Answer::kInvalidToken;
   if (says("etcdserver: permission denied")) answer = Answer::kDenied;
   ++(answer == Answer::kAllowed ? allowed_ : refused_);
+  callers_[path].insert(model_.JudgeAdmin(client.token));
   if (answer == wanted) return true;
-  mistake_ = absl::StrCat(what, " of ", client.token ? client.token->user : "nobody", ": ",
-                          status.ToString(), "; wanted answer ", static_cast<int>(wanted));
+  mistake_ = absl::StrCat(path, " ", request, " of ", client.token ? client.token->user : "nobody",
+                          ": ", status.ToString(), "; wanted answer ", static_cast<int>(wanted));
   return false;
 }
 
@@ -242,7 +247,7 @@ template <typename Response, typename Request>
 bool RandomClients::Send(const Client& client, const std::string& path, const Request& request,
                          Answer wanted) {
   const absl::Status status = member_.Ask<Response>(client.text, path, request).status();
-  return Compare(client, absl::StrCat(path, " ", request.ShortDebugString()), status, wanted);
+  return Compare(client, path, request.ShortDebugString(), status, wanted);
 }
 
 bool RandomClients::Stream(const Client& client, const std::string& path,
@@ -255,7 +260,7 @@ bool RandomClients::Stream(const Client& client, const std::string& path,
   handler->OnHalfClose();
   const absl::Status status = stream->finished.value_or(absl::OkStatus());
   handler->OnDone();
-  return Compare(client, path, status, wanted);
+  return Compare(client, path, absl::CEscape(request), status, wanted);
 }
 
 bool RandomClients::Watch(const Client& client) {
@@ -275,7 +280,7 @@ bool RandomClients::Watch(const Client& client) {
   EXPECT_TRUE(!stream->written.empty() && response.ParseFromString(stream->written[0]));
   handler->OnDone();
   member_.Settle();
-  return Compare(client, absl::StrCat("watch ", request.ShortDebugString()),
+  return Compare(client, "/etcdserverpb.Watch/Watch", request.ShortDebugString(),
                  absl::UnknownError(response.cancel_reason()), model_.Judge(client.token, range));
 }
 
@@ -318,6 +323,12 @@ bool RandomClients::SendKeys(const Client& client) {
 }
 
 bool RandomClients::SendLease(const Client& client) {
+  if (random_.Chance(0.1)) {
+    std::set<std::string> all;
+    for (const auto& [id, attached] : Leases()) all.insert(attached.begin(), attached.end());
+    return Call(client, "/etcdserverpb.Lease/LeaseLeases", "",
+                model_.JudgeLease(client.token, all, false));
+  }
   const int64_t lease = 1 + Lease() % 3;
   const std::set<std::string> keys = Leases().at(lease);
   if (random_.Chance(0.5)) {
@@ -352,56 +363,21 @@ bool RandomClients::SendLease(const Client& client) {
          right;
 }
 
-bool RandomClients::SendOther(const Client& client) {
-  const Answer admin = model_.JudgeAdmin(client.token);
-  const Answer user = model_.JudgeUser(client.token);
-  switch (random_.Below(8)) {
-    case 0:
-      return Send<etcdserverpb::MemberListResponse>(client, "/etcdserverpb.Cluster/MemberList",
-                                                    etcdserverpb::MemberListRequest(), user);
-    case 1:
-      return Send<etcdserverpb::StatusResponse>(client, "/etcdserverpb.Maintenance/Status",
-                                                etcdserverpb::StatusRequest(), user);
-    case 2:
-      return Send<etcdserverpb::HashKVResponse>(client, "/etcdserverpb.Maintenance/Hash",
-                                                etcdserverpb::HashRequest(), admin);
-    case 3: {
-      AlarmRequest request;
-      request.set_action(random_.Chance(0.5) ? AlarmRequest::GET : AlarmRequest::DEACTIVATE);
-      return Send<etcdserverpb::AlarmResponse>(
-          client, "/etcdserverpb.Maintenance/Alarm", request,
-          request.action() == AlarmRequest::GET ? user : admin);
-    }
-    case 4:
-      return Send<etcdserverpb::CompactionResponse>(client, "/etcdserverpb.KV/Compact",
-                                                    etcdserverpb::CompactionRequest(), admin);
-    case 5:
-      return Send<etcdserverpb::AuthUserListResponse>(client, "/etcdserverpb.Auth/UserList",
-                                                      etcdserverpb::AuthUserListRequest(), admin);
-    case 6: {
-      etcdserverpb::AuthRoleAddRequest request;
-      request.set_name("root");
-      return Send<etcdserverpb::AuthRoleAddResponse>(client, "/etcdserverpb.Auth/RoleAdd", request,
-                                                     admin);
-    }
-    default: {
-      v3electionpb::LeaderRequest request;
-      request.set_name(Key());
-      etcdserverpb::RangeRequest range;
-      range.set_key(request.name() + "/");
-      range.set_range_end(request.name() + "0");
-      return Send<v3electionpb::LeaderResponse>(client, "/v3electionpb.Election/Leader", request,
-                                                model_.Judge(client.token, range));
-    }
-  }
-}
-
 bool RandomClients::Step() {
   if (random_.Chance(0.01)) ChangeUsers();
   if (random_.Chance(0.01)) ChangeRoles();
   const Client client = clients_[random_.Below(clients_.size())];
-  if (random_.Chance(0.7)) return SendKeys(client);
-  return random_.Chance(0.5) ? SendLease(client) : SendOther(client);
+  if (random_.Chance(0.6)) return SendKeys(client);
+  switch (random_.Below(4)) {
+    case 0:
+      return SendLease(client);
+    case 1:
+      return SendLockOrElection(client);
+    case 2:
+      return SendAuth(client);
+    default:
+      return SendOther(client);
+  }
 }
 
 }  // namespace server

@@ -29,6 +29,9 @@ class RandomClients {
   // The number of requests that were allowed, and that were refused.
   int allowed() const { return allowed_; }
   int refused() const { return refused_; }
+  // The RPCs that were not yet judged for each kind of client: without a token, with an invalid
+  // one, a user, and an administrator.
+  std::vector<std::string> MethodsNotJudged() const;
 
  private:
   using Answer = RightsModel::Answer;
@@ -44,15 +47,26 @@ class RandomClients {
 
   bool SendKeys(const Client& client);
   bool SendLease(const Client& client);
-  bool SendOther(const Client& client);
   bool Watch(const Client& client);
   bool Stream(const Client& client, const std::string& path, const std::string& request,
               Answer wanted);
   template <typename Response, typename Request>
   bool Send(const Client& client, const std::string& path, const Request& request, Answer wanted);
-  bool Compare(const Client& client, const std::string& what, const absl::Status& status,
-               Answer wanted);
+  bool Compare(const Client& client, const std::string& path, const std::string& request,
+               const absl::Status& status, Answer wanted);
 
+  // These are in random_calls.cc.
+  bool SendOther(const Client& client);
+  bool SendLockOrElection(const Client& client);
+  bool SendAuth(const Client& client);
+  bool SendAuthChange(const Client& client);
+  bool ChangePassword(const Client& client);
+  bool DisableAuth(const Client& client);
+  // `text` is the request in protobuf's text format.
+  bool Call(const Client& client, const std::string& path, const std::string& text, Answer wanted);
+
+  std::string UserName();
+  std::string RoleName();
   std::string Key();
   std::string End();
   int64_t Lease() { return static_cast<int64_t>(random_.Below(4)); }
@@ -69,6 +83,8 @@ class RandomClients {
   base::Random random_;
   std::string root_;
   std::vector<Client> clients_;
+  // The kinds of clients that have called each RPC. JudgeAdmin has one answer for each kind.
+  std::map<std::string, std::set<Answer>> callers_;
   std::string mistake_;
   int allowed_ = 0;
   int refused_ = 0;

@@ -40,7 +40,7 @@ struct RightsModel {
 
   std::map<std::string, User> users;
   std::map<std::string, std::vector<Permission>> roles;
-  // Raised when a user of the name is added.
+  // Raised when a user of the name is added, and when authentication is disabled.
   std::map<std::string, int> generations;
 
   // `token` is empty for a client without one.
@@ -51,6 +51,8 @@ struct RightsModel {
                const etcdserverpb::DeleteRangeRequest& request) const;
   Answer Judge(const std::optional<Token>& token, const etcdserverpb::TxnRequest& request,
                const std::map<int64_t, std::set<std::string>>& leases) const;
+  Answer JudgeKeys(const std::optional<Token>& token, bool reads, bool writes,
+                   const std::string& key, const std::string& range_end) const;
   // For all keys of a lease. An unknown lease has none.
   Answer JudgeLease(const std::optional<Token>& token, const std::set<std::string>& keys,
                     bool writes) const;
@@ -61,8 +63,6 @@ struct RightsModel {
  private:
   bool MayTouch(const std::string& user, bool writes, const std::string& key,
                 const std::string& range_end) const;
-  Answer JudgeKeys(const std::optional<Token>& token, bool reads, bool writes,
-                   const std::string& key, const std::string& range_end) const;
 };
 
 }  // namespace server

@@ -20,6 +20,7 @@ TEST(RightsTest, RequestsAreAnsweredAsTheModelSays) {
       ASSERT_TRUE(clients.Step()) << "seed " << seed << " step " << step << ": "
                                   << clients.mistake();
     }
+    EXPECT_EQ(clients.MethodsNotJudged(), std::vector<std::string>()) << "seed " << seed;
     // Otherwise the test would say little.
     EXPECT_GT(clients.allowed(), kSteps / kSeeds / 10);
     EXPECT_GT(clients.refused(), kSteps / kSeeds / 10);

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls of RandomClients to locks, elections, users, members and maintenance. The wanted
+// answers are etcd's, except where docs/api/differences.md says otherwise. They must not be taken
+// from the product's table of rights.
+
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "google/protobuf/text_format.h"
+#include "tests/unit/server/auth/random_clients.h"
+
+namespace server {
+namespace {
+
+using Methods = std::map<std::string, const google::protobuf::MethodDescriptor*>;
+
+// All RPCs for clients by their paths, except those of gRPC itself.
+Methods ListMethods() {
+  Methods methods;
+  for (const auto* file : {etcdserverpb::RangeRequest::descriptor()->file(),
+                           v3lockpb::LockRequest::descriptor()->file(),
+                           v3electionpb::LeaderRequest::descriptor()->file(),
+                           datum::limits::Limit::descriptor()->file()}) {
+    for (int i = 0; i < file->service_count(); ++i) {
+      const auto* service = file->service(i);
+      for (int j = 0; j < service->method_count(); ++j) {
+        const auto* method = service->method(j);
+        methods[absl::StrCat("/", service->full_name(), "/", method->name())] = method;
+      }
+    }
+  }
+  return methods;
+}
+
+std::string Encode(const std::string& path, const std::string& text) {
+  static const auto* const kMethods = new Methods(ListMethods());
+  auto* const factory = google::protobuf::MessageFactory::generated_factory();
+  const std::unique_ptr<google::protobuf::Message> request(
+      factory->GetPrototype(kMethods->at(path)->input_type())->New());
+  EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, request.get())) << path;
+  return request->SerializeAsString();
+}
+
+std::string Field(const char* name, const std::string& value) {
+  return absl::StrCat(name, ": '", absl::CEscape(value), "' ");
+}
+
+std::string Auth(const char* method) { return absl::StrCat("/etcdserverpb.Auth/", method); }
+
+}  // namespace
+
+std::vector<std::string> RandomClients::MethodsNotJudged() const {
+  constexpr size_t kKindsOfClients = 4;
+  std::vector<std::string> paths;
+  for (const auto& [path, method] : ListMethods()) {
+    if (!callers_.contains(path) || callers_.at(path).size() < kKindsOfClients)
+      paths.push_back(path);
+  }
+  return paths;
+}
+
+bool RandomClients::Call(const Client& client, const std::string& path, const std::string& text,
+                         Answer wanted) {
+  const auto* const handler = std::get_if<rpc::UnaryHandler>(member_.registry.Find(path));
+  if (handler == nullptr) return Stream(client, path, Encode(path, text), wanted);
+  LoneCall call;
+  call.metadata = GuardedMember::MetadataOf(client.text);
+  std::optional<absl::Status> result;
+  (*handler)(call, Encode(path, text), [&](absl::Status status, std::string) { result = status; });
+  // A call that waits was allowed. Lock and Campaign wait for their turn. MemberAdd waits because
+  // LoneReplica drops changes of the configuration.
+  if (!result) call.Cancel();
+  EXPECT_TRUE(result || path.ends_with("/MemberAdd")) << path;
+  return Compare(client, path, text, result.value_or(absl::OkStatus()), wanted);
+}
+
+bool RandomClients::SendOther(const Client& client) {
+  const Answer admin = model_.JudgeAdmin(client.token);
+  const Answer user = model_.JudgeUser(client.token);
+  const struct {
+    const char* path;
+    const char* request;
+    Answer wanted;
+  } calls[] = {
+      {"/etcdserverpb.KV/Compact", "", admin},
+      {"/etcdserverpb.Cluster/MemberList", "", user},
+      {"/etcdserverpb.Cluster/MemberAdd", "peerURLs: 'http://new:2380'", admin},
+      {"/etcdserverpb.Cluster/MemberRemove", "ID: 7", admin},
+      {"/etcdserverpb.Cluster/MemberUpdate", "ID: 7 peerURLs: 'http://new:2380'", admin},
+      {"/etcdserverpb.Cluster/MemberPromote", "ID: 7", admin},
+      {"/etcdserverpb.Maintenance/Status", "", user},
+      {"/etcdserverpb.Maintenance/Alarm", "action: GET", user},
+      {"/etcdserverpb.Maintenance/Alarm", "action: ACTIVATE alarm: NONE", admin},
+      {"/etcdserverpb.Maintenance/Alarm", "action: DEACTIVATE", admin},
+      {"/etcdserverpb.Maintenance/Defragment", "", admin},
+      {"/etcdserverpb.Maintenance/Hash", "", admin},
+      {"/etcdserverpb.Maintenance/HashKV", "", admin},
+      {"/etcdserverpb.Maintenance/Snapshot", "", admin},
+      {"/etcdserverpb.Maintenance/MoveLeader", "targetID: 22", admin},
+      {"/etcdserverpb.Maintenance/Downgrade", "action: CANCEL", admin},
+      // docs/operations/limits.md. No client writes a key with this prefix.
+      {"/datum.limits.Limits/Set", "limit { name: 'z' prefix: 'z' keys_max: 1 }", admin},
+      {"/datum.limits.Limits/Remove", "name: 'z'", admin},
+      {"/datum.limits.Limits/List", "", admin},
+  };
+  const auto& call = calls[random_.Below(std::size(calls))];
+  return Call(client, call.path, call.request, call.wanted);
+}
+
+// etcd turns these calls into KV requests with the caller's token, so they need the same rights.
+bool RandomClients::SendLockOrElection(const Client& client) {
+  const std::string name = Key();
+  const int64_t lease = 1 + Lease() % 3;
+  const std::string key = absl::StrCat(name, "/", lease);
+  const auto on_prefix = [&](bool reads, bool writes) {
+    return model_.JudgeKeys(client.token, reads, writes, name + "/", name + "0");
+  };
+  const Answer reads = on_prefix(true, false);
+  const Answer writes = on_prefix(false, true);
+  const Answer both = on_prefix(true, true);
+  const Answer both_and_lease =
+      both == Answer::kAllowed ? model_.JudgeLease(client.token, Leases().at(lease), true) : both;
+  const std::string session = absl::StrCat(Field("name", name), "lease: ", lease);
+  const std::string leader = absl::StrCat("leader { ", Field("key", key), session, " rev: 2 }");
+  switch (random_.Below(7)) {
+    case 0:
+      return Call(client, "/v3lockpb.Lock/Lock", session, both_and_lease);
+    case 1:
+      return Call(client, "/v3lockpb.Lock/Unlock", Field("key", key), writes);
+    case 2:
+      return Call(client, "/v3electionpb.Election/Campaign", session, both_and_lease);
+    case 3:
+      return Call(client, "/v3electionpb.Election/Proclaim", leader, both_and_lease);
+    case 4:
+      return Call(client, "/v3electionpb.Election/Resign", leader, both);
+    case 5:
+      return Call(client, "/v3electionpb.Election/Leader", Field("name", name), reads);
+    default:
+      return Call(client, "/v3electionpb.Election/Observe", Field("name", name), reads);
+  }
+}
+
+bool RandomClients::SendAuth(const Client& client) {
+  if (random_.Chance(0.5)) return SendAuthChange(client);
+  const Answer admin = model_.JudgeAdmin(client.token);
+  const Answer user = model_.JudgeUser(client.token);
+  const bool is_user = user == Answer::kAllowed;
+  switch (random_.Below(6)) {
+    case 0:
+      return Call(client, Auth("Authenticate"), "name: 'root' password: 'secret'",
+                  Answer::kAllowed);
+    case 1:
+      return Call(client, Auth("AuthStatus"), "", client.token ? user : Answer::kAllowed);
+    case 2:
+      return Call(client, Auth("UserList"), "", admin);
+    case 3:
+      return Call(client, Auth("RoleList"), "", admin);
+    case 4: {
+      const std::string name = UserName();
+      const bool is_own = is_user && name == client.token->user;
+      return Call(client, Auth("UserGet"), Field("name", name), is_own ? user : admin);
+    }
+    default: {
+      const std::string role = RoleName();
+      const bool is_own = is_user && model_.users.at(client.token->user).roles.contains(role);
+      return Call(client, Auth("RoleGet"), Field("role", role), is_own ? user : admin);
+    }
+  }
+}
+
+bool RandomClients::SendAuthChange(const Client& client) {
+  if (random_.Chance(0.1)) return ChangePassword(client);
+  if (random_.Chance(0.05)) return DisableAuth(client);
+  const Answer admin = model_.JudgeAdmin(client.token);
+  // Allowed changes concern no client, so the model need not follow them.
+  const std::string user = admin == Answer::kAllowed ? "spare" : UserName();
+  const std::string role = admin == Answer::kAllowed ? "spare" : RoleName();
+  const std::pair<const char*, std::string> calls[] = {
+      {"AuthEnable", ""},
+      {"UserAdd", Field("name", user) + "options { no_password: true }"},
+      {"UserDelete", Field("name", user)},
+      // Only an administrator may send a hash instead of a password.
+      {"UserChangePassword", Field("name", user) + "hashedPassword: ''"},
+      {"UserGrantRole", Field("user", user) + Field("role", role)},
+      {"UserRevokeRole", Field("name", user) + Field("role", role)},
+      {"RoleAdd", Field("name", role)},
+      {"RoleDelete", Field("role", role)},
+      {"RoleGrantPermission", Field("name", role) + "perm { permType: READWRITE key: 'a' }"},
+      {"RoleRevokePermission", Field("role", role) + "key: 'a'"},
+  };
+  const auto& [method, request] = calls[random_.Below(std::size(calls))];
+  return Call(client, Auth(method), request, admin);
+}
+
+// Unlike in etcd, users may change their own passwords.
+bool RandomClients::ChangePassword(const Client& client) {
+  const std::string name = UserName();
+  const bool is_own = client.token && client.token->user == name;
+  const Answer wanted = is_own ? model_.JudgeUser(client.token) : model_.JudgeAdmin(client.token);
+  const auto user = model_.users.find(name);
+  const int next = user == model_.users.end() ? 0 : user->second.password + 1;
+  const std::string request =
+      Field("name", name) + Field("password", absl::StrCat("password ", next));
+  if (!Call(client, Auth("UserChangePassword"), request, wanted)) return false;
+  if (wanted == Answer::kAllowed && user != model_.users.end()) {
+    user->second.password = next;
+    AddClient(name, next);
+  }
+  return true;
+}
+
+bool RandomClients::DisableAuth(const Client& client) {
+  const Answer wanted = model_.JudgeAdmin(client.token);
+  if (!Call(client, Auth("AuthDisable"), "", wanted)) return false;
+  if (wanted != Answer::kAllowed) return true;
+  // Now anybody may enable it again. All earlier tokens are invalid then.
+  if (!Call(Client(), Auth("AuthEnable"), "", Answer::kAllowed)) return false;
+  for (auto& [name, generation] : model_.generations) ++generation;
+  root_ = member_.LogIn("root", "secret").value();
+  clients_[2] = {root_, RightsModel::Token{"root", model_.generations["root"], 0}};
+  for (const auto& [name, user] : model_.users) {
+    if (name != "root") AddClient(name, user.password);
+  }
+  return true;
+}
+
+}  // namespace server
