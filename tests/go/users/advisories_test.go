@@ -20,6 +20,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // Each test is named after an advisory or an issue of etcd, and does what was wrong there.
@@ -335,15 +337,17 @@ func TestCertificatesOfUsers(t *testing.T) {
 	if !saysWhy {
 		t.Error("the port for HTTP never says why it refuses a revoked certificate")
 	}
-	refused, err := clientv3.New(clientv3.Config{Endpoints: g.Endpoints(), TLS: revoked,
-		DialTimeout: 2 * time.Second})
-	if err == nil {
-		defer refused.Close()
-		short, cancel := context.WithTimeout(g.ctx, 2*time.Second)
-		defer cancel()
-		_, err = refused.Get(short, "k")
-	}
-	if err == nil {
-		t.Error("the port for gRPC takes a revoked certificate")
+	g.refusesOverGRPC(revoked)
+}
+
+// The user may read the key with a new certificate, so only the revocation can refuse the old one.
+func (g *guarded) refusesOverGRPC(revoked *tls.Config) {
+	g.addWriter("revoked")
+	request := &etcdserverpb.RangeRequest{Key: []byte("k")}
+	_, err := etcdserverpb.NewKVClient(g.withCertificate("revoked")).Range(g.ctx, request)
+	g.must(err)
+	_, err = etcdserverpb.NewKVClient(g.withTLS(revoked)).Range(g.ctx, request)
+	if status.Code(err) != codes.Unavailable {
+		g.t.Errorf("the port for gRPC takes a revoked certificate: %v", err)
 	}
 }

@@ -4,6 +4,8 @@ package users
 
 import (
 	"context"
+	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -47,7 +49,8 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 	g.add("admin")
 	_, err = g.root.UserGrantRole(g.ctx, "admin", "root")
 	g.must(err)
-	secrets := []string{launcher.Password, secretValue}
+	secrets := []string{launcher.Password, secretValue,
+		base64.StdEncoding.EncodeToString([]byte(secretValue))}
 	methods := g.methods()
 	for _, caller := range []struct{ user, certificate string }{
 		{"limited", "limited"}, {"limited", "first"}, {"admin", "admin"}, {"admin", "second"},
@@ -62,13 +65,13 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 			}
 			key := caller.certificate + "-" + string(method.Parent().Name())
 			request := dynamicpb.NewMessage(method.Input())
-			hasKey := fill(request, key)
+			keys := fill(request, key)
 			revision, code := g.call(ctx, connection, method, request)
 			line := g.auditLines(path, caller.certificate, i+1)[i]
 			// The client leaves a stream after its first response.
 			left := method.IsStreamingServer() && code == codes.OK && line.Code == "CANCELLED"
 			if line.User != caller.user || line.Method != pathOf(method) || line.Revision != revision ||
-				hasKey != strings.Contains(string(line.Request), key) ||
+				!hasExactly(string(line.Request), key, keys) ||
 				!left && !strings.EqualFold(strings.ReplaceAll(line.Code, "_", ""), code.String()) {
 				t.Errorf("%v got %v at revision %d; the log has %+v", caller, code, revision, line)
 			}
@@ -97,13 +100,54 @@ func pathOf(method protoreflect.MethodDescriptor) string {
 	return "/" + string(method.Parent().FullName()) + "/" + string(method.Name())
 }
 
-// fill sets the keys, names and secrets of a request. It returns true if there is a key or a name.
-func fill(request protoreflect.Message, key string) bool {
-	fields := request.Descriptor().Fields()
-	if create := fields.ByName("create_request"); create != nil {
-		return fill(request.Mutable(create).Message(), key)
+// hasExactly is true if the logged request has these keys, and no others with the prefix.
+func hasExactly(request, prefix string, keys []string) bool {
+	for _, key := range keys {
+		if !strings.Contains(request, `"`+key+`"`) {
+			return false
+		}
 	}
-	hasKey := false
+	return strings.Count(request, prefix) == len(keys)
+}
+
+// fillTxn adds a comparison, and each kind of operation to both branches. Each has its own key.
+func fillTxn(txn protoreflect.Message, key string, depth int) []string {
+	add := func(list protoreflect.Name) protoreflect.Message {
+		return txn.Mutable(txn.Descriptor().Fields().ByName(list)).List().AppendMutable().Message()
+	}
+	keys := fill(add("compare"), key+"/compare")
+	for _, branch := range []protoreflect.Name{"success", "failure"} {
+		operation := func(kind protoreflect.Name) protoreflect.Message {
+			added := add(branch)
+			return added.Mutable(added.Descriptor().Fields().ByName(kind)).Message()
+		}
+		prefix := key + "/" + string(branch)
+		for _, kind := range []protoreflect.Name{"request_range", "request_put", "request_delete_range"} {
+			keys = append(keys, fill(operation(kind), prefix+"/"+string(kind))...)
+		}
+		if depth > 0 {
+			keys = append(keys, fillTxn(operation("request_txn"), prefix, depth-1)...)
+		}
+	}
+	return keys
+}
+
+// fill sets the keys, names and secrets of a request. It returns the keys and names.
+func fill(request protoreflect.Message, key string) []string {
+	if request.Descriptor().Name() == "TxnRequest" {
+		return fillTxn(request, key, 1)
+	}
+	var keys []string
+	fields := request.Descriptor().Fields()
+	for _, name := range []protoreflect.Name{"create_request", "leader", "perm"} {
+		if inner := fields.ByName(name); inner != nil {
+			keys = append(keys, fill(request.Mutable(inner).Message(), key)...)
+		}
+	}
+	// Without a revision, Proclaim fails before the right is checked.
+	if revision := fields.ByName("rev"); revision != nil {
+		request.Set(revision, protoreflect.ValueOfInt64(1))
+	}
 	for name, text := range map[protoreflect.Name]string{
 		"key": key, "name": key, "value": secretValue, "password": launcher.Password,
 	} {
@@ -115,9 +159,11 @@ func fill(request protoreflect.Message, key string) bool {
 		default:
 			request.Set(field, protoreflect.ValueOfString(text))
 		}
-		hasKey = hasKey || text == key
+		if text == key {
+			keys = append(keys, key)
+		}
 	}
-	return hasKey
+	return keys
 }
 
 // call returns the revision of the first response, and the result.
@@ -174,6 +220,10 @@ func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
 func (g *guarded) withCertificate(name string) *grpc.ClientConn {
 	config, err := g.Certificates.ClientNamed(name)
 	g.must(err)
+	return g.withTLS(config)
+}
+
+func (g *guarded) withTLS(config *tls.Config) *grpc.ClientConn {
 	connection, err := grpc.NewClient(g.Endpoints()[0],
 		grpc.WithTransportCredentials(credentials.NewTLS(config)))
 	g.must(err)

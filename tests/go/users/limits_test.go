@@ -70,6 +70,11 @@ func (o *others) start(ann, bob *clientv3.Client) {
 		if err != nil {
 			return err
 		}
+		_, err = election.Proclaim(o.ctx, &electionpb.ProclaimRequest{Leader: won.Leader,
+			Value: []byte("a longer value")})
+		if err != nil {
+			return err
+		}
 		_, err = election.Resign(o.ctx, &electionpb.ResignRequest{Leader: won.Leader})
 		return err
 	})
@@ -137,6 +142,8 @@ func TestOneUserReachesEachLimitWhileOthersGoOn(t *testing.T) {
 	}
 	all.goOn()
 
+	electAboveLimits(g, ann, all)
+
 	set("requests --user=ann --requests=20")
 	served, refused := 0, 0
 	begin := time.Now()
@@ -155,6 +162,21 @@ func TestOneUserReachesEachLimitWhileOthersGoOn(t *testing.T) {
 	all.goOn()
 
 	checkList(t, cluster)
+}
+
+// Ann uses up a limit that covers the keys of her election. Her puts there are refused, but she
+// still wins.
+func electAboveLimits(g *guarded, ann *clientv3.Client, all *others) {
+	_, err := ann.Put(g.ctx, "ann/election-notes", "1234")
+	g.must(err)
+	for _, unit := range []string{"key", "byte"} {
+		must(g.t, g.Cluster, login("root")+" limit set full --user=ann --prefix=ann/election --"+unit+"s=1")
+		if _, err := ann.Put(g.ctx, "ann/election/1", "ann"); !refusedBy(err, "full", "1 "+unit) {
+			g.t.Fatalf("a put above the limit of 1 %s: %v", unit, err)
+		}
+		all.goOn()
+	}
+	must(g.t, g.Cluster, login("root")+" limit remove full")
 }
 
 func checkList(t *testing.T, cluster *launcher.Cluster) {

@@ -3,12 +3,34 @@
 package users
 
 import (
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"datum.dev/tests/launcher"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
+
+// handled returns how many calls of a method the first member has ended with this code.
+func (g *guarded) handled(method, code string) int {
+	answer, err := http.Get(g.Member(0).ClientURL + "/metrics")
+	g.must(err)
+	defer answer.Body.Close()
+	page, err := io.ReadAll(answer.Body)
+	g.must(err)
+	for line := range strings.Lines(string(page)) {
+		if strings.HasPrefix(line, "grpc_server_handled_total{") &&
+			strings.Contains(line, `"`+method+`"`) && strings.Contains(line, `"`+code+`"`) {
+			count, err := strconv.Atoi(strings.Fields(line)[1])
+			g.must(err)
+			return count
+		}
+	}
+	return 0
+}
 
 // clientv3 logs in again and repeats a refused KeepAlive every 500 ms, without end. That must cost
 // the server less than 1 ms of CPU time a second for each client.
@@ -34,13 +56,21 @@ func TestEndlessRetriesCostLittle(t *testing.T) {
 		return used() - before
 	}
 	quiet := measure()
+	earlierLogins := g.handled("Authenticate", "OK")
 	for _, client := range all {
 		if _, err := client.KeepAlive(g.ctx, lease.ID); err != nil {
 			t.Fatal(err)
 		}
 	}
-	each := (measure() - quiet) / (clients * seconds)
-	t.Logf("%v of CPU time a second for each client", each)
+	cost := measure() - quiet
+	logins := g.handled("Authenticate", "OK") - earlierLogins
+	refusals := g.handled("LeaseKeepAlive", "PermissionDenied")
+	// A client tries about ten times, and less often on a busy machine.
+	if min(logins, refusals) < 3*clients {
+		t.Fatalf("the clients do not retry: %d logins, %d refusals", logins, refusals)
+	}
+	each := cost / (clients * seconds)
+	t.Logf("%v of CPU time a second for each client; %d logins, %d refusals", each, logins, refusals)
 	if each > time.Millisecond {
 		t.Errorf("refused clients cost too much")
 	}

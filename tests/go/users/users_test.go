@@ -16,8 +16,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 )
 
 // guarded is a cluster with authentication. Beside root and app, who may change everything, it has
@@ -153,43 +155,55 @@ func (g *guarded) with(token string) context.Context {
 	return metadata.AppendToOutgoingContext(g.ctx, "token", token)
 }
 
+// putDespiteKills repeats a put only after the errors that a killed member causes. It returns the
+// revision.
+func (g *guarded) putDespiteKills(client *clientv3.Client, key string) int64 {
+	g.t.Helper()
+	for ; ; time.Sleep(50 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
+		answer, err := client.Put(ctx, key, "1")
+		cancel()
+		if err == nil {
+			return answer.Header.Revision
+		}
+		code := status.Code(err)
+		if known := (rpctypes.EtcdError{}); errors.As(err, &known) {
+			code = known.Code()
+		}
+		late := code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)
+		if code != codes.Unavailable && !late || g.ctx.Err() != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
+
 // The client's tokens expire all the time, and one member after the other is killed. It must get all
 // events, until its right is taken away.
 func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
 	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=1"))
 	client := g.as("limited", g.Endpoints()...)
-	watch := client.Watch(g.ctx, "both/", clientv3.WithPrefix())
+	watch := client.Watch(g.ctx, "both/", clientv3.WithPrefix(), clientv3.WithRev(1))
 	var last int64
 	for _, member := range append(g.Members[:2:2], nil) {
 		for i := 0; i < 3; i++ {
 			time.Sleep(1200 * time.Millisecond)
-			put := func() error {
-				ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
-				defer cancel()
-				answer, err := client.Put(ctx, "both/a", "1")
-				if err == nil {
-					last = answer.Header.Revision
-				}
-				return err
-			}
-			for err := put(); err != nil; err = put() {
-				if errors.Is(err, rpctypes.ErrPermissionDenied) || g.ctx.Err() != nil {
-					t.Fatal(err)
-				}
-			}
+			last = g.putDespiteKills(client, "both/a")
 		}
 		if member != nil {
 			g.must(member.Kill9())
 			g.must(member.Restart())
 		}
 	}
-	for seen := int64(0); seen < last; {
+	// An empty store has revision 1. Nobody else writes, so each later revision has one event.
+	for seen := int64(1); seen < last; {
 		answer, open := <-watch
 		if !open || answer.Err() != nil {
 			t.Fatalf("the watch has ended at revision %d of %d: %v", seen, last, answer.Err())
 		}
 		for _, event := range answer.Events {
-			seen = event.Kv.ModRevision
+			if seen++; event.Kv.ModRevision != seen {
+				t.Fatalf("an event has revision %d, want %d", event.Kv.ModRevision, seen)
+			}
 		}
 	}
 	_, err := g.root.RoleRevokePermission(g.ctx, "limited", "both/", "both0")
