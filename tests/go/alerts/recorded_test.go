@@ -303,6 +303,9 @@ func TestAlertsOfAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cluster.Close()
+	if err := disk.WaitForSpare(); err != nil {
+		t.Fatal(err)
+	}
 	if err := disk.Fill(1 << 20); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Disk is a file system in an image file. The loop device bypasses the page cache. So the image
@@ -130,6 +131,20 @@ func (d *Disk) fillMost(free int64, filler string) error {
 			return err
 		}
 	}
+}
+
+// WaitForSpare waits until the member on this disk has prepared its next log segment. If the disk
+// is filled earlier, the member deletes the unfinished file, and the disk has space again.
+func (d *Disk) WaitForSpare() error {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		spares, _ := filepath.Glob(filepath.Join(d.Path, "*", "log", "spare"))
+		for _, spare := range spares {
+			if file, err := os.Stat(spare); err == nil && file.Size() == 64<<20 {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("no spare log segment on %s", d.Path)
 }
 
 // Fill writes a file that leaves about `free` bytes on the disk.

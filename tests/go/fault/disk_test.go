@@ -32,6 +32,11 @@ func onDisks(t *testing.T, flags ...string) (*damaged, *Rig) {
 		}
 		rig.End()
 	})
+	for _, disk := range rig.disks[:len(rig.Members)] {
+		if err := disk.WaitForSpare(); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return &damaged{Cluster: rig.Cluster, t: t, promised: map[string]string{}}, rig
 }
 
