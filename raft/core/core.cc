@@ -192,10 +192,11 @@ void Core::HearLeader(const Envelope& envelope) {
   CHECK(!is_leader());
   // Paper 5.2, election safety: a term has at most one leader.
   if (leader_ != kNobody) CHECK_EQ(leader_, leader);
+  // Each leader has its own clock. This comes first, because BecomeFollower sets leader_.
+  if (leader_ != leader) leader_clock_read_at_ = base::TimePoint::min();
   if (role_ != Role::kFollower) {
     BecomeFollower(current_term(), leader);
   }
-  if (leader_ != leader) leader_clock_read_at_ = base::TimePoint::min();
   leader_ = leader;
   quick_tries_ = 0;
   elections_left_out_ = 0;

@@ -60,6 +60,25 @@ class CoreTest : public testing::Test {
   base::TimePoint now_ = base::TimePoint(std::chrono::seconds(100));
 };
 
+TEST_F(CoreTest, ACandidateThatFindsANewLeaderForgetsTheClockOfTheOldOne) {
+  Core core = MakeCore({kSelf, kPeer, kOther});
+  Envelope old_leader = From(kPeer, 1, Heartbeat{});
+  old_leader.sent_at = now_ + std::chrono::hours(1);
+  Step(&core, old_leader);
+  old_leader.message = TimeoutNow{};
+  Step(&core, old_leader);
+  ASSERT_EQ(core.role(), Role::kCandidate);
+  Envelope new_leader = From(kOther, 2, Heartbeat{});
+  new_leader.sent_at = now_;
+  Step(&core, new_leader);
+
+  const base::TimePoint deadline = now_ + std::chrono::seconds(1);
+  const Effects effects =
+      Step(&core, Publish{{{PublishId(1), "a", EntryKind::kCommand, Index{}, deadline}}});
+  EXPECT_EQ(std::get<PublishForward>(effects.send_now.at(0).message).proposals.at(0).deadline,
+            deadline);
+}
+
 TEST_F(CoreTest, ASingleVoterLeadsWithoutWaiting) {
   Core core = MakeCore({kSelf});
   EXPECT_EQ(core.next_due(), now_);
