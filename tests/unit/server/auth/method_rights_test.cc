@@ -6,10 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "proto/etcd/rpc.pb.h"
-#include "proto/etcd/v3election.pb.h"
-#include "proto/etcd/v3lock.pb.h"
-#include "proto/limits.pb.h"
+#include "tests/unit/server/auth/all_methods.h"
 #include "tests/unit/server/auth/guarded_member.h"
 
 namespace server {
@@ -17,22 +14,9 @@ namespace {
 
 // Each method has a row, so none is forgotten when a service gets a new method.
 TEST(MethodRightsTest, EachMethodHasARow) {
-  int methods = 0;
-  for (const auto* file : {etcdserverpb::RangeRequest::descriptor()->file(),
-                           v3lockpb::LockRequest::descriptor()->file(),
-                           v3electionpb::LeaderRequest::descriptor()->file(),
-                           datum::limits::Limit::descriptor()->file()}) {
-    for (int i = 0; i < file->service_count(); ++i) {
-      const auto* service = file->service(i);
-      for (int j = 0; j < service->method_count(); ++j) {
-        const std::string path =
-            absl::StrCat("/", service->full_name(), "/", service->method(j)->name());
-        EXPECT_TRUE(RightOf(path).has_value()) << path;
-        ++methods;
-      }
-    }
-  }
-  EXPECT_GT(methods, 40);
+  const Methods methods = ListMethods();
+  for (const auto& [path, method] : methods) EXPECT_TRUE(RightOf(path).has_value()) << path;
+  EXPECT_GT(methods.size(), 40u);
 }
 
 TEST(MethodRightsTest, AMethodWithoutARowIsForNobody) {

@@ -12,30 +12,11 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/text_format.h"
+#include "tests/unit/server/auth/all_methods.h"
 #include "tests/unit/server/auth/random_clients.h"
 
 namespace server {
 namespace {
-
-using Methods = std::map<std::string, const google::protobuf::MethodDescriptor*>;
-
-// All RPCs for clients by their paths, except those of gRPC itself.
-Methods ListMethods() {
-  Methods methods;
-  for (const auto* file : {etcdserverpb::RangeRequest::descriptor()->file(),
-                           v3lockpb::LockRequest::descriptor()->file(),
-                           v3electionpb::LeaderRequest::descriptor()->file(),
-                           datum::limits::Limit::descriptor()->file()}) {
-    for (int i = 0; i < file->service_count(); ++i) {
-      const auto* service = file->service(i);
-      for (int j = 0; j < service->method_count(); ++j) {
-        const auto* method = service->method(j);
-        methods[absl::StrCat("/", service->full_name(), "/", method->name())] = method;
-      }
-    }
-  }
-  return methods;
-}
 
 std::string Encode(const std::string& path, const std::string& text) {
   static const auto* const kMethods = new Methods(ListMethods());
