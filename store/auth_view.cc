@@ -16,27 +16,14 @@ const AuthView::User* AuthView::Find(std::string_view name) const {
   return found == users.end() ? nullptr : &found->second;
 }
 
-absl::Status AuthView::CheckKeys(const Caller& caller, KeySet User::*set, std::string_view key,
-                                 std::string_view range_end) const {
-  if (!enabled || caller.is_server) return absl::OkStatus();
-  if (caller.user.empty()) return ErrorStatus(Error::kUserEmpty);
-  const User* const user = Find(caller.user);
-  if (user == nullptr) return ErrorStatus(Error::kPermissionDenied);
-  const KeySet& keys = user->*set;
-  const bool has_right =
-      user->is_admin ||
-      (range_end.empty() ? keys.Covers(key) : keys.Covers(KeySpan::Of(key, range_end)));
-  return has_right ? absl::OkStatus() : ErrorStatus(Error::kPermissionDenied);
-}
-
 absl::Status AuthView::CheckRead(const Caller& caller, std::string_view key,
                                  std::string_view range_end) const {
-  return CheckKeys(caller, &User::reads, key, range_end);
+  return Access(*this, caller).CheckRead(key, range_end);
 }
 
 absl::Status AuthView::CheckWrite(const Caller& caller, std::string_view key,
                                   std::string_view range_end) const {
-  return CheckKeys(caller, &User::writes, key, range_end);
+  return Access(*this, caller).CheckWrite(key, range_end);
 }
 
 absl::Status AuthView::CheckUser(const Caller& caller) const {
@@ -51,16 +38,31 @@ absl::Status AuthView::CheckAdmin(const Caller& caller) const {
   return Find(caller.user)->is_admin ? absl::OkStatus() : ErrorStatus(Error::kPermissionDenied);
 }
 
-absl::Status AuthView::CheckToken(const Caller& caller) const {
-  if (!enabled || caller.token_revision == 0) return absl::OkStatus();
-  const User* const user = Find(caller.user);
-  const bool is_valid = user != nullptr && user->since <= caller.token_revision;
-  return is_valid ? absl::OkStatus() : ErrorStatus(Error::kTokenInvalid);
-}
-
 absl::Status AuthView::CheckPasswordChange(const Caller& caller, std::string_view of_user) const {
   const bool is_own = !of_user.empty() && caller.user == of_user && Find(of_user) != nullptr;
   return is_own ? absl::OkStatus() : CheckAdmin(caller);
+}
+
+Access::Access(const AuthView& view, const Caller& caller) : has_name_(!caller.user.empty()) {
+  if (!view.enabled) {
+    has_all_keys_ = true;
+    return;
+  }
+  user_ = view.Find(caller.user);
+  has_all_keys_ = caller.is_server || (has_name_ && user_ != nullptr && user_->is_admin);
+  token_is_stale_ =
+      caller.token_revision != 0 && (user_ == nullptr || user_->since > caller.token_revision);
+}
+
+absl::Status Access::CheckKeys(KeySet AuthView::User::*set, std::string_view key,
+                               std::string_view range_end) const {
+  if (has_all_keys_) return absl::OkStatus();
+  if (!has_name_) return ErrorStatus(Error::kUserEmpty);
+  if (user_ == nullptr) return ErrorStatus(Error::kPermissionDenied);
+  const KeySet& keys = user_->*set;
+  const bool has_right =
+      range_end.empty() ? keys.Covers(key) : keys.Covers(KeySpan::Of(key, range_end));
+  return has_right ? absl::OkStatus() : ErrorStatus(Error::kPermissionDenied);
 }
 
 }  // namespace store

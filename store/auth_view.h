@@ -63,17 +63,40 @@ struct AuthView {
   absl::Status CheckAdmin(const Caller& caller) const;
   // Errors: kUserEmpty, kUserNotFound.
   absl::Status CheckUser(const Caller& caller) const;
-  // A token is invalid once its user was deleted or got another password. Errors: kTokenInvalid.
-  absl::Status CheckToken(const Caller& caller) const;
   // A user may change his own password, which etcd reserves to administrators. Errors: those of
   // CheckAdmin.
   absl::Status CheckPasswordChange(const Caller& caller, std::string_view of_user) const;
 
   const User* Find(std::string_view name) const;
+};
+
+// The keys that one caller may use. It looks the user up once, for any number of checks.
+class Access {
+ public:
+  // `view` must outlive this object.
+  Access(const AuthView& view, const Caller& caller);
+
+  // True for administrators and the server, and while authentication is off.
+  bool has_all_keys() const { return has_all_keys_; }
+  // True if the user was deleted, or got another password, after the caller's token was issued.
+  bool token_is_stale() const { return token_is_stale_; }
+
+  // Errors: those of AuthView::CheckRead.
+  absl::Status CheckRead(std::string_view key, std::string_view range_end) const {
+    return CheckKeys(&AuthView::User::reads, key, range_end);
+  }
+  absl::Status CheckWrite(std::string_view key, std::string_view range_end) const {
+    return CheckKeys(&AuthView::User::writes, key, range_end);
+  }
 
  private:
-  absl::Status CheckKeys(const Caller& caller, KeySet User::*set, std::string_view key,
+  absl::Status CheckKeys(KeySet AuthView::User::*set, std::string_view key,
                          std::string_view range_end) const;
+
+  const AuthView::User* user_ = nullptr;
+  bool has_name_;
+  bool has_all_keys_ = false;
+  bool token_is_stale_ = false;
 };
 
 }  // namespace store

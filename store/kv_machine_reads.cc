@@ -203,7 +203,7 @@ absl::Status KvMachine::ReadTxn(const etcdserverpb::TxnRequest& request, uint64_
   const std::shared_ptr<const View> view = this->view();
   // A Txn that only reads needs no keys of leases.
   const auto no_keys = [](int64_t) { return std::vector<std::string>(); };
-  RETURN_IF_ERROR(Rights(*view->auth, caller, no_keys).Check(request));
+  RETURN_IF_ERROR(Rights(Access(*view->auth, caller), no_keys).Check(request));
   RETURN_IF_ERROR(Checked(ReadTxnOf(*view, request, response), *view->backing));
   FillHeader(options_, view->numbers.revision, raft_term, response->mutable_header());
   return absl::OkStatus();

@@ -66,11 +66,9 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   bool is_of_other_term = request.in_term() != 0 && request.in_term() != term.value();
   if (base::Planted("expiry-of-another-term")) is_of_other_term = false;
   if (is_of_other_term) return ErrorStatus(Error::kOtherTerm);
-  // Only the server proposes something for one term.
-  caller_ = {request.header().username(), request.by_server() || request.in_term() != 0,
-             request.header().auth_revision()};
+  SetCaller(request);
   // The member that took the command may not have known yet that the token is invalid.
-  if (caller_.token_revision != 0) RETURN_IF_ERROR(auth_->current().CheckToken(caller_));
+  if (access_->token_is_stale()) return ErrorStatus(Error::kTokenInvalid);
   time_ms_ = static_cast<int64_t>(request.time_ms());
   unlimited_ = caller_.is_server || request.unlimited();
   if (request.has_put()) return Put(request.put());
@@ -87,12 +85,26 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   return ErrorStatus(Error::kUnknownRequest);
 }
 
+void RequestApplier::SetCaller(const etcdserverpb::InternalRaftRequest& request) {
+  const etcdserverpb::RequestHeader& header = request.header();
+  // Only the server proposes something for one term.
+  const bool is_server = request.by_server() || request.in_term() != 0;
+  if (auth_view_.get() != &auth_->current()) {
+    auth_view_ = auth_->view();
+  } else if (caller_.is_server == is_server && caller_.token_revision == header.auth_revision() &&
+             caller_.user == header.username()) {
+    // Under load, many commands in a row have the same sender.
+    return;
+  }
+  caller_ = {header.username(), is_server, header.auth_revision()};
+  access_.emplace(*auth_view_, caller_);
+}
+
 template <typename Request>
 absl::Status RequestApplier::CheckRights(const Request& request) const {
-  const AuthView& view = auth_->current();
-  if (!view.enabled || caller_.is_server) return absl::OkStatus();
+  if (access_->has_all_keys()) return absl::OkStatus();
   const auto keys_of_lease = [this](int64_t lease) { return LeaseTable::KeysOf(lease, *pending_); };
-  return Rights(view, caller_, keys_of_lease).Check(request);
+  return Rights(*access_, keys_of_lease).Check(request);
 }
 
 absl::Status RequestApplier::ChangeAuth(const etcdserverpb::InternalRaftRequest& request) {
@@ -231,8 +243,7 @@ absl::Status RequestApplier::RevokeLease(const etcdserverpb::LeaseRevokeRequest&
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/false));
   if (!leases_->Exists(revoke.id())) return ErrorStatus(Error::kLeaseNotFound);
   ASSIGN_OR_RETURN(const std::vector<std::string> keys, LeaseTable::KeysOf(revoke.id(), *pending_));
-  const std::shared_ptr<const AuthView> rights = auth_->view();
-  for (const std::string& key : keys) RETURN_IF_ERROR(rights->CheckWrite(caller_, key, ""));
+  for (const std::string& key : keys) RETURN_IF_ERROR(access_->CheckWrite(key, ""));
   writer_.Begin();
   for (const std::string& key : keys) {
     Prior prior;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -49,6 +50,8 @@ class RequestApplier {
                      std::string* response);
 
  private:
+  // Sets caller_, access_ and auth_view_.
+  void SetCaller(const etcdserverpb::InternalRaftRequest& request);
   absl::Status Range(const etcdserverpb::RangeRequest& range);
   absl::Status Put(const etcdserverpb::PutRequest& put);
   absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& delete_range);
@@ -96,6 +99,9 @@ class RequestApplier {
   // For the current request.
   raft::Term term_;
   Caller caller_;
+  // The keys that `caller_` may use, and the view that says so.
+  std::optional<Access> access_;
+  std::shared_ptr<const AuthView> auth_view_;
   int64_t time_ms_ = 0;
   // Limits of keys and bytes do not refuse the request.
   bool unlimited_ = false;

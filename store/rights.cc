@@ -10,25 +10,25 @@ namespace store {
 using etcdserverpb::RequestOp;
 
 absl::Status Rights::Check(const etcdserverpb::RangeRequest& request) const {
-  return view_.CheckRead(caller_, request.key(), request.range_end());
+  return access_.CheckRead(request.key(), request.range_end());
 }
 
 absl::Status Rights::Check(const etcdserverpb::PutRequest& request) const {
-  RETURN_IF_ERROR(view_.CheckWrite(caller_, request.key(), ""));
-  if (request.prev_kv()) RETURN_IF_ERROR(view_.CheckRead(caller_, request.key(), ""));
+  RETURN_IF_ERROR(access_.CheckWrite(request.key(), ""));
+  if (request.prev_kv()) RETURN_IF_ERROR(access_.CheckRead(request.key(), ""));
   return request.lease() == 0 ? absl::OkStatus() : CheckWriteOfLease(request.lease());
 }
 
 absl::Status Rights::Check(const etcdserverpb::DeleteRangeRequest& request) const {
-  RETURN_IF_ERROR(view_.CheckWrite(caller_, request.key(), request.range_end()));
+  RETURN_IF_ERROR(access_.CheckWrite(request.key(), request.range_end()));
   if (!request.prev_kv()) return absl::OkStatus();
-  return view_.CheckRead(caller_, request.key(), request.range_end());
+  return access_.CheckRead(request.key(), request.range_end());
 }
 
 absl::Status Rights::Check(const etcdserverpb::TxnRequest& request) const {
   for (const etcdserverpb::Compare& compare : request.compare()) {
     if (base::Planted("right-of-compare-not-checked")) break;
-    RETURN_IF_ERROR(view_.CheckRead(caller_, compare.key(), compare.range_end()));
+    RETURN_IF_ERROR(access_.CheckRead(compare.key(), compare.range_end()));
   }
   for (const auto* branch : {&request.success(), &request.failure()}) {
     for (const RequestOp& operation : *branch) RETURN_IF_ERROR(Check(operation));
@@ -53,9 +53,9 @@ absl::Status Rights::Check(const RequestOp& operation) const {
 }
 
 absl::Status Rights::CheckWriteOfLease(int64_t lease) const {
-  if (!view_.enabled || caller_.is_server) return absl::OkStatus();
+  if (access_.has_all_keys()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<std::string> keys, keys_of_lease_(lease));
-  for (const std::string& key : keys) RETURN_IF_ERROR(view_.CheckWrite(caller_, key, ""));
+  for (const std::string& key : keys) RETURN_IF_ERROR(access_.CheckWrite(key, ""));
   return absl::OkStatus();
 }
 

@@ -5,8 +5,7 @@
 //   Put           WRITE; with prev_kv also READ; with a lease also WRITE on all keys of the lease
 //   DeleteRange   WRITE; with prev_kv also READ
 //   Txn           READ for each compare and Range; puts and deletes as above. All operations of
-//   both
-//                 branches and of all nested Txns are checked, before any of them runs.
+//                 both branches and of all nested Txns are checked, before any of them runs.
 //   LeaseRevoke   WRITE on all keys of the lease
 //
 // Threads: those of the view and of KeysOfLease.
@@ -31,8 +30,8 @@ class Rights {
   using KeysOfLease = absl::FunctionRef<absl::StatusOr<std::vector<std::string>>(int64_t lease)>;
 
   // All must outlive this object.
-  Rights(const AuthView& view, const Caller& caller, KeysOfLease keys_of_lease)
-      : view_(view), caller_(caller), keys_of_lease_(keys_of_lease) {}
+  Rights(const Access& access, KeysOfLease keys_of_lease)
+      : access_(access), keys_of_lease_(keys_of_lease) {}
 
   absl::Status Check(const etcdserverpb::RangeRequest& request) const;
   absl::Status Check(const etcdserverpb::PutRequest& request) const;
@@ -43,8 +42,7 @@ class Rights {
  private:
   absl::Status Check(const etcdserverpb::RequestOp& operation) const;
 
-  const AuthView& view_;
-  const Caller& caller_;
+  const Access& access_;
   const KeysOfLease keys_of_lease_;
 };
 

@@ -3,6 +3,7 @@
 #include "server/api/kv_service.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "glog/logging.h"
@@ -82,15 +83,25 @@ void KvService::Begin(const rpc::Call& call, bool serializable, int64_t revision
                       Read<Request> read,
                       void (KvService::*answer)(std::shared_ptr<const Read<Request>>) const) const {
   auto shared = std::make_shared<Read<Request>>(std::move(read));
-  // The caller is looked up in the state that is read. `call` is valid until `done` is called.
-  gate_->ReadAt(call, serializable, revision, *state_,
-                [this, &call, answer, read = std::move(shared)](const absl::Status& ready) {
-                  if (!ready.ok()) return read->done(ready, "");
-                  auto caller = gate_->CallerOf(call);
-                  if (!caller.ok()) return read->done(caller.status(), "");
-                  read->caller = *std::move(caller);
-                  (this->*answer)(read);
-                });
+  // The sender is copied here, because `call` is not in the CPU cache of the thread that reads.
+  std::optional<uint64_t> verified_in;
+  if (const auto& known = call.identity(); known && !known->user.empty()) {
+    shared->caller.user = known->user;
+    shared->caller.token_revision = known->token_revision;
+    verified_in = known->version;
+  }
+  // The sender must be valid in the state that is read. `call` is valid until `done` is called.
+  gate_->ReadAt(
+      call, serializable, revision, *state_,
+      [this, &call, answer, verified_in, read = std::move(shared)](const absl::Status& ready) {
+        if (!ready.ok()) return read->done(ready, "");
+        if (!verified_in || *verified_in != state_->auth_version()) {
+          auto caller = gate_->CallerOf(call);
+          if (!caller.ok()) return read->done(caller.status(), "");
+          read->caller = *std::move(caller);
+        }
+        (this->*answer)(read);
+      });
 }
 
 void KvService::AnswerRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const {

@@ -67,9 +67,10 @@ class Guard {
  private:
   absl::Status Judge(const absl::StatusOr<store::Caller>& caller) const {
     if (!state_->auth_enabled()) return absl::OkStatus();
-    const absl::Status allowed = FromStore(CheckRight(caller));
-    if (allowed.ok() || !hides_code_) return allowed;
-    return absl::UnknownError(allowed.message());
+    const absl::Status allowed = CheckRight(caller);
+    if (allowed.ok()) return absl::OkStatus();
+    const absl::Status refusal = FromStore(allowed);
+    return hides_code_ ? absl::UnknownError(refusal.message()) : refusal;
   }
   absl::Status CheckRight(const absl::StatusOr<store::Caller>& caller) const {
     if (right_ == MethodRight::kStateInResponses) return absl::OkStatus();

@@ -27,9 +27,11 @@ size_t SeenTokens::SlotOf(std::string_view token) {
 
 const store::Caller* SeenTokens::Find(std::string_view token, const Scope& scope,
                                       base::TimePoint now) {
-  if (last_->token != token) last_ = &slots_[SlotOf(token)];
-  const bool is_valid = last_->token == token && last_->scope == scope && now < last_->until;
-  return is_valid ? &last_->caller : nullptr;
+  if (last_->token != token) {
+    last_ = &slots_[SlotOf(token)];
+    if (last_->token != token) return nullptr;
+  }
+  return last_->scope == scope && now < last_->until ? &last_->caller : nullptr;
 }
 
 void SeenTokens::Add(std::string_view token, const Scope& scope, const store::Caller& caller,

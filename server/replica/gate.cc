@@ -19,6 +19,8 @@ static_assert(store::kCommandNestingMax > rpc::kNestingMax);
 
 namespace {
 
+using google::protobuf::io::CodedOutputStream;
+
 // etcd compares its limit with the size of the request and of the header that it adds in its log.
 // The header's id consists of the member's low 16 bits, a bit that is set until 2039, and the time.
 // Datum has no such header, but its limit is the same to the byte.
@@ -39,7 +41,6 @@ enum class WireType : uint32_t { kNumber = 0, kBytes = 2 };
 
 // Adds a field that is a number, or the beginning of one that has `number` bytes.
 void AddNumber(int field, WireType type, uint64_t number, std::string* command) {
-  using google::protobuf::io::CodedOutputStream;
   uint8_t bytes[kNumberBytesMax];
   const uint32_t tag = static_cast<uint32_t>(field) << 3 | static_cast<uint32_t>(type);
   uint8_t* end = CodedOutputStream::WriteVarint32ToArray(tag, bytes);
@@ -51,11 +52,15 @@ void AddSender(const store::Caller& caller, std::string* command) {
   using Request = etcdserverpb::InternalRaftRequest;
   if (caller.is_server) AddNumber(Request::kByServerFieldNumber, WireType::kNumber, 1, command);
   if (caller.user.empty()) return;
-  etcdserverpb::RequestHeader header;
-  header.set_username(caller.user);
-  header.set_auth_revision(caller.token_revision);
-  AddNumber(Request::kHeaderFieldNumber, WireType::kBytes, header.ByteSizeLong(), command);
-  header.AppendToString(command);
+  using Header = etcdserverpb::RequestHeader;
+  constexpr size_t kTagBytes = 1;
+  const size_t name_bytes = caller.user.size();
+  const size_t header_bytes = kTagBytes + CodedOutputStream::VarintSize64(name_bytes) + name_bytes +
+                              kTagBytes + CodedOutputStream::VarintSize64(caller.token_revision);
+  AddNumber(Request::kHeaderFieldNumber, WireType::kBytes, header_bytes, command);
+  AddNumber(Header::kUsernameFieldNumber, WireType::kBytes, name_bytes, command);
+  command->append(caller.user);
+  AddNumber(Header::kAuthRevisionFieldNumber, WireType::kNumber, caller.token_revision, command);
 }
 
 void AddTime(int64_t time_ms, std::string* command) {

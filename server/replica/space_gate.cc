@@ -16,7 +16,8 @@ absl::Status SpaceGate::CheckRights(const store::Caller& caller,
   RETURN_IF_ERROR(view->CheckUser(caller));
   if (!view->enabled) return absl::OkStatus();
   const auto keys_of_lease = [this](int64_t lease) { return state_->KeysOfLease(lease); };
-  const store::Rights rights(*view, caller, keys_of_lease);
+  const store::Access access(*view, caller);
+  const store::Rights rights(access, keys_of_lease);
   if (request.has_put()) return rights.Check(request.put());
   if (request.has_txn()) return rights.Check(request.txn());
   return absl::OkStatus();

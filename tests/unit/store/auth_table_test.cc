@@ -82,6 +82,15 @@ class AuthTableTest : public testing::Test {
   MachineDriver machine_;
 };
 
+TEST_F(AuthTableTest, AChangeOfRightsAppliesToTheNextCommandOfItsOwnSender) {
+  EnableWithRoot();
+  ASSERT_TRUE(AddUser("root", "ann").ok());
+  ASSERT_TRUE(GrantRole("root", "ann", "root").ok());
+  EXPECT_TRUE(Put("ann", "k").ok());
+  EXPECT_TRUE(RevokeRole("ann", "ann", "root").ok());
+  EXPECT_EQ(ErrorOf(Put("ann", "k")), Error::kPermissionDenied);
+}
+
 TEST_F(AuthTableTest, ATokenThatBecameInvalidBeforeItsCommandIsAppliedWritesNothing) {
   EnableWithRoot();
   const auto add_ann = [&] {

@@ -96,6 +96,29 @@ TEST_F(GuardTest, ACallWaitsForTheStateThatKnowsItsToken) {
   EXPECT_EQ(handled_, 1);
 }
 
+TEST_F(GuardTest, AReadIsRefusedIfItsTokenEndsWhileItWaits) {
+  const Gate gate({}, &late_, &member_.clock, &member_.authenticator);
+  const KvService kv(&gate, &member_.space, &member_.state, &member_.memory, &member_.compactions,
+                     128, GuardedMember::RunNow);
+  rpc::Registry registry;
+  kv.Register(&registry);
+  GuardMethods(&gate, &member_.authenticator, &member_.state, &registry);
+  const std::string token = member_.LogIn("root", "secret").value();
+  etcdserverpb::RangeRequest range;
+  range.set_key("k");
+  Asked<etcdserverpb::RangeResponse> asked(registry, "/etcdserverpb.KV/Range", range,
+                                           GuardedMember::MetadataOf(token));
+  etcdserverpb::AuthUserChangePasswordRequest change;
+  change.set_name("root");
+  change.set_password("new");
+  ASSERT_TRUE(member_
+                  .Ask<etcdserverpb::AuthUserChangePasswordResponse>(
+                      token, "/etcdserverpb.Auth/UserChangePassword", change)
+                  .ok());
+  late_.waiting(raft::ReadOutcome::kReady);
+  EXPECT_EQ(asked.result, ErrorStatus(WireError::kInvalidAuthToken));
+}
+
 // After a crash, the state may lack the last changes of users. Then even a call without a token
 // waits.
 TEST_F(GuardTest, NobodyIsServedBeforeTheRightsAreKnown) {

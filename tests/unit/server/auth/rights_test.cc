@@ -35,7 +35,8 @@ TEST(RightsTest, BugsCanBePlanted) {
   etcdserverpb::TxnRequest txn;
   txn.add_compare()->set_key("k");
   const auto no_keys = [](int64_t) { return std::vector<std::string>(); };
-  const store::Rights rights(view, nobody, no_keys);
+  const store::Access access(view, nobody);
+  const store::Rights rights(access, no_keys);
   EXPECT_FALSE(rights.Check(txn).ok());
   base::PlantedCanary() = "right-of-compare-not-checked";
   EXPECT_TRUE(rights.Check(txn).ok());
