@@ -15,6 +15,7 @@
 #include "rpc/reflection.h"
 #include "server/app_options.h"
 #include "server/auth/guard.h"
+#include "server/auth/token_reporter.h"
 #include "server/config/flags.h"
 #include "server/disk/forced_cluster.h"
 #include "server/joining_port.h"
@@ -466,8 +467,10 @@ void App::SendWatchEvents() {
 }
 
 void App::KeepMembers() {
+  TokenReporter tokens(&authenticator_, &replica_);
   do {
     keeper_.RunOnce(clock_.Now());
+    tokens.ReportIfDue(clock_.Now());
   } while (!StopsWithin(kMembersPause));
 }
 

@@ -3,6 +3,7 @@
 #include "store/auth_change.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -69,7 +70,9 @@ bool MayChangeRights(std::string_view command) {
   const auto request = static_cast<int>(bytes.ReadTag() >> 3);
   const bool is_of_keys_or_leases = request >= InternalRaftRequest::kRangeFieldNumber &&
                                     request <= InternalRaftRequest::kLeaseCheckpointFieldNumber;
-  return !is_of_keys_or_leases && request != InternalRaftRequest::kClusterMemberAttrSetFieldNumber;
+  return !is_of_keys_or_leases &&
+         request != InternalRaftRequest::kClusterMemberAttrSetFieldNumber &&
+         request != InternalRaftRequest::kTokenUsesFieldNumber;
 }
 
 struct AuthChange::Handler {
@@ -86,6 +89,8 @@ const AuthChange::Handler* AuthChange::HandlerOf(const InternalRaftRequest& requ
       {&R::has_authenticate,
        [](Self* self, const R& r) { return self->SetTokenKey(r.authenticate().simple_token()); },
        false},
+      {&R::has_token_uses,
+       [](Self* self, const R& r) { return self->RecordTokenUses(r.token_uses()); }, false},
       {&R::has_auth_user_change_password,
        [](Self* self, const R& r) { return self->ChangePassword(r.auth_user_change_password()); },
        false},
@@ -147,6 +152,7 @@ absl::Status AuthChange::Disable() {
   // All tokens end with their key.
   view_.token_key.clear();
   Remove(kAuthTokenKeyName, "");
+  ForgetTokenUsesBefore(std::numeric_limits<int64_t>::max());
   CountChange();
   return absl::OkStatus();
 }
@@ -159,6 +165,33 @@ absl::Status AuthChange::SetTokenKey(const std::string& key) {
   changed_ = true;
   Write(kAuthTokenKeyName, "", key);
   return absl::OkStatus();
+}
+
+absl::Status AuthChange::RecordTokenUses(const etcdserverpb::TokenUses& report) {
+  if (!view_.enabled) return ErrorStatus(Error::kAuthNotEnabled);
+  ForgetTokenUsesBefore(report.forget_before());
+  auto& uses = view_.token_uses;
+  for (const etcdserverpb::TokenUses::Use& use : report.uses()) {
+    const auto known = uses.find(use.token_id());
+    if (known == uses.end() && uses.size() >= kTokenUsesMax) continue;
+    if (known != uses.end() && known->second >= use.used_at()) continue;
+    uses[use.token_id()] = use.used_at();
+    changed_ = true;
+    Write(kAuthTokenUsePrefix, use.token_id(), Number(static_cast<uint64_t>(use.used_at())));
+  }
+  return absl::OkStatus();
+}
+
+void AuthChange::ForgetTokenUsesBefore(int64_t unix_seconds) {
+  for (auto use = view_.token_uses.begin(); use != view_.token_uses.end();) {
+    if (use->second >= unix_seconds) {
+      ++use;
+      continue;
+    }
+    Remove(kAuthTokenUsePrefix, use->first);
+    use = view_.token_uses.erase(use);
+    changed_ = true;
+  }
 }
 
 absl::Status AuthChange::AddUser(const etcdserverpb::AuthUserAddRequest& request) {

@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,8 @@ class AuthChange {
   absl::Status Enable();
   absl::Status Disable();
   absl::Status SetTokenKey(const std::string& key);
+  absl::Status RecordTokenUses(const etcdserverpb::TokenUses& report);
+  void ForgetTokenUsesBefore(int64_t unix_seconds);
 
   absl::Status AddUser(const etcdserverpb::AuthUserAddRequest& request);
   absl::Status DeleteUser(const std::string& name);

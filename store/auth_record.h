@@ -11,6 +11,7 @@ namespace store {
 inline constexpr std::string_view kAuthEnabledName = "authEnabled";
 inline constexpr std::string_view kAuthRevisionName = "authRevision";
 inline constexpr std::string_view kAuthTokenKeyName = "tokenKey";
+inline constexpr std::string_view kAuthTokenUsePrefix = "tokenUse/";
 inline constexpr std::string_view kAuthSincePrefix = "since/";
 inline constexpr std::string_view kAuthUserPrefix = "user/";
 inline constexpr std::string_view kAuthRolePrefix = "role/";

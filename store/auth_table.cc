@@ -7,6 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "base/canary.h"
 #include "base/status.h"
 #include "store/auth_change.h"
 #include "store/auth_record.h"
@@ -61,6 +62,11 @@ absl::Status AuthTable::Load(const Reader& state) {
     if (user != view->users.end()) user->second.since = NumberIn(v);
     return absl::OkStatus();
   }));
+  RETURN_IF_ERROR(ForEach(state, kAuthTokenUsePrefix, [&](std::string_view id, std::string_view v) {
+    view->token_uses.emplace(id, static_cast<int64_t>(NumberIn(v)));
+    return absl::OkStatus();
+  }));
+  if (base::Planted("token-uses-not-loaded")) view->token_uses.clear();
   for (auto& [name, user] : view->users) ComputeRights(*view, &user);
   Publish(std::move(view));
   return absl::OkStatus();

@@ -10,8 +10,9 @@
 //   "role/" name      authpb.Role
 //   "since/" name     8 bytes, big endian: AuthView::User::since
 //   "tokenKey"        random bytes
+//   "tokenUse/" id    8 bytes, big endian: AuthView::token_uses
 //
-// The last two are not in snapshots for etcd.
+// The last three are not in snapshots for etcd.
 //
 // Threads: changes from the apply thread; view() from any.
 

@@ -9,6 +9,7 @@
 
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -35,6 +36,9 @@ struct Caller {
 // A user with this role is an administrator. The role need not exist.
 inline constexpr std::string_view kRootName = "root";
 
+// The size limit of AuthView::token_uses. Each change of users or roles copies them.
+inline constexpr size_t kTokenUsesMax = 10'000;
+
 struct AuthView {
   struct User {
     authpb::User record;
@@ -53,6 +57,9 @@ struct AuthView {
   std::map<std::string, authpb::Role, std::less<>> roles;
   // Signs tokens. Empty: none was chosen yet.
   std::string token_key;
+  // The last reported use of simple tokens, by their ids, in Unix seconds. Only tokens that are
+  // used long after their login are reported.
+  std::map<std::string, int64_t> token_uses;
 
   // Errors: kUserEmpty for a client without a name; kPermissionDenied.
   absl::Status CheckRead(const Caller& caller, std::string_view key,

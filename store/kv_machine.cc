@@ -341,7 +341,10 @@ bool KvMachine::Commit() {
 
 void KvMachine::TellObserver(const View& before) const {
   if (observer_ == nullptr || !observer_->wanted()) return;
-  if (before.auth != auth_.view()) observer_->OnRights();
+  const AuthView& auth = auth_.current();
+  if (before.auth->revision != auth.revision || before.auth->enabled != auth.enabled) {
+    observer_->OnRights();
+  }
   const int64_t revision = bench_->numbers.revision;
   const int64_t revision_before = before.numbers.revision;
   if (revision == revision_before) return;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "base/canary.h"
@@ -156,7 +157,8 @@ absl::StatusOr<Authenticator::Used> Authenticator::Use(std::string_view text,
     key_generation_of_used_ = key_generation;
   }
   auto found = used_.find(signed_part);
-  if (found == used_.end()) {
+  // A token that was unused here for too long may have been used on another member.
+  if (found == used_.end() || found->second.until <= now) {
     // Without the lock, because checking a signature takes up to 0.1 ms.
     lock.unlock();
     const TokenScope scope = ScopeOf(view);
@@ -172,8 +174,9 @@ absl::StatusOr<Authenticator::Used> Authenticator::Use(std::string_view text,
     }
     ForgetExpired(now);
     found = used_
-                .emplace(std::string(signed_part),
-                         Used{std::move(token->user), token->revision, now + left})
+                .insert_or_assign(
+                    std::string(signed_part),
+                    Used{std::move(token->user), token->revision, now + left, token->expires_at})
                 .first;
   }
   if (Renew(view, now, &found->second)) return found->second;
@@ -194,6 +197,39 @@ void Authenticator::ForgetExpired(base::TimePoint now) const {
   absl::erase_if(used_, [&](const auto& item) { return item.second.until <= now; });
   // Tokens that are still in use are read again.
   if (used_.size() >= kUsedMax) used_.clear();
+}
+
+etcdserverpb::TokenUses Authenticator::UnreportedUses(std::chrono::seconds lag) const {
+  using std::chrono::seconds;
+  const std::shared_ptr<const store::AuthView> view = state_->auth();
+  const int64_t unix_now = options_.unix_seconds();
+  const base::TimePoint now = clock_->Now();
+  const int64_t ttl = std::chrono::floor<seconds>(renewal()).count();
+  // Copies, so that the ids are computed without the lock.
+  std::vector<std::pair<std::string, int64_t>> renewed;
+  {
+    std::lock_guard lock(mutex_);
+    if (key_of_used_ != view->token_key) return {};
+    for (const auto& [signed_part, used] : used_) {
+      const int64_t end = unix_now + std::chrono::floor<seconds>(used.until - now).count();
+      if (end > unix_now && end - used.expires_at >= lag.count()) {
+        renewed.emplace_back(signed_part, end - ttl);
+      }
+    }
+  }
+  etcdserverpb::TokenUses report;
+  report.set_forget_before(unix_now - ttl);
+  size_t new_tokens = 0;
+  for (const auto& [signed_part, used_at] : renewed) {
+    std::string id = TokenId(signed_part);
+    const auto known = view->token_uses.find(id);
+    if (known != view->token_uses.end() && used_at - known->second < lag.count()) continue;
+    if (known == view->token_uses.end() && ++new_tokens > store::kTokenUsesMax) continue;
+    etcdserverpb::TokenUses::Use* const use = report.add_uses();
+    use->set_token_id(std::move(id));
+    use->set_used_at(used_at);
+  }
+  return report;
 }
 
 void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,

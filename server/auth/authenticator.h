@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/time.h"
+#include "proto/etcd/raft_internal.pb.h"
 #include "rpc/handler.h"
 #include "server/auth/password_checker.h"
 #include "server/auth/seen_tokens.h"
@@ -74,12 +75,22 @@ class Authenticator final : public Callers {
   // password that is too long, and InvalidArgument for one that is too short.
   void Hash(const rpc::Call& call, const std::string& password, PasswordChecker::Hashed done) const;
 
+  // How long a token remains valid after each use. 0 if a use changes nothing.
+  base::Duration renewal() const {
+    return options_.tokens == nullptr ? base::Duration::zero() : options_.tokens->renewal();
+  }
+  // The tokens whose last use here was at least `lag` later than the state knows.
+  // Requires: renewal() is not 0.
+  etcdserverpb::TokenUses UnreportedUses(std::chrono::seconds lag) const;
+
  private:
   // A token that was valid at its last use.
   struct Used {
     std::string user;
     uint64_t revision = 0;
     base::TimePoint until;
+    // Token::expires_at when the token was read.
+    int64_t expires_at = 0;
   };
 
   TokenScope ScopeOf(const store::AuthView& view) const;

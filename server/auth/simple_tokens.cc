@@ -2,6 +2,8 @@
 
 #include "server/auth/simple_tokens.h"
 
+#include <algorithm>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -32,8 +34,15 @@ absl::StatusOr<std::string> SimpleTokens::Issue(const std::string& user,
 }
 
 std::optional<Token> SimpleTokens::Read(std::string_view text, const TokenScope& scope) const {
-  const std::string_view key = scope.users.token_key;
-  const std::string encoded(text.substr(0, text.rfind('.')));
+  std::optional<Token> token = Verify(text, scope.users);
+  if (token && token->expires_at <= scope.unix_seconds) return std::nullopt;
+  return token;
+}
+
+std::optional<Token> SimpleTokens::Verify(std::string_view text,
+                                          const store::AuthView& users) const {
+  const std::string_view key = users.token_key;
+  const std::string encoded(SignedPart(text));
   std::string bytes;
   // Other texts with the same bytes, such as with spaces, would be remembered as other tokens.
   if (key.empty() || !absl::WebSafeBase64Unescape(encoded, &bytes) ||
@@ -45,15 +54,20 @@ std::optional<Token> SimpleTokens::Read(std::string_view text, const TokenScope&
   const std::string_view content = std::string_view(bytes).substr(kSignatureBytes);
   if (!base::EqualInConstantTime(signature, SignatureOf(content, key))) return std::nullopt;
   const auto issued_at = static_cast<int64_t>(store::DecodeFixed64(content.data()));
+  const auto use = users.token_uses.find(TokenId(encoded));
+  const int64_t used_at = use == users.token_uses.end() ? 0 : use->second;
   Token token;
   token.revision = store::DecodeFixed64(content.data() + kNumberBytes);
-  token.expires_at = issued_at + std::chrono::duration_cast<std::chrono::seconds>(ttl_).count();
+  token.expires_at =
+      std::max(issued_at, used_at) + std::chrono::duration_cast<std::chrono::seconds>(ttl_).count();
   token.user = content.substr(2 * kNumberBytes);
-  if (token.expires_at <= scope.unix_seconds) return std::nullopt;
   return token;
 }
 
 bool SimpleTokens::IsAhead(std::string_view text, const TokenScope& scope) const {
+  // This member may not have applied the report of the last use yet.
+  const std::optional<Token> token = Verify(text, scope.users);
+  if (token && token->expires_at <= scope.unix_seconds) return true;
   const size_t dot = text.rfind('.');
   uint64_t issued_at_index = 0;
   return dot != std::string_view::npos &&

@@ -5,8 +5,8 @@
 //
 // A token has the form that etcd's clients know: text, a dot, a number. The text is signed with a
 // key that is part of the replicated state (AuthView::token_key). So no log entry is needed for a
-// token, and tokens survive restarts. The number is the position of the log at which the token was
-// issued.
+// login, and tokens survive restarts. The number is the position of the log at which the token was
+// issued. A token expires one TTL after the login, or after its last use (token_reporter.h).
 //
 // Threads: any.
 
@@ -18,7 +18,7 @@ namespace server {
 
 class SimpleTokens final : public Tokens {
  public:
-  // `ttl`: how long a token is valid after it was issued, or used on this member.
+  // `ttl`: how long a token is valid after it was issued or used.
   explicit SimpleTokens(base::Duration ttl) : ttl_(ttl) {}
 
   absl::StatusOr<std::string> Issue(const std::string& user,
@@ -32,6 +32,9 @@ class SimpleTokens final : public Tokens {
   bool needs_key() const override { return true; }
 
  private:
+  // Like Read, but the token may have expired.
+  std::optional<Token> Verify(std::string_view text, const store::AuthView& users) const;
+
   const base::Duration ttl_;
 };
 

@@ -3,10 +3,16 @@
 #include "server/auth/tokens.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/sha256.h"
 #include "server/auth/jwt_tokens.h"
 #include "server/auth/simple_tokens.h"
 
 namespace server {
+
+std::string TokenId(std::string_view signed_part) {
+  constexpr size_t kIdBytes = 16;
+  return base::HmacSha256(signed_part, "token id").substr(0, kIdBytes);
+}
 
 absl::StatusOr<std::shared_ptr<const Tokens>> OpenTokens(const std::string& flag,
                                                          base::Duration simple_ttl) {

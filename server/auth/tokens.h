@@ -45,7 +45,7 @@ class Tokens {
   virtual std::optional<Token> Read(std::string_view text, const TokenScope& scope) const = 0;
   // The part of the text that nobody can change without making the token invalid.
   virtual std::string_view SignedPart(std::string_view text) const { return text; }
-  // True if the token may have been issued in a later state than this member has.
+  // True if the token may be valid only in a later state than this member has.
   virtual bool IsAhead(std::string_view text, const TokenScope& scope) const = 0;
   // How long a token remains valid on this member after each use. 0: a use changes nothing.
   virtual base::Duration renewal() const = 0;
@@ -55,6 +55,9 @@ class Tokens {
   // True if tokens are signed with AuthView::token_key.
   virtual bool needs_key() const = 0;
 };
+
+// The name of a token in the replicated state. The token cannot be computed from it.
+std::string TokenId(std::string_view signed_part);
 
 // `flag`: the value of --auth-token: "simple", "jwt,..." (jwt_tokens.h), or nothing for no tokens.
 // The result is then null. `simple_ttl`: --auth-token-ttl.

@@ -34,7 +34,7 @@ InternalRaftRequest Administrator::NewRequest() {
   InternalRaftRequest request;
   base::Random* const random = world_->random();
   const uint64_t kind = random->Below(100);
-  if (kind < 60) {
+  if (kind < 55) {
     auto* remove = request.mutable_delete_range();
     remove->set_key(Name("USER/"));
     if (random->Chance(0.3)) remove->set_range_end(Name("USER/"));
@@ -42,6 +42,14 @@ InternalRaftRequest Administrator::NewRequest() {
     request.mutable_header()->set_username(Name("user"));
     // Some tokens become invalid before the command is applied.
     if (kind < 30) request.mutable_header()->set_auth_revision(kind + 1);
+    return request;
+  }
+  if (kind < 60) {
+    // The clocks of members differ, so the times have no order.
+    auto* use = request.mutable_token_uses()->add_uses();
+    use->set_token_id(Name("token"));
+    use->set_used_at(static_cast<int64_t>(random->Below(100)));
+    request.mutable_token_uses()->set_forget_before(static_cast<int64_t>(random->Below(50)));
     return request;
   }
   // Root has his role only after a while, so some of these are refused.

@@ -16,6 +16,7 @@ namespace {
 constexpr Canary kCanaries[] = {
     {"rights-of-replaced-state", "H9",
      "a member that starts, or gets a snapshot, judges writes by older rights"},
+    {"token-uses-not-loaded", "H9", "a member that starts forgets which tokens are in use"},
     {"vote-not-persisted", "A1", "a member sends its vote, but does not write it to the disk"},
     {"meta-not-synced", "A1", "term and vote are written, but not synced"},
     {"promises-in-one-place", "A1", "term and vote are written to only one of their two places"},

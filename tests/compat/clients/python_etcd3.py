@@ -2,7 +2,7 @@
 # packages: etcd3==0.12.0 protobuf==3.20.3 tenacity==6.3.1
 # users: as app
 # scenario: expire_token --auth-token-ttl=5
-# scenario: restart_member
+# scenario: restart_member --auth-token-ttl=15
 """Uses each member through PyPI's etcd3, which speaks gRPC. With PASSWORD, it logs in as app."""
 
 import os
@@ -99,8 +99,11 @@ def expire_token(endpoint):
 
 
 def restart_member(endpoint):
-    """The watch reports the lost connection, and can be resumed with the old token."""
+    """The watch reports the lost connection, and can be resumed with a token older than its TTL."""
     client = connect(endpoint, "app")
+    for _ in range(17):
+        time.sleep(1)
+        client.get("etcd3/restart")
     revision = client.put("etcd3/restart", "1").header.revision
     events = watch_key(client, "etcd3/restart")
     os.kill(int(os.environ["WITH_CLUSTER_PID"]), signal.SIGUSR1)

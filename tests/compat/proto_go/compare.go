@@ -96,6 +96,7 @@ var ourOwn = map[string]bool{
 	"field etcdserverpb.InternalRaftRequest.limit_set":    true,
 	"field etcdserverpb.InternalRaftRequest.limit_remove": true,
 	"field etcdserverpb.InternalRaftRequest.unlimited":    true,
+	"field etcdserverpb.InternalRaftRequest.token_uses":   true,
 	"field etcdserverpb.Member.isCatchingUp":              true,
 	"field etcdserverpb.RangeRequest.with_writer":         true,
 	"field mvccpb.KeyValue.written_at_ms":                 true,
@@ -110,7 +111,8 @@ func differences(theirs, ours facts) []string {
 		}
 	}
 	for name := range ours {
-		if _, known := theirs[name]; !known && !ourOwn[name] {
+		isOwn := ourOwn[name] || strings.Contains(name, " etcdserverpb.TokenUses")
+		if _, known := theirs[name]; !known && !isOwn {
 			found = append(found, name+": not in etcd")
 		}
 	}

@@ -177,6 +177,26 @@ func (g *guarded) putDespiteKills(client *clientv3.Client, key string) int64 {
 	}
 }
 
+// The token is older than its TTL, and one member has missed all its uses.
+func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
+	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=15"))
+	token := g.token(g.Member(0).Endpoint(), "limited")
+	read := func(member int) {
+		t.Helper()
+		_, err := etcdserverpb.NewKVClient(g.raw(g.Member(member).Endpoint())).Range(g.with(token),
+			&etcdserverpb.RangeRequest{Key: []byte("k"), Serializable: true}, grpc.WaitForReady(true))
+		g.must(err)
+	}
+	g.must(g.Member(2).Stop())
+	for range 17 {
+		time.Sleep(time.Second)
+		read(0)
+	}
+	read(1)
+	g.must(g.Member(2).Launch())
+	read(2)
+}
+
 // The client's tokens expire all the time, and one member after the other is killed. It must get all
 // events, until its right is taken away.
 func TestAWatchLivesAsLongAsItsRight(t *testing.T) {

@@ -91,6 +91,29 @@ TEST_F(AuthTableTest, AChangeOfRightsAppliesToTheNextCommandOfItsOwnSender) {
   EXPECT_EQ(ErrorOf(Put("ann", "k")), Error::kPermissionDenied);
 }
 
+TEST_F(AuthTableTest, UsesOfTokensAreBoundedAndForgotten) {
+  EnableWithRoot();
+  const uint64_t before = revision();
+  const auto report = [&](size_t tokens, int64_t used_at, int64_t forget_before) {
+    InternalRaftRequest request;
+    request.mutable_token_uses()->set_forget_before(forget_before);
+    for (size_t i = 0; i < tokens; ++i) {
+      auto* use = request.mutable_token_uses()->add_uses();
+      use->set_token_id(std::to_string(i));
+      use->set_used_at(used_at);
+    }
+    EXPECT_TRUE(machine_.Apply(request).status.ok());
+    return machine_->auth()->token_uses;
+  };
+  EXPECT_EQ(report(kTokenUsesMax + 1, 100, 0).size(), kTokenUsesMax);
+  EXPECT_EQ(report(1, 200, 0).at("0"), 200) << "a known token needs no room";
+  EXPECT_EQ(report(1, 150, 0).at("0"), 200) << "a late report changes nothing";
+  EXPECT_EQ(report(0, 0, 101).size(), 1u);
+  EXPECT_EQ(revision(), before);
+  EXPECT_TRUE(Do("root", [](auto* request) { request->mutable_auth_disable(); }).ok());
+  EXPECT_TRUE(machine_->auth()->token_uses.empty());
+}
+
 TEST_F(AuthTableTest, ATokenThatBecameInvalidBeforeItsCommandIsAppliedWritesNothing) {
   EnableWithRoot();
   const auto add_ann = [&] {

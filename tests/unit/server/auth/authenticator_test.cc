@@ -4,6 +4,7 @@
 
 #include "gtest/gtest.h"
 #include "server/auth/password.h"
+#include "server/auth/token_reporter.h"
 #include "server/replica/errors.h"
 #include "tests/unit/server/auth/guarded_member.h"
 
@@ -163,6 +164,64 @@ TEST_F(AuthenticatorTest, AUserMayChangeHisOwnPasswordOnly) {
   request.set_password("mine");
   EXPECT_TRUE(change().ok());
   EXPECT_TRUE(member_.LogIn("ann", "mine").ok());
+}
+
+// `other_` is another member with the same state.
+class TokenReportsTest : public AuthenticatorTest {
+ protected:
+  TokenReportsTest() { call_.metadata = GuardedMember::MetadataOf(token_); }
+
+  void Wait(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      member_.clock.now += std::chrono::seconds(1);
+      ++member_.unix_seconds;
+      reporter_.ReportIfDue(member_.clock.now);
+    }
+  }
+  void UseFor(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      Wait(1);
+      ASSERT_TRUE(Read(token_).ok());
+    }
+  }
+  uint64_t entries() const { return member_.state.applied_index().value(); }
+
+  const std::string token_ = member_.LogIn("ann", "a").value();
+  LoneCall call_;
+  TokenReporter reporter_{&member_.authenticator, &member_.replica};
+  const Authenticator other_{{.tokens = std::make_shared<SimpleTokens>(std::chrono::seconds(300)),
+                              .unix_seconds = [this] { return member_.unix_seconds; }},
+                             &member_.state,
+                             &member_.clock,
+                             GuardedMember::RunNow};
+};
+
+TEST_F(TokenReportsTest, ATokenInUseIsValidOnOtherMembers) {
+  for (const char* when : {"it is new there", "it was unused there for too long"}) {
+    UseFor(1000);
+    Wait(220);
+    EXPECT_TRUE(other_.CallerOf(call_).ok()) << when;
+  }
+  root_ = member_.LogIn("root", "secret").value();
+  ChangePassword("ann", "b");
+  EXPECT_EQ(other_.CallerOf(call_).status(), invalid_);
+}
+
+TEST_F(TokenReportsTest, AnUnusedTokenEndsOnAllMembers) {
+  UseFor(1000);
+  Wait(300);
+  EXPECT_EQ(Read(token_), invalid_);
+  EXPECT_FALSE(other_.CallerIfKnown(call_).has_value()) << "a later state may have a report";
+  EXPECT_EQ(other_.CallerOf(call_).status(), invalid_);
+}
+
+TEST_F(TokenReportsTest, ReportsAreRare) {
+  const uint64_t before = entries();
+  UseFor(60);
+  Wait(200);
+  EXPECT_EQ(entries(), before) << "a short session needs none";
+  UseFor(3000);
+  EXPECT_LE(entries() - before, 40u);
 }
 
 // A token is the name of its user.

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// token_reporter.h: tells the cluster which simple tokens are still in use on this member.
+//
+// Each use renews a token in the memory of one member. Without the reports, a token older than its
+// TTL would be invalid on other members and after a restart. Some clients never log in again.
+//
+// A member proposes at most ten reports in a TTL, and a token is in at most four of them. Requests
+// never wait for a report.
+//
+// Threads: one.
+
+#pragma once
+
+#include "base/time.h"
+#include "server/auth/authenticator.h"
+#include "server/replica/replica.h"
+
+namespace server {
+
+class TokenReporter {
+ public:
+  // Both must outlive this object.
+  TokenReporter(const Authenticator* authenticator, Replica* replica)
+      : authenticator_(authenticator), replica_(replica) {}
+
+  // Call it often. If a report is lost, the next one has its tokens again.
+  void ReportIfDue(base::TimePoint now);
+
+ private:
+  const Authenticator* const authenticator_;
+  Replica* const replica_;
+  base::TimePoint due_ = base::TimePoint::min();
+};
+
+}  // namespace server
