@@ -9,6 +9,7 @@
 #include <openssl/x509.h>
 
 #include <string>
+#include <vector>
 
 #include "rpc/openssl_pointer.h"
 
@@ -22,6 +23,8 @@ class Certificate {
   const std::string& common_name() const { return common_name_; }
   // True if it is restricted to host names or addresses (subjectAltName, RFC 5280).
   bool names_hosts() const;
+  // The IP addresses to which it is restricted. Empty if it also has host names.
+  std::vector<std::string> OnlyAddresses() const;
   // `host`: a name or an IP address. The common name does not count, as in Go.
   bool IsFor(const std::string& host) const;
 

@@ -11,6 +11,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -76,6 +77,16 @@ absl::StatusOr<std::vector<Place>> LookUp(const std::string& address, int flags)
   return places;
 }
 
+// Makes the socket call from the host of `source`, if that is an IP address of this machine and of
+// the socket's family. Otherwise the kernel chooses the address.
+void CallFrom(const std::string& source, int descriptor) {
+  if (source.empty()) return;
+  const auto places = LookUp(absl::StrCat(HostOf(source), ":0"), AI_NUMERICHOST);
+  if (!places.ok()) return;
+  const Place& place = places->front();
+  std::ignore = bind(descriptor, reinterpret_cast<const sockaddr*>(&place.address), place.length);
+}
+
 // Tries the addresses of a host in order, until one accepts the connection.
 class Attempt final : public Loop::Participant {
  public:
@@ -84,13 +95,15 @@ class Attempt final : public Loop::Participant {
   // `end` is called once.
   // `tls` may be null.
   Attempt(Loop* loop, std::string address, std::vector<Place> places, TlsContext* tls,
-          base::Duration timeout, End end)
+          std::set<std::string>* refused_by, base::Duration timeout, End end)
       : loop_(*loop),
         address_(std::move(address)),
         places_(std::move(places)),
         tls_(tls),
+        refused_by_(refused_by),
         timeout_(timeout),
         end_(std::move(end)),
+        source_(tls != nullptr && refused_by->contains(address_) ? tls->own_address() : ""),
         timer_(loop, [this] { Fail(ETIMEDOUT); }) {}
   ~Attempt() override {
     Unwatch();
@@ -98,6 +111,11 @@ class Attempt final : public Loop::Participant {
   }
 
   void TryNext() {
+    if (next_ == places_.size() && !source_.empty()) {
+      // There may be no route from that address.
+      source_.clear();
+      next_ = 0;
+    }
     if (next_ == places_.size()) {
       return end_(this, absl::UnavailableError(
                             absl::StrCat("cannot connect to ", address_, ": ", strerror(reason_))));
@@ -107,6 +125,7 @@ class Attempt final : public Loop::Participant {
     if (fd_ < 0) return Fail(errno);
     const int yes = 1;
     setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
+    CallFrom(source_, fd_);
     const int result =
         connect(fd_, reinterpret_cast<const sockaddr*>(&place.address), place.length);
     if (result != 0 && errno != EINPROGRESS) return Fail(errno);
@@ -125,7 +144,15 @@ class Attempt final : public Loop::Participant {
     Unwatch();
     const int fd = std::exchange(fd_, -1);
     if (tls_ == nullptr) return end_(this, std::make_unique<PlainSocket>(fd));
-    end_(this, tls_->Wrap(fd, HostOf(address_)));
+    // After a refusal, the next connection tries the other source.
+    const auto on_refused = [servers = refused_by_, server = address_, was_own = !source_.empty()] {
+      if (was_own) {
+        servers->erase(server);
+      } else {
+        servers->insert(server);
+      }
+    };
+    end_(this, tls_->Wrap(fd, HostOf(address_), on_refused));
   }
 
   void Unwatch() {
@@ -145,8 +172,10 @@ class Attempt final : public Loop::Participant {
   const std::string address_;
   const std::vector<Place> places_;
   TlsContext* const tls_;
+  std::set<std::string>* const refused_by_;
   const base::Duration timeout_;
   const End end_;
+  std::string source_;
   size_t next_ = 0;
   int fd_ = -1;
   bool watched_ = false;
@@ -181,7 +210,7 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
                         done = std::move(done)](absl::StatusOr<std::vector<Place>> places) {
     if (!places.ok()) return done(places.status());
     auto attempt = std::make_unique<Attempt>(
-        &loop_, address, *std::move(places), tls, timeout,
+        &loop_, address, *std::move(places), tls, &refused_by_, timeout,
         [this, done](Attempt* ended, absl::StatusOr<std::unique_ptr<Socket>> socket) {
           loop_.DestroyLater(std::move(attempts_.extract(ended).mapped()));
           done(std::move(socket));

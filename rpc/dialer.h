@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -41,7 +42,10 @@ class Dialer {
   // Connects to "host:port" or "unix:path", or with TLS to "https://host:port" or
   // "https://unix:path", and calls `done` on the loop's thread. Tries all addresses of the host,
   // each for at most `timeout`. Errors: Unavailable, with the address and the reason. Threads: the
-  // loop's.
+  // loop's. The socket must stay on that thread, and must not outlive the dialer.
+  //
+  // A server may refuse a certificate because of the source address that the kernel chose. So after
+  // a refusal, connections to that server come from TlsOptions::own_address, if that is possible.
   void Connect(const std::string& address, base::Duration timeout, Done done);
 
  private:
@@ -52,6 +56,8 @@ class Dialer {
   std::atomic<bool> stops_ = false;
   // The attempts to connect. Only the loop's thread uses them.
   std::map<Loop::Participant*, std::unique_ptr<Loop::Participant>> attempts_;
+  // The servers that have refused the kernel's source. Only the loop's thread uses this set.
+  std::set<std::string> refused_by_;
   Loop loop_;
 };
 

@@ -53,4 +53,15 @@ std::string PeerOf(int descriptor) {
   return "";
 }
 
+std::string PeerAddressOf(int descriptor) {
+  constexpr std::string_view kMapped = "::ffff:";
+  const std::string peer = PeerOf(descriptor);
+  std::string_view address = std::string_view(peer).substr(0, peer.rfind(':'));
+  if (address.starts_with('[')) address = address.substr(1, address.size() - 2);
+  if (address.starts_with(kMapped) && address.find('.') != std::string_view::npos) {
+    address.remove_prefix(kMapped.size());
+  }
+  return std::string(address);
+}
+
 }  // namespace rpc

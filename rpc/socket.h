@@ -71,5 +71,7 @@ class PlainSocket final : public Socket {
 
 // "10.0.0.1:2379" or "[::1]:2379". Empty if the connection has ended.
 std::string PeerOf(int descriptor);
+// Only its IP address. An IPv4 address has its usual form also on an IPv6 socket.
+std::string PeerAddressOf(int descriptor);
 
 }  // namespace rpc

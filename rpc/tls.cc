@@ -261,12 +261,25 @@ bool HasTrustedIssuerOfSameName(X509_STORE_CTX* chain) {
   return found;
 }
 
+// Empty if a client with this certificate may call from `source`. A socket file has no source.
+// The text is the error of Go, which operators of etcd search for.
+std::string WhySourceIsRefused(const Certificate& certificate, const std::string& source) {
+  const std::vector<std::string> addresses = certificate.OnlyAddresses();
+  if (source.empty() || addresses.empty() || certificate.IsFor(source)) return "";
+  return absl::StrCat("x509: certificate is valid for ", absl::StrJoin(addresses, ", "), ", not ",
+                      source);
+}
+
 }  // namespace
 
 class TlsSocket final : public Socket {
  public:
-  TlsSocket(int descriptor, Session session, std::shared_ptr<const TlsContext::Loaded> loaded)
-      : descriptor_(descriptor), loaded_(std::move(loaded)), session_(std::move(session)) {
+  TlsSocket(int descriptor, Session session, std::shared_ptr<const TlsContext::Loaded> loaded,
+            std::function<void()> on_refused)
+      : descriptor_(descriptor),
+        loaded_(std::move(loaded)),
+        session_(std::move(session)),
+        on_refused_(std::move(on_refused)) {
     SSL_set_app_data(session_.get(), this);
     SSL_set_verify(session_.get(), SSL_get_verify_mode(session_.get()), Verify);
   }
@@ -355,7 +368,10 @@ class TlsSocket final : public Socket {
   }
 
   std::string WhyRefused(const Certificate& certificate) const {
-    const std::string why = loaded_->WhyRefused(certificate);
+    std::string why = loaded_->WhyRefused(certificate);
+    if (why.empty() && loaded_->options.verify_source) {
+      why = WhySourceIsRefused(certificate, PeerAddressOf(descriptor_));
+    }
     if (why.empty()) return "";
     return absl::StrCat(SSL_is_server(session_.get()) ? "client" : "server",
                         " certificate authentication failed for ", certificate.common_name(), ": ",
@@ -402,6 +418,10 @@ class TlsSocket final : public Socket {
       why_closed_ = refusal_;
     } else {
       const long verified = SSL_get_verify_result(session_.get());  // NOLINT: OpenSSL's type
+      if (on_refused_ &&
+          ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE) {
+        on_refused_();
+      }
       why_closed_ = Reason();
       if (verified != X509_V_OK) {
         absl::StrAppend(&*why_closed_, ": ", X509_verify_cert_error_string(verified));
@@ -413,6 +433,7 @@ class TlsSocket final : public Socket {
   const int descriptor_;
   const std::shared_ptr<const TlsContext::Loaded> loaded_;
   Session session_;
+  const std::function<void()> on_refused_;
   bool handshake_done_ = false;
   std::optional<std::string> why_closed_;
   // Why the other side's certificate is refused although a trusted CA has signed it.
@@ -467,7 +488,8 @@ std::shared_ptr<const TlsContext::Loaded> TlsContext::Current() {
 
 std::optional<int64_t> TlsContext::expiry() { return Current()->expiry; }
 
-std::unique_ptr<Socket> TlsContext::Wrap(int descriptor, const std::string& host) {
+std::unique_ptr<Socket> TlsContext::Wrap(int descriptor, const std::string& host,
+                                         std::function<void()> on_refused) {
   std::shared_ptr<const Loaded> loaded = Current();
   Session session(SSL_new(loaded->context.get()));
   CHECK(session != nullptr) << "no memory for TLS";
@@ -484,7 +506,8 @@ std::unique_ptr<Socket> TlsContext::Wrap(int descriptor, const std::string& host
       SSL_set_tlsext_host_name(session.get(), host.c_str());
     }
   }
-  return std::make_unique<TlsSocket>(descriptor, std::move(session), std::move(loaded));
+  return std::make_unique<TlsSocket>(descriptor, std::move(session), std::move(loaded),
+                                     std::move(on_refused));
 }
 
 }  // namespace rpc

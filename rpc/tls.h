@@ -11,6 +11,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -42,6 +43,11 @@ struct TlsOptions {
   TlsFiles files;
   // The other side must present a certificate of a trusted CA. Clients always require this.
   bool verify_peer = false;
+  // For servers: if the client's certificate has IP addresses and no host names, the client must
+  // call from one of these addresses.
+  bool verify_source = false;
+  // For clients: the "host:port" under which servers know this side. See Dialer::Connect.
+  std::string own_address;
   // For clients: accept any server.
   bool skip_verify = false;
   // If not empty, the peer's certificate must have one of these names.
@@ -62,11 +68,15 @@ class TlsContext {
   ~TlsContext();
 
   // Takes ownership of the connected descriptor. `host`: for clients, the name or address that the
-  // server's certificate must have.
-  std::unique_ptr<Socket> Wrap(int descriptor, const std::string& host = "");
+  // server's certificate must have. The socket calls `on_refused` if the other side rejects this
+  // side's certificate with the alert bad_certificate.
+  std::unique_ptr<Socket> Wrap(int descriptor, const std::string& host = "",
+                               std::function<void()> on_refused = nullptr);
 
   // When the certificate expires, in Unix time. Empty without a certificate.
   std::optional<int64_t> expiry();
+
+  const std::string& own_address() const { return options_.own_address; }
 
   // The files as they were read at one time.
   struct Loaded;

@@ -93,7 +93,8 @@ std::vector<Flag> TlsFlags() {
   }
   const std::vector<Flag> common = {
       {"peer-skip-client-san-verification", kGroup, "bool", "false",
-       "Accepts a member's certificate also if it is not for a host of its peer URLs.",
+       "Accepts a member's certificate also if it is not for a host of its peer URLs, or not for "
+       "the address that it calls from.",
        SetBool({&Config::peer_tls, &PeerTls::skip_client_san_verification})},
       {"cipher-suites", kGroup, "names", "those that are safe",
        "The cipher suites for TLS 1.2, with their names in the IANA registry.", SetSuites()},

@@ -87,8 +87,8 @@ PeerTransport::PeerTransport(PeerIdentity identity, const base::Clock* clock, rp
 
 PeerTransport::~PeerTransport() { Disconnect(); }
 
-// A certificate that was copied to another machine is refused there. etcd compares it with the
-// address that the call comes from, which needs DNS, and fails behind address translation.
+// This finds a member that was given the certificate of another one. It does not stop an attacker,
+// who can claim any URL. Only rpc::TlsOptions::verify_source checks where a call comes from.
 absl::Status PeerTransport::CheckCertificate(const rpc::Call& call) const {
   const std::shared_ptr<const rpc::Certificate> certificate = call.certificate();
   if (hooks_.any_certificate || certificate == nullptr || !certificate->names_hosts()) {

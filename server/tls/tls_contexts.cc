@@ -61,6 +61,15 @@ rpc::TlsOptions OptionsOf(const TlsSettings& settings, const TlsLimits& limits) 
   return options;
 }
 
+// The address of the first peer URL with https. Empty if there is none.
+std::string OwnAddress(const Config& config) {
+  for (const std::string& url : config.initial_advertise_peer_urls) {
+    const auto parsed = ParseUrl(url);
+    if (parsed.ok() && parsed->scheme == HostPort::Scheme::kHttps) return parsed->Address();
+  }
+  return "";
+}
+
 }  // namespace
 
 std::optional<int64_t> TlsContexts::FirstExpiry() const {
@@ -86,12 +95,15 @@ absl::StatusOr<TlsContexts> LoadTls(const Config& config) {
   if (automatic) {
     ASSIGN_OR_RETURN(peers.files, AutomaticFiles(config, config.listen_peer_urls, "peer"));
   }
+  peers.verify_source = !config.peer_tls.skip_client_san_verification;
   if (!peers.files.certificate.empty()) {
     ASSIGN_OR_RETURN(contexts.for_peers, rpc::TlsContext::Create(Side::kServer, peers));
   }
   // A member is checked by its host name and its CA. The lists of names are for incoming calls.
   peers.allowed_common_names.clear();
   peers.allowed_hostnames.clear();
+  peers.verify_source = false;
+  peers.own_address = OwnAddress(config);
   peers.skip_verify = automatic;
   if (!config.peer_tls.client_cert_file.empty()) {
     peers.files.certificate = config.peer_tls.client_cert_file;

@@ -128,6 +128,19 @@ func (c *Certificates) ClientNamed(name string) (*tls.Config, error) {
 	return client, nil
 }
 
+// PeerFlagsFor returns the flags of a member whose certificate has only this IP address.
+func (c *Certificates) PeerFlagsFor(address string) ([]string, error) {
+	authority, err := c.authority()
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(filepath.Dir(c.CA), address)
+	_, _, err = writeCertificate(path+".crt", path+".key", &x509.Certificate{
+		Subject: pkix.Name{CommonName: address}, IPAddresses: []net.IP{net.ParseIP(address)}},
+		authority.Leaf, authority.PrivateKey.(*ecdsa.PrivateKey))
+	return []string{"--peer-cert-file=" + path + ".crt", "--peer-key-file=" + path + ".key"}, err
+}
+
 // WriteRevocations writes the CA's list of revoked certificates. It has only that of `client`.
 func (c *Certificates) WriteRevocations(path string, client *tls.Config) error {
 	authority, err := c.authority()

@@ -64,6 +64,27 @@ func TestTheLogNamesThePortOfARejectedConnection(t *testing.T) {
 	}
 }
 
+// The kernel chooses 127.0.0.1 as the source, so the moved member must choose its own address.
+func TestAMemberMustCallFromAnAddressOfItsCertificate(t *testing.T) {
+	g := guardWithTLS(t, 3)
+	moved := g.Member(2)
+	status, err := g.root.Status(g.ctx, moved.Endpoint())
+	g.must(err)
+	url := strings.Replace(moved.PeerURL, "127.0.0.1", "127.0.0.2", 1)
+	_, err = g.as("root", g.Member(0).Endpoint()).MemberUpdate(g.ctx, status.Header.MemberId, []string{url})
+	g.must(err)
+	flags, err := g.Certificates.PeerFlagsFor("127.0.0.2")
+	g.must(err)
+	g.must(moved.Stop())
+	g.must(moved.Restart(append(flags, "--listen-peer-urls="+url, "--initial-advertise-peer-urls="+url)...))
+	_, err = g.as("root", moved.Endpoint()).Put(g.ctx, "k", "v")
+	g.must(err)
+	g.eventually("a member logs that it refused the first call", func() bool {
+		return strings.Contains(g.Member(0).Log()+g.Member(1).Log(),
+			"certificate is valid for 127.0.0.2, not 127.0.0.1")
+	})
+}
+
 // CVE-2020-15136: etcd's gateway did not check the certificates of endpoints from its flags. Datum
 // has no such proxy. Its members and datumctl connect to such endpoints, and must check each one.
 func TestTheCertificateOfEachEndpointIsChecked(t *testing.T) {
