@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
 
@@ -29,7 +30,8 @@ size_t KeyLength(std::string_view text) {
   size_t length = 0;
   while (length < text.size() &&
          (absl::ascii_islower(static_cast<unsigned char>(text[length])) || text[length] == '_' ||
-          (length > 0 && absl::ascii_isdigit(static_cast<unsigned char>(text[length]))))) {
+          (length > 0 && (absl::ascii_isdigit(static_cast<unsigned char>(text[length])) ||
+                          text[length] == '-')))) {
     ++length;
   }
   return length < text.size() && text[length] == '=' ? length : 0;
@@ -101,7 +103,12 @@ std::string FormatLogLine(LogFormat format, const LogRecord& record) {
   for (const auto& [key, value] : text.values) {
     std::string free_key = key;
     while (line.contains(free_key)) free_key += '_';
-    line[free_key] = value;
+    const bool is_flag = key.find('-') != std::string::npos;
+    if (uint64_t number = 0; is_flag && absl::SimpleAtoi(value, &number)) {
+      line[free_key] = number;
+    } else {
+      line[free_key] = value;
+    }
   }
   // Bytes that are not UTF-8 are replaced.
   return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);

@@ -5,7 +5,8 @@
 // The program logs texts like `state lost member=a error="disk full"`: first what happened, then
 // keys with values. As JSON that is
 // {"level":"error","ts":"...","caller":"app.cc:12","msg":"state lost","member":"a","error":"disk
-// full"}. All values are texts, because the digits of an id in hex can look like a number.
+// full"}. Values are texts, because the digits of an id in hex can look like a number. A key with a
+// hyphen is the name of a flag, and its value may be a number, as in etcd's log.
 //
 // Threads: any.
 

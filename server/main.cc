@@ -108,11 +108,20 @@ void ReturnToCallersDirectory() {
   }
 }
 
-void LogWarnings(const server::CommandLine& line) {
+void LogFlags(const server::CommandLine& line) {
+  const server::Config& config = line.config;
+  // etcd logs its settings under the names of the flags, and TestSnapshotCatchupEntriesFlag reads
+  // one.
+  LOG(INFO) << "disk limits quota-backend-bytes=" << config.quota_backend_bytes
+            << " log-reserve-bytes=" << config.log_reserve_bytes
+            << " snapshot-catchup-entries=" << config.snapshot_catchup_entries;
+  // These are etcd's words. Its TestBootstrapDefragFlag waits for them.
+  LOG_IF(INFO, config.bootstrap_defrag_threshold_megabytes > 0)
+      << "Skipping defragmentation cause=\"Datum frees space in the background\"";
   if (!line.without_effect.empty()) {
     LOG(WARNING) << "flags without effect flags=" << absl::StrJoin(line.without_effect, ",");
   }
-  for (const std::string& warning : server::TlsWarnings(line.config)) LOG(WARNING) << warning;
+  for (const std::string& warning : server::TlsWarnings(config)) LOG(WARNING) << warning;
 }
 
 // Returns the exit code.
@@ -169,6 +178,6 @@ int main(int argc, char** argv) {
     return 2;
   }
   RaiseDescriptorLimit();
-  LogWarnings(*line);
+  LogFlags(*line);
   return Serve(line->config);
 }

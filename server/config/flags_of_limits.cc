@@ -87,6 +87,10 @@ std::vector<Flag> MemoryFlags() {
        "How much of the Raft log is kept for members that are behind. A member that needs older "
        "entries receives a snapshot.",
        SetNumber(&Config::log_reserve_bytes)},
+      {"snapshot-catchup-entries", kGroup, "number", "0",
+       "The Raft log keeps at least this many entries, even if they need more than "
+       "--log-reserve-bytes.",
+       SetNumber(&Config::snapshot_catchup_entries)},
       {"snapshot-rate-bytes", kGroup, "bytes", "134217728",
        "The maximum rate, in bytes per second, at which a snapshot is sent to another member. 0 "
        "means no limit.",

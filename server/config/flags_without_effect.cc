@@ -76,13 +76,11 @@ void AddTexts(std::vector<Flag>* flags) {
 void AddNumbers(std::vector<Flag>* flags) {
   Add(FlagKind::kNumber,
       {{"snapshot-count", ""},
-       {"snapshot-catchup-entries", ""},
        {"max-snapshots", ""},
        {"max-wals", ""},
        {"max-learners", ""},
        {"backend-batch-limit", "0"},
        {"compaction-batch-limit", ""},
-       {"bootstrap-defrag-threshold-megabytes", "0"},
        {"distributed-tracing-sampling-rate", "0"},
        {"proxy-failure-wait", ""},
        {"proxy-refresh-interval", ""},
@@ -90,6 +88,10 @@ void AddNumbers(std::vector<Flag>* flags) {
        {"proxy-write-timeout", ""},
        {"proxy-read-timeout", ""}},
       flags);
+  flags->push_back({.name = "bootstrap-defrag-threshold-megabytes",
+                    .default_text = "0",
+                    .value = SetNumber(&Config::bootstrap_defrag_threshold_megabytes),
+                    .has_effect = false});
   Add(FlagKind::kDuration,
       {{"backend-batch-interval", ""},
        {"warning-apply-duration", ""},

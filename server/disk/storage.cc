@@ -231,6 +231,7 @@ absl::Status Storage::StartMember() {
   options.data_directory = directory->path();
   options.log.directory = directory->log();
   options.log.log_reserve_bytes = config_.log_reserve_bytes;
+  options.log.log_reserve_entries = config_.snapshot_catchup_entries;
   options.log.random_seed = base::EntropySeed();
   options.machine = machine_options_;
   options.state_damage = state_damage_;

@@ -135,7 +135,9 @@ LogPosition RaftLog::Release(Index through) {
   while (map_.segments().size() > 1) {
     const std::shared_ptr<RaftLogSegment> first = map_.segments().front();
     bytes -= first->end;
-    if (map_.segments()[1]->base.index > through || bytes < options_.log_reserve_bytes) break;
+    const Index base = map_.segments()[1]->base.index;
+    if (base > through || bytes < options_.log_reserve_bytes) break;
+    if (map_.last().index.value() - base.value() < options_.log_reserve_entries) break;
     {
       std::lock_guard lock(mutex_);
       map_.DropFirstSegment();

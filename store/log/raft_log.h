@@ -37,6 +37,8 @@ struct RaftLogOptions {
   uint64_t segment_bytes = 64 << 20;
   // Release keeps at least this much of the log for slow followers.
   uint64_t log_reserve_bytes = 256 << 20;
+  // Release also keeps at least this many entries.
+  uint64_t log_reserve_entries = 0;
   // Open keeps the entries after this index in memory, for the node's start.
   raft::Index keep_after;
   // The log must exist, because one was created here before. If it does not, that is damage.
@@ -90,7 +92,7 @@ class RaftLog final : public raft::LogStore {
   // Also removes all earlier segments. Damage in them no longer matters.
   void Restart(raft::LogPosition base) override;
   // Deletes whole segments from the front that have no entry after `through`, as long as
-  // log_reserve_bytes remain.
+  // log_reserve_bytes and log_reserve_entries remain.
   raft::LogPosition Release(raft::Index through) override;
 
   // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows

@@ -26,6 +26,11 @@ TEST(AppLogLineTest, JsonHasTheKeysOfEtcd) {
             R"("msg":"role changed","member":"a","term":"7"})");
 }
 
+TEST(AppLogLineTest, OnlyFlagsHaveNumbers) {
+  const std::string line = FormatLogLine(LogFormat::kJson, RecordOf("flags a-b=12 c-d=x id=12"));
+  EXPECT_TRUE(line.ends_with(R"("msg":"flags","a-b":12,"c-d":"x","id":"12"})")) << line;
+}
+
 TEST(AppLogLineTest, TheConsoleShowsTheTextAsItIs) {
   EXPECT_EQ(FormatLogLine(LogFormat::kConsole, RecordOf("role changed member=a")),
             "2026-06-27T14:45:07.382440Z\twarn\tapp.cc:12\trole changed member=a");

@@ -34,6 +34,7 @@ class RaftLogTest : public testing::Test {
     options.directory = "log";
     options.segment_bytes = segment_bytes_;
     options.log_reserve_bytes = reserve_bytes_;
+    options.log_reserve_entries = reserve_entries_;
     options.keep_after = raft::Index(keep_after_);
     options.must_exist = must_exist_;
     options.random_seed = ++seed_;
@@ -84,6 +85,7 @@ class RaftLogTest : public testing::Test {
   base::Random random_{1};
   uint64_t segment_bytes_ = 64 << 10;
   uint64_t reserve_bytes_ = 0;
+  uint64_t reserve_entries_ = 0;
   uint64_t seed_ = 0;
   uint64_t keep_after_ = 0;
   bool must_exist_ = false;

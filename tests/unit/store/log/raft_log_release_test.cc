@@ -46,6 +46,16 @@ TEST_F(RaftLogReleaseTest, TheReserveIsKept) {
   EXPECT_EQ(log_->Release(Index(12)), (LogPosition{Term(1), Index(6)}));
 }
 
+TEST_F(RaftLogReleaseTest, TheReserveOfEntriesIsKept) {
+  segment_bytes_ = 2048;
+  reserve_entries_ = 7;
+  Open();
+  for (uint64_t i = 1; i <= 12; ++i) Append({MakeEntry(1, i, "e")});
+  EXPECT_EQ(log_->Release(Index(12)).index, Index(3));
+  Append({MakeEntry(1, 13, "e")});
+  EXPECT_EQ(log_->Release(Index(12)).index, Index(6));
+}
+
 // The first entries of the last segment have replaced entries of an older one. The log then begins
 // after the entry before them, and only the segment's base has the term of that entry.
 TEST_F(RaftLogReleaseTest, ReplacedEntriesReachBelowTheSegmentsBase) {
