@@ -7,8 +7,9 @@ other one is the same server, paused for 20 % of the time: this tests the measur
 Each round runs a workload four times: on Datum, the other server, the other server, and Datum. The
 speed of a machine changes over time, so compare only the ratios within a round.
 
-With --auth, --crowd and --slowed, all four runs use the same cluster, because two clusters of the
-same server can differ by more than the effect that is measured.
+With --crowd and --slowed, all four runs use the same cluster, because two clusters of the
+same server can differ by more than the effect that is measured. --auth has its own method
+(auth_cost.py).
 """
 
 import argparse
@@ -22,12 +23,13 @@ import subprocess
 import sys
 import time
 
+import auth_cost
 import plot
 from cluster import Cluster, Pauses
 
 WORKLOADS = ("put", "range", "range-serializable", "mix")
 MORE_WORKLOADS = ("page", "count", "watch", "keep-alive", "put-serial", "go-put", "go-range")
-SAME_CLUSTER = ("auth", "crowd", "slowed")
+SAME_CLUSTER = ("crowd", "slowed")
 
 
 def flags():
@@ -43,7 +45,8 @@ def flags():
     other.add_argument("--baseline", metavar="PATH",
                        help="also measure this Datum server, of another commit")
     other.add_argument("--auth", action="store_true",
-                       help="also measure with authentication, as a user with a token")
+                       help="compare the throughput with and without authentication; a round has "
+                            f"{auth_cost.PAIRS_PER_ROUND} pairs of short runs")
     other.add_argument("--crowd", action="store_true",
                        help="also measure with 16,000 calls in flight on 1,000 connections")
     other.add_argument("--slowed", type=int, metavar="PERCENT",
@@ -85,8 +88,12 @@ def checked(parser, options):
     for workload in options.workloads:
         if workload not in WORKLOADS + MORE_WORKLOADS:
             parser.error(f"there is no workload '{workload}'")
-        if workload.startswith("go-") and (options.auth or not options.benchmark):
-            parser.error(f"{workload} needs --benchmark, and does not work with --auth")
+        if workload.startswith("go-") and not options.benchmark:
+            parser.error(f"{workload} needs --benchmark")
+        if options.auth and workload in ("put-serial", "go-put", "go-range"):
+            parser.error(f"{workload} does not work with --auth")
+    if options.auth and (options.perf or options.profile):
+        parser.error("--perf and --profile do not work with --auth")
     if options.perf and not (shutil.which("perf") and os.path.isdir(options.perf)):
         parser.error("--perf needs a directory, and perf (apt-get install linux-perf)")
     for name in ("clients", "connections", "key_size", "value_size", "keys", "seconds", "rounds"):
@@ -119,8 +126,6 @@ def recorded(cluster, path):
 
 
 def run_leg(name, cluster, workload, options):
-    if options.auth:
-        cluster.switch_authentication(name == "auth")
     clients = (16_000, 1_000) if name == "crowd" else (options.clients, options.connections)
     with contextlib.ExitStack() as beside:
         if name == "slowed":
@@ -147,8 +152,6 @@ def run_rounds(size, options):
         ours = start(options.datum)
         needs_other = options.other and options.other_name not in SAME_CLUSTER
         other = start(options.other) if needs_other else ours
-        if options.auth:
-            ours.add_users()
         for legs in rounds:
             for workload in options.workloads:
                 for name, results in legs:
@@ -236,6 +239,12 @@ def main():
         return 0
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(1))
+    if options.auth:
+        ratios = {size: {workload: auth_cost.measure(size, workload, options)
+                         for workload in options.workloads} for size in options.members}
+        if options.json:
+            print(json.dumps({"ratios": ratios}))
+        return 0
     print(f"{options.clients} calls in flight on {options.connections} connections to all "
           f"members, {options.keys} keys of {options.key_size} B, "
           f"{'random' if options.random_values else 'compressible'} values of "

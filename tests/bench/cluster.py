@@ -195,12 +195,11 @@ class Cluster:
         """A single client talks to the first member. Its latency depends on who leads."""
         if len(self.members) == 1:
             return
-        token = self.token_of("root")
-        statuses = [post(member, "maintenance/status", token) for member in self.members]
+        statuses = [post(member, "maintenance/status") for member in self.members]
         first = statuses[0]["header"]["member_id"]
         for member, status in zip(self.members, statuses):
             if status["header"]["member_id"] == status["leader"] != first:
-                post(member, "maintenance/transfer-leadership", token, targetID=first)
+                post(member, "maintenance/transfer-leadership", targetID=first)
 
     def token_of(self, user):
         if not self.has_users:
@@ -282,8 +281,6 @@ class Cluster:
 
     def measure(self, workload, clients, connections):
         self.make_first_leader()
-        # Other clusters have run since the last measurement, and a token ends if it is not used.
-        self.token = self.token_of("bench")
         before = [m.cpu_seconds() for m in self.members]
         threads_before = self.thread_cpu_us()
         written_before = sum(m.written_bytes() for m in self.members)
