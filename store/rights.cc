@@ -53,9 +53,10 @@ absl::Status Rights::Check(const RequestOp& operation) const {
 }
 
 absl::Status Rights::CheckWriteOfLease(int64_t lease) const {
-  if (access_.has_all_keys()) return absl::OkStatus();
+  if (access_.has_all_keys() || allowed_leases_.contains(lease)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<std::string> keys, keys_of_lease_(lease));
   for (const std::string& key : keys) RETURN_IF_ERROR(access_.CheckWrite(key, ""));
+  allowed_leases_.insert(lease);
   return absl::OkStatus();
 }
 

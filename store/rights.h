@@ -8,12 +8,13 @@
 //                 both branches and of all nested Txns are checked, before any of them runs.
 //   LeaseRevoke   WRITE on all keys of the lease
 //
-// Threads: those of the view and of KeysOfLease.
+// Threads: one.
 // Errors:  those of AuthView::CheckRead and of KeysOfLease.
 
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,7 @@ class Rights {
  public:
   using KeysOfLease = absl::FunctionRef<absl::StatusOr<std::vector<std::string>>(int64_t lease)>;
 
-  // All must outlive this object.
+  // For one request. All must outlive this object.
   Rights(const Access& access, KeysOfLease keys_of_lease)
       : access_(access), keys_of_lease_(keys_of_lease) {}
 
@@ -44,6 +45,8 @@ class Rights {
 
   const Access& access_;
   const KeysOfLease keys_of_lease_;
+  // A Txn can name one lease in thousands of puts, and the lease can have thousands of keys.
+  mutable std::set<int64_t> allowed_leases_;
 };
 
 }  // namespace store

@@ -8,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "store/errors.h"
+#include "store/rights.h"
 #include "tests/unit/store/machine_driver.h"
 
 namespace store {
@@ -112,6 +113,26 @@ TEST_F(AuthTableTest, UsesOfTokensAreBoundedAndForgotten) {
   EXPECT_EQ(revision(), before);
   EXPECT_TRUE(Do("root", [](auto* request) { request->mutable_auth_disable(); }).ok());
   EXPECT_TRUE(machine_->auth()->token_uses.empty());
+}
+
+TEST_F(AuthTableTest, ATxnReadsTheKeysOfEachLeaseOnce) {
+  EnableWithRoot();
+  ASSERT_TRUE(AddUser("root", "ann").ok() && AddRole("root", "writer").ok());
+  ASSERT_TRUE(Grant("writer", "k", "").ok() && GrantRole("root", "ann", "writer").ok());
+  etcdserverpb::TxnRequest txn;
+  for (const int64_t lease : {1, 2, 1, 2, 3}) {
+    auto* put = txn.add_failure()->mutable_request_put();
+    put->set_key("k");
+    put->set_lease(lease);
+  }
+  int reads = 0;
+  const auto keys_of = [&](int64_t lease) -> absl::StatusOr<std::vector<std::string>> {
+    ++reads;
+    return std::vector<std::string>{lease == 3 ? "foreign" : "k"};
+  };
+  const Access access(*machine_->auth(), {"ann"});
+  EXPECT_EQ(ErrorOf(Rights(access, keys_of).Check(txn)), Error::kPermissionDenied);
+  EXPECT_EQ(reads, 3);
 }
 
 TEST_F(AuthTableTest, ATokenThatBecameInvalidBeforeItsCommandIsAppliedWritesNothing) {
