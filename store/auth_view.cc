@@ -56,6 +56,7 @@ Access::Access(const AuthView& view, const Caller& caller) : has_name_(!caller.u
 
 absl::Status Access::CheckKeys(KeySet AuthView::User::*set, std::string_view key,
                                std::string_view range_end) const {
+  if (token_is_stale_ && user_ != nullptr) return ErrorStatus(Error::kTokenInvalid);
   if (has_all_keys_) return absl::OkStatus();
   if (!has_name_) return ErrorStatus(Error::kUserEmpty);
   if (user_ == nullptr) return ErrorStatus(Error::kPermissionDenied);

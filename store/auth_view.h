@@ -61,7 +61,8 @@ struct AuthView {
   // used long after their login are reported.
   std::map<std::string, int64_t> token_uses;
 
-  // Errors: kUserEmpty for a client without a name; kPermissionDenied.
+  // Errors: kUserEmpty for a client without a name; kTokenInvalid if the password has changed since
+  // the login; kPermissionDenied.
   absl::Status CheckRead(const Caller& caller, std::string_view key,
                          std::string_view range_end) const;
   absl::Status CheckWrite(const Caller& caller, std::string_view key,

@@ -81,6 +81,21 @@ TEST_F(WatchRightsTest, AWatchEndsWithItsRightAndGetsNothingFromThenOn) {
   EXPECT_EQ(Last().cancel_reason(), denied_);
 }
 
+TEST_F(WatchRightsTest, AWatchEndsWhenThePasswordChanges) {
+  Watch("k", "m");
+  etcdserverpb::AuthUserChangePasswordRequest change;
+  change.set_name("ann");
+  change.set_password("new");
+  ASSERT_TRUE(member_
+                  .Ask<etcdserverpb::AuthUserChangePasswordResponse>(
+                      root_, "/etcdserverpb.Auth/UserChangePassword", change)
+                  .ok());
+  Put("k");
+  EXPECT_EQ(stream_->written.size(), 2u) << "created and canceled, and no event";
+  EXPECT_EQ(Last().cancel_reason(),
+            "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token");
+}
+
 TEST_F(WatchRightsTest, AWatchOutlivesItsToken) {
   Watch("k", "m");
   member_.clock.now += std::chrono::hours(1);
