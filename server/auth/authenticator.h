@@ -59,6 +59,7 @@ class Authenticator final : public Callers {
 
   absl::StatusOr<store::Caller> CallerOf(const rpc::Call& call) const override;
   std::optional<absl::StatusOr<store::Caller>> CallerIfKnown(const rpc::Call& call) const override;
+  bool needs_names() const override { return state_->auth_enabled(); }
   bool knows_rights() const override { return knows_rights_.load(std::memory_order_acquire); }
   void LearnRights() const override { knows_rights_.store(true, std::memory_order_release); }
 

@@ -23,6 +23,8 @@ class Callers {
   // has. CallerOf can then refuse a valid token.
   virtual std::optional<absl::StatusOr<store::Caller>> CallerIfKnown(
       const rpc::Call& call) const = 0;
+  // True while authentication is on in the state of this member.
+  virtual bool needs_names() const { return false; }
   // False after a start until this member has applied the changes of users and rights that its
   // state may lack. Nobody may be served until then.
   virtual bool knows_rights() const { return true; }

@@ -10,6 +10,7 @@
 #include "rpc/typed.h"
 #include "server/replica/errors.h"
 #include "store/command.h"
+#include "store/errors.h"
 
 namespace server {
 
@@ -128,6 +129,7 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   }
   const auto caller = CallerOf(call);
   if (!caller.ok()) return done(caller.status(), "");
+  if (LacksName(*caller)) return RefuseOrPublish(call, request, std::move(done));
   std::string command;
   command.reserve(bytes + 4 * kNumberBytesMax + caller->user.size());
   request.AppendToString(&command);
@@ -150,6 +152,24 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
                                  status.leader_lost_at + 2 * options_.election_timeout > began;
         done(FromPublish(outcome.kind, leader_lost), "");
       });
+}
+
+bool Gate::LacksName(const store::Caller& caller) const {
+  return !caller.is_server && caller.user.empty() && callers_->needs_names();
+}
+
+void Gate::RefuseOrPublish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
+                           rpc::UnaryDone done) const {
+  // `call` is valid until `done` is called.
+  Read(call, /*serializable=*/false,
+       [this, &call, request, done = std::move(done)](const absl::Status& ready) {
+         if (!ready.ok()) return done(ready, "");
+         const auto caller = CallerOf(call);
+         if (caller.ok() && LacksName(*caller)) {
+           return done(FromStore(store::ErrorStatus(store::Error::kUserEmpty)), "");
+         }
+         Publish(call, request, done);
+       });
 }
 
 void Gate::Read(const rpc::Call& call, bool serializable,

@@ -86,6 +86,11 @@ class Gate {
   absl::Status CheckLeaderWanted(const rpc::Call& call, const raft::NodeStatus& status) const;
   static absl::Status CheckServed(const raft::NodeStatus& status, bool is_local);
   bool LeaderIsGone(const raft::NodeStatus& status) const;
+  bool LacksName(const store::Caller& caller) const;
+  // Refuses the write of a client without a name, before it takes space in the log. It first
+  // waits for the current state, in which authentication may be off.
+  void RefuseOrPublish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
+                       rpc::UnaryDone done) const;
   // Calls `read` unless the deadline has passed or the server stops.
   raft::ReadDone Reader(base::TimePoint deadline, std::function<void(absl::Status)> read) const;
 

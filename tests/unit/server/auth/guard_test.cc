@@ -119,6 +119,29 @@ TEST_F(GuardTest, AReadIsRefusedIfItsTokenEndsWhileItWaits) {
   EXPECT_EQ(asked.result, ErrorStatus(WireError::kInvalidAuthToken));
 }
 
+TEST_F(GuardTest, AWriteWithoutANameReachesTheLogOnlyIfAuthenticationIsOff) {
+  const Gate gate({}, &late_, &member_.clock, &member_.authenticator);
+  etcdserverpb::InternalRaftRequest command;
+  command.mutable_put()->set_key("k");
+  const LoneCall call;
+  absl::Status result;
+  const auto done = [&](const absl::Status& status, rpc::Answer) { result = status; };
+  const raft::Index before = member_.state.applied_index();
+  gate.Publish(call, command, done);
+  late_.waiting(raft::ReadOutcome::kReady);
+  EXPECT_EQ(result.message(), "etcdserver: user name is empty");
+  EXPECT_EQ(member_.state.applied_index(), before);
+
+  gate.Publish(call, command, done);
+  ASSERT_TRUE(member_
+                  .Ask<etcdserverpb::AuthDisableResponse>(member_.LogIn("root", "secret").value(),
+                                                          "/etcdserverpb.Auth/AuthDisable",
+                                                          etcdserverpb::AuthDisableRequest())
+                  .ok());
+  late_.waiting(raft::ReadOutcome::kReady);
+  EXPECT_EQ(result, absl::OkStatus());
+}
+
 // After a crash, the state may lack the last changes of users. Then even a call without a token
 // waits.
 TEST_F(GuardTest, NobodyIsServedBeforeTheRightsAreKnown) {
