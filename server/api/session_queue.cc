@@ -46,15 +46,16 @@ void CompareCreated(const std::string& key, int64_t create_revision, TxnRequest*
   compare->set_create_revision(create_revision);
 }
 
-// False if the Txn writes a key that is not that of a session, or a value that is larger than
-// sessions need.
+// False if the Txn writes a key that is not that of a session, or a key or value that is larger
+// than sessions need.
 bool WritesOnlySessions(const TxnRequest& txn) {
+  constexpr size_t kKeyBytesMax = 1024;
   constexpr size_t kValueBytesMax = 4096;
   return std::all_of(txn.success().begin(), txn.success().end(), [](const auto& operation) {
     if (!operation.has_request_put()) return true;
     const etcdserverpb::PutRequest& put = operation.request_put();
     return put.lease() != 0 && put.key().ends_with("/" + HexOf(put.lease())) &&
-           put.value().size() <= kValueBytesMax;
+           put.key().size() <= kKeyBytesMax && put.value().size() <= kValueBytesMax;
   });
 }
 

@@ -53,6 +53,25 @@ class ElectionRightsTest : public testing::Test {
   std::unique_ptr<Campaigned> second_;
 };
 
+TEST_F(ElectionRightsTest, OnlyShortNamesAreExemptFromLimits) {
+  datum::limits::LimitSetRequest set;
+  set.mutable_limit()->set_name("small");
+  set.mutable_limit()->set_prefix("n");
+  set.mutable_limit()->set_bytes_max(1);
+  ASSERT_TRUE(
+      member_.Ask<datum::limits::LimitSetResponse>(root_, "/datum.limits.Limits/Set", set).ok());
+  const auto campaign = [&](size_t name_bytes) {
+    v3electionpb::CampaignRequest request;
+    request.set_name(std::string(name_bytes, 'n'));
+    request.set_lease(1);
+    return member_
+        .Ask<v3electionpb::CampaignResponse>(root_, "/v3electionpb.Election/Campaign", request)
+        .status();
+  };
+  EXPECT_EQ(campaign(100), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(campaign(2000).message(), "small"));
+}
+
 TEST_F(ElectionRightsTest, ACandidateWhoseTokenHasExpiredWins) {
   member_.clock.now += std::chrono::hours(1);
   member_.unix_seconds += 3600;
