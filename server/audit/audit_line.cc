@@ -4,8 +4,10 @@
 
 #include <set>
 
+#include "absl/strings/escaping.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/io/coded_stream.h"
+#include "google/protobuf/stubs/common.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "proto/etcd/rpc.pb.h"
 
@@ -20,6 +22,9 @@ using Json = nlohmann::ordered_json;
 // Longer texts and lists are cut.
 constexpr size_t kTextBytesMax = 1024;
 constexpr int kElementsMax = 1000;
+// The limit for the request of a client without rights. A few large ones must not rotate the whole
+// audit log away.
+constexpr size_t kRefusedBytesMax = 4096;
 
 bool MayBeLogged(const std::string& field) {
   static const auto* const kFields = new std::set<std::string>{
@@ -100,6 +105,22 @@ void AddKeysOf(const Message& message, std::vector<RequestedKeys>* keys) {
   }
 }
 
+// Keys may have any bytes, but JSON has only UTF-8.
+void AddHexIfBinary(const std::string& name, const std::string& bytes, Json* described) {
+  if (google::protobuf::internal::IsStructurallyValidUTF8(bytes)) return;
+  (*described)[name + "_hex"] = absl::BytesToHexString(bytes.substr(0, kTextBytesMax));
+}
+
+std::string Dump(const Json& json) {
+  return json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
+}
+
+// After other errors, such as a timeout, a write may still be applied. So its keys must be kept.
+bool LacksRights(const AuditLine& line) {
+  return line.is_anonymous || absl::IsPermissionDenied(line.status) ||
+         absl::IsUnauthenticated(line.status);
+}
+
 // The names of gRPC's codes as etcd's logs have them.
 std::string CodeOf(const absl::Status& status) { return absl::StatusCodeToString(status.code()); }
 
@@ -113,6 +134,10 @@ Json DescribeRequest(const Message& request) {
     if (!MayBeLogged(field->name())) continue;
     if (!field->is_repeated()) {
       described[field->name()] = ValueOf(request, field, -1);
+      if (field->type() == FieldDescriptor::TYPE_BYTES) {
+        AddHexIfBinary(field->name(), request.GetReflection()->GetString(request, field),
+                       &described);
+      }
       continue;
     }
     Json& list = described[field->name()] = Json::array();
@@ -157,12 +182,16 @@ std::string AuditLine::Text() const {
   if (!certificate.empty()) line["certificate"] = certificate;
   line["client"] = client;
   line["method"] = method;
-  line["request"] = request;
+  if (const std::string refused = LacksRights(*this) ? Dump(request) : "";
+      refused.size() > kRefusedBytesMax) {
+    line["request"] = {{"truncated", refused.substr(0, kRefusedBytesMax)}};
+  } else {
+    line["request"] = request;
+  }
   if (revision != 0) line["revision"] = revision;
   line["code"] = CodeOf(status);
   if (!status.ok()) line["error"] = std::string(status.message());
-  // Keys may have any bytes, but JSON has only UTF-8.
-  return line.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
+  return Dump(line);
 }
 
 }  // namespace server

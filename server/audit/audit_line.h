@@ -25,6 +25,8 @@ struct AuditLine {
   absl::Time at;
   // Empty if the client is not known.
   std::string user;
+  // Authentication is on, and the client is not known.
+  bool is_anonymous = false;
   // The common name of the client's certificate.
   std::string certificate;
   std::string client;

@@ -92,6 +92,7 @@ std::string AuditTrail::UserOf(const rpc::Call& call) const {
 void AuditTrail::End(const rpc::Call& call, AuditLine line, const absl::Status& status) const {
   // Right after a start, users are known only when the call has waited for the state.
   if (line.user.empty()) line.user = UserOf(call);
+  line.is_anonymous = line.user.empty() && callers_->needs_names();
   line.at = absl::Now();
   line.status = status;
   write_(line.at, line.Text());

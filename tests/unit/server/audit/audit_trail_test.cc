@@ -80,6 +80,42 @@ TEST_F(AuditTrailTest, ARefusedWriteIsALineToo) {
   EXPECT_EQ(lines[0]["error"], "etcdserver: user name is empty");
 }
 
+TEST_F(AuditTrailTest, DeniedRequestsAreTruncated) {
+  Follow();
+  etcdserverpb::TxnRequest txn;
+  for (int i = 0; i < 100; ++i) txn.add_compare()->set_key(std::string(1000, '\1'));
+  txn.add_success()->mutable_request_put()->set_key("last");
+  for (const std::string& token : {std::string(), ann_, root_}) {
+    std::ignore = member_.Ask<etcdserverpb::TxnResponse>(token, "/etcdserverpb.KV/Txn", txn);
+  }
+  ASSERT_EQ(lines_.size(), 3u);
+  EXPECT_LT(lines_[0].size(), 9000u);
+  EXPECT_LT(lines_[1].size(), 9000u);
+  EXPECT_EQ(Parsed()[2]["request"]["success"][0]["request_put"]["key"], "last");
+}
+
+TEST_F(AuditTrailTest, AnAnonymousRequestIsTruncatedEvenIfItSucceeds) {
+  Follow();
+  etcdserverpb::TxnRequest txn;
+  for (int i = 0; i < 30; ++i) {
+    auto* nested = txn.add_success()->mutable_request_txn();
+    for (int j = 0; j < 30; ++j) nested->add_success()->mutable_request_txn();
+  }
+  ASSERT_TRUE(member_.Ask<etcdserverpb::TxnResponse>("", "/etcdserverpb.KV/Txn", txn).ok());
+  EXPECT_TRUE(Parsed().at(0)["request"].contains("truncated"));
+}
+
+TEST(AuditLineTest, ARequestThatTimedOutIsComplete) {
+  const std::string key(5000, 'k');
+  const AuditLine line{.request = {{"key", key}}, .status = absl::DeadlineExceededError("")};
+  EXPECT_EQ(Json::parse(line.Text())["request"]["key"], key);
+}
+
+TEST_F(AuditTrailTest, ABinaryKeyIsAlsoWrittenInHex) {
+  Follow();
+  EXPECT_EQ(LinesOfPut(root_, "a\xff\xfe").at(0)["request"]["key_hex"], "61fffe");
+}
+
 TEST_F(AuditTrailTest, MethodsAndPrefixesAreChosen) {
   Follow({.methods = {"KV/"}, .prefixes = {"/a/", "/b/"}});
   EXPECT_EQ(LinesOfPut(root_, "/b/1").size(), 1u);
