@@ -561,6 +561,7 @@ void App::Stop() {
   leases_.FileLast();
   // After this, the next boot need not apply any entry again.
   storage_->machine->Flush();
+  if (audit_log_ != nullptr) audit_log_->Drain(kStopGrace);
   LOG(INFO) << "stopped member=" << config_.name
             << " applied_index=" << storage_->machine->applied().index
             << " revision=" << storage_->machine->revision();

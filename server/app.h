@@ -92,6 +92,7 @@ class App {
 
   // The reason why the member ended by itself. Otherwise empty.
   std::string why_ended() const;
+  bool state_is_lost() const { return storage_->machine->lost(); }
 
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,

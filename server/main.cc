@@ -144,7 +144,8 @@ int Serve(const server::Config& config) {
   const std::string why = (*app)->why_ended();
   server::FlushLog();
   if (!why.empty()) std::cerr << "datum: " << why << "\n";
-  app->reset();
+  // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
+  if (!(*app)->state_is_lost()) app->reset();
   server::FlushLog();
   std::cerr.flush();
   // exit() would destroy static objects that other threads may still use.
