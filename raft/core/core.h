@@ -252,6 +252,8 @@ class Core {
   // state_check.cc
   void OnStateLost();
   void OnStoodStill(base::Duration length);
+  void RecordDigest(StateDigest digest);
+  void RecordDigestIfIdle();
   void NoteDigest(NodeId node, StateDigest digest);
   void FindAgreedDigest(Index index);
   void CompareWithAgreed(StateDigest agreed);
@@ -327,6 +329,9 @@ class Core {
   bool state_lost_ = false;
   // The newest digests of this node's state, newest last, to compare with the digest of a quorum.
   std::deque<StateDigest> digests_;
+  // The digest at the last applied entry, and when that entry was applied.
+  StateDigest applied_digest_;
+  base::TimePoint applied_at_;
 
   // Candidate: the voters that granted the current kind of vote in this term. A set, so that a
   // repeated reply counts once.

@@ -34,6 +34,8 @@ struct Applied {
   Index index;
   // The newest digest of its state.
   StateDigest digest;
+  // The hash of its state at `index`. 0: it has none.
+  uint64_t hash = 0;
 };
 
 // A client of this node requests a linearizable read.

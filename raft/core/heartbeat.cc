@@ -10,6 +10,7 @@
 namespace raft {
 
 void Core::HeartbeatTask() {
+  RecordDigestIfIdle();
   if (now_ >= leading_->quorum_due) CheckQuorum();
   if (is_leader()) TransferTask();
   if (is_leader() && now_ >= leading_->heartbeat_due) BroadcastHeartbeat();
@@ -56,6 +57,7 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   CheckAcknowledged(heartbeat);
   CommitUpTo(std::min(heartbeat.leader_commit, proven));
   VoteAgainIfComplete();
+  RecordDigestIfIdle();
   CompareWithAgreed(heartbeat.agreed);
   const StateDigest digest = digests_.empty() ? StateDigest{} : digests_.back();
   Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_});

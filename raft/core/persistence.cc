@@ -117,13 +117,9 @@ void Core::OnApplied(const Applied& applied) {
     applying_bytes_ -= applying_.front().second;
     applying_.pop_front();
   }
-  if (applied.digest.index != Index{} &&
-      (digests_.empty() || digests_.back().index < applied.digest.index)) {
-    constexpr size_t kDigestsMax = 64;
-    digests_.push_back(applied.digest);
-    if (digests_.size() > kDigestsMax) digests_.pop_front();
-    NoteDigest(options_.self, applied.digest);
-  }
+  applied_digest_ = {applied.index, applied.hash};
+  applied_at_ = now_;
+  RecordDigest(applied.digest);
   EvictLog();
   HandOutCommitted();
 }

@@ -73,6 +73,7 @@ void Core::OnSnapshotInstalled(const SnapshotInstalled& installed) {
   CHECK_GE(position.index, handed_out_);
   state_lost_ = false;
   digests_.clear();
+  applied_digest_ = {};
   bool retains = log_.Matches(position);
   if (base::Planted("snapshot-term-not-compared")) retains = position.index <= log_.last().index;
   if (retains) {

@@ -16,6 +16,9 @@ namespace {
 // The number of indexes for which digests are kept. Members reach the same index at different
 // times.
 constexpr size_t kDigestsMax = 64;
+// A state is idle after this many heartbeat intervals without an applied entry. By then its last
+// regular digest has been reported, which is the only kind that older releases have.
+constexpr int kIdleHeartbeats = 2;
 
 }  // namespace
 
@@ -27,6 +30,22 @@ void Core::OnStateLost() {
   applying_bytes_ = 0;
   Trace("has lost its state");
   if (is_leader()) OnTransferLeadership(kNobody);
+}
+
+void Core::RecordDigest(StateDigest digest) {
+  if (digest.index <= (digests_.empty() ? Index{} : digests_.back().index)) return;
+  digests_.push_back(digest);
+  if (digests_.size() > kDigestsMax) digests_.pop_front();
+  NoteDigest(options_.self, digest);
+}
+
+// A store for configuration may need months to reach the next multiple of kDigestInterval. But when
+// writes pause, all members stop at the same index, so they can compare their states there.
+void Core::RecordDigestIfIdle() {
+  if (base::Planted("idle-digests-not-compared")) return;
+  if (state_lost_ || applied_digest_.hash == 0 || applied_digest_.index != last_applied_) return;
+  if (now_ < applied_at_ + kIdleHeartbeats * options_.heartbeat_interval) return;
+  RecordDigest(applied_digest_);
 }
 
 // Leader: records the digest that `node` reported.

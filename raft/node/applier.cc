@@ -86,7 +86,8 @@ void Applier::ApplyBatch(const std::vector<ApplyItem>& items) {
     }
   }
   answers_->Push(std::move(answers));
-  inbox_->PushReport(Applied{items.back().entry->index, machine_->digest()});
+  inbox_->PushReport(
+      Applied{items.back().entry->index, machine_->digest(), machine_->state_hash()});
 }
 
 void Applier::InstallNow(uint64_t staged) {
