@@ -3,6 +3,7 @@
 #include "store/applied_record.h"
 
 #include "absl/status/status.h"
+#include "base/version.h"
 
 namespace store {
 namespace {
@@ -30,6 +31,7 @@ std::string EncodeAppliedRecord(const AppliedRecord& record) {
 }
 
 absl::StatusOr<AppliedRecord> DecodeAppliedRecord(std::string_view bytes) {
+  if (bytes.size() > kBytes) return base::NewerDataError("the applied record has unknown fields");
   if (bytes.size() != kBytes && bytes.size() != kOldBytes) {
     return absl::DataLossError("the applied record has a wrong length");
   }

@@ -51,7 +51,7 @@ struct AppliedRecord {
 };
 
 std::string EncodeAppliedRecord(const AppliedRecord& record);
-// Errors: DataLoss.
+// Errors: DataLoss; base::NewerDataError for a longer record.
 absl::StatusOr<AppliedRecord> DecodeAppliedRecord(std::string_view bytes);
 
 }  // namespace store

@@ -23,6 +23,8 @@ struct Backing {
 
   const std::unique_ptr<LateIndex> engine;
   Compaction compaction;
+  // See first_state.h. It is set before other threads see this object.
+  uint64_t first_state = 0;
 };
 
 }  // namespace store

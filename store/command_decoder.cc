@@ -4,6 +4,8 @@
 
 #include <limits>
 
+#include "absl/strings/str_cat.h"
+#include "base/version.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "store/command.h"
 
@@ -64,6 +66,13 @@ bool CommandDecoder::DecodePut(std::string_view command) {
     after_put_ = command;
   }
   return Parse(*put, request_.mutable_put());
+}
+
+absl::Status CheckFieldsKnown(const google::protobuf::Message& command) {
+  const auto& unknown = command.GetReflection()->GetUnknownFields(command);
+  if (unknown.empty()) return absl::OkStatus();
+  return base::NewerDataError(
+      absl::StrCat("the command has the unknown field ", unknown.field(0).number()));
 }
 
 std::optional<std::string_view> KeyOfPut(std::string_view command) {

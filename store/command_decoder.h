@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "proto/etcd/raft_internal.pb.h"
 
 namespace store {
@@ -28,6 +29,10 @@ class CommandDecoder {
   // If set, `request_` consists of a put and of these encoded fields.
   std::optional<std::string> after_put_;
 };
+
+// base::NewerDataError if `command` has a field that this build does not know. The messages inside
+// it are not checked: older releases let the unknown fields of clients into the log.
+absl::Status CheckFieldsKnown(const google::protobuf::Message& command);
 
 // The key of a command that begins with a put. It is only a hint, and validates nothing.
 std::optional<std::string_view> KeyOfPut(std::string_view command);

@@ -8,12 +8,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
+#include "base/end_process.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/command_decoder.h"
 #include "store/engine/memory_engine.h"
 #include "store/errors.h"
+#include "store/first_state.h"
 #include "store/key_space.h"
 #include "store/kv_hash.h"
 #include "store/lease.h"
@@ -23,6 +25,7 @@
 #include "store/range.h"
 #include "store/request_applier.h"
 #include "store/rights.h"
+#include "store/state_format.h"
 #include "store/state_hash.h"
 #include "store/txn.h"
 
@@ -104,6 +107,7 @@ struct KvMachine::Workbench {
 
   const std::shared_ptr<Backing> backing;
   AppliedRecord numbers;
+  base::Format format = base::kUnstatedFormat;
   LeaseTable leases;
   // The state without the pending writes.
   std::shared_ptr<const IndexView> view;
@@ -133,6 +137,8 @@ std::unique_ptr<KvMachine> KvMachine::OpenLost(const KvMachineOptions& options) 
 }
 
 absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& keep) {
+  // First, because the other records of a newer state could look like damage.
+  ASSIGN_OR_RETURN(const base::Format format, ReadFormat(*engine));
   ASSIGN_OR_RETURN(const AppliedRecord numbers, DecodeFound([&](OnValue on_value) {
                      return engine->Get(Family::kApplied, kPositionName, on_value);
                    }));
@@ -141,6 +147,8 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
                    LateIndex::Open(std::move(engine), numbers.revision, options_.index));
   auto backing = std::make_shared<Backing>(std::move(index), dropped_to);
   auto bench = std::make_unique<Workbench>(backing, options_, numbers, &cluster_, &auth_, &limits_);
+  bench->format = format;
+  ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
   ClusterRecord cluster;
   RETURN_IF_ERROR(cluster.Load(*backing->engine));
@@ -158,7 +166,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   if (!base::Planted("rights-of-replaced-state")) auth_.TakeFrom(auth);
   bench_ = std::move(bench);
   auto view = std::make_shared<const View>(
-      View{backing, backing->engine->NewIndexView(), numbers, auth_.view()});
+      View{backing, backing->engine->NewIndexView(), numbers, auth_.view(), format});
   std::lock_guard<std::mutex> lock(view_mutex_);
   SwapViews(&view_, &view, &auth_);
   lost_.store(false, std::memory_order_release);
@@ -253,7 +261,9 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
     if (!result.status.ok()) {
       if (!ErrorOf(result.status).has_value()) {
         if (!absl::IsDataLoss(result.status)) {
-          LOG(FATAL) << "cannot apply entry " << entry.position() << ": " << result.status;
+          // To skip the entry would make this state differ from the others.
+          base::EndProcess(absl::StrCat("cannot apply entry ", entry.index.value(), ": ",
+                                        result.status.message()));
         }
         DeclareLost(result.status);
         return false;
@@ -274,18 +284,31 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, std::string* res
       return absl::OkStatus();
     case raft::EntryKind::kConfiguration:
       return bench_->memberships.Apply(entry, response);
+    case raft::EntryKind::kFormat:
+      return RaiseFormat(entry);
     case raft::EntryKind::kCommand:
       break;
   }
   const etcdserverpb::InternalRaftRequest* const request = bench_->commands.Decode(entry.command);
   if (request == nullptr) {
+    // This is no newer command: those are valid messages. Every release skips it alike.
     LOG(ERROR) << "entry ignored position=" << entry.position() << " cause=\"it holds no request\"";
     return ErrorStatus(Error::kUndecodable);
   }
+  RETURN_IF_ERROR(CheckFieldsKnown(*request));
   if (request->has_cluster_member_attr_set()) {
     return bench_->memberships.Publish(request->cluster_member_attr_set());
   }
   return bench_->requests.Apply(*request, entry.term, response);
+}
+
+absl::Status KvMachine::RaiseFormat(const raft::Entry& entry) {
+  ASSIGN_OR_RETURN(const base::Format format, FormatOfEntry(entry));
+  // Several members may propose the same format.
+  if (format <= bench_->format) return absl::OkStatus();
+  bench_->format = format;
+  bench_->pending.Put(Family::kApplied, kFormatName, bench_->pending.Copy(entry.command));
+  return absl::OkStatus();
 }
 
 void KvMachine::ChainHash(const raft::Entry& entry, const absl::Status& result,
@@ -332,7 +355,8 @@ bool KvMachine::Commit() {
   bench.view = engine->NewIndexView();
   bench.newest.set_view(bench.view.get());
   const std::shared_ptr<const View> before = view();
-  Publish(std::make_shared<View>(View{bench.backing, bench.view, bench.numbers, auth_.view()}));
+  Publish(std::make_shared<View>(
+      View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format}));
   TellObserver(*before);
   if (on_commit_) on_commit_(bench.pending.operations(), bench.numbers);
   bench.pending.Clear();
@@ -369,6 +393,8 @@ void KvMachine::Publish(std::shared_ptr<const View> view) {
 }
 
 raft::LogPosition KvMachine::applied() const { return view()->numbers.applied; }
+
+bool KvMachine::just_restored() const { return IsJustRestored(view()->numbers); }
 
 uint64_t KvMachine::logical_bytes() const {
   return static_cast<uint64_t>(view()->numbers.live_bytes);

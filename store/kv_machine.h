@@ -7,6 +7,7 @@
 //          thread; everything else from any. Reads use a shared view and never wait.
 // Errors:  a refused request has its error in its result or return value (errors.h). If the state
 //          is damaged, it counts as lost: it serves no reads and applies nothing until an Install.
+//          A command that this build does not know ends the process.
 
 #pragma once
 
@@ -65,7 +66,8 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   using TakeStaged = std::function<absl::StatusOr<std::unique_ptr<Engine>>(uint64_t staged)>;
   using OnDamage = std::function<void(const absl::Status&)>;
 
-  // Loads the state in `engine`. Errors: those of the engine's reads, DataLoss.
+  // Loads the state in `engine`. Errors: those of the engine's reads, DataLoss,
+  // base::NewerDataError.
   static absl::StatusOr<std::unique_ptr<KvMachine>> Open(std::unique_ptr<Engine> engine,
                                                          const KvMachineOptions& options);
   // Creates a machine for a state that could not be opened. It is at position 0/0 and lost until an
@@ -177,7 +179,12 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   // Changes below this revision are deleted on this member.
   int64_t dropped_to() const { return view()->backing->compaction.dropped_to()->load(); }
   // Equal on all members at the same applied index.
-  uint64_t state_hash() const { return view()->numbers.state_hash; }
+  uint64_t state_hash() const override { return view()->numbers.state_hash; }
+  // The format of the cluster (state_format.h).
+  base::Format format() const { return view()->format; }
+  // See first_state.h.
+  uint64_t first_state() const { return view()->backing->first_state; }
+  bool just_restored() const;
   // The size of the keys and values of all live datums. Equal on all members.
   uint64_t logical_bytes() const;
   // The size that the quota limits (AppliedRecord::size_bytes). Equal on all members.
@@ -233,6 +240,7 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   absl::Status Load(std::unique_ptr<Engine> engine, const KeepStaged& keep);
   absl::Status Install(std::unique_ptr<Engine> engine, const KeepStaged& keep);
   absl::Status ApplyEntry(const raft::ApplyItem& item, std::string* response);
+  absl::Status RaiseFormat(const raft::Entry& entry);
   // False once the state is lost.
   bool ApplyItems(std::span<const raft::ApplyItem> items, std::vector<raft::ApplyResult>* results);
   void ChainHash(const raft::Entry& entry, const absl::Status& result, size_t first_operation);

@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
+#include "store/command_decoder.h"
 #include "store/errors.h"
 
 namespace store {
@@ -47,6 +48,7 @@ absl::Status MembershipApplier::Apply(const raft::Entry& entry, std::string* res
                << " cause=\"it holds no configuration\"";
     return ErrorStatus(Error::kUndecodable);
   }
+  RETURN_IF_ERROR(CheckFieldsKnown(change));
   is_first_ = cluster_->membership().index == raft::Index{};
   cluster_->SetConfiguration(command->configuration, entry.index, pending_);
   RETURN_IF_ERROR(Change(change));

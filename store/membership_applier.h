@@ -36,7 +36,7 @@ class MembershipApplier {
   // Encodes etcd's response into `response`, unless that is null. For a bootstrap, a binding and a
   // replacement the response is empty, because the API has no such requests.
   // Errors: kMemberExists, kPeerUrlExists, kMemberNotFound, kMemberNotLearner, kMemberBound,
-  //         kUndecodable.
+  //         kUndecodable; base::NewerDataError for an unknown change.
   absl::Status Apply(const raft::Entry& entry, std::string* response);
 
   // A member has published its name and client URLs. Errors: kMemberNotFound.

@@ -6,6 +6,7 @@
 
 #include "base/canary.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "glog/logging.h"
 #include "store/auth_change.h"
 #include "store/errors.h"
@@ -82,7 +83,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (AuthChange::Handles(request)) return ChangeAuth(request);
   if (request.has_limit_set()) return SetLimit(request.limit_set());
   if (request.has_limit_remove()) return RemoveLimit(request.limit_remove());
-  return ErrorStatus(Error::kUnknownRequest);
+  return base::NewerDataError("the command is unknown");
 }
 
 void RequestApplier::SetCaller(const etcdserverpb::InternalRaftRequest& request) {

@@ -7,9 +7,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/applied_record.h"
@@ -57,6 +59,18 @@ absl::StatusOr<int64_t> ReadCompactRevision(const bolt::FileReader& file) {
         return absl::OkStatus();
       }));
   return compact_revision;
+}
+
+// Files of etcd and of older releases state no format.
+absl::Status CheckFormat(const bolt::FileReader& file) {
+  return file.ForEach("meta", [](std::string_view name, std::string_view value) -> absl::Status {
+    if (name != "datumFormat") return absl::OkStatus();
+    base::Format format = 0;
+    if (!absl::SimpleAtoi(std::string(value), &format)) {
+      return base::NewerDataError("the snapshot has an unknown format");
+    }
+    return base::CheckFormatKnown("the snapshot", format);
+  });
 }
 
 class Importer {
@@ -275,6 +289,7 @@ class Importer {
 
 absl::StatusOr<Imported> ImportSnapshot(const bolt::FileReader& file, const ImportOptions& options,
                                         Engine* engine) {
+  RETURN_IF_ERROR(CheckFormat(file));
   return Importer(file, options, engine).Run();
 }
 

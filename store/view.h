@@ -6,6 +6,7 @@
 
 #include <memory>
 
+#include "base/version.h"
 #include "store/applied_record.h"
 #include "store/auth_view.h"
 #include "store/backing.h"
@@ -22,6 +23,7 @@ struct View {
   AppliedRecord numbers;
   // Who may read it.
   std::shared_ptr<const AuthView> auth;
+  base::Format format = base::kUnstatedFormat;
 };
 
 }  // namespace store

@@ -40,10 +40,13 @@ struct LogPosition {
 };
 
 enum class EntryKind : uint8_t {
-  kCommand = 0,       // a client's write, for the state machine
-  kLeaderStart = 1,   // the empty entry with which a leader begins its term (paper 8)
-  kConfiguration = 2  // a membership change
+  kCommand = 0,        // a client's write, for the state machine
+  kLeaderStart = 1,    // the empty entry with which a leader begins its term (paper 8)
+  kConfiguration = 2,  // a membership change
+  // For the core, a command. Older releases cannot decode this kind, so their logs end before it.
+  kFormat = 3,
 };
+inline constexpr EntryKind kLastEntryKind = EntryKind::kFormat;
 
 // One entry of the replicated log. Immutable.
 struct Entry {
@@ -83,8 +86,8 @@ struct StateDigest {
   uint64_t hash = 0;
   friend bool operator==(const StateDigest&, const StateDigest&) = default;
 };
-// The digest is recorded at the indexes that are multiples of this number. Each batch of the
-// applier contains at most one such index.
+// The digest is recorded at the indexes that are multiples of this number, and when writes pause.
+// Each batch of the applier contains at most one such multiple.
 inline constexpr uint64_t kDigestInterval = 1024;
 
 enum class Role : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };

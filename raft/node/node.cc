@@ -179,6 +179,9 @@ void Node::ChangeConfiguration(std::string command, Index based_on, base::TimePo
   impl_->Publish(
       {std::move(command), deadline, std::move(done), EntryKind::kConfiguration, based_on});
 }
+void Node::PublishFormat(std::string command, base::TimePoint deadline, PublishDone done) {
+  impl_->Publish({std::move(command), deadline, std::move(done), EntryKind::kFormat});
+}
 void Node::TransferLeadership(NodeId to) { impl_->Report(raft::TransferLeadership{to}); }
 void Node::Report(PeerLost report) { impl_->Report(report); }
 void Node::Report(SnapshotArrived report) { impl_->Report(report); }

@@ -150,6 +150,9 @@ class Node {
   void ChangeConfiguration(std::string command, Index based_on, base::TimePoint deadline,
                            PublishDone done);
 
+  // As Publish, for an entry of kind kFormat.
+  void PublishFormat(std::string command, base::TimePoint deadline, PublishDone done);
+
   // If this node leads, hands leadership to `to`, or to the best successor if `to` is kNobody.
   // Threads: any.
   void TransferLeadership(NodeId to);

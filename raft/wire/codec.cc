@@ -186,7 +186,7 @@ absl::StatusOr<Message> DecodeAppend(wire::AppendEntries* in, Term sender_term) 
       return Impossible("entries whose terms do not ascend");
     }
     term = entry->term;
-    if (e.kind() > static_cast<uint32_t>(EntryKind::kConfiguration)) {
+    if (e.kind() > static_cast<uint32_t>(kLastEntryKind)) {
       return Impossible("an entry of an unknown kind");
     }
     entry->kind = static_cast<EntryKind>(e.kind());
@@ -201,13 +201,12 @@ absl::StatusOr<Message> DecodeAppend(wire::AppendEntries* in, Term sender_term) 
   return append;
 }
 
-// A publish must be a command or a configuration.
+// Only a leader makes the entry that begins its term.
 absl::StatusOr<Message> DecodeForward(wire::PublishForward* in) {
   PublishForward forward;
   for (auto& p : *in->mutable_proposals()) {
     const auto kind = static_cast<EntryKind>(p.kind());
-    if (p.kind() > static_cast<uint32_t>(EntryKind::kConfiguration) ||
-        kind == EntryKind::kLeaderStart) {
+    if (p.kind() > static_cast<uint32_t>(kLastEntryKind) || kind == EntryKind::kLeaderStart) {
       return Impossible("a publish of an unknown kind");
     }
     const base::TimePoint deadline =

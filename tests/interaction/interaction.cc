@@ -285,7 +285,7 @@ void Interaction::TellWrites(NodeId id, const raft::Effects& effects, std::ostre
 }
 
 void Interaction::TellOutcomes(NodeId id, const raft::Effects& effects, std::ostream* told) {
-  static constexpr const char* kKinds[] = {"", "leader start", "configuration"};
+  static constexpr const char* kKinds[] = {"", "leader start", "configuration", "format"};
   for (const raft::EntryRef& entry : effects.apply) {
     const bool command = entry->kind == raft::EntryKind::kCommand;
     *told << Name(id) << " applies " << entry->position() << " "

@@ -189,14 +189,10 @@ TEST(KvMachineTest, TheEmptyEntryOfANewLeaderOnlyChangesTheAppliedIndex) {
   EXPECT_EQ(driver->revision(), 1);
 }
 
-TEST(KvMachineTest, BadCommandsAreAnsweredAndSkipped) {
+TEST(KvMachineTest, AnUndecodableCommandIsAnsweredAndSkipped) {
   MachineDriver driver;
   EXPECT_EQ(ErrorOf(driver.ApplyBytes("\xff\xff garbage").status), Error::kUndecodable);
-  EXPECT_EQ(ErrorOf(driver.ApplyBytes("").status), Error::kUnknownRequest);
-  InternalRaftRequest request;
-  request.mutable_downgrade_version_test();
-  EXPECT_EQ(ErrorOf(driver.Apply(request).status), Error::kUnknownRequest);
-  EXPECT_EQ(driver->applied().index, raft::Index(3));
+  EXPECT_EQ(driver->applied().index, raft::Index(1));
 }
 
 TEST(KvMachineTest, LaterEntriesOfABatchSeeEarlierOnes) {

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// state_format.h: the format of the cluster, as the state and the log record it.
+//
+// The record "format" in the family `applied`, and the command of an entry of kind kFormat, are
+// both the number in 4 bytes, big endian. A state without the record has format 1.
+
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "base/version.h"
+#include "raft/core/types.h"
+#include "store/engine/engine.h"
+
+namespace store {
+
+inline constexpr std::string_view kFormatName = "format";
+
+std::string EncodeFormat(base::Format format);
+
+// The format to which `entry` raises the cluster. Requires: its kind is kFormat.
+// Errors: base::NewerDataError.
+absl::StatusOr<base::Format> FormatOfEntry(const raft::Entry& entry);
+
+// Errors: base::NewerDataError; those of the engine's reads.
+absl::StatusOr<base::Format> ReadFormat(const Reader& state);
+
+}  // namespace store
