@@ -37,6 +37,8 @@ void Core::RecordDigest(StateDigest digest) {
   digests_.push_back(digest);
   if (digests_.size() > kDigestsMax) digests_.pop_front();
   NoteDigest(options_.self, digest);
+  // The other members may have agreed on this index already.
+  if (is_leader()) CompareWithAgreed(leading_->agreed_digest);
 }
 
 // A store for configuration may need months to reach the next multiple of kDigestInterval. But when

@@ -22,7 +22,7 @@ constexpr base::Duration kExpireInterval = milliseconds(50);
 constexpr base::Duration kTimeoutDelay = milliseconds(5);
 // A slow disk delays the replication of a publish by at most this time.
 constexpr base::Duration kGroupWaitMax = milliseconds(3);
-// A read index request without an answer for this many heartbeat intervals is considered lost.
+// A read index request without an answer for this many heartbeat intervals is repeated.
 constexpr int kReadPatienceHeartbeats = 3;
 // An id is the boot number, followed by a counter of this many bits. That is enough for a million
 // ids a second for twelve days.

@@ -6,6 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/canary.h"
+
 namespace raft {
 void ReadTable::Answer(WaitingRead read, ReadOutcome outcome,
                        std::vector<AnswerQueue::Answer>* answers) {
@@ -24,7 +26,10 @@ void ReadTable::ExpireFrom(std::vector<WaitingRead>* reads, base::TimePoint now,
 }
 
 void ReadTable::Asked(ReadId id, base::TimePoint now) {
-  asked_[id] = {now, std::exchange(waiting_, {})};
+  last_id_ = id;
+  last_asked_at_ = now;
+  repeats_ = false;
+  if (!waiting_.empty()) asked_[id] = std::exchange(waiting_, {});
 }
 
 void ReadTable::WaitAgain(std::vector<WaitingRead> reads) {
@@ -33,31 +38,26 @@ void ReadTable::WaitAgain(std::vector<WaitingRead> reads) {
 }
 
 void ReadTable::OnGrant(const ReadGrant& grant) {
-  auto found = asked_.find(grant.id);
-  if (found == asked_.end()) return;
-  std::vector<WaitingRead> reads = std::move(found->second.reads);
-  asked_.erase(found);
-  if (grant.granted) {
-    confirmed_.emplace(grant.read_index, std::move(reads));
-  } else {
-    WaitAgain(std::move(reads));
+  if (grant.id > last_id_) return;
+  const auto end = asked_.upper_bound(grant.id);
+  for (auto at = asked_.begin(); at != end; ++at) {
+    if (grant.granted) {
+      confirmed_.emplace(grant.read_index, std::move(at->second));
+    } else {
+      WaitAgain(std::move(at->second));
+    }
   }
+  asked_.erase(asked_.begin(), end);
 }
 
 void ReadTable::AskAllAgain() {
-  for (auto& [id, ask] : asked_) WaitAgain(std::move(ask.reads));
+  for (auto& [id, reads] : asked_) WaitAgain(std::move(reads));
   asked_.clear();
 }
 
 void ReadTable::AskStaleAgain(base::TimePoint asked_before) {
-  for (auto at = asked_.begin(); at != asked_.end();) {
-    if (at->second.asked_at < asked_before) {
-      WaitAgain(std::move(at->second.reads));
-      at = asked_.erase(at);
-    } else {
-      ++at;
-    }
-  }
+  repeats_ = !asked_.empty() && last_asked_at_ < asked_before;
+  if (base::Planted("late-read-index-dropped") && repeats_) AskAllAgain();
 }
 
 void ReadTable::TakeReady(Index applied, std::vector<AnswerQueue::Answer>* answers) {
@@ -74,10 +74,8 @@ void ReadTable::TakeExpired(base::TimePoint now, bool leader_known,
                             std::vector<AnswerQueue::Answer>* answers) {
   ExpireFrom(&waiting_, now, leader_known ? ReadOutcome::kTimedOut : ReadOutcome::kNoLeader,
              answers);
-  for (auto& [id, ask] : asked_) {
-    ExpireFrom(&ask.reads, now, ReadOutcome::kTimedOut, answers);
-  }
-  std::erase_if(asked_, [](const auto& item) { return item.second.reads.empty(); });
+  for (auto& [id, reads] : asked_) ExpireFrom(&reads, now, ReadOutcome::kTimedOut, answers);
+  std::erase_if(asked_, [](const auto& item) { return item.second.empty(); });
   for (auto& [index, reads] : confirmed_) {
     ExpireFrom(&reads, now, ReadOutcome::kTimedOut, answers);
   }

@@ -5,7 +5,10 @@
 //
 // Reads share requests: those that arrive while a request is pending wait for the next one, as in
 // etcd. So the more reads there are, the less each of them costs. If a request is lost or the
-// leader changes, it is repeated under a new id until the deadline. Repeating a read is harmless.
+// leader changes, it is repeated under a new id until the deadline.
+//
+// An answer serves all reads that began before its request. So a request that seems to be lost is
+// not given up: on a slow link, its answer still comes before that of the repetition.
 //
 // Threads: the raft thread only.
 
@@ -31,23 +34,24 @@ class ReadTable {
   // All reads in the table.
   size_t size() const { return size_; }
 
-  bool has_waiting() const { return !waiting_.empty(); }
+  // A request must be made.
+  bool has_waiting() const { return !waiting_.empty() || repeats_; }
   // A request that was made after `since` has no answer yet.
   bool HasAskedSince(base::TimePoint since) const {
-    return !asked_.empty() && asked_.rbegin()->second.asked_at > since;
+    return !asked_.empty() && last_asked_at_ > since;
   }
 
   // All waiting reads are now requested under `id`.
   void Asked(ReadId id, base::TimePoint now);
 
-  // Handles the core's answer to a request: the reads are confirmed at an index, or must be
-  // requested again.
+  // Handles the core's answer to a request: its reads and those of earlier requests are confirmed
+  // at an index, or must be requested again.
   void OnGrant(const ReadGrant& grant);
 
   // The leader or term changed, so earlier requests will not be answered. Repeats them all.
   void AskAllAgain();
 
-  // Repeats the requests made before `asked_before`.
+  // Asks for another request if the last one was made before `asked_before`.
   void AskStaleAgain(base::TimePoint asked_before);
 
   // Moves out the callbacks of the reads that may be served at `applied`.
@@ -60,10 +64,6 @@ class ReadTable {
   void TakeAll(ReadOutcome outcome, std::vector<AnswerQueue::Answer>* answers);
 
  private:
-  struct Ask {
-    base::TimePoint asked_at;
-    std::vector<WaitingRead> reads;
-  };
   void WaitAgain(std::vector<WaitingRead> reads);
   void Answer(WaitingRead read, ReadOutcome outcome, std::vector<AnswerQueue::Answer>* answers);
   void ExpireFrom(std::vector<WaitingRead>* reads, base::TimePoint now, ReadOutcome outcome,
@@ -71,7 +71,11 @@ class ReadTable {
 
   size_t size_ = 0;
   std::vector<WaitingRead> waiting_;
-  std::map<ReadId, Ask> asked_;
+  // By the first request that was made for them.
+  std::map<ReadId, std::vector<WaitingRead>> asked_;
+  ReadId last_id_;
+  base::TimePoint last_asked_at_;
+  bool repeats_ = false;
   std::multimap<Index, std::vector<WaitingRead>> confirmed_;
 };
 

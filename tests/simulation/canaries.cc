@@ -94,6 +94,8 @@ constexpr Canary kCanaries[] = {
      "a member with an empty data directory votes under its old id"},
     {"digests-not-compared", "G5",
      "a member does not notice that its state differs from a quorum's"},
+    {"idle-digests-not-compared", "G5", "states are compared only every 1024 entries"},
+    {"late-read-index-dropped", "links", "a read index that takes three heartbeats is thrown away"},
     {"watch-event-dropped-at-switch", "watch", "a watcher misses an event when it has caught up"},
     {"watch-event-twice", "watch", "a watcher gets an event twice while it catches up"},
     {"watch-revision-split", "watch", "the events of one revision are split over two responses"},
@@ -103,8 +105,10 @@ constexpr Canary kCanaries[] = {
 };
 
 // The bugs that are found within a few seeds. A test searches for them at every change.
-constexpr const char* kQuick[] = {"meta-not-synced", "ack-before-fsync", "one-voter-not-asked",
-                                  "read-before-applied", "forward-taken-twice"};
+constexpr const char* kQuick[] = {"meta-not-synced",        "ack-before-fsync",
+                                  "one-voter-not-asked",    "read-before-applied",
+                                  "forward-taken-twice",    "idle-digests-not-compared",
+                                  "late-read-index-dropped"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;

@@ -26,7 +26,7 @@ void Network::Send(size_t from, size_t to, Packet sent) {
   // Most messages are fast. Some arrive much later, so they are out of order or outdated.
   base::Duration delay = world_->RandomDelay(microseconds(100), settings_.delay_max);
   if (random->Chance(0.05)) delay = world_->RandomDelay(microseconds(1), settings_.slow_max);
-  After(delay + delays_[place], to, packet);
+  After(settings_.latency + delay + delays_[place], to, packet);
   if (settings_.duplication > 0 && random->Chance(settings_.duplication)) {
     After(world_->RandomDelay(microseconds(1), seconds(4)), to, packet);
   }
@@ -73,7 +73,7 @@ void Network::MendCuts() {
 
 void Network::Heal() {
   MendCuts();
-  settings_ = NetworkSettings();
+  settings_ = {.latency = settings_.latency};
   recent_.clear();
 }
 

@@ -27,6 +27,8 @@ struct NetworkSettings {
   base::Duration delay_max = std::chrono::milliseconds(4);
   // The maximum delay of one message in twenty.
   base::Duration slow_max = std::chrono::milliseconds(8);
+  // Every message takes this much longer. It is no fault, so Heal does not end it.
+  base::Duration latency{};
 };
 
 // A message between two members, with the metadata of its stream. Only `bytes` can be damaged.

@@ -350,6 +350,10 @@ void SimNode::EmptyDisk() { files_.set_quota_bytes(std::numeric_limits<uint64_t>
 void SimNode::RotLog(base::Random* random) {
   const auto flips = files_.FlipBits(kLogDirectory, random->Chance(0.5) ? 0.01 : 0.2, random);
   if (flips.empty()) return;
+  for (const auto& flip : flips) {
+    // A higher version of a segment means a newer Datum, and the member waits for its operator.
+    if (flip.offset / 4 == 2) files_.Corrupt(flip.path, 8, std::string_view("\2\0\0\0", 4));
+  }
   damaged_ = log_rotted_ = true;
   around_.checker->OnLost(id_, boot_, durable_);
   Tell(std::to_string(flips.size()) + " bits of its log rot, the first in " + flips[0].path +
@@ -374,10 +378,10 @@ void SimNode::RotState(base::Random* random) {
   Tell("a record of its state rots");
 }
 
-// Makes the state differ from that of the other members. Does nothing in runs with the default
-// digest interval, because their digests are too rare to show the difference.
+// Makes the state differ from that of the other members. With the default digest interval, only
+// the digests of idle members show that before the run ends.
 void SimNode::FalsifyState() {
-  if (!running_ || settings_.digest_interval == raft::kDigestInterval) return;
+  if (!running_) return;
   stray_.wanted = damaged_ = true;
 }
 

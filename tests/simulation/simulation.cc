@@ -35,6 +35,10 @@ size_t MembersOf(uint64_t seed) {
   return kMembers[seed % std::size(kMembers)];
 }
 
+// In these runs the members are far apart. A round trip takes four heartbeat intervals.
+bool HasSlowLinks(uint64_t seed) { return seed % 11 == 1; }
+constexpr base::Duration kSlowLatency = milliseconds(200);
+
 NetworkSettings DrawNetwork(base::Random* random) {
   NetworkSettings settings;
   settings.loss = random->Chance(0.3) ? 0 : static_cast<double>(random->Below(15)) / 100;
@@ -159,7 +163,8 @@ Simulation::Simulation(const RunOptions& options)
   members_ = MembersOf(options.seed);
   const size_t hosts = HostsOf(options.seed);
   base::Random* random = world_.random();
-  const NetworkSettings links = DrawNetwork(random);
+  NetworkSettings links = DrawNetwork(random);
+  if (HasSlowLinks(options.seed)) links.latency = kSlowLatency;
   network_ = std::make_unique<Network>(&world_, &timeline_, hosts,
                                        options.elections ? NetworkSettings() : links,
                                        [this](size_t to, const Packet& packet, bool flipped) {
@@ -184,6 +189,11 @@ void Simulation::BuildNodes(size_t members, size_t hosts) {
   base::Random* random = world_.random();
   SimNode::Settings common = DrawNode(random, members);
   if (options_.elections) common.stall_chance = 0;
+  if (HasSlowLinks(options_.seed)) {
+    // With one entry for each round trip, no member could catch up before the run ends.
+    common.append_bytes_max = SimNode::Settings().append_bytes_max;
+    common.in_flight_messages_max = SimNode::Settings().in_flight_messages_max;
+  }
   const bool clocks_drift = random->Chance(0.5);
   // Clocks are up to 10 % slow or fast.
   if (clocks_drift) checker_.set_clock_drift(0.25);

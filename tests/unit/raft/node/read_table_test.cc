@@ -70,17 +70,34 @@ TEST_F(ReadTableTest, AnAnswerToAnOldRequestIsIgnored) {
   EXPECT_EQ(Ended(), (Outcomes{ReadOutcome::kReady}));
 }
 
-TEST_F(ReadTableTest, OnlyOldRequestsAreRepeated) {
+TEST_F(ReadTableTest, ALateAnswerStillCountsButNotForLaterReads) {
   Add();
   reads_.Asked(ReadId(1), Seconds(1));
-  Add();
-  reads_.Asked(ReadId(2), Seconds(5));
+  reads_.AskStaleAgain(Seconds(1));
+  EXPECT_FALSE(reads_.has_waiting());
   reads_.AskStaleAgain(Seconds(3));
   EXPECT_TRUE(reads_.has_waiting());
+  Add();
+  reads_.Asked(ReadId(2), Seconds(5));
+  EXPECT_FALSE(reads_.has_waiting());
+  reads_.OnGrant({ReadId(1), true, Index(1)});
+  reads_.TakeReady(Index(1), &answers_);
+  EXPECT_EQ(Ended(), Outcomes{ReadOutcome::kReady});
+  EXPECT_EQ(reads_.size(), 1u);
+}
+
+TEST_F(ReadTableTest, TheAnswerToARepeatedRequestServesEarlierReads) {
+  Add();
+  reads_.Asked(ReadId(1), Seconds(1));
+  reads_.AskStaleAgain(Seconds(3));
+  reads_.Asked(ReadId(2), Seconds(3));
+  // No request of this boot has this id.
+  reads_.OnGrant({ReadId(3), true, Index(1)});
+  reads_.TakeReady(Index(1), &answers_);
+  EXPECT_EQ(Ended(), Outcomes{});
   reads_.OnGrant({ReadId(2), true, Index(1)});
   reads_.TakeReady(Index(1), &answers_);
-  EXPECT_EQ(Ended().size(), 1u);
-  EXPECT_EQ(reads_.size(), 1u);
+  EXPECT_EQ(Ended(), Outcomes{ReadOutcome::kReady});
 }
 
 TEST_F(ReadTableTest, DeadlinesEndReadsInEveryState) {
