@@ -10,8 +10,11 @@ namespace {
 
 HealthSources HealthOfJoiner() {
   HealthSources sources;
-  sources.no_space_alarm = sources.corrupt_alarm = sources.has_leader = sources.is_learner =
-      sources.abstains = [] { return false; };
+  sources.no_space_alarm = sources.corrupt_alarm = sources.has_leader =
+      sources.is_learner = [] { return false; };
+  sources.voting = [] {
+    return absl::UnavailableError("this member has not joined its cluster yet");
+  };
   sources.serializable_read = [](base::Duration, const HealthSources::ReadDone& done) {
     done(absl::OkStatus());
   };

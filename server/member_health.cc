@@ -32,7 +32,7 @@ HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* 
   sources.corrupt_alarm = [state] { return HasAlarm(*state, etcdserverpb::CORRUPT); };
   sources.has_leader = [replica] { return replica->status().leader != raft::kNobody; };
   sources.is_learner = [replica] { return replica->status().is_learner; };
-  sources.abstains = [replica] { return replica->status().abstaining; };
+  sources.voting = [replica, state] { return CheckVoting(replica->status(), state->membership()); };
   sources.serializable_read = [replica](base::Duration, HealthSources::ReadDone done) {
     replica->LocalRead(Ending(std::move(done)));
   };

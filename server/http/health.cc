@@ -96,11 +96,7 @@ HealthHandlers::HealthHandlers(HealthSources sources)
                }},
               // Without this check a rolling restart would stop the next member too early, and the
               // cluster could lose its quorum. etcd has no such check.
-              {"voting", [this](const auto& done) {
-                 done(sources_.abstains()
-                          ? absl::UnavailableError("entries from the leader are missing")
-                          : absl::OkStatus());
-               }}}) {
+              {"voting", [this](const auto& done) { done(sources_.voting()); }}}) {
   for (const NamedCheck& check : live_) records_[&check];
   for (const NamedCheck& check : ready_) records_[&check];
 }
@@ -124,9 +120,12 @@ std::unique_ptr<rpc::StreamHandler> HealthHandlers::Health(
   }
   const HealthSources::Read& read =
       serializable ? sources_.serializable_read : sources_.linearizable_read;
-  read(kReadTimeout, [this, exchange](const absl::Status& status) {
-    (status.ok() ? successes_ : failures_).Add();
-    RespondHealth(exchange.get(), status.ok() ? "" : absl::StrCat("RANGE ERROR:", TextOf(status)));
+  read(kReadTimeout, [this, exchange, serializable](const absl::Status& status) {
+    std::string failure = status.ok() ? "" : absl::StrCat("RANGE ERROR:", TextOf(status));
+    // Older scripts wait for this probe before they stop the next member.
+    if (status.ok() && !serializable && !sources_.voting().ok()) failure = "NOT VOTING YET";
+    (failure.empty() ? successes_ : failures_).Add();
+    RespondHealth(exchange.get(), failure);
   });
   return IgnoreBody();
 }

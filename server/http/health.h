@@ -44,8 +44,8 @@ struct HealthSources {
   std::function<bool()> corrupt_alarm;
   std::function<bool()> has_leader;
   std::function<bool()> is_learner;
-  // True while this member does not vote because it may lack entries that it acknowledged.
-  std::function<bool()> abstains;
+  // Why this member does not vote, although clients see it as a voter. Otherwise OK.
+  std::function<absl::Status()> voting;
   // Reads this member's own state.
   Read serializable_read;
   // Asks the leader. This must also work on a learner.

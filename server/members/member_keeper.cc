@@ -114,9 +114,9 @@ std::map<uint64_t, MemberKeeper::Wanted> MemberKeeper::WantedChanges(
 void MemberKeeper::MakeNextChange(const Membership& membership, base::TimePoint now) {
   LogWaitingLearners(membership, now);
   if (changing_ || now < change_due_ || membership.index == raft::Index{}) return;
-  change_due_ = now + kChangePause;
   const std::map<uint64_t, Wanted> wanted = WantedChanges(membership);
   if (wanted.empty()) return;
+  change_due_ = now + kChangePause;
   auto next = wanted.upper_bound(tried_last_);
   if (next == wanted.end()) next = wanted.begin();
   tried_last_ = next->first;

@@ -243,6 +243,15 @@ etcdserverpb::Member WireMember(const Member& member) {
   return wire;
 }
 
+absl::Status CheckVoting(const raft::NodeStatus& status, const Membership& membership) {
+  if (status.abstaining) return absl::UnavailableError("entries from the leader are missing");
+  const Member* self = membership.Find(status.self.value());
+  if (self == nullptr || self->is_catching_up()) {
+    return absl::UnavailableError("the leader has not promoted this member yet");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckPeer(const Membership& membership, uint64_t from, const std::string& uuid) {
   if (membership.removed.count(from) > 0) return absl::FailedPreconditionError(kRemovedText);
   const Member* member = membership.Find(from);

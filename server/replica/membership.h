@@ -19,6 +19,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "raft/core/configuration.h"
 #include "raft/core/types.h"
+#include "raft/node/node.h"
 
 namespace server {
 
@@ -101,6 +102,10 @@ etcdserverpb::Member WireMember(const Member& member);
 // directory is bound to the member yet, any uuid is accepted, and the leader then binds it.
 // Errors: FailedPrecondition.
 absl::Status CheckPeer(const Membership& membership, uint64_t from, const std::string& uuid);
+
+// Unavailable if clients see the member with this status as a voter, but it does not vote yet.
+// `membership` must be the applied one, because a promotion that is only appended may be lost.
+absl::Status CheckVoting(const raft::NodeStatus& status, const Membership& membership);
 
 inline constexpr char kRemovedText[] = "the member has been permanently removed from the cluster";
 

@@ -228,7 +228,7 @@ class GatewayFuzz {
        .corrupt_alarm = [] { return false; },
        .has_leader = [] { return true; },
        .is_learner = [] { return false; },
-       .abstains = [] { return false; },
+       .voting = [] { return absl::OkStatus(); },
        .serializable_read = [](base::Duration, const auto& done) { done(absl::OkStatus()); },
        .linearizable_read = [](base::Duration, const auto& done) { done(absl::OkStatus()); },
        .versions =

@@ -34,7 +34,7 @@ class HealthTest : public testing::Test {
   bool corrupt_ = false;
   bool has_leader_ = true;
   bool is_learner_ = false;
-  bool abstains_ = false;
+  absl::Status voting_;
   absl::Status local_;
   absl::Status linearizable_;
   int linearizable_reads_ = 0;
@@ -46,7 +46,7 @@ class HealthTest : public testing::Test {
        .corrupt_alarm = [this] { return corrupt_; },
        .has_leader = [this] { return has_leader_; },
        .is_learner = [this] { return is_learner_; },
-       .abstains = [this] { return abstains_; },
+       .voting = [this] { return voting_; },
        .serializable_read = [this](base::Duration, const auto& done) { done(local_); },
        .linearizable_read =
            [this](base::Duration timeout, const auto& done) {
@@ -127,8 +127,10 @@ TEST_F(HealthTest, Readyz) {
 }
 
 TEST_F(HealthTest, AMemberThatDoesNotVoteIsNotReady) {
-  abstains_ = true;
+  voting_ = absl::UnavailableError("entries from the leader are missing");
   Expect("/readyz/voting", "", 503, "[-]voting failed: entries from the leader are missing\n\n");
+  Expect("/health", "", 503, "{\"health\":\"false\",\"reason\":\"NOT VOTING YET\"}\n");
+  Expect("/health", "serializable=true", 200, R"({"health":"true","reason":""})");
   Expect("/livez", "", 200, "ok\n");
 }
 

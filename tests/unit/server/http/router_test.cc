@@ -40,7 +40,7 @@ class RouterTest : public testing::Test {
        .corrupt_alarm = [] { return false; },
        .has_leader = [] { return true; },
        .is_learner = [] { return false; },
-       .abstains = [] { return false; },
+       .voting = [] { return absl::OkStatus(); },
        .serializable_read = [](base::Duration, const auto& done) { done(absl::OkStatus()); },
        .linearizable_read = [](base::Duration, const auto& done) { done(absl::OkStatus()); },
        .versions =

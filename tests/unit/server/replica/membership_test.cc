@@ -192,5 +192,21 @@ TEST(MembershipTest, AMemberThatIsAddedAgainGetsANewId) {
             AddedMemberId({"http://b:1", "http://a:1"}, 1));
 }
 
+TEST(CheckVotingTest, ANewVoterVotesWhenItsPromotionIsApplied) {
+  raft::NodeStatus status;
+  status.self = raft::NodeId(7);
+  Membership membership;
+  EXPECT_FALSE(CheckVoting(status, membership).ok());
+  Member& self = membership.members[7];
+  self.is_learner = true;
+  EXPECT_TRUE(CheckVoting(status, membership).ok()) << "clients see that it is a learner";
+  self.votes_when_ready = true;
+  EXPECT_FALSE(CheckVoting(status, membership).ok());
+  self.is_learner = false;
+  EXPECT_TRUE(CheckVoting(status, membership).ok());
+  status.abstaining = true;
+  EXPECT_FALSE(CheckVoting(status, membership).ok());
+}
+
 }  // namespace
 }  // namespace server
