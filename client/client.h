@@ -35,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/request.h"
+#include "proto/cluster_format.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
@@ -216,6 +217,11 @@ class Client {
   absl::Status LimitSet(const datum::limits::Limit& limit) const;
   absl::Status LimitRemove(std::string_view name) const;
   absl::StatusOr<datum::limits::LimitListResponse> LimitList() const;
+
+  // The format of the cluster and the versions of its members (docs/operations/upgrade.md).
+  absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;
+  // Raises the format. Errors: FailedPrecondition while a member is older or not connected.
+  absl::StatusOr<datum::format::UpgradeResponse> ClusterUpgrade() const;
 
   // These requests go to this endpoint only.
   // Errors: InvalidArgument if it is not one of the options' endpoints.

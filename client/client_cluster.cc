@@ -160,4 +160,16 @@ absl::StatusOr<v3electionpb::ResignResponse> Client::Resign(
                            &v3electionpb::Election::Stub::Resign, request);
 }
 
+absl::StatusOr<datum::format::FormatStatusResponse> Client::ClusterStatus() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::format,
+                           &datum::format::ClusterFormat::Stub::Status,
+                           datum::format::FormatStatusRequest());
+}
+
+absl::StatusOr<datum::format::UpgradeResponse> Client::ClusterUpgrade() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::format,
+                           &datum::format::ClusterFormat::Stub::Upgrade,
+                           datum::format::UpgradeRequest());
+}
+
 }  // namespace client

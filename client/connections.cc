@@ -114,6 +114,7 @@ absl::Status Connections::Open() {
     endpoint.lock = v3lockpb::Lock::NewStub(channel);
     endpoint.election = v3electionpb::Election::NewStub(channel);
     endpoint.limits = datum::limits::Limits::NewStub(channel);
+    endpoint.format = datum::format::ClusterFormat::NewStub(channel);
     endpoint.channel = std::move(channel);
     endpoints_.push_back(std::move(endpoint));
   }

@@ -26,6 +26,7 @@
 #include "client/client.h"
 #include "client/login.h"
 #include "grpcpp/grpcpp.h"
+#include "proto/cluster_format.grpc.pb.h"
 #include "proto/etcd/rpc.grpc.pb.h"
 #include "proto/etcd/v3election.grpc.pb.h"
 #include "proto/etcd/v3lock.grpc.pb.h"
@@ -53,6 +54,7 @@ struct Endpoint {
   std::unique_ptr<v3lockpb::Lock::Stub> lock;
   std::unique_ptr<v3electionpb::Election::Stub> election;
   std::unique_ptr<datum::limits::Limits::Stub> limits;
+  std::unique_ptr<datum::format::ClusterFormat::Stub> format;
 };
 
 // Sends a request to one endpoint.

@@ -18,6 +18,7 @@
 #include "server/auth/token_reporter.h"
 #include "server/config/flags.h"
 #include "server/disk/forced_cluster.h"
+#include "server/disk/newer_data.h"
 #include "server/joining_port.h"
 #include "server/member_health.h"
 #include "server/members/discovery.h"
@@ -78,17 +79,18 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
                &clock_),
       state_(storage_->machine.get()),
       book_(storage_->identity().member_id(), storage_->known),
-      log_(storage_->log.get(), &book_, [this] { keeper_.OnNews(); }),
+      log_(storage_->log.get(), [this](auto entries) { BookEntries(entries); }),
       dialer_("raft", &clock_, tls_.to_peers),
       peers_(IdentityOf(*storage_), &clock_, &dialer_, TransportHooks()),
       snapshots_in_(
           storage_->directory->path() + "/incoming", &clock_,
           [this](const rpc::Call& call) { return peers_.CheckSender(call); },
+          [this](base::Format format) { return AcceptSnapshot(format); },
           [this](const std::string& directory) { return storage_->Inspect(directory); },
           [this](raft::SnapshotArrived arrived) { node_.Report(arrived); }),
       snapshots_out_(
           {storage_->directory->path(), config.snapshot_rate_bytes}, &dialer_,
-          [this](const std::string& directory) { return storage_->machine->Checkpoint(directory); },
+          [this](const std::string& directory) { return storage_->Checkpoint(directory); },
           [this](raft::NodeId peer) { return FindPeer(peer); },
           [this](uint64_t staged) { snapshots_in_.Discard(staged); }),
       watch_hub_(WatchHubOptionsOf(config, *storage_), storage_->machine.get(),
@@ -152,6 +154,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       request_limits_(&state_, &authenticator_, &clock_),
       introductions_(&replica_, &state_, &changer_, &peers_, &clock_, &dialer_,
                      {config.replace_wiped_members, storage_->founders}),
+      formats_(FormatParts(), storage_->is_new_cluster),
       probes_(HealthOf(&replica_, &state_, &clock_)),
       gateway_(GatewayOptionsOf(config, &state_), &client_registry_, &clock_),
       router_({config.cors, config.host_whitelist}, &probes_,
@@ -189,6 +192,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   members_.Register(&client_registry_);
   auth_.Register(&client_registry_);
   limits_.Register(&client_registry_);
+  formats_.Register(&client_registry_);
   health_.Register(&client_registry_);
   rpc::RegisterReflection(&client_registry_);
   request_limits_.Guard(&client_registry_);
@@ -257,7 +261,9 @@ PeerTransport::Hooks App::TransportHooks() {
               },
           .lost = [this](uint64_t peer) { node_.Report(raft::PeerLost{raft::NodeId(peer)}); },
           .refused = [this](uint64_t, const std::string& why) { keeper_.OnRefused(why); },
-          .any_certificate = config_.peer_tls.skip_client_san_verification};
+          .any_certificate = config_.peer_tls.skip_client_san_verification,
+          .format = [this] { return storage_->directory->format(); },
+          .first_state = [this] { return storage_->FirstState(); }};
 }
 
 MemberKeeper::Parts App::KeeperParts() {
@@ -297,6 +303,7 @@ ClusterServiceOptions App::ClusterOptions() const {
 absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals signals) {
   const base::SystemClock clock;
   const base::TimePoint began = clock.Now();
+  RETURN_IF_ERROR(CheckNoNewerData(config.data_dir));
   ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
   ASSIGN_OR_RETURN(const auto tokens,
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));
@@ -417,7 +424,6 @@ void App::PublishAttributes() {
     const raft::PublishOutcome outcome = promise.get_future().get();
     // The command fails until the applied membership contains this member.
     if (outcome.kind == raft::PublishOutcome::Kind::kApplied && outcome.result.status.ok()) {
-      health_.SetServing("", true);
       upkeep_.StateIsCurrent();
       authenticator_.LearnRights();
       return ReportReady();
@@ -428,9 +434,10 @@ void App::PublishAttributes() {
 // Waits until this member votes. A rolling restart stops the next member after this report. If this
 // member did not vote yet, the cluster could then lose its quorum.
 void App::ReportReady() {
-  while (node_.status().abstaining) {
+  while (!CheckVoting(node_.status(), state_.membership()).ok() || formats_.raises_soon()) {
     if (StopsWithin(kVotePause)) return;
   }
+  health_.SetServing("", true);
   LOG(INFO) << "ready to serve client requests member=" << config_.name;
   // Scripts that were written for etcd wait for one of these two lines.
   LOG(INFO) << "serving client traffic urls=" << absl::StrJoin(config_.listen_client_urls, ",");
@@ -470,6 +477,7 @@ void App::KeepMembers() {
   TokenReporter tokens(&authenticator_, &replica_);
   do {
     keeper_.RunOnce(clock_.Now());
+    formats_.RunOnce(clock_.Now());
     tokens.ReportIfDue(clock_.Now());
   } while (!StopsWithin(kMembersPause));
 }

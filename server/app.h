@@ -50,6 +50,7 @@
 #include "server/leases/lease_keeper.h"
 #include "server/limits/limit_service.h"
 #include "server/limits/request_limits.h"
+#include "server/members/cluster_format.h"
 #include "server/members/introduce_service.h"
 #include "server/members/member_keeper.h"
 #include "server/members/peer_book.h"
@@ -113,7 +114,11 @@ class App {
   void EndBecause(const std::string& why);
   // Loads the leases from the state. From now on, leases and waiting locks see all applied changes.
   void FollowState();
+  // These run before entries or a snapshot are written.
+  void BookEntries(std::span<const raft::EntryRef> entries);
+  absl::Status AcceptSnapshot(base::Format format);
   PeerTransport::Hooks TransportHooks();
+  ClusterFormat::Parts FormatParts();
   MemberKeeper::Parts KeeperParts();
   ClusterServiceOptions ClusterOptions() const;
   ServerMetrics::Parts MetricsParts() const;
@@ -171,6 +176,7 @@ class App {
   LimitService limits_;
   RequestLimits request_limits_;
   IntroduceService introductions_;
+  ClusterFormat formats_;
   rpc::HealthService health_;
   rpc::Registry client_registry_;
   rpc::Registry peer_registry_;

@@ -36,7 +36,10 @@ GateOptions GateOptionsOf(const Config& config, const Storage& storage) {
           .max_request_bytes = config.max_request_bytes,
           .request_timeout = config.RequestTimeout(),
           .election_timeout = config.election_timeout,
-          .calendar_ms = base::CalendarMs};
+          .calendar_ms = base::CalendarMs,
+          .format = [&storage] { return storage.machine->format(); },
+          .new_fields = NewFields(),
+          .just_restored = storage.machine->just_restored()};
 }
 
 store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& storage) {

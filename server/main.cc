@@ -15,7 +15,9 @@
 #include <iostream>
 
 #include "absl/strings/str_join.h"
+#include "base/commit.h"
 #include "base/log_values.h"
+#include "base/version.h"
 #include "glog/logging.h"
 #include "server/app.h"
 #include "server/app_log.h"
@@ -110,6 +112,8 @@ void ReturnToCallersDirectory() {
 
 void LogFlags(const server::CommandLine& line) {
   const server::Config& config = line.config;
+  LOG(INFO) << "starting version=" << base::kDatumVersion << " commit=" << base::kCommit
+            << " newest_format=" << base::kNewestFormat;
   // etcd logs its settings under the names of the flags, and TestSnapshotCatchupEntriesFlag reads
   // one.
   LOG(INFO) << "disk limits quota-backend-bytes=" << config.quota_backend_bytes
@@ -167,7 +171,7 @@ int main(int argc, char** argv) {
       std::cout << server::HelpText();
       return 0;
     case server::CommandLine::Action::kVersion:
-      std::cout << server::VersionText();
+      std::cout << server::VersionText(base::kCommit);
       return 0;
     case server::CommandLine::Action::kServe:
       break;

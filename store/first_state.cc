@@ -40,7 +40,7 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
     }
     RETURN_IF_ERROR(records->status());
   }
-  return std::max<uint64_t>(hash.value(), 1);
+  return std::max(hash.value(), kEmptyFirstState + 1);
 }
 
 }  // namespace

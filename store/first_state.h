@@ -19,6 +19,9 @@
 
 namespace store {
 
+// Stands for the empty state of a cluster that was not restored. No backup has this hash.
+inline constexpr uint64_t kEmptyFirstState = 1;
+
 // True if the state was restored from a backup, and no entry has been applied to it.
 bool IsJustRestored(const AppliedRecord& numbers);
 

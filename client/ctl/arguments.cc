@@ -188,6 +188,7 @@ void AddVerbs(CLI::App* app, Arguments* arguments) {
                        "wait until the space is freed");
   AddEndpointVerbs(app, arguments);
   AddMemberVerbs(app, arguments);
+  AddClusterVerbs(app, arguments);
   AddLeaseVerbs(app, arguments);
   AddWatchVerb(app, arguments);
   AddSessionVerbs(app, arguments);
@@ -314,9 +315,11 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kUserGet:
       return !table && (!fields || arguments.user.detail);
     case Verb::kLimitList:
+    case Verb::kClusterStatus:
       return !fields;
     case Verb::kUserList:
     case Verb::kAuthStatus:
+    case Verb::kClusterUpgrade:
       return !table && !fields;
     default:
       return true;

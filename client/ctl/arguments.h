@@ -70,6 +70,8 @@ enum class Verb {
   kLimitSet,
   kLimitRemove,
   kLimitList,
+  kClusterStatus,
+  kClusterUpgrade,
   kVersion,
 };
 

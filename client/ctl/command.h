@@ -49,6 +49,7 @@ int RunUser(Command* command);        // users.cc
 int RunRole(Command* command);        // users.cc
 int RunHistory(Command* command);     // history.cc
 int RunLimit(Command* command);       // limits.cc
+int RunCluster(Command* command);     // cluster_format.cc
 
 // Puts --user and --password into the options. Asks for the password if it is missing.
 absl::Status CompleteUser(const LoginArguments& login, Options* options);

@@ -14,6 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/commit.h"
+#include "base/version.h"
 #include "client/client.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/command.h"
@@ -63,7 +65,8 @@ class PlainVerbs {
       default:
         break;
     }
-    std::cout << "datumctl version: " << kVersion << "\nAPI version: " << kApiVersion << "\n";
+    std::cout << "datumctl version: " << kVersion << "\nAPI version: " << kApiVersion << "\n"
+              << base::VersionLines(base::kCommit);
     return kDone;
   }
 
@@ -270,6 +273,9 @@ int Run(Command* command) {
     case Verb::kLimitRemove:
     case Verb::kLimitList:
       return RunLimit(command);
+    case Verb::kClusterStatus:
+    case Verb::kClusterUpgrade:
+      return RunCluster(command);
     default:
       return PlainVerbs(command).Run();
   }

@@ -33,6 +33,7 @@ CLI::App* AddGroup(CLI::App* app, const std::string& name, const std::string& he
 // flags_cluster.cc
 void AddEndpointVerbs(CLI::App* app, Arguments* arguments);
 void AddMemberVerbs(CLI::App* app, Arguments* arguments);
+void AddClusterVerbs(CLI::App* app, Arguments* arguments);
 void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments);
 void AddSnapshotVerbs(CLI::App* app, Arguments* arguments);
 

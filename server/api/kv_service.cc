@@ -69,6 +69,7 @@ bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRe
   }
   // If there is an error, the read is done again in the usual way, which reports it.
   if (gate_->stopping() || !gate_->CheckLeaderWanted(call).ok()) return false;
+  if (gate_->StateIsUnconfirmed()) return false;
   const auto caller = gate_->CallerOf(call);
   if (!caller.ok()) return false;
   store::Pieces pieces;

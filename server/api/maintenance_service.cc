@@ -108,7 +108,8 @@ void MaintenanceService::HashKv(const rpc::Call& call, int64_t revision,
                 });
 }
 
-// There is no older version of this server. Requests are checked as in etcd, and change nothing.
+// Going back needs no preparation (docs/operations/upgrade.md). Requests are checked as in etcd,
+// and change nothing.
 void MaintenanceService::Downgrade(const etcdserverpb::DowngradeRequest& request,
                                    const rpc::UnaryDone& done) const {
   if (request.action() == etcdserverpb::DowngradeRequest::CANCEL) {
@@ -123,7 +124,9 @@ void MaintenanceService::Downgrade(const etcdserverpb::DowngradeRequest& request
   }
   const absl::Status target = CheckDowngradeTarget(request.version());
   if (!target.ok()) return done(target, "");
-  done(absl::UnimplementedError("datum: there is no older version to go back to"), "");
+  done(
+      absl::UnimplementedError("datum: Downgrade is not supported; see docs/operations/upgrade.md"),
+      "");
 }
 
 // As in etcd, the answer has no header.

@@ -111,6 +111,7 @@ void WatchService::Register(rpc::Registry* registry) {
 std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stream> stream) {
   absl::Status served = gate_->CheckServed();
   if (served.ok()) served = gate_->CheckLeaderWanted(*stream);
+  if (served.ok() && gate_->StateIsUnconfirmed()) served = ErrorStatus(WireError::kNoLeader);
   if (!served.ok()) {
     stream->Finish(served);
     return std::make_unique<Refused>();

@@ -64,6 +64,8 @@ std::optional<MethodRight> RightOf(std::string_view path) {
       {"/datum.limits.Limits/Set", kAdmin},
       {"/datum.limits.Limits/Remove", kAdmin},
       {"/datum.limits.Limits/List", kAdmin},
+      {"/datum.format.ClusterFormat/Status", kUser},
+      {"/datum.format.ClusterFormat/Upgrade", kAdmin},
       {"/grpc.health.v1.Health/Check", kNone},
       {"/grpc.health.v1.Health/List", kNone},
       {"/grpc.health.v1.Health/Watch", kNone},

@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "base/did_you_mean.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "glog/logging.h"
 #include "server/config/config_file.h"
 #include "server/config/flag.h"
@@ -243,8 +244,8 @@ std::string HelpText() {
   return text;
 }
 
-std::string VersionText() {
-  return absl::StrCat("etcd Version: ", kApiVersion, "\nDatum Version: ", kDatumVersion, "\n");
+std::string VersionText(std::string_view commit) {
+  return absl::StrCat("etcd Version: ", kApiVersion, "\n", base::VersionLines(commit));
 }
 
 void SetLogLevel(const std::string& level) {

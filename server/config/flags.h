@@ -13,6 +13,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,7 +24,6 @@ namespace server {
 // The version of etcd's API that Datum reports. Clients read it to decide which features to use.
 inline constexpr char kApiVersion[] = "3.7.4";
 inline constexpr char kClusterVersion[] = "3.7";
-inline constexpr char kDatumVersion[] = "0.1.0";
 
 struct CommandLine {
   enum class Action { kServe, kHelp, kVersion };
@@ -40,7 +40,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
                                              const Environment& environment);
 
 std::string HelpText();
-std::string VersionText();
+std::string VersionText(std::string_view commit);
 
 // Starts glog with this log level. server/app_log.h then writes the lines.
 void StartLog(const char* program, const std::string& level);

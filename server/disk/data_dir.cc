@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/disk/directory_format.h"
 
 namespace server {
 namespace {
@@ -102,7 +103,7 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path) 
   // Makes the new directory durable. Otherwise the member could lose it in a crash, with its
   // promises.
   RETURN_IF_ERROR(SyncDirectory(path + "/.."));
-  const int fd = open((path + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  const int fd = open(LockPathIn(path).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return Refused(path, errno);
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     const int reason = errno;
@@ -111,7 +112,18 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path) 
     return absl::UnavailableError(
         absl::StrCat("data directory ", path, " is in use by a running member"));
   }
-  return std::unique_ptr<DataDir>(new DataDir(path, fd));
+  std::unique_ptr<DataDir> directory(new DataDir(path, fd));
+  RETURN_IF_ERROR(directory->RaiseFormat(StatedFormat(path)));
+  return directory;
+}
+
+absl::Status DataDir::RaiseFormat(base::Format format) {
+  RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + path_, format));
+  std::lock_guard lock(format_mutex_);
+  if (format <= format_) return absl::OkStatus();
+  RETURN_IF_ERROR(StateFormat(path_, format));
+  format_ = format;
+  return absl::OkStatus();
 }
 
 std::string DataDir::NewUuid() {

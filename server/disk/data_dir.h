@@ -2,6 +2,7 @@
 //
 // data_dir.h: creates, checks and locks the data directory of this member.
 //
+//   <dir>/format-N     states the format (directory_format.h)
 //   <dir>/lock         locked by the process that serves
 //   <dir>/meta         the promises of the member (RocksDB)
 //   <dir>/meta-copy    the same records in one file
@@ -16,12 +17,15 @@
 
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/version.h"
 
 namespace server {
 
@@ -38,6 +42,13 @@ class DataDir {
   static std::string NewUuid();
 
   const std::string& path() const { return path_; }
+  // The directory may have data of this format. It is never below the format of the state, or of an
+  // entry in the log. Threads: any.
+  base::Format format() const { return format_; }
+  // Must be called before data of `format` is written. Durable when it returns. Threads: any.
+  // Errors: also base::NewerDataError.
+  absl::Status RaiseFormat(base::Format format);
+
   std::string meta() const { return path_ + "/meta"; }
   std::string log() const { return path_ + "/log"; }
   std::string state(uint64_t number) const;
@@ -62,6 +73,8 @@ class DataDir {
 
   const std::string path_;
   const int lock_fd_;
+  std::mutex format_mutex_;
+  std::atomic<base::Format> format_{0};
 };
 
 }  // namespace server

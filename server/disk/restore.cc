@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
+#include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
 #include "store/bolt/bolt_reader.h"
@@ -153,6 +154,7 @@ absl::Status RemoveUnfinished(const std::string& data_dir) {
   if (!std::filesystem::exists(mark, error)) return absl::OkStatus();
   // Fails while the other restore still runs.
   ASSIGN_OR_RETURN(const auto directory, DataDir::Open(data_dir));
+  for (const std::string& path : FormatFilesIn(data_dir)) DataDir::RemoveAll(path);
   for (const std::string& path : {directory->state(1), directory->log(), directory->meta(),
                                   data_dir + "/meta-copy", data_dir + "/lock", mark}) {
     DataDir::RemoveAll(path);

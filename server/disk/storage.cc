@@ -19,6 +19,8 @@
 #include "server/disk/lost_promises.h"
 #include "store/auth_change.h"
 #include "store/engine/rocks_engine.h"
+#include "store/first_state.h"
+#include "store/state_format.h"
 
 namespace server {
 namespace {
@@ -65,8 +67,29 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(const Config& config,
   RETURN_IF_ERROR(storage->OpenState());
   storage->peer_urls = storage->PeerUrls(config);
   storage->FindIgnoredFlags(config);
+  storage->FindUnknownMembers(config);
   RETURN_IF_ERROR(storage->StartMember());
+  // In case the file that states the format was lost.
+  RETURN_IF_ERROR(storage->directory->RaiseFormat(storage->machine->format()));
+  RETURN_IF_ERROR(storage->RaiseFormatFor(storage->start.tail));
+  storage->is_new_cluster =
+      storage->start.tail.empty() && !storage->start.state_lost &&
+      (storage->machine->just_restored() ||
+       (!storage->founders.empty() && storage->start.last_index == raft::Index{}));
   return storage;
+}
+
+uint64_t Storage::FirstState() const {
+  return founders.empty() ? machine->first_state() : store::kEmptyFirstState;
+}
+
+absl::Status Storage::RaiseFormatFor(std::span<const raft::EntryRef> entries) const {
+  for (const raft::EntryRef& entry : entries) {
+    if (entry->kind != raft::EntryKind::kFormat) continue;
+    ASSIGN_OR_RETURN(const base::Format format, store::FormatOfEntry(*entry));
+    RETURN_IF_ERROR(directory->RaiseFormat(format));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Storage::LoadPromises() {
@@ -140,6 +163,28 @@ void Storage::FindIgnoredFlags(const Config& config) {
     ignores("initial-advertise-peer-urls", absl::StrJoin(advertised, ","),
             absl::StrCat(absl::StrJoin(peer_urls, ","), "; etcdctl member update changes it"));
   }
+}
+
+// A restored directory has the members that `snapshot restore` was given. Without --initial-cluster
+// there, each member is a cluster of its own, and nothing else would show that.
+void Storage::FindUnknownMembers(const Config& config) {
+  const store::Membership membership = machine->membership();
+  // FindIgnoredFlags covers founders.
+  if (!founders.empty() || membership.members.empty()) return;
+  std::set<std::string> names;
+  for (const store::Member& member : membership.members) names.insert(member.name());
+  std::set<std::string> unknown;
+  for (const absl::string_view place :
+       absl::StrSplit(config.initial_cluster, ',', absl::SkipEmpty())) {
+    const std::string name(place.substr(0, place.find('=')));
+    if (name != config.name && !names.contains(name)) unknown.insert(name);
+  }
+  if (unknown.empty()) return;
+  ignored_flags.push_back(absl::StrCat(
+      "flag ignored flag=--initial-cluster not_members=", base::Quoted(absl::StrJoin(unknown, ",")),
+      " members=", base::Quoted(absl::StrJoin(names, ",")),
+      " cause=\"the data directory decides who is a member\" help=\"if it was restored, give "
+      "--initial-cluster to datumctl snapshot restore too\""));
 }
 
 // Uses the flags until the applied membership has this member.
@@ -256,6 +301,13 @@ absl::Status Storage::StartMember() {
       start.hard_state.abstaining ? " abstaining=true" : "",
       start.state_lost ? " state_lost=true" : "");
   return absl::OkStatus();
+}
+
+absl::StatusOr<base::Format> Storage::Checkpoint(const std::string& copy) const {
+  RETURN_IF_ERROR(machine->Checkpoint(copy));
+  // The directory's format rises before the entry is applied, so it is never below that of the
+  // copy.
+  return directory->format();
 }
 
 absl::StatusOr<raft::LogPosition> Storage::Inspect(const std::string& state_directory) const {

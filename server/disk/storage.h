@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,8 @@ struct Storage {
   raft::NodeStart start;
   // A summary of the data, for one log line.
   std::string found;
+  // This boot has formed the cluster, or is the first one that runs on a restored directory.
+  bool is_new_cluster = false;
   // --initial-... flags that differ from the data directory, one log line each.
   std::vector<std::string> ignored_flags;
 
@@ -65,11 +68,18 @@ struct Storage {
 
   const datum::disk::Identity& identity() const { return *promises->identity(); }
 
+  // See store/first_state.h. 0 if it is not known.
+  uint64_t FirstState() const;
+  // Must be called before `entries` are written to the log. Errors: those of DataDir::RaiseFormat.
+  absl::Status RaiseFormatFor(std::span<const raft::EntryRef> entries) const;
+
   // Moves the directory `staged` to the place of the next state and opens it. Until KeepTaken, a
   // boot still uses the old state. Threads: the apply thread.
   absl::StatusOr<std::unique_ptr<store::Engine>> TakeStaged(const std::string& staged);
   // Records durably that the state that TakeStaged has opened is in use. Threads: the apply thread.
   void KeepTaken(raft::LogPosition position);
+  // Copies the state to `copy`, and returns its format. Errors: those of KvMachine::Checkpoint.
+  absl::StatusOr<base::Format> Checkpoint(const std::string& copy) const;
   // Deletes the states that are no longer used.
   void RemoveOtherStates() const { directory->RemoveOtherStates(promises->state_number()); }
   // Returns the applied position of the state in `state_directory`. Fails if it cannot be read.
@@ -80,6 +90,7 @@ struct Storage {
   absl::Status CheckIdentity(const Config& config, const Introduce& introduce);
   std::vector<std::string> PeerUrls(const Config& config) const;
   void FindIgnoredFlags(const Config& config);
+  void FindUnknownMembers(const Config& config);
   absl::Status BecomeKnown(const Config& config, const Introduce& introduce);
   absl::StatusOr<std::unique_ptr<store::Engine>> OpenEngine(const std::string& path) const;
   absl::Status OpenState();

@@ -2,6 +2,7 @@
 
 #include "server/members/introduce_service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -46,9 +47,12 @@ IntroduceService::Response IntroduceService::Base() const {
 // This member has not heard from the others since it formed the cluster with them. So it does not
 // know whether they have elected a leader without it.
 IntroduceService::Response IntroduceService::Found(const Request& request) const {
-  Response response = Base();
   const std::string why = WhyNotFoundWith(options_.founders, request);
-  if (why.empty()) return response;
+  return why.empty() ? Base() : Refused(why);
+}
+
+IntroduceService::Response IntroduceService::Refused(const std::string& why) const {
+  Response response = Base();
   response.set_outcome(Response::REFUSED);
   response.set_why(why);
   return response;
@@ -77,6 +81,9 @@ void IntroduceService::Introduce(const rpc::Call&, Request request, rpc::UnaryDo
   const raft::NodeStatus node = replica_->status();
   const Response base = Base();
   if (base.state() == Response::FOUNDING) return rpc::Reply(done, absl::OkStatus(), Found(request));
+  const absl::Status knows = CheckKnowsFormat(
+      request.name(), std::max(request.newest_format(), base::kUnstatedFormat), peers_->format());
+  if (!knows.ok()) return rpc::Reply(done, absl::OkStatus(), Refused(std::string(knows.message())));
   if (node.leader == raft::kNobody) {
     return rpc::Reply(done, absl::OkStatus(),
                       Undecided(absl::StrCat("the cluster has no leader: only a quorum of its "
@@ -135,10 +142,7 @@ void IntroduceService::Decide(std::shared_ptr<const Request> request, rpc::Unary
       clock_->Now() + kDecisionTimeout, std::move(plan),
       [this, request, decision, done = std::move(done)](absl::Status status, const std::string&) {
         if (decision->kind == Kind::kRefuse && !decision->why.empty()) {
-          Response refused = Base();
-          refused.set_outcome(Response::REFUSED);
-          refused.set_why(decision->why);
-          return rpc::Reply(done, absl::OkStatus(), refused);
+          return rpc::Reply(done, absl::OkStatus(), Refused(decision->why));
         }
         if (!status.ok() && decision->kind != Kind::kAlreadyBound) {
           return rpc::Reply(done, absl::OkStatus(), Undecided(std::string(status.message())));

@@ -54,6 +54,7 @@ class IntroduceService {
   void Decide(std::shared_ptr<const Request> request, rpc::UnaryDone done) const;
   Response Base() const;
   Response Found(const datum::peer::IntroduceRequest& request) const;
+  Response Refused(const std::string& why) const;
   Response Undecided(const std::string& why) const;
   Response Bound(uint64_t member_id, Response::Outcome outcome) const;
 

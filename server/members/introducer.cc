@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "glog/logging.h"
 #include "raft/core/joining.h"
 #include "rpc/server.h"
@@ -66,6 +67,7 @@ IntroduceRequest Introducer::Request() const {
   request.set_name(config_.name);
   for (const std::string& url : config_.initial_advertise_peer_urls) request.add_peer_urls(url);
   request.set_data_dir_uuid(uuid_);
+  request.set_newest_format(base::kNewestFormat);
   return request;
 }
 

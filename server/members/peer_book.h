@@ -58,15 +58,17 @@ class PeerBook {
   std::map<uint64_t, PeerPlace> strangers_;
 };
 
-// Passes all calls to the log, and shows appended entries to the PeerBook first.
+// Passes all calls to the log. It shows appended entries to a function first, which books what they
+// announce.
 class BookedLog final : public raft::LogStore {
  public:
-  // `on_news` is called on the log thread and must not block.
-  BookedLog(raft::LogStore* log, PeerBook* book, std::function<void()> on_news)
-      : log_(log), book_(book), on_news_(std::move(on_news)) {}
+  // Called on the log thread.
+  using Book = std::function<void(std::span<const raft::EntryRef> entries)>;
+
+  BookedLog(raft::LogStore* log, Book book) : log_(log), book_(std::move(book)) {}
 
   void Append(std::span<const raft::EntryRef> entries) override {
-    if (book_->Append(entries)) on_news_();
+    book_(entries);
     log_->Append(entries);
   }
   void Sync() override { log_->Sync(); }
@@ -78,8 +80,7 @@ class BookedLog final : public raft::LogStore {
 
  private:
   raft::LogStore* const log_;
-  PeerBook* const book_;
-  const std::function<void()> on_news_;
+  const Book book_;
 };
 
 }  // namespace server

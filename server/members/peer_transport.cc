@@ -136,7 +136,10 @@ absl::Status PeerTransport::CheckSender(const rpc::Call& call) const {
     return absl::FailedPreconditionError("the sender is not another member");
   }
   RETURN_IF_ERROR(CheckCertificate(call));
-  return hooks_.check ? hooks_.check(from, UuidOf(call)) : absl::OkStatus();
+  if (hooks_.check) RETURN_IF_ERROR(hooks_.check(from, UuidOf(call)));
+  const std::string who = "member " + base::Hex(from);
+  RETURN_IF_ERROR(CheckKnowsFormat(who, BuildOfSender(call).newest_format, format()));
+  return CheckSameFirstState(who, call, first_state());
 }
 
 rpc::UnaryHandler PeerTransport::ForMembers(rpc::UnaryHandler handler) const {
@@ -157,6 +160,7 @@ std::map<std::string, std::string> PeerTransport::MetadataFor(uint64_t peer) con
       {kUrlsName, absl::StrJoin(identity_.peer_urls, ",")}};
   const std::string to_uuid = hooks_.uuid_of ? hooks_.uuid_of(peer) : "";
   if (!to_uuid.empty()) metadata[kToUuidName] = absl::BytesToHexString(to_uuid);
+  AddOwnBuild(first_state(), &metadata);
   return metadata;
 }
 
@@ -180,7 +184,7 @@ void PeerTransport::Register(rpc::Registry* registry, std::function<void(std::st
         }
         {
           std::lock_guard lock(incoming_mutex_);
-          incoming_[stream.get()] = {from, UuidOf(*stream), stream};
+          incoming_[stream.get()] = {from, UuidOf(*stream), stream, BuildOfSender(*stream)};
         }
         ConnectNow(from);
         return std::make_unique<Receiver>(this, from, std::move(stream), shared);
@@ -283,7 +287,9 @@ void PeerTransport::EndUnwantedStreams() {
   {
     std::lock_guard lock(incoming_mutex_);
     for (const auto& [raw, incoming] : incoming_) {
-      const absl::Status status = hooks_.check(incoming.from, incoming.uuid);
+      absl::Status status = hooks_.check(incoming.from, incoming.uuid);
+      status.Update(CheckKnowsFormat("member " + base::Hex(incoming.from),
+                                     incoming.build.newest_format, format()));
       auto stream = incoming.stream.lock();
       if (!status.ok() && stream != nullptr) unwanted.push_back({std::move(stream), status});
     }
@@ -301,12 +307,15 @@ void PeerTransport::Disconnect() {
 }
 
 void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
+  // Only messages that are not urgent carry entries. The peer may have been started with an older
+  // release since its last stream ended.
+  const bool may_send = urgent || KnowsFormat(to.value());
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(to.value());
   if (found == peers_.end() || found->second->stream == nullptr) return;
   PeerTraffic& traffic = *found->second->traffic;
   const size_t size = bytes.size();
-  if (found->second->stream->Send(std::move(bytes), urgent)) {
+  if (may_send && found->second->stream->Send(std::move(bytes), urgent)) {
     traffic.sent_bytes.Add(size);
   } else {
     traffic.sent_failures.Add();
@@ -331,6 +340,24 @@ std::optional<base::TimePoint> PeerTransport::ConnectedSince(uint64_t peer) cons
   const auto since = found == peers_.end() ? 0 : found->second->connected_since.load();
   if (since == 0) return std::nullopt;
   return base::TimePoint(base::Duration(since));
+}
+
+bool PeerTransport::KnowsFormat(uint64_t peer) const {
+  const base::Format needed = format();
+  if (needed == base::kUnstatedFormat) return true;
+  const std::optional<PeerBuild> build = BuildOf(peer);
+  return build && build->newest_format >= needed;
+}
+
+std::optional<PeerBuild> PeerTransport::BuildOf(uint64_t peer) const {
+  std::lock_guard lock(incoming_mutex_);
+  std::optional<PeerBuild> oldest;
+  // The stream of an earlier process may still seem to be open.
+  for (const auto& [raw, incoming] : incoming_) {
+    if (incoming.from != peer) continue;
+    if (!oldest || incoming.build.newest_format < oldest->newest_format) oldest = incoming.build;
+  }
+  return oldest;
 }
 
 std::optional<std::string> PeerTransport::IncomingUuid(uint64_t peer) const {

@@ -3,7 +3,9 @@
 // peer_transport.h: carries Raft messages between members, on one stream in each direction.
 //
 // The metadata of a stream names the cluster, the sender with its data directory and address, and
-// the receiver with its directory. The receiver refuses the stream if any of these is wrong.
+// the receiver with its directory. The receiver refuses the stream if any of these is wrong. It
+// also refuses a sender whose build is too old, or that was restored from another backup
+// (peer_build.h).
 //
 // Threads: any. Errors: messages that cannot be sent are dropped. Each change of a connection is
 //          logged once.
@@ -28,6 +30,7 @@
 #include "rpc/send_stream.h"
 #include "server/config/config.h"
 #include "server/members/peer_book.h"
+#include "server/members/peer_build.h"
 
 namespace server {
 
@@ -69,6 +72,10 @@ class PeerTransport final : public raft::Transport {
     std::function<void(uint64_t peer, const std::string& why)> refused;
     // Accepts members whose certificate is for other hosts than those of their URLs.
     bool any_certificate = false;
+    // The format of this member's data directory. Other members must know it.
+    std::function<base::Format()> format;
+    // See store/first_state.h.
+    std::function<uint64_t()> first_state;
   };
 
   // `clock` and `dialer` must outlive this object.
@@ -86,11 +93,15 @@ class PeerTransport final : public raft::Transport {
   // Ends the streams to all peers. Messages that are sent afterwards are dropped.
   void Disconnect();
 
-  // Drops the message if the member is not one of the peers.
+  // Drops the message if the member is not one of the peers, or may be too old for it.
   void Send(raft::NodeId to, std::string bytes, bool urgent) override;
   bool Reaches(raft::NodeId peer) const override {
-    return ConnectedSince(peer.value()).has_value();
+    return ConnectedSince(peer.value()).has_value() && KnowsFormat(peer.value());
   }
+
+  base::Format format() const { return hooks_.format ? hooks_.format() : base::kUnstatedFormat; }
+  // The build that the member runs now. Empty if it is not connected.
+  std::optional<PeerBuild> BuildOf(uint64_t peer) const;
 
   // The time at which the stream to that member was connected. Empty if it is disconnected.
   std::optional<base::TimePoint> ConnectedSince(uint64_t peer) const;
@@ -127,12 +138,16 @@ class PeerTransport final : public raft::Transport {
     uint64_t from = 0;
     std::string uuid;
     std::weak_ptr<rpc::Stream> stream;
+    PeerBuild build;
   };
   class Receiver;
 
   std::shared_ptr<Peer> Open(uint64_t id, const PeerPlace& address);
   std::shared_ptr<PeerTraffic> TrafficWith(uint64_t id);
   absl::Status CheckCertificate(const rpc::Call& call) const;
+  // True if the member has said on an open stream that it knows this member's format.
+  bool KnowsFormat(uint64_t peer) const;
+  uint64_t first_state() const { return hooks_.first_state ? hooks_.first_state() : 0; }
   void Report(Peer* peer, bool connected, const std::string& why) const;
   void EndUnwantedStreams();
   void Forget(const rpc::Stream* stream);

@@ -3,6 +3,7 @@
 #include "server/members/snapshot_receiver.h"
 #include "base/log_values.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 #include <vector>
@@ -33,10 +34,12 @@ base::Duration SilenceFor(uint64_t senders_term, uint64_t term) {
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(std::string directory, const base::Clock* clock,
-                                   CheckSender check, Inspect inspect, Arrived arrived)
+                                   CheckSender check, AcceptFormat accept, Inspect inspect,
+                                   Arrived arrived)
     : directory_(std::move(directory)),
       taken_(absl::StrCat(directory_, ".taken")),
       check_(std::move(check)),
+      accept_(std::move(accept)),
       inspect_(std::move(inspect)),
       arrived_(std::move(arrived)),
       clock_(clock),
@@ -49,6 +52,7 @@ SnapshotReceiver::SnapshotReceiver(std::string directory, const base::Clock* clo
 
 void SnapshotReceiver::Register(rpc::Registry* registry) {
   Handle(registry, "/datum.Peer/SnapshotBegin", &SnapshotReceiver::Begin);
+  Handle(registry, "/datum.Peer/SnapshotBeginWithFormat", &SnapshotReceiver::Begin);
   Handle(registry, "/datum.Peer/SnapshotPiece", &SnapshotReceiver::Piece);
   Handle(registry, "/datum.Peer/SnapshotEnd", &SnapshotReceiver::End);
 }
@@ -72,6 +76,7 @@ void SnapshotReceiver::Handle(
 
 absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) {
   ASSIGN_OR_RETURN(const auto begin, rpc::Decode<wire::BeginRequest>(request));
+  RETURN_IF_ERROR(accept_(std::max(begin.format(), base::kUnstatedFormat)));
   std::lock_guard lock(transfer_mutex_);
   if (transfer_) {
     const base::Duration silence = SilenceFor(transfer_->leader_term, begin.leader_term());

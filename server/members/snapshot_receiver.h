@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/job_queue.h"
 #include "base/time.h"
+#include "base/version.h"
 #include "raft/core/event.h"
 #include "rpc/handler.h"
 #include "store/engine/snapshot_files.h"
@@ -36,10 +37,12 @@ class SnapshotReceiver {
   using Arrived = std::function<void(raft::SnapshotArrived)>;
   // Returns an error if the sender must be refused.
   using CheckSender = std::function<absl::Status(const rpc::Call& call)>;
+  // Called before a snapshot of this format is written. Returns an error to refuse it.
+  using AcceptFormat = std::function<absl::Status(base::Format format)>;
 
   // Removes the files that an earlier boot has left in `directory`.
   SnapshotReceiver(std::string directory, const base::Clock* clock, CheckSender check,
-                   Inspect inspect, Arrived arrived);
+                   AcceptFormat accept, Inspect inspect, Arrived arrived);
 
   void Register(rpc::Registry* registry);
 
@@ -73,6 +76,7 @@ class SnapshotReceiver {
   const std::string directory_;
   const std::string taken_;
   const CheckSender check_;
+  const AcceptFormat accept_;
   const Inspect inspect_;
   const Arrived arrived_;
   const base::Clock* const clock_;

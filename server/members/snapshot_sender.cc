@@ -80,9 +80,9 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::
   // Removes what is left of an earlier checkpoint.
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
-  const absl::Status made = make_checkpoint_(directory);
+  const absl::StatusOr<base::Format> format = make_checkpoint_(directory);
   const absl::StatusOr<raft::LogPosition> outcome =
-      made.ok() ? SendFiles(directory, term, address) : made;
+      format.ok() ? SendFiles(directory, *format, term, address) : format.status();
   std::filesystem::remove_all(directory, ignored);
   std::lock_guard lock(mutex_);
   client_ = nullptr;
@@ -90,7 +90,7 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::
 }
 
 absl::StatusOr<raft::LogPosition> SnapshotSender::SendFiles(const std::string& directory,
-                                                            raft::Term term,
+                                                            base::Format format, raft::Term term,
                                                             const PeerAddress& address) {
   metadata_ = address.metadata;
   sent_bytes_ = 0;
@@ -98,6 +98,7 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::SendFiles(const std::string& d
   ASSIGN_OR_RETURN(const auto files, store::ListSnapshotFiles(&files_, directory));
   wire::BeginRequest begin;
   begin.set_leader_term(term.value());
+  begin.set_format(format);
   uint64_t all_bytes = 0;
   for (const store::SnapshotFile& file : files) {
     wire::File* to = begin.add_files();
@@ -108,8 +109,10 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::SendFiles(const std::string& d
   }
   LOG(INFO) << "snapshot sending peer=" << address.address << " files=" << files.size()
             << " size_mib=" << base::MebiBytes(all_bytes);
-  ASSIGN_OR_RETURN(const std::string began,
-                   Call("/datum.Peer/SnapshotBegin", begin.SerializeAsString()));
+  const char* const method = format == base::kUnstatedFormat
+                                 ? "/datum.Peer/SnapshotBegin"
+                                 : "/datum.Peer/SnapshotBeginWithFormat";
+  ASSIGN_OR_RETURN(const std::string began, Call(method, begin.SerializeAsString()));
   wire::BeginResponse transfer;
   if (!transfer.ParseFromString(began)) return absl::InternalError("invalid response to Begin");
   for (size_t i = 0; i < files.size(); ++i) {

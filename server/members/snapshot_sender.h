@@ -26,6 +26,7 @@
 #include "base/file.h"
 #include "base/job_queue.h"
 #include "base/time.h"
+#include "base/version.h"
 #include "raft/node/ports.h"
 #include "rpc/unary_client.h"
 
@@ -46,8 +47,8 @@ struct SnapshotSenderOptions {
 
 class SnapshotSender final : public raft::SnapshotTransport {
  public:
-  // Makes a checkpoint of the state in a directory that does not exist yet.
-  using MakeCheckpoint = std::function<absl::Status(const std::string& directory)>;
+  // Makes a checkpoint of the state in a directory that does not exist yet. Returns its format.
+  using MakeCheckpoint = std::function<absl::StatusOr<base::Format>(const std::string& directory)>;
   // Errors: NotFound if there is no such member.
   using FindPeer = std::function<absl::StatusOr<PeerAddress>(raft::NodeId peer)>;
   using DiscardStaged = std::function<void(uint64_t staged)>;
@@ -65,8 +66,8 @@ class SnapshotSender final : public raft::SnapshotTransport {
 
  private:
   absl::StatusOr<raft::LogPosition> Send(raft::NodeId peer, raft::Term term);
-  absl::StatusOr<raft::LogPosition> SendFiles(const std::string& directory, raft::Term term,
-                                              const PeerAddress& address);
+  absl::StatusOr<raft::LogPosition> SendFiles(const std::string& directory, base::Format format,
+                                              raft::Term term, const PeerAddress& address);
   absl::Status SendFile(const std::string& path, uint64_t transfer, uint32_t file, uint64_t length);
   absl::StatusOr<std::string> Call(const std::string& method, std::string request);
   // Waits until `bytes` more may be sent. Returns false after Stop.

@@ -19,7 +19,7 @@ void ReceivedSnapshots::Measure(rpc::Registry* registry) {
   registry->Wrap([this](const std::string& path, rpc::Registry::Method method) {
     auto* const handler = std::get_if<rpc::UnaryHandler>(&method);
     if (handler == nullptr) return method;
-    if (path == "/datum.Peer/SnapshotBegin") method = MeasureBegin(std::move(*handler));
+    if (path.starts_with("/datum.Peer/SnapshotBegin")) method = MeasureBegin(std::move(*handler));
     if (path == "/datum.Peer/SnapshotPiece") method = MeasurePart(std::move(*handler), false);
     if (path == "/datum.Peer/SnapshotEnd") method = MeasurePart(std::move(*handler), true);
     return method;

@@ -109,6 +109,10 @@ absl::Status Gate::CheckServed(const raft::NodeStatus& status, bool is_local) {
   return absl::OkStatus();
 }
 
+bool Gate::StateIsUnconfirmed() const {
+  return options_.just_restored && replica_->status().applied_index <= raft::Index(1);
+}
+
 absl::Status Gate::Check(const rpc::Call& call, bool is_local) const {
   const raft::NodeStatus status = replica_->status();
   RETURN_IF_ERROR(CheckLeaderWanted(call, status));
@@ -126,6 +130,15 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   const size_t bytes = request.ByteSizeLong();
   if (bytes + header_bytes_ > options_.max_request_bytes) {
     return done(ErrorStatus(WireError::kRequestTooLarge), "");
+  }
+  if (HasUnknownFields(request)) {
+    etcdserverpb::InternalRaftRequest known = request;
+    known.DiscardUnknownFields();
+    return Publish(call, known, std::move(done));
+  }
+  if (!options_.new_fields.empty()) {
+    const absl::Status fits = CheckFormatOfFields(request, options_.new_fields, options_.format());
+    if (!fits.ok()) return done(fits, "");
   }
   const auto caller = CallerOf(call);
   if (!caller.ok()) return done(caller.status(), "");
@@ -178,7 +191,7 @@ void Gate::Read(const rpc::Call& call, bool serializable,
   if (!served.ok()) return read(served);
   const base::TimePoint deadline = DeadlineOf(call);
   raft::ReadDone done = Reader(deadline, std::move(read));
-  if (serializable) return replica_->LocalRead(std::move(done));
+  if (serializable && !StateIsUnconfirmed()) return replica_->LocalRead(std::move(done));
   replica_->ReadIndex(deadline, std::move(done));
 }
 

@@ -16,6 +16,7 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "rpc/handler.h"
 #include "server/replica/callers.h"
+#include "server/replica/command_fields.h"
 #include "server/replica/replica.h"
 
 namespace server {
@@ -28,6 +29,11 @@ struct GateOptions {
   base::Duration election_timeout = std::chrono::seconds(1);
   // Returns the milliseconds since 1970. If it is null, writes are stored without their time.
   int64_t (*calendar_ms)() = nullptr;
+  // Returns the format of the cluster. It is called only if there are `new_fields`.
+  std::function<base::Format()> format;
+  std::span<const NewField> new_fields;
+  // The state was restored from a backup, and had no entry applied at the start.
+  bool just_restored = false;
 };
 
 class Gate {
@@ -64,6 +70,9 @@ class Gate {
   // Returns an error if this member cannot serve writes and linearizable reads, because it is a
   // learner or has lost its state.
   absl::Status CheckServed() const;
+  // True until a restored member has applied an entry. Before that, no quorum has shown that it was
+  // restored from the same backup. So even a serializable read must wait for the leader.
+  bool StateIsUnconfirmed() const;
   // For clients that send "hasleader": an error if there is no leader.
   absl::Status CheckLeaderWanted(const rpc::Call& call) const;
   // True if there has been no leader for three election timeouts. An election takes less time, so

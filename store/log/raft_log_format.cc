@@ -84,6 +84,11 @@ std::optional<SegmentHeader> DecodeHeader(std::string_view bytes) {
       GetNumber<uint64_t>(bytes, 56) != 0};
 }
 
+bool IsNewerHeader(std::string_view bytes) {
+  return bytes.size() >= kHeaderBytes && bytes.starts_with(kSegmentMagic) &&
+         GetNumber<uint32_t>(bytes, 8) > kVersion;
+}
+
 std::string EncodeBatch(uint64_t generation, uint64_t number, raft::Term previous,
                         std::span<const raft::EntryRef> entries) {
   size_t body_bytes = 0;
@@ -158,7 +163,7 @@ raft::EntryRef DecodeRecord(uint64_t generation, std::string_view* records) {
   entry->origin = raft::NodeId(GetNumber<uint64_t>(record, 24));
   entry->publish_id = raft::PublishId(GetNumber<uint64_t>(record, 32));
   const auto kind = GetNumber<uint32_t>(record, 40);
-  if (kind > static_cast<uint32_t>(raft::EntryKind::kConfiguration)) return nullptr;
+  if (kind > UINT8_MAX) return nullptr;
   entry->kind = static_cast<raft::EntryKind>(kind);
   entry->command = record.substr(kRecordHeaderBytes);
   records->remove_prefix(record.size());

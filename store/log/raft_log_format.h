@@ -60,6 +60,9 @@ std::string EncodeHeader(const SegmentHeader& header);
 // Nothing if `bytes` does not begin with a valid segment header.
 std::optional<SegmentHeader> DecodeHeader(std::string_view bytes);
 
+// True if `bytes` begins with the header of a later version. No checksum covers the version.
+bool IsNewerHeader(std::string_view bytes);
+
 // Encodes a batch with its padding. `previous` is the term of the entry before the first one.
 std::string EncodeBatch(uint64_t generation, uint64_t number, raft::Term previous,
                         std::span<const raft::EntryRef> entries);
@@ -90,7 +93,8 @@ std::optional<Batch> DecodeBatch(uint64_t generation, std::string_view bytes);
 // The number of sectors of `bytes` that contain only zeros.
 uint32_t CountZeroSectors(std::string_view bytes);
 
-// Removes the first record from `records` and returns it. Null if it is incomplete or invalid.
+// Removes the first record from `records` and returns it. Null if it is incomplete or invalid. Its
+// kind may be unknown.
 raft::EntryRef DecodeRecord(uint64_t generation, std::string_view* records);
 
 }  // namespace store::raft_log_format

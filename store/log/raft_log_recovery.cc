@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "base/canary.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "glog/logging.h"
 
 namespace store {
@@ -58,7 +59,21 @@ uint64_t NumberOfDamaged(const std::string& name) {
 
 }  // namespace
 
+absl::Status CheckNoNewerSegment(base::FileSystem* files, const std::string& directory) {
+  for (const std::string& name : files->List(directory).value_or(std::vector<std::string>())) {
+    if (!IsSegmentName(name)) continue;
+    const std::string path = absl::StrCat(directory, "/", name);
+    const auto file = files->Open(path, false);
+    if (!file.ok()) continue;
+    if (raft_log_format::IsNewerHeader((*file)->ReadAt(0, kSectorBytes).value_or(""))) {
+      return base::NewerDataError(absl::StrCat(path, " has a later version of the log's format"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RaftLogRecovery::Read() {
+  RETURN_IF_ERROR(CheckNoNewerSegment(files_, directory_));
   RETURN_IF_ERROR(FindNames());
   map.Restart({});
   if (names_.empty()) {
@@ -74,7 +89,7 @@ absl::Status RaftLogRecovery::Read() {
   }
   // Segments that were not read will be renamed or deleted, so their numbers are free.
   if (!map.segments().empty()) next_sequence = map.segments().back()->sequence + 1;
-  return absl::OkStatus();
+  return newer_;
 }
 
 absl::Status RaftLogRecovery::FindNames() {
@@ -180,6 +195,10 @@ bool RaftLogRecovery::ReadBatch(const Batch& batch, uint64_t offset) {
   for (uint32_t i = 0; i < batch.header.record_count; ++i) {
     EntryRef entry = DecodeRecord(segment.generation, &records);
     if (!entry) return Damaged(segment.path, offset, "a record is invalid in a valid batch");
+    if (entry->kind > raft::kLastEntryKind) {
+      newer_ = base::NewerDataError(absl::StrCat(segment.path, " has an entry of an unknown kind"));
+      return false;
+    }
     if (entry->index == raft::Index{} || entry->term < term ||
         (i > 0 && entry->index != entries.back()->index + 1)) {
       return Damaged(segment.path, offset, "the entries of a batch do not follow each other");

@@ -34,6 +34,10 @@ namespace store {
 inline constexpr char kSegmentSuffix[] = ".log";
 inline constexpr char kDamagedPrefix[] = "damaged-";
 
+// base::NewerDataError if a segment in `directory` has a later version. Changes nothing, and
+// ignores files that cannot be read.
+absl::Status CheckNoNewerSegment(base::FileSystem* files, const std::string& directory);
+
 class RaftLogRecovery {
  public:
   // Entries after `keep_after` are kept in memory. `must_exist`: a log was created here before.
@@ -44,7 +48,8 @@ class RaftLogRecovery {
         keep_after_(keep_after),
         must_exist_(must_exist) {}
 
-  // Errors: failures to list or open files. Damage is not an error; see damage().
+  // Errors: failures to list or open files; base::NewerDataError. Damage is not an error; see
+  // damage().
   absl::Status Read();
 
   // The file, the offset and what is wrong there. Empty if nothing is damaged.
@@ -102,6 +107,8 @@ class RaftLogRecovery {
   // In the current segment: the offset of its last batch. 0 if it has none.
   uint64_t last_batch_at_ = 0;
   std::string damage_;
+  // Not OK after an entry of an unknown kind.
+  absl::Status newer_;
 };
 
 }  // namespace store

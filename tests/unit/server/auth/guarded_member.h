@@ -22,6 +22,7 @@
 #include "server/auth/guard.h"
 #include "server/auth/simple_tokens.h"
 #include "server/limits/limit_service.h"
+#include "server/members/cluster_format.h"
 #include "server/replica/configuration_changer.h"
 #include "server/replica/transfers.h"
 #include "store/watch/watch_hub.h"
@@ -64,6 +65,7 @@ class GuardedMember {
     cluster.Register(&registry);
     auth.Register(&registry);
     limits.Register(&registry);
+    formats.Register(&registry);
     registry.AddStream("/etcdserverpb.Maintenance/Snapshot", [](std::shared_ptr<rpc::Stream>) {
       return std::make_unique<EmptySnapshot>();
     });
@@ -196,6 +198,10 @@ class GuardedMember {
                                                    }}};
   AuthService auth{&gate, &state, &authenticator};
   LimitService limits{&gate, &state, RunNow};
+  ClusterFormat formats{{.gate = &gate,
+                         .format = [] { return base::kNewestFormat; },
+                         .membership = [] { return Membership(); }},
+                        /*is_new=*/false};
   rpc::Registry registry;
 };
 

@@ -88,6 +88,8 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.limits.Limits/Set", "limit { name: 'z' prefix: 'z' keys_max: 1 }", admin},
       {"/datum.limits.Limits/Remove", "name: 'z'", admin},
       {"/datum.limits.Limits/List", "", admin},
+      {"/datum.format.ClusterFormat/Status", "", user},
+      {"/datum.format.ClusterFormat/Upgrade", "", admin},
   };
   const auto& call = calls[random_.Below(std::size(calls))];
   return Call(client, call.path, call.request, call.wanted);

@@ -192,7 +192,7 @@ TEST_F(ConfigFileFlagTest, ErrorsNameTheFileAndTheKey) {
 TEST(FlagsTest, HelpAndVersion) {
   EXPECT_EQ(Parse({"--version"})->action, CommandLine::Action::kVersion);
   EXPECT_EQ(Parse({"--help", "--nonsense"})->action, CommandLine::Action::kHelp);
-  EXPECT_EQ(VersionText().substr(0, 20), "etcd Version: 3.7.4\n");
+  EXPECT_EQ(VersionText("abc").substr(0, 20), "etcd Version: 3.7.4\n");
   EXPECT_NE(HelpText().find("--heartbeat-interval <ms>  (default: 50)"), std::string::npos);
 }
 

@@ -29,7 +29,9 @@ class PeerTransportTest : public testing::Test {
               if (!removed_) return CheckPeer(membership_, from, uuid);
               return absl::FailedPreconditionError(kRemovedText);
             },
-            .learn = [this](uint64_t from, const PeerPlace& place) { learned_[from] = place; }});
+            .learn = [this](uint64_t from, const PeerPlace& place) { learned_[from] = place; },
+            .format = [this] { return format_.load(); },
+            .first_state = [] { return 5; }});
     receiver_->Register(&registry_, [this](std::string bytes) {
       received_.push_back(std::move(bytes));
       if (received_.back() == "last" && !there_.exchange(true)) done_.set_value();
@@ -66,6 +68,7 @@ class PeerTransportTest : public testing::Test {
   rpc::Registry registry_;
   Membership membership_;
   std::atomic<bool> removed_ = false;
+  std::atomic<base::Format> format_ = 1;
   std::map<uint64_t, PeerPlace> learned_;
   std::unique_ptr<PeerTransport> receiver_;
   std::vector<std::string> received_;
@@ -124,6 +127,60 @@ TEST_F(PeerTransportTest, AMemberWithAnotherDirectoryRefusesMessages) {
   sender.SetPeers({{2, {"b", {url_}}}});
   EXPECT_EQ(told.get_future().get(),
             "member 2 was started with another data directory than the requested one");
+}
+
+TEST_F(PeerTransportTest, EntriesGoOnlyToAPeerThatHasReportedTheFormat) {
+  PeerTransport sender(PeerIdentity{9, 1, "uuid1", {"http://h:1"}}, &clock_, &dialer_,
+                       {.format = [] { return base::Format{2}; }});
+  sender.SetPeers({{2, {"b", {url_}}}});
+  auto done = done_.get_future();
+  // Member 2 has no stream to the sender, so it has reported nothing.
+  while (done.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+    sender.Send(raft::NodeId(2), "entries", /*urgent=*/false);
+    sender.Send(raft::NodeId(2), "last", /*urgent=*/true);
+  }
+  EXPECT_FALSE(sender.Reaches(raft::NodeId(2)));
+  const uint64_t failures = sender.traffic().at(2)->sent_failures.total();
+  sender.Send(raft::NodeId(2), "entries", /*urgent=*/false);
+  EXPECT_EQ(sender.traffic().at(2)->sent_failures.total(), failures + 1);
+  EXPECT_EQ(receiver_->BuildOf(1)->newest_format, base::kNewestFormat);
+  EXPECT_FALSE(receiver_->BuildOf(3).has_value());
+}
+
+using Fields = std::map<std::string, std::string>;
+
+class CallWith final : public rpc::Call {
+ public:
+  explicit CallWith(Fields fields) : fields_(std::move(fields)) {
+    fields_.insert({{"datum-cluster", "9"}, {"datum-from", "1"}, {"datum-to", "2"}});
+  }
+  base::TimePoint deadline() const override { return base::kForever; }
+  std::optional<std::string_view> Metadata(std::string_view name) const override {
+    const auto found = fields_.find(std::string(name));
+    if (found == fields_.end()) return std::nullopt;
+    return found->second;
+  }
+  std::string peer() const override { return "test"; }
+  bool cancelled() const override { return false; }
+
+ private:
+  Fields fields_;
+};
+
+TEST_F(PeerTransportTest, AMemberThatReportsNoFormatHasFormatOne) {
+  const CallWith old_member{Fields()};
+  EXPECT_TRUE(receiver_->CheckSender(old_member).ok());
+  format_ = 2;
+  EXPECT_EQ(receiver_->CheckSender(old_member).message(),
+            absl::StrCat("the cluster has format 2, but member 1 knows only format 1: start it "
+                         "with Datum ",
+                         base::kDatumVersion, " or newer"));
+  EXPECT_TRUE(receiver_->CheckSender(CallWith(Fields{{"datum-format", "3"}})).ok());
+}
+
+TEST_F(PeerTransportTest, AMemberWithAnotherFirstStateIsRefused) {
+  EXPECT_TRUE(receiver_->CheckSender(CallWith(Fields{{"datum-first-state", "5"}})).ok());
+  EXPECT_FALSE(receiver_->CheckSender(CallWith(Fields{{"datum-first-state", "6"}})).ok());
 }
 
 // A call from member 7, which has a certificate for "localhost" and 127.0.0.1.

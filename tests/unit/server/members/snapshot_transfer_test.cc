@@ -35,12 +35,24 @@ class SnapshotTransferTest : public testing::Test {
           return call.Metadata("who") == "me" ? absl::OkStatus()
                                               : absl::FailedPreconditionError("who are you");
         },
+        [this](base::Format format) {
+          announced_ = format;
+          return base::CheckFormatKnown("the snapshot", format);
+        },
         [this](const std::string&) -> absl::StatusOr<LogPosition> {
           if (!is_state_) return absl::DataLossError("this is no state");
           return LogPosition{Term(3), Index(77)};
         },
         [this](raft::SnapshotArrived arrived) { arrived_.push_back(arrived); });
     receiver_->Register(&registry_);
+    registry_.Wrap([this](const std::string& path, rpc::Registry::Method method) {
+      if (!path.ends_with("WithFormat")) return method;
+      return rpc::Registry::Method(rpc::UnaryHandler(
+          [this, method](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
+            if (receiver_is_old_) return done(absl::UnimplementedError("unknown method"), "");
+            std::get<rpc::UnaryHandler>(method)(call, std::move(request), std::move(done));
+          }));
+    });
     rpc::ServerOptions options;
     options.addresses = {"127.0.0.1:0"};
     options.receive_bytes_max = 4 << 20;
@@ -66,12 +78,12 @@ class SnapshotTransferTest : public testing::Test {
     server_->Stop(base::Duration::zero());
   }
 
-  absl::Status Checkpoint(const std::string& directory) {
+  absl::StatusOr<base::Format> Checkpoint(const std::string& directory) {
     std::filesystem::create_directory(directory);
     std::ofstream(directory + "/1.sst") << std::string(2'500'000, 'x');
     std::ofstream(directory + "/CURRENT") << "MANIFEST-1\n";
     std::ofstream(directory + "/empty");
-    return absl::OkStatus();
+    return format_;
   }
 
   absl::StatusOr<LogPosition> Send(NodeId peer = NodeId(2)) {
@@ -104,6 +116,10 @@ class SnapshotTransferTest : public testing::Test {
   Time receivers_time_;
   std::string who_ = "me";
   bool is_state_ = true;
+  base::Format format_ = 1;
+  base::Format announced_ = 0;
+  // Like the release of format 1, the receiver knows only one method that begins a snapshot.
+  bool receiver_is_old_ = false;
   std::vector<raft::SnapshotArrived> arrived_;
   rpc::Registry registry_;
   std::unique_ptr<rpc::Server> server_;
@@ -166,6 +182,18 @@ TEST_F(SnapshotTransferTest, UnknownSendersAreRefusedAndUnknownReceiversNotFound
   who_ = "somebody else";
   EXPECT_TRUE(absl::IsFailedPrecondition(Send().status()));
   EXPECT_TRUE(absl::IsNotFound(Send(NodeId(9)).status()));
+}
+
+TEST_F(SnapshotTransferTest, AReceiverGetsNoFileOfAFormatThatItDoesNotKnow) {
+  format_ = base::kNewestFormat + 1;
+  EXPECT_TRUE(absl::IsFailedPrecondition(Send().status()));
+  EXPECT_EQ(announced_, format_);
+  receiver_is_old_ = true;
+  format_ = 2;
+  EXPECT_TRUE(absl::IsUnimplemented(Send().status()));
+  EXPECT_FALSE(std::filesystem::exists(root_ + "/incoming"));
+  format_ = 1;
+  EXPECT_TRUE(Send().ok());
 }
 
 TEST_F(SnapshotTransferTest, ASecondTransferToTheSamePeerIsRefused) {

@@ -184,6 +184,29 @@ TEST_F(RaftLogDamageTest, AWrongHeaderInTheMiddle) {
   ExpectCutAt(3, "log/0000000000000004.log: offset 0: the segment's header is wrong");
 }
 
+TEST_F(RaftLogDamageTest, ALaterVersionIsNoDamage) {
+  segment_bytes_ = 1024;
+  Open();
+  AppendNumbered(1, 3);
+  const std::string names = Names();
+  files_.Corrupt("log/0000000000000002.log", 8, "\3");
+  EXPECT_TRUE(absl::IsFailedPrecondition(TryOpen()));
+  EXPECT_EQ(damage_noted_, "");
+  EXPECT_EQ(Names(), names);
+  files_.Corrupt("log/0000000000000002.log", 8, "\2");
+  Open();
+  EXPECT_EQ(contents_.last_index, Index(3));
+}
+
+TEST_F(RaftLogDamageTest, AnEntryOfAnUnknownKindIsNoDamage) {
+  Open();
+  auto entry = std::make_shared<raft::Entry>(*MakeEntry(1, 1, "a"));
+  entry->kind = static_cast<raft::EntryKind>(static_cast<int>(raft::kLastEntryKind) + 1);
+  Append({entry});
+  EXPECT_TRUE(absl::IsFailedPrecondition(TryOpen()));
+  EXPECT_EQ(damage_noted_, "");
+}
+
 TEST_F(RaftLogDamageTest, AWrongHeaderOfTheFirstSegmentLosesTheWholeLog) {
   segment_bytes_ = 1024;
   Open();

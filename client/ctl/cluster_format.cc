@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <iostream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/ctl/command.h"
+#include "client/ctl/json.h"
+#include "client/ctl/table.h"
+
+namespace client {
+namespace {
+
+int FailWithAdvice(const absl::Status& status) {
+  if (!absl::IsUnimplemented(status)) return Fail(status, kFailed);
+  return Fail(absl::FailedPreconditionError(
+                  "the member that answered runs Datum 0.1 or etcd, which have no cluster format. "
+                  "Upgrade it first, or ask another member with --endpoints"),
+              kFailed);
+}
+
+void Print(const datum::format::FormatStatusResponse& status, OutputFormat format) {
+  if (format == OutputFormat::kJson) {
+    std::cout << GoJson(status) << "\n";
+    return;
+  }
+  Rows rows;
+  for (const datum::format::MemberBuild& member : status.members()) {
+    const bool connected = member.newest_format() != 0;
+    rows.push_back({absl::StrCat(absl::Hex(member.id())), member.name(),
+                    connected ? member.version() : "not connected",
+                    connected ? absl::StrCat(member.newest_format()) : "-"});
+  }
+  std::cout << "Cluster format: " << status.format() << "\n";
+  if (format != OutputFormat::kTable) return PrintLines(rows, &std::cout);
+  PrintTable({"ID", "NAME", "VERSION", "NEWEST FORMAT"}, rows, &std::cout);
+}
+
+}  // namespace
+
+int RunCluster(Command* command) {
+  const OutputFormat format = command->arguments.format;
+  if (command->arguments.verb == Verb::kClusterStatus) {
+    const auto status = command->client->ClusterStatus();
+    if (!status.ok()) return FailWithAdvice(status.status());
+    Print(*status, format);
+    return kDone;
+  }
+  const auto upgraded = command->client->ClusterUpgrade();
+  if (!upgraded.ok()) return FailWithAdvice(upgraded.status());
+  if (format == OutputFormat::kJson) {
+    std::cout << GoJson(*upgraded) << "\n";
+  } else {
+    std::cout << (upgraded->raised() ? "Cluster format raised to " : "Cluster format is already ")
+              << upgraded->format() << "\n";
+  }
+  return kDone;
+}
+
+}  // namespace client

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// cluster_format.h: raises the format of the cluster (docs/adr/0011-formats.md). A new cluster does
+// that by itself. An existing one waits for an administrator, because it cannot go back afterwards.
+//
+// Threads: RunOnce from one thread; the rest from any.
+
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "base/time.h"
+#include "base/version.h"
+#include "proto/cluster_format.pb.h"
+#include "raft/node/node.h"
+#include "rpc/handler.h"
+#include "server/members/peer_build.h"
+#include "server/replica/gate.h"
+#include "server/replica/membership.h"
+
+namespace server {
+
+class ClusterFormat {
+ public:
+  struct Parts {
+    const Gate* gate;
+    // Both as applied.
+    std::function<base::Format()> format;
+    std::function<Membership()> membership;
+    // The build of another member. Empty if it is not connected.
+    std::function<std::optional<PeerBuild>(uint64_t id)> build_of;
+    // See raft::Node::PublishFormat.
+    std::function<void(std::string command, base::TimePoint deadline, raft::PublishDone done)>
+        publish;
+  };
+
+  // `is_new`: this process has formed the cluster, or is the first one on a restored directory.
+  ClusterFormat(Parts parts, bool is_new) : parts_(std::move(parts)), is_new_(is_new) {}
+
+  // Adds the service datum.format.ClusterFormat.
+  void Register(rpc::Registry* registry) const;
+
+  // Raises a new cluster when all members are connected. Must be called regularly.
+  void RunOnce(base::TimePoint now);
+  // True if a new cluster is about to be raised.
+  bool raises_soon() const;
+
+ private:
+  using Status = datum::format::FormatStatusResponse;
+
+  Status CurrentStatus() const;
+  void Upgrade(const rpc::Call& call, const rpc::UnaryDone& done) const;
+  void LogChange(const Status& status);
+
+  const Parts parts_;
+  // False once an older member was seen: its operator may want to go back.
+  std::atomic<bool> is_new_;
+  std::atomic<bool> raising_{false};
+  // Used by RunOnce only.
+  base::TimePoint raise_due_ = base::TimePoint::min();
+  base::Format logged_format_ = 0;
+  bool logged_hint_ = false;
+};
+
+}  // namespace server

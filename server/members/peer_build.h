@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// peer_build.h: what a member says about its build and its state when it connects, and whether
+// another member can work with it. These are pure functions.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "base/version.h"
+#include "rpc/handler.h"
+
+namespace server {
+
+// The defaults describe the release that says nothing.
+struct PeerBuild {
+  std::string version = "0.1.0";
+  base::Format newest_format = base::kUnstatedFormat;
+};
+
+// `first_state`: see store/first_state.h.
+void AddOwnBuild(uint64_t first_state, std::map<std::string, std::string>* metadata);
+PeerBuild BuildOfSender(const rpc::Call& call);
+
+// FailedPrecondition if a member that knows the formats up to `newest_format` cannot be part of a
+// cluster of `format`. `who` names that member.
+absl::Status CheckKnowsFormat(const std::string& who, base::Format newest_format,
+                              base::Format format);
+
+// FailedPrecondition if the sender, which `who` names, began with another state.
+absl::Status CheckSameFirstState(const std::string& who, const rpc::Call& call,
+                                 uint64_t first_state);
+
+}  // namespace server

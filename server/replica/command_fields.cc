@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/replica/command_fields.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+
+namespace server {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+
+// True if `test` holds for `message` or for a message inside it.
+bool AnyMessage(const Message& message, absl::FunctionRef<bool(const Message&)> test) {
+  if (test(message)) return true;
+  const auto [descriptor, reflection] = std::pair(message.GetDescriptor(), message.GetReflection());
+  for (int i = 0; i < descriptor->field_count(); ++i) {
+    const FieldDescriptor* const field = descriptor->field(i);
+    if (field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) continue;
+    if (field->is_repeated()) {
+      for (int at = 0; at < reflection->FieldSize(message, field); ++at) {
+        if (AnyMessage(reflection->GetRepeatedMessage(message, field, at), test)) return true;
+      }
+    } else if (reflection->HasField(message, field) &&
+               AnyMessage(reflection->GetMessage(message, field), test)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool HasOwnUnknownFields(const Message& message) {
+  return !message.GetReflection()->GetUnknownFields(message).empty();
+}
+
+bool HasOwnField(const Message& message, std::string_view full_name) {
+  std::vector<const FieldDescriptor*> fields;
+  message.GetReflection()->ListFields(message, &fields);
+  return std::any_of(fields.begin(), fields.end(),
+                     [&](const FieldDescriptor* field) { return field->full_name() == full_name; });
+}
+
+}  // namespace
+
+bool HasUnknownFields(const etcdserverpb::InternalRaftRequest& command) {
+  // A command has one request. The frequent ones need no walk over the forty others.
+  if (command.has_put()) return AnyMessage(command.put(), HasOwnUnknownFields);
+  if (command.has_txn()) return AnyMessage(command.txn(), HasOwnUnknownFields);
+  return AnyMessage(command, HasOwnUnknownFields);
+}
+
+std::span<const NewField> NewFields() { return {}; }
+
+absl::Status CheckFormatOfFields(const etcdserverpb::InternalRaftRequest& command,
+                                 std::span<const NewField> fields, base::Format format) {
+  for (const NewField& field : fields) {
+    const auto has_it = [&](const Message& part) { return HasOwnField(part, field.full_name); };
+    if (field.format <= format || !AnyMessage(command, has_it)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("datum: ", std::string(field.full_name), " needs format ", field.format,
+                     ", but the cluster has format ", format,
+                     ". Upgrade all members, then run `datumctl cluster upgrade`"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace server
