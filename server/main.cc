@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Exit codes: 0 after SIGTERM or SIGINT, 1 if the start failed or the member was removed, 2 for a
-// wrong command line.
+// Exit codes: 0 after SIGTERM or SIGINT, 1 if the start failed or the member cannot continue, 2 for
+// a wrong command line.
 
 #include <pthread.h>
 #include <signal.h>
@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/commit.h"
+#include "base/end_process.h"
 #include "base/log_values.h"
 #include "base/version.h"
 #include "glog/logging.h"
@@ -128,6 +129,13 @@ void LogFlags(const server::CommandLine& line) {
   for (const std::string& warning : server::TlsWarnings(config)) LOG(WARNING) << warning;
 }
 
+// These ends are no bugs. A stack trace would hide the reason, and a core file has the data.
+[[noreturn]] void EndWithReason(const std::string& why) {
+  LOG(ERROR) << "member ends cause=" << base::Quoted(why);
+  server::FlushLog();
+  _exit(1);
+}
+
 // Returns the exit code.
 int Serve(const server::Config& config) {
   const std::string& log_level = config.log.level;
@@ -182,6 +190,7 @@ int main(int argc, char** argv) {
     std::cerr << "datum: " << log.message() << "\n";
     return 2;
   }
+  base::SetEndProcess(EndWithReason);
   RaiseDescriptorLimit();
   LogFlags(*line);
   return Serve(line->config);

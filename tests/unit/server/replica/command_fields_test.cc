@@ -71,7 +71,7 @@ TEST_F(CommandFieldsTest, AFieldOfANewerFormatIsRefusedUntilTheClusterIsRaised) 
 }
 
 TEST_F(CommandFieldsTest, EveryFieldAfterFormatOneStatesItsFormat) {
-  constexpr size_t kFieldsOfFormatOne = 0;
+  constexpr size_t kFieldsOfFormatOne = 143;
   std::set<std::string> names;
   CollectFields(*InternalRaftRequest::descriptor(), &names);
   for (const NewField& field : NewFields()) {
