@@ -22,8 +22,6 @@ constexpr base::Duration kExpireInterval = milliseconds(50);
 constexpr base::Duration kTimeoutDelay = milliseconds(5);
 // A slow disk delays the replication of a publish by at most this time.
 constexpr base::Duration kGroupWaitMax = milliseconds(3);
-// A read index request without an answer for this many heartbeat intervals is repeated.
-constexpr int kReadPatienceHeartbeats = 3;
 // An id is the boot number, followed by a counter of this many bits. That is enough for a million
 // ids a second for twelve days.
 constexpr int kCounterBits = 40;
@@ -293,7 +291,9 @@ void Driver::Expire() {
            waited_for_log ? PublishOutcome::Kind::kTimedOut : PublishOutcome::Kind::kNoLeader);
   }
   held_publishes_.erase(expired, held_publishes_.end());
-  reads_.AskStaleAgain(now_ - kReadPatienceHeartbeats * options_.heartbeat_interval);
+  // Only the election timeout grows with the distance between members. A request that is repeated
+  // too early starts a round on the leader, for which the next read must wait.
+  reads_.AskStaleAgain(now_ - options_.election_timeout / 2);
   reads_.TakeExpired(expired_at, core_.leader() != kNobody, &answers_);
 }
 

@@ -95,7 +95,7 @@ constexpr Canary kCanaries[] = {
     {"digests-not-compared", "G5",
      "a member does not notice that its state differs from a quorum's"},
     {"idle-digests-not-compared", "G5", "states are compared only every 1024 entries"},
-    {"late-read-index-dropped", "links", "a read index that takes three heartbeats is thrown away"},
+    {"late-read-index-dropped", "links", "a late read index is thrown away"},
     {"watch-event-dropped-at-switch", "watch", "a watcher misses an event when it has caught up"},
     {"watch-event-twice", "watch", "a watcher gets an event twice while it catches up"},
     {"watch-revision-split", "watch", "the events of one revision are split over two responses"},
