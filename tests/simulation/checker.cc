@@ -117,19 +117,23 @@ void Checker::CheckSame(const raft::Core& core, Index index, Term term) {
                      ", but ", committed.term, "/", index, " was committed before"));
   }
   if (!core.log().InMemory(index)) return;
+  if (!committed.checksum) return NoteCommand(*core.log().At(index));
   if (base::Crc32c(core.log().At(index)->command) != committed.checksum) {
     Fail(Text("log matching: n", core.self(), " commits another command at ", term, "/", index));
   }
 }
 
 void Checker::NoteCommitted(const raft::Core& core, Index index, Term term) {
-  if (!core.log().InMemory(index)) return history_.push_back({term, core.current_term(), 0});
-  const raft::EntryRef& entry = core.log().At(index);
-  history_.push_back({term, core.current_term(), base::Crc32c(entry->command)});
-  if (entry->kind != raft::EntryKind::kConfiguration) return;
-  const auto command = raft::DecodeConfigurationCommand(entry->command);
-  if (!command) return Fail(Text("entry ", index, " holds no configuration"));
-  configuration_at_[index] = command->configuration;
+  history_.push_back({term, core.current_term(), std::nullopt});
+  if (core.log().InMemory(index)) NoteCommand(*core.log().At(index));
+}
+
+void Checker::NoteCommand(const raft::Entry& entry) {
+  history_[entry.index.value() - 1].checksum = base::Crc32c(entry.command);
+  if (entry.kind != raft::EntryKind::kConfiguration) return;
+  const auto command = raft::DecodeConfigurationCommand(entry.command);
+  if (!command) return Fail(Text("entry ", entry.index, " holds no configuration"));
+  configuration_at_[entry.index] = command->configuration;
 }
 
 // Checks that a member uses the newest configuration that it knows to be committed. The member may

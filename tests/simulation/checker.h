@@ -133,13 +133,15 @@ class Checker {
     raft::Term term;
     // The term of the leader that committed it. It may be later than the term of the entry.
     raft::Term committed_in;
-    uint32_t checksum = 0;
+    // Empty until a member commits the entry while it has it in memory.
+    std::optional<uint32_t> checksum;
   };
   void CheckLeader(const raft::Core& core);
   void CheckMatches(const raft::Core& core);
   void CheckConfigurations(const raft::Core& core);
   void CheckConfigurationInForce(const raft::Core& core);
   void CheckCommitted(const raft::Core& core, const Disks& disks);
+  void NoteCommand(const raft::Entry& entry);
   void NoteCommitted(const raft::Core& core, raft::Index index, raft::Term term);
   bool Held(const raft::Core& core, const Disks& disks, raft::NodeId node,
             raft::LogPosition position) const;
