@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// record_release writes the test data of a release. `tools/dev record-release` runs it.
+//
+//	record_release data BUILD DIRECTORY   archives of data directories and of a backup
+//	record_release surface BUILD FILE     the list of flags, routes, metrics and proto fields
+//
+// BUILD is an absolute path to a directory with server, datumctl and source/.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"datum.dev/tests/olddata"
+	"datum.dev/tests/release"
+	"datum.dev/tests/surface"
+)
+
+func main() {
+	if len(os.Args) != 4 || os.Args[1] != "data" && os.Args[1] != "surface" {
+		fmt.Fprintln(os.Stderr, "usage: record_release data|surface BUILD OUTPUT")
+		os.Exit(2)
+	}
+	if err := record(os.Args[1], os.Args[2], os.Args[3]); err != nil {
+		fmt.Fprintln(os.Stderr, "record_release:", err)
+		os.Exit(1)
+	}
+}
+
+func record(what, build, output string) error {
+	if what == "surface" {
+		return surface.Record(release.In(build), filepath.Join(build, "source"), output)
+	}
+	if err := os.MkdirAll(output, 0o755); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	return olddata.Record(ctx, release.In(build), output)
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package olddata
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/release"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// opened is the current server on the files of one archive.
+type opened struct {
+	*testing.T
+	*launcher.Cluster
+	ctx   context.Context
+	build release.Build
+	home  string
+	user  string
+	want  []string
+	// The kinds of answers that the files do not contain.
+	ignored []string
+	// HashKV had another seed before the first release (CHANGELOG.md).
+	otherHash bool
+}
+
+func TestOldFilesOpenWhole(t *testing.T) {
+	releases, err := filepath.Glob("testdata/*")
+	if err != nil || len(releases) < 2 {
+		t.Fatalf("the archives are missing: %v, %v", releases, err)
+	}
+	for _, directory := range releases {
+		for _, one := range samples {
+			t.Run(filepath.Base(directory)+"/"+one.archive, func(t *testing.T) {
+				open(t, filepath.Join(directory, one.archive), one.members).goOn()
+			})
+		}
+		t.Run(filepath.Base(directory)+"/"+backupArchive, func(t *testing.T) {
+			o := open(t, filepath.Join(directory, backupArchive), 1)
+			restore := exec.Command(o.build.Datumctl, append([]string{"snapshot", "restore",
+				backupFile}, identityFlags(1, 1)...)...)
+			restore.Dir = o.home
+			if output, err := restore.CombinedOutput(); err != nil {
+				t.Fatalf("snapshot restore: %v: %s", err, output)
+			}
+			o.ignored = []string{"member", "limit"}
+			o.goOn()
+		})
+	}
+}
+
+func open(t *testing.T, archive string, members int) *opened {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	t.Cleanup(cancel)
+	o := &opened{T: t, ctx: ctx, build: release.Current(t), home: t.TempDir()}
+	o.otherHash = strings.Contains(archive, "/04c7eba/")
+	addresses, err := reserveAddresses(ctx)
+	o.must(err)
+	t.Cleanup(func() { addresses.Close() })
+	o.must(unpack(archive, o.home))
+	answers, err := os.ReadFile(filepath.Join(o.home, answersFile))
+	o.must(err)
+	o.want = strings.Split(string(answers), "\n")
+	if strings.Contains(string(answers), "\nauth enabled=true") {
+		o.user = "root"
+	}
+	o.Cluster = clusterIn(o.home, o.build.Server, members)
+	t.Cleanup(func() {
+		o.Close()
+		if err := release.LoggedDamage(o.Members); err != nil {
+			t.Error(err)
+		}
+		for _, member := range o.Members {
+			if t.Failed() {
+				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(30))
+			}
+		}
+	})
+	return o
+}
+
+func (o *opened) must(err error) {
+	o.Helper()
+	if err != nil {
+		o.Fatal(err)
+	}
+}
+
+// goOn starts all members at once, and uses them as an operator would after an upgrade.
+func (o *opened) goOn() {
+	o.must(o.RestartAll())
+	if o.otherHash {
+		isHash := func(line string) bool { return strings.HasPrefix(line, "hash ") }
+		now := o.answersOf(o.Member(0))
+		o.want[slices.IndexFunc(o.want, isHash)] = now[slices.IndexFunc(now, isHash)]
+	}
+	o.compare("after the first start")
+	o.write("before the raise")
+	o.restart((*launcher.Member).Kill9)
+	o.compare("after writes and a kill")
+	o.must(o.build.Raise(o.user, o.Members))
+	o.compare("after the raise")
+	o.write("after the raise")
+	o.restart((*launcher.Member).Stop)
+	o.compare("after the raise, writes and a stop")
+}
+
+func (o *opened) restart(end func(*launcher.Member) error) {
+	o.must(endAll(o.Cluster, end))
+	o.must(o.RestartAll())
+}
+
+// answersOf repeats only after errors, which an election may cause. Wrong answers are returned.
+func (o *opened) answersOf(member *launcher.Member) (answers []string) {
+	o.Helper()
+	o.must(release.Eventually(func(ctx context.Context) (err error) {
+		answers, err = ask(ctx, o.user, member)
+		return err
+	}))
+	return answers
+}
+
+func (o *opened) compare(when string) {
+	o.Helper()
+	counted := func(lines []string) []string {
+		lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
+			kind, _, _ := strings.Cut(line, " ")
+			return slices.Contains(o.ignored, kind)
+		})
+		return append(lines, "the end")
+	}
+	want := counted(o.want)
+	for _, member := range o.Members {
+		for i, got := range counted(o.answersOf(member)) {
+			if got != want[i] {
+				o.Fatalf("%s, answer %d of %s is\n  %s\nand not\n  %s", when, i+1, member.Name, got,
+					want[i])
+			}
+		}
+	}
+}
+
+// write changes old keys, revokes an old lease and compacts old history. Later answers must be
+// those of the first member after these writes.
+func (o *opened) write(value string) {
+	client, err := release.Connect(o.user, o.Member(0))
+	o.must(err)
+	defer client.Close()
+	put, err := client.Put(o.ctx, "often", value, clientv3.WithPrevKV())
+	o.must(err)
+	if !slices.Contains(o.want, "key "+describe(put.PrevKv)) {
+		o.Fatalf("a put has replaced %s", describe(put.PrevKv))
+	}
+	leased, err := client.Get(o.ctx, "leased/", clientv3.WithPrefix())
+	o.must(err)
+	_, err = client.Revoke(o.ctx, clientv3.LeaseID(leased.Kvs[0].Lease))
+	o.must(err)
+	compacted := put.Header.Revision - 20
+	_, err = client.Compact(o.ctx, compacted, clientv3.WithCompactPhysical())
+	o.must(err)
+	if o.user != "" && !slices.Contains(o.ignored, "limit") {
+		o.tryLimits()
+	}
+
+	before := o.want
+	o.want = o.answersOf(o.Member(0))
+	put.PrevKv.Value, put.PrevKv.ModRevision = []byte(value), put.Header.Revision
+	put.PrevKv.Version++
+	kept := []string{"key " + describe(put.PrevKv), fmt.Sprint("compacted below ", compacted)}
+	for _, line := range before {
+		var at int64
+		_, _ = fmt.Sscanf(line, "at %d", &at)
+		isKey := strings.HasPrefix(line, "key ") && !strings.HasPrefix(line, `key "often"`)
+		if isKey && strings.HasSuffix(line, fmt.Sprint(" lease=", leased.Kvs[0].Lease)) {
+			if slices.Contains(o.want, line) {
+				o.Fatalf("a revoked lease has left %s", line)
+			}
+		} else if isKey || at >= compacted {
+			kept = append(kept, line)
+		}
+	}
+	for _, line := range kept {
+		if !slices.Contains(o.want, line) {
+			o.Fatalf("after writes %s, this answer is missing: %s", value, line)
+		}
+	}
+}
+
+func (o *opened) tryLimits() {
+	for _, name := range tenants {
+		client, err := release.Connect(name, o.Member(0))
+		o.must(err)
+		_, err = client.Put(o.ctx, name+"/second", "")
+		client.Close()
+		if !release.IsAboveLimit(err) {
+			o.Fatalf("a put above the limit of %s returns %v", name, err)
+		}
+	}
+}
