@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+)
+
+// How long the tests watch for something that must not happen. Members dial and send many times in
+// this period.
+const watchTime = 4 * time.Second
+
+// startRaised upgrades and raises an old cluster. It returns a copy of the directory of n3 that the
+// old build has left.
+func startRaised(t *testing.T) (*mixed, string) {
+	m := start(t, 3)
+	m.needsOlderFormat()
+	m.put(m.Member(0), "before", "the raise")
+	n3 := m.Member(2)
+	m.must(n3.Stop())
+	copied := n3.DataDir() + ".copy"
+	m.must(exec.Command("cp", "-a", "--sparse=always", n3.DataDir(), copied).Run())
+	m.replace(n3, m.new)
+	m.replace(m.Member(0), m.new)
+	m.replace(m.Member(1), m.new)
+	m.must(m.new.Raise("root", m.Members))
+	m.lead(m.Member(0))
+	return m, copied
+}
+
+// eachFile calls `visit` for everything in the data directory. A directory has no content.
+func (m *mixed) eachFile(member *launcher.Member, visit func(path string, content []byte)) {
+	root := member.DataDir()
+	m.must(filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		var content []byte
+		if err == nil && !entry.IsDir() {
+			content, err = os.ReadFile(path)
+		}
+		visit(path, content)
+		return err
+	}))
+}
+
+func (m *mixed) hashFiles(member *launcher.Member) map[string]string {
+	hashes := map[string]string{}
+	m.eachFile(member, func(path string, content []byte) {
+		hashes[path] = fmt.Sprintf("%x", sha256.Sum256(content))
+	})
+	return hashes
+}
+
+func (m *mixed) hasOnDisk(member *launcher.Member, text string) (found bool) {
+	m.eachFile(member, func(_ string, content []byte) {
+		found = found || bytes.Contains(content, []byte(text))
+	})
+	return found
+}
+
+func TestTheOldBuildLeavesARaisedDirectoryAlone(t *testing.T) {
+	m, _ := startRaised(t)
+	member := m.Member(2)
+	// The kill comes first, so that no later start or clean stop can have marked the directory.
+	for _, end := range []func() error{member.Kill9, member.Stop} {
+		m.must(end())
+		before := m.hashFiles(member)
+		member.UseBinary(m.old.Server)
+		m.must(member.Launch())
+		m.must(member.WaitEnd(30 * time.Second))
+		said := member.LogOfThisProcess()
+		if member.ExitCode() != 1 || m.oldFormat == 1 && !strings.Contains(said, "Is a directory") {
+			t.Errorf("the old build exits with %d, and says: %s", member.ExitCode(), said)
+		}
+		if after := m.hashFiles(member); !maps.Equal(before, after) {
+			t.Fatalf("the old build has changed files.\nbefore: %v\nafter: %v", before, after)
+		}
+		m.replace(member, m.new)
+		m.equalHashes()
+	}
+}
+
+func TestTheOldBuildGetsNothingOnACopyFromBeforeTheRaise(t *testing.T) {
+	m, copied := startRaised(t)
+	member := m.Member(2)
+	m.must(member.Stop())
+	m.must(member.Wipe())
+	m.must(os.Rename(copied, member.DataDir()))
+	m.oldBuildGetsNothing(member)
+}
+
+func TestTheOldBuildGetsNothingOnAnEmptyDirectory(t *testing.T) {
+	m, _ := startRaised(t)
+	member := m.Member(2)
+	m.must(member.Stop())
+	m.must(member.Wipe())
+	m.oldBuildGetsNothing(member)
+}
+
+// oldBuildGetsNothing runs the old build on n3 twice: while entries would do to catch up, and when
+// it needs a snapshot.
+func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
+	const marker = "written-after-the-raise"
+	n1, n2 := m.Member(0), m.Member(1)
+	members := func() string {
+		list, err := m.root[n1].MemberList(m.ctx)
+		m.must(err)
+		return fmt.Sprint(list.Members)
+	}
+	listed := members()
+	member.UseBinary(m.old.Server)
+	for _, needsSnapshot := range []bool{false, true} {
+		if needsSnapshot {
+			m.releaseLog(n1, n2)
+		}
+		m.runOldBuild(member, marker)
+		if m.hasOnDisk(member, marker) {
+			m.Fatal("the old build has received entries")
+		}
+		if strings.Contains(member.LogOfThisProcess(), "snapshot transfer started") {
+			m.Fatal("the old build has received a snapshot")
+		}
+		if now := members(); now != listed {
+			m.Fatalf("the old build has changed the members from %s to %s", listed, now)
+		}
+	}
+	// The new build gets both on the same directory. So the checks above look in the right places.
+	m.replace(member, m.new)
+	m.put(member, "after", marker)
+	m.equalHashes()
+	m.eventually("the new build logs a snapshot", func(context.Context) error {
+		if said := member.LogOfThisProcess(); !strings.Contains(said, "snapshot transfer started") {
+			return fmt.Errorf("it says: %s", said)
+		}
+		return nil
+	})
+	m.must(member.Stop())
+	if !m.hasOnDisk(member, marker) {
+		m.Fatal("the marker is not in the files of a member that has received it")
+	}
+}
+
+// runOldBuild writes the marker on both other members, until the old build has run for watchTime
+// after it was turned away.
+func (m *mixed) runOldBuild(member *launcher.Member, marker string) {
+	m.must(member.Launch())
+	var refused time.Time
+	m.eventually("the old build is refused, and keeps running", func(context.Context) error {
+		m.put(m.Member(0), "after", marker)
+		m.put(m.Member(1), "after", marker)
+		running, said := member.Running(), member.LogOfThisProcess()
+		switch {
+		case !running && strings.Contains(said, "the data directory is an older copy"):
+			// A heartbeat has told it so. It asks for a restart.
+			m.must(member.Launch())
+			refused = time.Time{}
+		case !running:
+			m.Fatalf("the old build has ended: %s", said)
+		case refused.IsZero() && strings.Contains(said, "knows only format"):
+			refused = time.Now()
+		case !refused.IsZero() && time.Since(refused) > watchTime:
+			return nil
+		}
+		return fmt.Errorf("it says: %s", said)
+	})
+	m.must(member.Kill9())
+}
