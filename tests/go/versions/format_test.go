@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package versions
+
+import (
+	"crypto/sha256"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+)
+
+func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
+	output, err := exec.Command(os.Getenv(launcher.ServerVariable), "--version").Output()
+	must(t, err)
+	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
+		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 2\n$`
+	if !regexp.MustCompile(wanted).Match(output) {
+		t.Errorf("--version prints\n%s", output)
+	}
+}
+
+func TestANewClusterGetsTheNewestFormat(t *testing.T) {
+	cluster := launcher.ForTest(t, 3)
+	for _, member := range cluster.Members {
+		waitForLine(t, member, "cluster format in use format=2")
+		for _, name := range []string{"format-2", "lock/lock"} {
+			_, err := os.Stat(filepath.Join(member.DataDir(), name))
+			must(t, err)
+		}
+	}
+	first := cluster.Member(0)
+	// The lock was moved while the member held it.
+	second, _ := exec.Command(os.Getenv(launcher.ServerVariable), "--name="+first.Name,
+		"--data-dir="+first.DataDir(), "--listen-client-urls="+first.ClientURL,
+		"--advertise-client-urls="+first.ClientURL).CombinedOutput()
+	if !strings.Contains(string(second), "in use by a running member") {
+		t.Errorf("a second server on the directory said\n%s", second)
+	}
+	must(t, cluster.Member(2).Stop())
+	endpoints := "--endpoints=" + first.Endpoint()
+	eventually(t, "the status shows the stopped member", func() bool {
+		return strings.Contains(datumctl(t, endpoints, "cluster", "status"), "n3, not connected")
+	})
+	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 2\n" {
+		t.Errorf("cluster upgrade said %q", said)
+	}
+}
+
+func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
+	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
+	client, wiped := clientOf(t, cluster.Member(0)), cluster.Member(2)
+	waitForLine(t, wiped, "cluster format in use format=2")
+	must(t, wiped.Stop())
+	must(t, wiped.Wipe())
+	// The first segment of the log has the entry that raised the format.
+	value := strings.Repeat("v", 1<<20)
+	for range 70 {
+		_, err := client.Put(within(t, 30*time.Second), "key", value)
+		must(t, err)
+	}
+	for _, member := range cluster.Members[:2] {
+		must(t, member.Stop())
+	}
+	for _, member := range cluster.Members[:2] {
+		must(t, member.Launch())
+	}
+	for _, member := range cluster.Members[:2] {
+		eventually(t, "the first segment is deleted", func() bool {
+			_, err := os.Stat(filepath.Join(member.DataDir(), "log/0000000000000001.log"))
+			return os.IsNotExist(err)
+		})
+	}
+	must(t, wiped.Restart())
+	waitForLine(t, wiped, "snapshot received")
+	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-2"))
+	must(t, err)
+}
+
+func hashesOfFiles(t *testing.T, directory string) map[string][sha256.Size]byte {
+	hashes := map[string][sha256.Size]byte{}
+	must(t, filepath.WalkDir(directory, func(path string, entry fs.DirEntry, err error) error {
+		var content []byte
+		if err == nil && !entry.IsDir() {
+			content, err = os.ReadFile(path)
+		}
+		hashes[path] = sha256.Sum256(content)
+		return err
+	}))
+	return hashes
+}
+
+func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
+	member := launcher.ForTest(t, 1).Member(0)
+	put(t, member, "key", "value")
+	must(t, member.Kill9())
+	setLogVersion := func(version byte) error {
+		path := filepath.Join(member.DataDir(), "log/0000000000000001.log")
+		segment, err := os.OpenFile(path, os.O_WRONLY, 0)
+		must(t, err)
+		defer segment.Close()
+		_, err = segment.WriteAt([]byte{version}, 8)
+		return err
+	}
+	expectRefusal := func(found string) {
+		before := hashesOfFiles(t, member.DataDir())
+		must(t, member.Launch())
+		must(t, member.WaitEnd(30*time.Second))
+		if log := member.LogOfThisProcess(); !strings.Contains(log, found+". A newer Datum wrote") {
+			t.Errorf("the log lacks %q:\n%s", found, log)
+		}
+		if !maps.Equal(before, hashesOfFiles(t, member.DataDir())) {
+			t.Errorf("files were changed, although the directory %s", found)
+		}
+	}
+	must(t, setLogVersion(3))
+	expectRefusal("has a later version of the log's format")
+	must(t, setLogVersion(2))
+	stated := filepath.Join(member.DataDir(), "format-3")
+	must(t, os.WriteFile(stated, nil, 0o600))
+	expectRefusal("has format 3")
+	must(t, os.Remove(stated))
+
+	must(t, member.Restart())
+	got, err := clientOf(t, member).Get(within(t, 30*time.Second), "key")
+	must(t, err)
+	if got.Count != 1 {
+		t.Errorf("the key is lost: %v", got)
+	}
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package versions
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// Almost four of the default heartbeat intervals.
+const roundTrip = 190 * time.Millisecond
+
+// copyLate copies one direction of a connection. Each byte arrives half a round trip later.
+func copyLate(to, from net.Conn) {
+	type piece struct {
+		due   time.Time
+		bytes []byte
+	}
+	pieces := make(chan piece, 1024)
+	go func() {
+		defer close(pieces)
+		for buffer := make([]byte, 64<<10); ; {
+			n, err := from.Read(buffer)
+			if err != nil {
+				return
+			}
+			pieces <- piece{time.Now().Add(roundTrip / 2), bytes.Clone(buffer[:n])}
+		}
+	}()
+	for next := range pieces {
+		time.Sleep(time.Until(next.due))
+		if _, err := to.Write(next.bytes); err != nil {
+			from.Close()
+		}
+	}
+	to.Close()
+}
+
+// slowLinkTo returns an address that leads to `target`.
+func slowLinkTo(t *testing.T, target string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			near, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			far, err := net.Dial("tcp", target)
+			if err != nil {
+				near.Close()
+				continue
+			}
+			go copyLate(near, far)
+			go copyLate(far, near)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+// farMember returns a member that other members reach over a slow link. It does not run yet.
+func farMember(t *testing.T, name string) *launcher.Member {
+	ports, err := launcher.FreePorts(2)
+	must(t, err)
+	client, peer := fmt.Sprint("http://127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
+	advertised := "http://" + slowLinkTo(t, peer)
+	member := launcher.Program(name, os.Getenv(launcher.ServerVariable), t.TempDir(), []string{
+		"--name=" + name, "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
+		"--listen-peer-urls=http://" + peer, "--initial-advertise-peer-urls=" + advertised,
+		"--election-timeout=1900", "--strict-reconfig-check=false",
+	}, nil)
+	member.ClientURL, member.PeerURL = client, advertised
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the end of the log of %s:\n%s", name, member.LogTail(30))
+		}
+		if member.Running() {
+			must(t, member.Kill9())
+		}
+	})
+	return member
+}
+
+func initialCluster(members []*launcher.Member) string {
+	var places []string
+	for _, member := range members {
+		places = append(places, member.Name+"="+member.PeerURL)
+	}
+	return "--initial-cluster=" + strings.Join(places, ",")
+}
+
+func farCluster(t *testing.T, size int) []*launcher.Member {
+	var members []*launcher.Member
+	for i := range size {
+		members = append(members, farMember(t, fmt.Sprint("n", i+1)))
+	}
+	for _, member := range members {
+		must(t, member.Launch(initialCluster(members)))
+	}
+	for _, member := range members {
+		must(t, member.WaitReady(60*time.Second))
+	}
+	return members
+}
+
+// useAllTimers sends each kind of request that needs other members. True if `member` leads.
+func useAllTimers(t *testing.T, member *launcher.Member) bool {
+	client, ctx := clientOf(t, member), within(t, 40*time.Second)
+	// This also waits for a leader. Unlike a write, a read is repeated by the client.
+	_, err := client.Get(ctx, "key")
+	must(t, err)
+	lease, err := client.Grant(ctx, 600)
+	must(t, err)
+	_, err = client.Put(ctx, "key", member.Name, clientv3.WithLease(lease.ID))
+	must(t, err)
+	_, err = client.KeepAliveOnce(ctx, lease.ID)
+	must(t, err)
+	left, err := client.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys())
+	must(t, err)
+	if left.TTL <= 0 || len(left.Keys) != 1 {
+		t.Errorf("%s: the lease is %v", member.Name, left)
+	}
+	status, err := client.Status(ctx, member.Endpoint())
+	must(t, err)
+	return status.Leader == status.Header.MemberId
+}
+
+func TestFiveMembersThatAreFarApartServeAndFailOver(t *testing.T) {
+	t.Parallel()
+	var leader, follower *launcher.Member
+	for _, member := range farCluster(t, 5) {
+		if useAllTimers(t, member) {
+			leader = member
+		} else {
+			follower = member
+		}
+	}
+	if leader == nil {
+		t.Fatal("no member leads")
+	}
+	must(t, leader.Kill9())
+	useAllTimers(t, follower)
+}
+
+// On a slow link, a promotion takes long enough for a probe to come before it.
+func TestANewVoterVotesWhenItIsReady(t *testing.T) {
+	t.Parallel()
+	members := farCluster(t, 2)
+	added := farMember(t, "added")
+	_, err := clientOf(t, members[0]).MemberAdd(within(t, 30*time.Second), []string{added.PeerURL})
+	must(t, err)
+	must(t, added.Launch(initialCluster(append(members, added)), "--initial-cluster-state=existing"))
+	eventually(t, "the new member is ready", func() bool {
+		// Without the read, the probe takes no round trip.
+		response, err := http.Get(added.ClientURL + "/readyz?exclude=linearizable_read")
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
+	})
+	must(t, members[1].Kill9())
+	useAllTimers(t, added)
+}
