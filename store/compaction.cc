@@ -28,6 +28,8 @@ absl::StatusOr<bool> Compaction::Step(size_t records_max) {
   // least the compact revision of this job.
   if (holds_.load() > 0) return false;
   engine_->Flush();
+  // Without the flush, a restart would need the changes that Drop deletes.
+  RETURN_IF_ERROR(engine_->damage());
   Drop();
   job_.reset();
   return HasJob();

@@ -20,6 +20,10 @@ namespace {
 
 using bolt::TreeWriter;
 
+// The format of a backup. etcd's tools ignore this record of the bucket `meta`.
+constexpr char kBackupFormatName[] = "datumFormat";
+constexpr char kBackupFormat[] = "1";
+
 // The contents of a small bucket, by key.
 using SmallBucket = std::map<std::string, std::string>;
 
@@ -78,6 +82,14 @@ std::string Fixed64(uint64_t number) {
   return bytes;
 }
 
+// Both sizes are of all changes before one at `revision`: as they were read, and as it is recorded.
+absl::Status CheckNoGap(int64_t read, int64_t recorded, int64_t revision) {
+  if (read == kWrittenUnknown || recorded == kWrittenUnknown || read == recorded) {
+    return absl::OkStatus();
+  }
+  return absl::DataLossError(absl::StrCat("the backup lacks changes before revision ", revision));
+}
+
 }  // namespace
 
 EtcdSnapshot::EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster,
@@ -97,6 +109,8 @@ absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(std::shared_ptr
   std::unique_ptr<EtcdSnapshot> snapshot(
       new EtcdSnapshot(std::move(view), std::move(cluster), files, spool_path));
   RETURN_IF_ERROR(snapshot->SortLive());
+  const std::string from(1, '\0');
+  ASSIGN_OR_RETURN(snapshot->present_keys_, snapshot->keys_.Count(KeyRangeOf(from, from), kNewest));
   snapshot->AddBuckets();
   snapshot->bytes_ = snapshot->file_.Plan();
   RETURN_IF_ERROR(snapshot->failed_);
@@ -105,6 +119,7 @@ absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(std::shared_ptr
 
 absl::Status EtcdSnapshot::Write(const bolt::Sink& sink) {
   const bool complete = file_.Write(sink);
+  if (absl::IsDataLoss(failed_) && on_damage_) on_damage_(failed_);
   RETURN_IF_ERROR(failed_);
   return complete ? absl::OkStatus()
                   : absl::CancelledError("the client stopped reading the snapshot");
@@ -175,6 +190,7 @@ void EtcdSnapshot::AddMeta() {
       {"confState",
        absl::StrCat("{\"voters\":[", absl::StrJoin(voters, ","), "],\"auto_leave\":false}")},
       {"storageVersion", cluster_.version},
+      {kBackupFormatName, kBackupFormat},
   };
   if (numbers.compact_revision > 0) {
     const std::string compacted = BucketKey({numbers.compact_revision, 0}, false);
@@ -185,15 +201,21 @@ void EtcdSnapshot::AddMeta() {
 }
 
 bool EtcdSnapshot::FillKeys(TreeWriter* tree, bool planning) {
-  absl::Status filled = FillLive(tree, planning);
-  if (filled.ok()) filled = FillChanges(tree, planning);
+  int64_t keys = 0;
+  absl::Status filled = FillLive(tree, planning, &keys);
+  if (filled.ok()) filled = FillChanges(tree, planning, &keys);
+  if (filled.ok() && keys != present_keys_) {
+    filled = absl::DataLossError(
+        absl::StrCat("the backup has ", keys, " keys, but the state has ", present_keys_));
+  }
   if (!filled.ok() && !absl::IsCancelled(filled)) failed_ = filled;
   return filled.ok();
 }
 
-absl::Status EtcdSnapshot::FillLive(TreeWriter* tree, bool planning) {
+absl::Status EtcdSnapshot::FillLive(TreeWriter* tree, bool planning, int64_t* keys) {
   bool wanted = true;
-  RETURN_IF_ERROR(live_.ForEach([&](const SortedSpool::Item& item) -> absl::StatusOr<bool> {
+  const auto add = [&](const SortedSpool::Item& item) -> absl::StatusOr<bool> {
+    ++*keys;
     const std::string key = BucketKey(item.revision, false);
     if (planning) return tree->Add(key, item.value_bytes, {});
     std::string value;
@@ -208,22 +230,39 @@ absl::Status EtcdSnapshot::FillLive(TreeWriter* tree, bool planning) {
     }
     wanted = tree->Add(key, value.size(), value);
     return wanted;
-  }));
+  };
+  absl::Status added;
+  const absl::Status spooled = live_.ForEach([&](const SortedSpool::Item& item) {
+    absl::StatusOr<bool> more = add(item);
+    added = more.status();
+    return more;
+  });
+  RETURN_IF_ERROR(added);
+  // The temporary file is not part of the state.
+  if (absl::IsDataLoss(spooled)) return absl::InternalError(spooled.message());
+  RETURN_IF_ERROR(spooled);
   return wanted ? absl::OkStatus() : absl::CancelledError();
 }
 
-absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning) {
+absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning, int64_t* keys) {
   const int64_t after = std::max<int64_t>(view_->numbers.compact_revision, 0);
   const std::unique_ptr<Cursor> cursor = view_->reader->NewCursor(Family::kRevision, {});
   mvccpb::KeyValue kv;
   std::string value;
+  // Each change has the size of all changes before it, so a gap shows.
+  int64_t written = kWrittenUnknown;
   for (cursor->Seek(RevisionKey({after + 1, 0})); cursor->Valid(); cursor->Next()) {
     if (cursor->key().size() != kRevisionBytes) {
       return absl::DataLossError("a change's key has a wrong length");
     }
     ASSIGN_OR_RETURN(const Change change, DecodeChange(cursor->value()));
+    const Revision revision = DecodeRevision(cursor->key().data());
+    RETURN_IF_ERROR(CheckNoGap(written, change.written, revision.main));
+    written = change.written;
+    if (written != kWrittenUnknown) written += static_cast<int64_t>(cursor->value().size());
     kv.Clear();
     const bool tombstone = change.kind == ChangeKind::kDelete;
+    *keys += tombstone ? -1 : change.creates() ? 1 : 0;
     if (tombstone) {
       kv.set_key(change.key.data(), change.key.size());
     } else {
@@ -231,10 +270,10 @@ absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning) {
     }
     const size_t bytes = kv.ByteSizeLong();
     if (!planning) value = kv.SerializeAsString();
-    const Revision revision = DecodeRevision(cursor->key().data());
     if (!tree->Add(BucketKey(revision, tombstone), bytes, value)) return absl::CancelledError();
   }
-  return cursor->status();
+  RETURN_IF_ERROR(cursor->status());
+  return CheckNoGap(written, view_->numbers.written_bytes, view_->numbers.revision + 1);
 }
 
 bool EtcdSnapshot::FillLeases(TreeWriter* tree) {

@@ -3,10 +3,16 @@
 #include "store/history.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/canary.h"
 #include "base/status.h"
 #include "store/errors.h"
 
 namespace store {
+
+const Reader& NewestHistoryReader::SourceOf(Family family) const {
+  if (base::Planted("history-from-last-batch")) return *view_;
+  return family == Family::kRevision || family == Family::kKept ? *newest_ : *view_;
+}
 
 absl::StatusOr<bool> History::FindAt(Revision newest, int64_t at, OnDatum on_datum) const {
   Revision revision = newest;

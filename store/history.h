@@ -11,6 +11,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
+#include <string_view>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -22,6 +24,28 @@ namespace store {
 
 // The datum's value is valid only during the call.
 using OnDatum = absl::FunctionRef<void(const Datum&)>;
+
+// Reads `revision` and `kept` from the newest state, and all other families from a view. Apply
+// keeps the view of its last batch for any length of time, so it must read through this. Threads:
+// those of the view.
+class NewestHistoryReader final : public Reader {
+ public:
+  // Both must outlive this.
+  NewestHistoryReader(const Reader* view, const Reader* newest) : view_(view), newest_(newest) {}
+
+  absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
+    return SourceOf(family).Get(family, key, on_value);
+  }
+  std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
+    return SourceOf(family).NewCursor(family, upper_bound);
+  }
+
+ private:
+  const Reader& SourceOf(Family family) const;
+
+  const Reader* const view_;
+  const Reader* const newest_;
+};
 
 // Threads: any.
 class History {

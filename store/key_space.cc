@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "store/errors.h"
 
 namespace store {
 namespace {
@@ -121,7 +122,10 @@ absl::StatusOr<int64_t> KeySpace::Count(const KeyRange& range, int64_t at) const
   const int64_t revision = at == kNewest ? revision_ : at;
   auto whole = counts_->Count(range, revision);
   if (!whole.has_value()) {
-    RETURN_IF_ERROR(RecallCounts(revision));
+    const absl::Status recalled = RecallCounts(revision);
+    // A compaction may have overtaken the view. Its newest keys can be counted without the history.
+    if (at == kNewest && ErrorOf(recalled) == Error::kCompacted) return CountByReading(range, at);
+    RETURN_IF_ERROR(recalled);
     whole = counts_->Count(range, revision);
   }
   if (!whole.has_value()) return CountByReading(range, at);

@@ -99,7 +99,8 @@ struct KvMachine::Workbench {
         view(backing->engine->NewIndexView()),
         // Most datums that are read here are replaced at once.
         newest(view.get(), backing->engine->cache(), CachedReader::Missing::kRead),
-        pending(&newest),
+        state(&newest, backing->engine.get()),
+        pending(&state),
         requests({options.cluster_id, options.member_id}, options.answer_bytes_max, &pending,
                  History(&pending, backing->compaction.dropped_to()), &numbers, &leases, cluster,
                  auth, limits),
@@ -112,6 +113,7 @@ struct KvMachine::Workbench {
   // The state without the pending writes.
   std::shared_ptr<const IndexView> view;
   CachedReader newest;
+  NewestHistoryReader state;
   PendingWrites pending;
   RequestApplier requests;
   MembershipApplier memberships;
@@ -406,6 +408,16 @@ absl::Status KvMachine::CheckFiles() {
   return Checked(backing->engine->CheckFiles(), *backing);
 }
 
+absl::StatusOr<Scrubbed> KvMachine::ScrubStep(uint64_t bytes_max) {
+  RETURN_IF_ERROR(CheckNotLost());
+  const std::shared_ptr<Backing> backing = view()->backing;
+  absl::StatusOr<Scrubbed> done = backing->engine->ScrubStep(bytes_max);
+  // The files of a replaced state are deleted, which is not damage.
+  if (view()->backing != backing) return Scrubbed{.ends_pass = false};
+  RETURN_IF_ERROR(Checked(done.status(), *backing));
+  return done;
+}
+
 absl::StatusOr<bool> KvMachine::CompactStep(size_t records_max) {
   if (lost()) return false;
   const std::shared_ptr<Backing> backing = view()->backing;
@@ -419,7 +431,12 @@ void KvMachine::SettleIfDue() {
   if (!lost()) view()->backing->engine->SettleIfDue();
 }
 
-bool KvMachine::CountStep() { return !lost() && view()->backing->engine->CountStep(); }
+bool KvMachine::CountStep() {
+  if (lost()) return false;
+  const std::shared_ptr<Backing> backing = view()->backing;
+  const absl::StatusOr<bool> more = backing->engine->CountStep();
+  return Checked(more.status(), *backing).ok() && *more;
+}
 
 std::vector<PrefixSize> KvMachine::LargestPrefixes(size_t count) const {
   const std::shared_ptr<Backing> backing = view()->backing;

@@ -151,7 +151,8 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
                                     OnDatum on_datum) const override;
 
   // A snapshot of the store in etcd's file format (etcd_snapshot.h). `version` is etcd's, for
-  // example "3.7.0". Errors: Unavailable if the state is lost; those of EtcdSnapshot.
+  // example "3.7.0". Errors: Unavailable if the state is lost; those of EtcdSnapshot. If
+  // its Write finds damage, the state counts as lost. So it must not outlive this.
   absl::StatusOr<std::unique_ptr<EtcdSnapshot>> PlanEtcdSnapshot(
       const std::string& version, base::FileSystem* files, const std::string& spool_path) const;
 
@@ -214,6 +215,8 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   // Checks the files of the state. If they are damaged, the state counts as lost. Threads:
   // background.
   absl::Status CheckFiles();
+  // The same for Engine::ScrubStep. Errors: also Unavailable if the state is lost.
+  absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max);
 
   // Writes recently changed keys to the engine if that is due (late_index.h).
   void SettleIfDue();
@@ -227,7 +230,8 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   void Flush();
   // The position of the state after a crash at this moment. Errors: those of the engine's reads.
   absl::StatusOr<raft::LogPosition> persisted_applied() const;
-  // Copies the state (Engine::Checkpoint). Errors: also Unavailable if the state is lost.
+  // Copies the state (Engine::Checkpoint). If the copy is damaged, the state counts as lost.
+  // Errors: also Unavailable if the state is lost.
   absl::Status Checkpoint(const std::string& directory);
 
  private:

@@ -276,6 +276,8 @@ absl::StatusOr<std::unique_ptr<EtcdSnapshot>> KvMachine::PlanEtcdSnapshot(
   EtcdSnapshot::Cluster cluster{cluster_.membership(), alarms(), version};
   auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), files, spool_path);
   RETURN_IF_ERROR(Checked(snapshot.status(), *backing));
+  (*snapshot)->set_on_damage(
+      [this, backing](const absl::Status& why) { DeclareLost(why, backing.get()); });
   return snapshot;
 }
 

@@ -201,7 +201,7 @@ void LateIndex::Count(std::span<const WriteOperation> operations) {
   }
 }
 
-bool LateIndex::CountStep() {
+absl::StatusOr<bool> LateIndex::CountStep() {
   if (!counts_.wanted()) return false;
   int64_t revision = 0;
   {
@@ -215,8 +215,7 @@ bool LateIndex::CountStep() {
   int64_t keys = 0;
   present->Seek(task->begin);
   for (; present->Valid() && keys < counts_.block_keys(); present->Next()) ++keys;
-  // Whoever reads these keys next will report the error.
-  if (!present->status().ok()) return false;
+  RETURN_IF_ERROR(present->status());
   const std::string at(present->Valid() ? present->key() : std::string_view());
   counts_.Divide(task->begin, at, keys, view->revision());
   return true;
@@ -251,13 +250,16 @@ void LateIndex::Settle() {
   {
     auto next = std::make_shared<RecentKeys>(options_.recent_bytes);
     std::lock_guard<std::mutex> lock(mutex_);
-    if (layers_.newest->empty()) return;
+    if (layers_.newest->empty() || layers_.settling != nullptr) return;
     layers_.settling = std::exchange(layers_.newest, std::move(next));
     keys = layers_.settling;
     revision = revision_;
   }
   WriteKeys(*keys);
   WriteSettled(base::Planted("settled-too-much") ? revision + 1 : revision);
+  // A damaged engine ignores writes. Views that are made before the state counts as lost still need
+  // these keys.
+  if (!base_->damage().ok()) return;
   std::lock_guard<std::mutex> lock(mutex_);
   layers_.settling = nullptr;
 }

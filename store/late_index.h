@@ -86,7 +86,7 @@ class LateIndex final : public Engine {
   bool SettleIfDue();
 
   // Counts a part of the keys if somebody has asked for counts. True if there is more to do.
-  bool CountStep();
+  absl::StatusOr<bool> CountStep();
 
   std::shared_ptr<const IndexView> NewIndexView() const;
   DatumCache* cache() { return &cache_; }
@@ -106,6 +106,9 @@ class LateIndex final : public Engine {
   void Flush() override;
   absl::Status damage() const override { return base_->damage(); }
   absl::Status CheckFiles() const override { return base_->CheckFiles(); }
+  absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) override {
+    return base_->ScrubStep(bytes_max);
+  }
   void Retire() override { base_->Retire(); }
   absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,
                                     OnValue on_value) const override {

@@ -87,6 +87,13 @@ struct WriteOperation {
   std::string_view value;
 };
 
+// The result of Engine::ScrubStep.
+struct Scrubbed {
+  uint64_t bytes = 0;
+  // All files have been read. The next step begins a new pass.
+  bool ends_pass = true;
+};
+
 class Engine : public Reader {
  public:
   // Applies `operations` in order, all or none. They are durable after the next flush. Does nothing
@@ -110,6 +117,9 @@ class Engine : public Reader {
   virtual absl::Status damage() const = 0;
   // DataLoss if a file of the state is shorter than it should be. Checks all files.
   virtual absl::Status CheckFiles() const { return absl::OkStatus(); }
+  // Reads about `bytes_max` more bytes of the state's files. DataLoss if a file does not match its
+  // checksum. Threads: one at a time.
+  virtual absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) { return Scrubbed(); }
 
   // Called when another engine replaces this one. Ends background work; later flushes do nothing,
   // and the files may be deleted. Existing views and cursors can still be read.
@@ -126,7 +136,8 @@ class Engine : public Reader {
   virtual void DropKeysBelow(Family family, std::string_view bound) = 0;
   virtual void DropValuesBelow(Family family, std::string_view bound) = 0;
 
-  // Flushes, and copies the state to `directory`, which must not exist.
+  // Flushes, and copies the state to `directory`, which must not exist. Reads the whole copy, and
+  // returns DataLoss if it is damaged.
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
   // The size of the state on disk and in write buffers.

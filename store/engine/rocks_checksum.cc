@@ -16,14 +16,8 @@ class Generator final : public rocksdb::FileChecksumGenerator {
     checksum_ = base::Crc32c({data, bytes}, checksum_);
   }
   void Finalize() override {}
-  std::string GetChecksum() const override {
-    std::string big_endian;
-    for (int shift = 24; shift >= 0; shift -= 8) {
-      big_endian.push_back(static_cast<char>(checksum_ >> shift));
-    }
-    return big_endian;
-  }
-  const char* Name() const override { return "FileChecksumCrc32c"; }
+  std::string GetChecksum() const override { return EncodeFileChecksum(checksum_); }
+  const char* Name() const override { return kFileChecksumName; }
 
  private:
   uint32_t checksum_ = 0;
@@ -39,6 +33,14 @@ class Factory final : public rocksdb::FileChecksumGenFactory {
 };
 
 }  // namespace
+
+std::string EncodeFileChecksum(uint32_t crc32c) {
+  std::string big_endian;
+  for (int shift = 24; shift >= 0; shift -= 8) {
+    big_endian.push_back(static_cast<char>(crc32c >> shift));
+  }
+  return big_endian;
+}
 
 std::shared_ptr<rocksdb::FileChecksumGenFactory> NewFileChecksums() {
   return std::make_shared<Factory>();

@@ -7,11 +7,17 @@
 
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <string>
 
 #include "rocksdb/file_checksum.h"
 
 namespace store {
+
+// The name and the value that the MANIFEST has for a file.
+inline constexpr char kFileChecksumName[] = "FileChecksumCrc32c";
+std::string EncodeFileChecksum(uint32_t crc32c);
 
 std::shared_ptr<rocksdb::FileChecksumGenFactory> NewFileChecksums();
 

@@ -3,7 +3,6 @@
 #include "store/engine/rocks_engine.h"
 #include "base/log_values.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,7 +13,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/canary.h"
 #include "base/prefetch.h"
+#include "base/status.h"
 #include "glog/logging.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/compaction_filter.h"
@@ -30,6 +31,7 @@
 #include "rocksdb/utilities/table_properties_collectors.h"
 #include "rocksdb/write_buffer_manager.h"
 #include "store/engine/rocks_checksum.h"
+#include "store/engine/rocks_files.h"
 #include "store/engine/rocks_status.h"
 
 namespace store {
@@ -45,14 +47,6 @@ constexpr size_t kPrefetchedBytesMax = 512;
 
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ViewOf(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
-
-absl::Status StatusOf(const rocksdb::Status& status) {
-  if (status.ok()) return absl::OkStatus();
-  const std::string text = absl::StrCat("RocksDB: ", status.ToString());
-  if (IsDamage(status)) return absl::DataLossError(text);
-  if (status.IsNoSpace()) return absl::ResourceExhaustedError(text);
-  return absl::InternalError(text);
-}
 
 // Records damage that a write, a flush or background work has found. Threads: any.
 class DamageNote {
@@ -170,7 +164,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
                                            const std::shared_ptr<DropBounds>& bounds) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
-  table.block_size = 16 << 10;
+  table.block_size = options.block_bytes;
   // Changes are read by their revision only if they exist, so a filter would not help.
   if (family != Family::kRevision) table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Keep index and filter blocks within the cache limit. Otherwise memory use would grow with the
@@ -185,6 +179,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   rocksdb::ColumnFamilyOptions family_options;
   family_options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   family_options.write_buffer_size = options.family_write_buffer_bytes;
+  family_options.target_file_size_base = options.file_bytes;
   family_options.max_write_buffer_number = 4;
   family_options.level_compaction_dynamic_level_bytes = true;
   // With one compression for all levels, files of `revision` move down without being rewritten.
@@ -270,6 +265,9 @@ class RocksCursor final : public Cursor {
     // Scans to the end of a family (backups, checks) happen once. Their blocks would evict those
     // that are read often.
     read_options.fill_cache = !upper_bound_.empty();
+    // Otherwise a scan that cannot read the first block of a file skips the rest of that level,
+    // without an error (facebook/rocksdb#11782). Datum never calls DeleteRange.
+    read_options.ignore_range_deletions = !base::Planted("scan-swallows-damage");
     iterator_.reset(db->NewIterator(read_options, handle));
   }
 
@@ -314,7 +312,7 @@ class RocksEngine::Database {
                           &database->handles_, &db);
     database->db_.reset(db);
     if (!status.ok()) {
-      // The list of families never changes. So if the files have other families, they are damaged.
+      // CheckNotNewer has found no unknown family. So files that do not fit are damaged.
       const bool damage = IsDamage(status) || status.IsInvalidArgument();
       return absl::Status(
           damage ? absl::StatusCode::kDataLoss : StatusOf(status).code(),
@@ -339,6 +337,7 @@ class RocksEngine::Database {
   rocksdb::ColumnFamilyHandle* handle(Family family) const {
     return handles_[FamilyNumber(family)];
   }
+  FileScrub& scrub() { return scrub_; }
   DamageNote& note() const { return *note_; }
   DropBounds& bounds(Family family) { return *bounds_[FamilyNumber(family)]; }
 
@@ -389,6 +388,7 @@ class RocksEngine::Database {
   // The index is the family number. The default family is the last one.
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   std::array<std::shared_ptr<DropBounds>, kFamilyCount> bounds_;
+  FileScrub scrub_;
 };
 
 namespace {
@@ -424,7 +424,19 @@ RocksEngine::RocksEngine(std::shared_ptr<Database> database) : database_(std::mo
 
 RocksEngine::~RocksEngine() = default;
 
+absl::Status RocksEngine::CheckNotNewer(const std::string& directory) {
+  std::vector<std::string> names;
+  if (!rocksdb::DB::ListColumnFamilies({}, directory, &names).ok()) return absl::OkStatus();
+  std::erase(names, rocksdb::kDefaultColumnFamilyName);
+  for (size_t i = 0; i < kFamilyCount; ++i) std::erase(names, FamilyName(static_cast<Family>(i)));
+  if (names.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the state in ", directory,
+                                                    " has the unknown column family \"",
+                                                    names.front(), "\": a newer Datum wrote it"));
+}
+
 absl::StatusOr<std::unique_ptr<Engine>> RocksEngine::Open(const RocksOptions& options) {
+  RETURN_IF_ERROR(CheckNotNewer(options.directory));
   auto database = Database::Open(options);
   if (!database.ok()) return database.status();
   return std::unique_ptr<Engine>(new RocksEngine(*std::move(database)));
@@ -479,22 +491,10 @@ void RocksEngine::Flush() { database_->note().Take("a flush of the state", datab
 
 absl::Status RocksEngine::damage() const { return database_->note().damage(); }
 
-// Needed because RocksDB 7.8.3 may not notice a file that is truncated while it is open: a range
-// scan then ends early without an error.
-absl::Status RocksEngine::CheckFiles() const {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  database_->db()->GetLiveFilesMetaData(&files);
-  for (const rocksdb::LiveFileMetaData& file : files) {
-    const std::string path = file.db_path + file.name;
-    struct stat found = {};
-    // A missing file was probably deleted by a compaction after it was listed. If not, a read will
-    // find that.
-    if (stat(path.c_str(), &found) != 0) continue;
-    if (static_cast<uint64_t>(found.st_size) >= file.size) continue;
-    return absl::DataLossError(
-        absl::StrCat(path, " has ", found.st_size, " of its ", file.size, " bytes"));
-  }
-  return absl::OkStatus();
+absl::Status RocksEngine::CheckFiles() const { return CheckFileSizes(database_->db()); }
+
+absl::StatusOr<Scrubbed> RocksEngine::ScrubStep(uint64_t bytes_max) {
+  return database_->scrub().Step(database_->db(), bytes_max);
 }
 
 void RocksEngine::Retire() {
@@ -540,7 +540,8 @@ absl::Status RocksEngine::Checkpoint(const std::string& directory) {
     status = checkpoint->CreateCheckpoint(directory, UINT64_MAX);
     if (status.ok() || status.IsInvalidArgument()) break;
   }
-  return StatusOf(status);
+  if (!status.ok() || base::Planted("checkpoint-not-checked")) return StatusOf(status);
+  return CheckCheckpoint(directory);
 }
 
 uint64_t RocksEngine::PhysicalBytes() const {

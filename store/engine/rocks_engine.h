@@ -11,6 +11,8 @@
 //
 // Old records are removed by deleting whole files, and by a compaction filter that uses the bounds
 // of DropKeysBelow and DropValuesBelow.
+//
+// docs/rocksdb.md lists the known bugs of this version, and the guards against them.
 
 #pragma once
 
@@ -34,6 +36,9 @@ struct RocksOptions {
   size_t write_buffers_bytes = 256 << 20;
   // The limit for the write buffer of one family. Reaching it flushes all families.
   size_t family_write_buffer_bytes = 64 << 20;
+  // The size of a block, and of a file that a compaction writes.
+  size_t block_bytes = 16 << 10;
+  size_t file_bytes = 64 << 20;
   // From this size of datums on, WriteSorted makes a file itself and bypasses the write buffer.
   size_t ingested_bytes_min = 1 << 20;
   // RocksDB's own threads for flushes and compactions.
@@ -45,8 +50,12 @@ struct RocksOptions {
 class RocksEngine final : public Engine {
  public:
   // Errors: DataLoss if files are unreadable or missing; Internal if the directory cannot be used,
-  //         or is locked by another process. The message names the directory.
+  //         or is locked by another process; those of CheckNotNewer. The message names the
+  //         directory.
   static absl::StatusOr<std::unique_ptr<Engine>> Open(const RocksOptions& options);
+  // FailedPrecondition if the state has a column family that this build does not know. OK for a
+  // missing or damaged directory. Changes no file.
+  static absl::Status CheckNotNewer(const std::string& directory);
 
   // Does not flush. The log has everything that was not flushed.
   ~RocksEngine() override;
@@ -63,6 +72,7 @@ class RocksEngine final : public Engine {
   void DropValuesBelow(Family family, std::string_view bound) override;
   absl::Status damage() const override;
   absl::Status CheckFiles() const override;
+  absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) override;
   void Retire() override;
   absl::Status Checkpoint(const std::string& directory) override;
   uint64_t PhysicalBytes() const override;

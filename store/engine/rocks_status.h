@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include "absl/status/status.h"
 #include "rocksdb/status.h"
 
 namespace store {
@@ -12,5 +13,8 @@ namespace store {
 // copy exists. False for errors that may be gone at the next start: a full disk, missing
 // permissions, too many open files, a directory in use.
 bool IsDamage(const rocksdb::Status& status);
+
+// DataLoss for damage, ResourceExhausted for a full disk, Internal for other errors.
+absl::Status StatusOf(const rocksdb::Status& status);
 
 }  // namespace store

@@ -2,9 +2,12 @@
 
 #include "store/engine/snapshot_files.h"
 
+#include <map>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/crc32c.h"
 #include "base/status.h"
 
@@ -12,6 +15,8 @@ namespace store {
 namespace {
 
 constexpr size_t kReadBytes = 1 << 20;
+// It has a line "name length crc" for each file. It is not sent.
+constexpr char kRecordName[] = "checked";
 
 // True if `name` is a plain file name, without a path.
 bool IsPlainName(const std::string& name) {
@@ -32,6 +37,24 @@ absl::StatusOr<SnapshotFile> Describe(base::FileSystem* files, const std::string
   }
 }
 
+absl::Status ReadRecord(base::FileSystem* files, const std::string& directory,
+                        std::map<std::string, SnapshotFile>* recorded) {
+  const std::string path = absl::StrCat(directory, "/", kRecordName);
+  ASSIGN_OR_RETURN(const auto record, files->Open(path, false));
+  ASSIGN_OR_RETURN(const uint64_t size, record->Size());
+  ASSIGN_OR_RETURN(const std::string text, record->ReadAt(0, size));
+  for (const auto line : absl::StrSplit(text, '\n', absl::SkipEmpty())) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    SnapshotFile file{words[0]};
+    if (words.size() != 3 || !absl::SimpleAtoi(words[1], &file.length) ||
+        !absl::SimpleAtoi(words[2], &file.crc)) {
+      return absl::DataLossError(path + " has an invalid line");
+    }
+    (*recorded)[file.name] = file;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RemoveFiles(base::FileSystem* files, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(directory));
   for (const std::string& name : names) {
@@ -42,12 +65,26 @@ absl::Status RemoveFiles(base::FileSystem* files, const std::string& directory) 
 
 }  // namespace
 
+absl::Status RecordSnapshotFiles(base::FileSystem* files, const std::string& directory,
+                                 const std::vector<SnapshotFile>& checked) {
+  std::string text;
+  for (const SnapshotFile& file : checked) {
+    absl::StrAppend(&text, file.name, " ", file.length, " ", file.crc, "\n");
+  }
+  ASSIGN_OR_RETURN(const auto record, files->Open(absl::StrCat(directory, "/", kRecordName), true));
+  return record->WriteAt(0, text);
+}
+
 absl::StatusOr<std::vector<SnapshotFile>> ListSnapshotFiles(base::FileSystem* files,
                                                             const std::string& directory) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(directory));
+  ASSIGN_OR_RETURN(std::vector<std::string> names, files->List(directory));
+  std::map<std::string, SnapshotFile> recorded;
+  if (std::erase(names, kRecordName) > 0) RETURN_IF_ERROR(ReadRecord(files, directory, &recorded));
   std::vector<SnapshotFile> described;
   for (const std::string& name : names) {
-    ASSIGN_OR_RETURN(SnapshotFile file, Describe(files, directory, name));
+    const auto known = recorded.find(name);
+    ASSIGN_OR_RETURN(SnapshotFile file,
+                     known != recorded.end() ? known->second : Describe(files, directory, name));
     described.push_back(std::move(file));
   }
   return described;

@@ -27,7 +27,12 @@ struct SnapshotFile {
   uint32_t crc = 0;  // CRC-32C of the whole file
 };
 
-// Lists the files of a checkpoint, sorted by name. Reads all of them.
+// Records, in the checkpoint, the checksums of files that were found to be whole. A file that is
+// damaged later then does not match the manifest, and the receiver refuses it.
+absl::Status RecordSnapshotFiles(base::FileSystem* files, const std::string& directory,
+                                 const std::vector<SnapshotFile>& checked);
+
+// Lists the files of a checkpoint, sorted by name. Reads those that are not recorded.
 absl::StatusOr<std::vector<SnapshotFile>> ListSnapshotFiles(base::FileSystem* files,
                                                             const std::string& directory);
 

@@ -20,7 +20,10 @@ class RocksMeta final : public MetaStore {
 
   absl::StatusOr<MetaRecords> ReadAll() override {
     MetaRecords records;
-    const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(rocksdb::ReadOptions()));
+    rocksdb::ReadOptions options;
+    // Otherwise the scan can skip damaged files without an error (facebook/rocksdb#11782).
+    options.ignore_range_deletions = true;
+    const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options));
     for (at->SeekToFirst(); at->Valid(); at->Next()) {
       records[at->key().ToString()] = at->value().ToString();
     }

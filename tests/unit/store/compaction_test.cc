@@ -82,7 +82,8 @@ class CompactionTest : public ::testing::Test {
     return count;
   }
 
-  MemoryEngine engine_{std::make_shared<MemoryDisk>()};
+  const std::shared_ptr<MemoryDisk> disk_ = std::make_shared<MemoryDisk>();
+  MemoryEngine engine_{disk_};
   AppliedRecord numbers_;
   Compaction compaction_{&engine_, kNeverCompacted};
 };
@@ -169,6 +170,15 @@ TEST_F(CompactionTest, ASecondCompactionMayBeginBeforeTheFirstIsDone) {
   EXPECT_EQ(ValueAt("a", 9), "8");
   EXPECT_EQ(ValueAt("b", 9), "9");
   EXPECT_EQ(ValueAt("b", 13), "11");
+}
+
+TEST_F(CompactionTest, NothingIsDroppedIfTheFlushFails) {
+  Put("a", "a2");
+  Compact(Put("a", "a3"));
+  ASSERT_TRUE(compaction_.Step(10).value());
+  disk_->DamageWrites();
+  EXPECT_EQ(compaction_.Step(10).status().code(), absl::StatusCode::kDataLoss);
+  EXPECT_EQ(Records(Family::kRevision), 2);
 }
 
 TEST_F(CompactionTest, AMissingVersionIsDataLoss) {

@@ -9,10 +9,12 @@
 #include <thread>
 
 #include "gtest/gtest.h"
+#include "store/engine/rocks_offline.h"
 #include "store/engine/rocks_status.h"
 #include "store/log/file_meta.h"
 #include "store/log/rocks_meta.h"
 #include "store/log/twin_meta.h"
+#include "tests/unit/store/file_damage.h"
 
 namespace store {
 namespace {
@@ -295,6 +297,15 @@ TEST_F(RocksMetaTest, RecordsAreDurableWithoutAClose) {
   EXPECT_EQ((*after)->hard_state(), StateOf(7, raft::NodeId(3)));
   after->reset();
   std::filesystem::remove_all(copy);
+}
+
+TEST_F(RocksMetaTest, ADamagedFirstBlockOfALaterFileIsReported) {
+  // Each open writes the record before it into a file.
+  for (const char* name : {"a", "b", "c"}) OpenRocksMeta(directory_).value()->PutDurably(name, "v");
+  MoveFilesDown(directory_);
+  ASSERT_TRUE(FlipBit(FilesNamed(directory_, ".sst").at(1), 5));
+  const absl::Status read = OpenRocksMeta(directory_).value()->ReadAll().status();
+  EXPECT_TRUE(absl::IsDataLoss(read)) << read;
 }
 
 TEST(RocksStatusTest, TemporaryErrorsAreNotDamage) {

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// forwarding_engine.h: engines for tests that pass all calls on to another engine.
+
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "store/engine/engine.h"
+
+namespace store {
+
+// Tests override single functions.
+class ForwardingEngine : public Engine {
+ public:
+  explicit ForwardingEngine(std::unique_ptr<Engine> engine) : engine_(std::move(engine)) {}
+
+  absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
+    return engine_->Get(family, key, on_value);
+  }
+  std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
+    return engine_->NewCursor(family, upper_bound);
+  }
+  void Write(std::span<const WriteOperation> operations) override { engine_->Write(operations); }
+  std::shared_ptr<const Reader> NewView() const override { return engine_->NewView(); }
+  void Flush() override { engine_->Flush(); }
+  absl::Status damage() const override { return engine_->damage(); }
+  absl::Status CheckFiles() const override { return engine_->CheckFiles(); }
+  absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) override {
+    return engine_->ScrubStep(bytes_max);
+  }
+  void Retire() override { engine_->Retire(); }
+  absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,
+                                    OnValue on_value) const override {
+    return engine_->GetPersisted(family, key, on_value);
+  }
+  void DropKeysBelow(Family family, std::string_view bound) override {
+    engine_->DropKeysBelow(family, bound);
+  }
+  void DropValuesBelow(Family family, std::string_view bound) override {
+    engine_->DropValuesBelow(family, bound);
+  }
+  absl::Status Checkpoint(const std::string& to) override { return engine_->Checkpoint(to); }
+  uint64_t PhysicalBytes() const override { return engine_->PhysicalBytes(); }
+  uint64_t EstimateRecords(Family family) const override {
+    return engine_->EstimateRecords(family);
+  }
+  uint64_t EstimateBytes(Family family, std::string_view begin,
+                         std::string_view end) const override {
+    return engine_->EstimateBytes(family, begin, end);
+  }
+
+ protected:
+  Engine& inner() { return *engine_; }
+
+ private:
+  const std::unique_ptr<Engine> engine_;
+};
+
+// Calls a function before each read, also of a view. The function can do what another thread might
+// do at this moment.
+class InterruptedEngine final : public ForwardingEngine {
+ public:
+  InterruptedEngine(std::unique_ptr<Engine> engine, std::function<void()> interrupt)
+      : ForwardingEngine(std::move(engine)), interrupt_(std::move(interrupt)) {}
+
+  absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
+    interrupt_();
+    return ForwardingEngine::Get(family, key, on_value);
+  }
+  std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
+    interrupt_();
+    return ForwardingEngine::NewCursor(family, upper_bound);
+  }
+  void WriteSorted(std::span<const WriteOperation> operations) override {
+    inner().WriteSorted(operations);
+  }
+  std::shared_ptr<const Reader> NewView() const override {
+    return std::make_shared<InterruptedView>(ForwardingEngine::NewView(), interrupt_);
+  }
+
+ private:
+  class InterruptedView final : public Reader {
+   public:
+    InterruptedView(std::shared_ptr<const Reader> view, std::function<void()> interrupt)
+        : view_(std::move(view)), interrupt_(std::move(interrupt)) {}
+
+    absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
+      interrupt_();
+      return view_->Get(family, key, on_value);
+    }
+    std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
+      interrupt_();
+      return view_->NewCursor(family, upper_bound);
+    }
+
+   private:
+    const std::shared_ptr<const Reader> view_;
+    const std::function<void()> interrupt_;
+  };
+
+  const std::function<void()> interrupt_;
+};
+
+}  // namespace store
