@@ -42,6 +42,7 @@ ServerMetrics::Parts App::MetricsParts() const {
                 const bool is_open = authenticator_.knows_rights() && !state_.auth_enabled();
                 return is_open ? upkeep_.prefixes() : std::vector<store::PrefixSize>();
               },
+          .scrub = [this] { return upkeep_.scrub_counts(); },
           .health = &probes_,
           .certificate_expiry = [this] { return tls_.FirstExpiry(); },
           .leases =

@@ -82,6 +82,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost data, and has not got it from other members yet."
+      - alert: DatumDamageFound
+        expr: increase(datum_scrub_damages_total{job="datum"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged file. Check its disk."
       - alert: DatumMemoryNearlyUsed
         expr: datum_memory_used_bytes{job="datum"} / datum_memory_limit_bytes{job="datum"} > 0.9
         for: 10m

@@ -102,6 +102,9 @@ struct Config {
   // The maximum rate at which a snapshot is sent to another member, in bytes per second. 0: no
   // limit.
   uint64_t snapshot_rate_bytes = 128 << 20;
+  // The rate of the scrub in bytes per second (0: off), and its pause between two passes.
+  uint64_t scrub_rate_bytes = 4 << 20;
+  base::Duration scrub_pause = std::chrono::hours(1);
   // The NOSPACE alarm is raised when less disk space than this is free.
   uint64_t min_free_bytes = 256 << 20;
   uint64_t datum_cache_bytes = 400 << 20;

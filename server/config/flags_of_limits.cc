@@ -95,6 +95,13 @@ std::vector<Flag> MemoryFlags() {
        "The maximum rate, in bytes per second, at which a snapshot is sent to another member. 0 "
        "means no limit.",
        SetNumber(&Config::snapshot_rate_bytes)},
+      {"scrub-rate-bytes", kGroup, "bytes", "4194304",
+       "The rate, in bytes per second, at which the state's files are read in the background and "
+       "compared with their checksums. 0 turns this scrub off.",
+       SetNumber(&Config::scrub_rate_bytes)},
+      {"scrub-pause", kGroup, "duration", "1h",
+       "The pause between two passes of the scrub. The first pass begins at the start.",
+       SetDuration(&Config::scrub_pause)},
       {"min-free-bytes", kGroup, "bytes", "268435456",
        "With less free disk space than this, the NOSPACE alarm is raised and puts are refused "
        "until there is space again. On a small disk the limit is a twentieth of the disk, if that "

@@ -41,7 +41,8 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
       compactions_(compactions),
       alarm_(alarm),
       auto_compaction_(
-          *ParseAutoCompaction(config.auto_compaction_mode, config.auto_compaction_retention)) {}
+          *ParseAutoCompaction(config.auto_compaction_mode, config.auto_compaction_retention)),
+      scrub_({config.scrub_rate_bytes, config.scrub_pause}, storage->machine.get()) {}
 
 base::Duration Upkeep::Once(base::TimePoint now) {
   PrepareSegment(storage_);
@@ -55,13 +56,14 @@ base::Duration Upkeep::Once(base::TimePoint now) {
   bool counting = true;
   for (int i = 0; counting && i < kCountSteps; ++i) counting = storage_->machine->CountStep();
   storage_->machine->FlushIfDue(now);
+  const bool scrubbing = scrub_.Step(now);
   if (now >= look_due_) {
     look_due_ = now + kLookInterval;
     ReleaseLog();
     storage_->machine->CheckFiles().IgnoreError();  // damage makes the state count as lost
     if (state_is_current_) CompactIfDue(now);
   }
-  return counting || (more.ok() && *more) ? base::Duration::zero() : kPause;
+  return counting || scrubbing || (more.ok() && *more) ? base::Duration::zero() : kPause;
 }
 
 base::Duration Upkeep::CheckSpace(base::TimePoint now) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // upkeep.h: regular work in the background: compaction, flushes, preparing the next log segment,
-// releasing old log segments, and checking the free space.
+// releasing old log segments, the scrub, and checking the free space.
 //
 // Threads: one, which may wait for the disk.
 
@@ -18,6 +18,7 @@
 #include "server/disk/no_space_alarm.h"
 #include "server/disk/storage.h"
 #include "server/replica/compaction_waiters.h"
+#include "store/scrub.h"
 
 namespace server {
 
@@ -36,6 +37,8 @@ class Upkeep {
   void MeasurePrefixes();
   // The result of the last MeasurePrefixes. Threads: any.
   std::vector<store::PrefixSize> prefixes() const;
+  // Threads: any.
+  store::ScrubCounts scrub_counts() const { return scrub_.counts(); }
 
   // Does one round of work. Returns the pause before the next round.
   base::Duration Once(base::TimePoint now);
@@ -54,6 +57,7 @@ class Upkeep {
   CompactionWaiters* const compactions_;
   NoSpaceAlarm* const alarm_;
   AutoCompaction auto_compaction_;
+  store::Scrub scrub_;
   std::atomic<bool> state_is_current_{false};
   base::TimePoint look_due_;
   mutable std::mutex mutex_;

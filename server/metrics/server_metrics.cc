@@ -69,6 +69,7 @@ MetricsPage ServerMetrics::Page() const {
   node_.WriteTo(&page);
   WriteState(&page);
   WriteCache(&page);
+  WriteScrub(&page);
   WriteWatches(&page);
   WritePeers(&page);
   received_snapshots_.WriteTo(&page);
@@ -191,6 +192,17 @@ void ServerMetrics::WriteCache(MetricsPage* page) const {
       .Add(static_cast<double>(uses.hits));
   page->Counter("datum_cache_misses_total", "Lookups of gets and puts that were not in the cache.")
       .Add(static_cast<double>(uses.misses));
+}
+
+void ServerMetrics::WriteScrub(MetricsPage* page) const {
+  const store::ScrubCounts counts = parts_.scrub ? parts_.scrub() : store::ScrubCounts();
+  page->Counter("datum_scrub_bytes_total", "Bytes of the state's files that the scrub has checked.")
+      .Add(static_cast<double>(counts.bytes));
+  page->Counter("datum_scrub_damages_total", "How often the scrub has found a damaged file.")
+      .Add(static_cast<double>(counts.damages));
+  page->Gauge("datum_scrub_last_pass_seconds",
+              "When the scrub last finished checking all files, in Unix time. 0 before that.")
+      .Add(static_cast<double>(counts.last_pass_ms) / 1000);
 }
 
 void ServerMetrics::WriteWatches(MetricsPage* page) const {

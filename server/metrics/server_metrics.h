@@ -33,6 +33,7 @@
 #include "server/replica/replica.h"
 #include "store/applied_record.h"
 #include "store/kv_machine.h"
+#include "store/scrub.h"
 #include "store/watch/watch_hub.h"
 
 namespace server {
@@ -67,6 +68,7 @@ class ServerMetrics {
     std::function<std::vector<Memory>()> memories;
     std::function<std::vector<Connections>()> connections;
     std::function<std::vector<store::PrefixSize>()> prefixes;
+    std::function<store::ScrubCounts()> scrub;
     const HealthHandlers* health = nullptr;
     // When the first of the server's certificates expires, in Unix time. Empty without TLS.
     std::function<std::optional<int64_t>()> certificate_expiry;
@@ -105,6 +107,7 @@ class ServerMetrics {
   void WriteNode(MetricsPage* page) const;
   void WriteState(MetricsPage* page) const;
   void WriteCache(MetricsPage* page) const;
+  void WriteScrub(MetricsPage* page) const;
   void WriteWatches(MetricsPage* page) const;
   void WritePeers(MetricsPage* page) const;
   void WriteHealth(MetricsPage* page) const;

@@ -139,3 +139,20 @@ tests:
         exp_alerts:
           - exp_labels: {job: datum, instance: n1, severity: warning}
             exp_annotations: {summary: "n1 will soon refuse new connections. Raise LimitNOFILE."}
+
+  # The scrub of one member finds damage once. The alert outlasts the repair, and then ends.
+  - interval: 1m
+    input_series:
+      - series: datum_scrub_damages_total{job="datum", instance="n1"}
+        values: 0x10 1x80
+      - series: datum_scrub_damages_total{job="datum", instance="n2"}
+        values: 0x90
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: DatumDamageFound
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, severity: warning}
+            exp_annotations: {summary: "n1 has found a damaged file. Check its disk."}
+      - eval_time: 80m
+        alertname: DatumDamageFound
+        exp_alerts: []
