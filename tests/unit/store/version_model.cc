@@ -59,7 +59,26 @@ const google::protobuf::RepeatedPtrField<RequestOp>& Branch(const TxnRequest& tx
   return succeeded ? txn.success() : txn.failure();
 }
 
+template <typename Response>
+std::string StripTerm(const std::string& bytes, uint64_t term) {
+  Response response;
+  if (!response.ParseFromString(bytes) || response.header().raft_term() != term) return "invalid";
+  response.mutable_header()->clear_raft_term();
+  return response.SerializeAsString();
+}
+
 }  // namespace
+
+std::string WithoutTerm(const etcdserverpb::InternalRaftRequest& request,
+                        const std::string& response, uint64_t term) {
+  if (request.has_put()) return StripTerm<etcdserverpb::PutResponse>(response, term);
+  if (request.has_delete_range())
+    return StripTerm<etcdserverpb::DeleteRangeResponse>(response, term);
+  if (request.has_txn()) return StripTerm<etcdserverpb::TxnResponse>(response, term);
+  if (request.has_compaction()) return StripTerm<etcdserverpb::CompactionResponse>(response, term);
+  if (request.has_lease_grant()) return StripTerm<etcdserverpb::LeaseGrantResponse>(response, term);
+  return StripTerm<etcdserverpb::LeaseRevokeResponse>(response, term);
+}
 
 const mvccpb::KeyValue* VersionModel::Find(const std::string& key, int64_t revision) const {
   const auto at = versions_.find(key);
@@ -102,6 +121,7 @@ void VersionModel::Put(const etcdserverpb::PutRequest& put, etcdserverpb::PutRes
   version.kv.set_value(put.ignore_value() ? prior->value() : put.value());
   version.kv.set_lease(put.ignore_lease() ? prior->lease() : put.lease());
   versions_[put.key()].push_back(version);
+  changes_.push_back(version.kv);
   response->mutable_header()->set_revision(Now());
 }
 
@@ -114,7 +134,9 @@ void VersionModel::Delete(const std::string& key, const std::string& range_end, 
     Version version;
     version.deleted = true;
     version.kv.set_mod_revision(Now());
+    version.kv.set_key(kv.key());
     versions_[kv.key()].push_back(version);
+    changes_.push_back(version.kv);
   }
   response->mutable_header()->set_revision(Now());
 }

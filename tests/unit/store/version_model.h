@@ -27,6 +27,8 @@ class VersionModel {
   std::vector<mvccpb::KeyValue> Range(const std::string& key, const std::string& range_end,
                                       int64_t revision) const;
 
+  // All changes in order, also compacted ones. A delete has only the key and the revision.
+  const std::vector<mvccpb::KeyValue>& changes() const { return changes_; }
   int64_t revision() const { return revision_; }
   int64_t compact_revision() const { return compact_revision_; }
   int64_t live_bytes() const;
@@ -55,10 +57,16 @@ class VersionModel {
   void EndWrite();
 
   std::map<std::string, std::vector<Version>> versions_;
+  std::vector<mvccpb::KeyValue> changes_;
   std::set<int64_t> leases_;
   int64_t revision_ = 1;
   int64_t compact_revision_ = -1;
   bool changed_ = false;
 };
+
+// A response of KvMachine in the form of VersionModel::Apply. If it is invalid or has another term,
+// the result equals no response.
+std::string WithoutTerm(const etcdserverpb::InternalRaftRequest& request,
+                        const std::string& response, uint64_t term);
 
 }  // namespace store

@@ -16,60 +16,29 @@
 #include "store/engine/rocks_engine.h"
 #include "store/errors.h"
 #include "store/kv_machine.h"
+#include "tests/unit/store/forwarding_engine.h"
+#include "tests/unit/store/random_requests.h"
 #include "tests/unit/store/version_model.h"
 
 namespace store {
 namespace {
 
-using etcdserverpb::Compare;
 using etcdserverpb::InternalRaftRequest;
-using etcdserverpb::TxnRequest;
 
-constexpr int kKeys = 12;
 const std::string kZero(1, '\0');
 
 // An engine that also flushes by itself, as RocksDB does when its buffers are full.
-class RestlessEngine final : public Engine {
+class RestlessEngine final : public ForwardingEngine {
  public:
   RestlessEngine(std::unique_ptr<Engine> engine, uint64_t seed)
-      : engine_(std::move(engine)), random_(seed) {}
+      : ForwardingEngine(std::move(engine)), random_(seed) {}
 
   void Write(std::span<const WriteOperation> operations) override {
-    engine_->Write(operations);
-    if (random_.Chance(0.1)) engine_->Flush();
-  }
-  absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
-    return engine_->Get(family, key, on_value);
-  }
-  std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
-    return engine_->NewCursor(family, upper_bound);
-  }
-  std::shared_ptr<const Reader> NewView() const override { return engine_->NewView(); }
-  void Flush() override { engine_->Flush(); }
-  absl::Status damage() const override { return engine_->damage(); }
-  void Retire() override { engine_->Retire(); }
-  absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,
-                                    OnValue on_value) const override {
-    return engine_->GetPersisted(family, key, on_value);
-  }
-  void DropKeysBelow(Family family, std::string_view bound) override {
-    engine_->DropKeysBelow(family, bound);
-  }
-  void DropValuesBelow(Family family, std::string_view bound) override {
-    engine_->DropValuesBelow(family, bound);
-  }
-  absl::Status Checkpoint(const std::string& to) override { return engine_->Checkpoint(to); }
-  uint64_t PhysicalBytes() const override { return engine_->PhysicalBytes(); }
-  uint64_t EstimateRecords(Family family) const override {
-    return engine_->EstimateRecords(family);
-  }
-  uint64_t EstimateBytes(Family family, std::string_view begin,
-                         std::string_view end) const override {
-    return engine_->EstimateBytes(family, begin, end);
+    ForwardingEngine::Write(operations);
+    if (random_.Chance(0.1)) Flush();
   }
 
  private:
-  const std::unique_ptr<Engine> engine_;
   base::Random random_;
 };
 
@@ -165,8 +134,8 @@ class RandomHistory {
       auto entry = std::make_shared<raft::Entry>();
       entry->index = raft::Index(log_.size() + 1);
       entry->term = raft::Term(3);
-      InternalRaftRequest request = only_puts ? InternalRaftRequest() : RandomRequest();
-      if (only_puts) request.mutable_put()->set_key(RandomKey());
+      InternalRaftRequest request = only_puts ? InternalRaftRequest() : requests_.Next();
+      if (only_puts) request.mutable_put()->set_key(requests_.Key());
       entry->command = request.SerializeAsString();
       log_.push_back(entry);
       refusals_.emplace_back();
@@ -188,7 +157,7 @@ class RandomHistory {
       EXPECT_EQ(std::string(results[i].status.message()), refusals_[at])
           << request.ShortDebugString();
       if (!results[i].status.ok()) continue;
-      EXPECT_EQ(WithoutTerm(request, results[i].response), answers_[at])
+      EXPECT_EQ(WithoutTerm(request, results[i].response, 3), answers_[at])
           << request.ShortDebugString();
     }
     uint64_t& hash = hashes_[items.back().entry->index.value() - 1];
@@ -196,24 +165,6 @@ class RandomHistory {
       EXPECT_EQ(machine_->state_hash(), hash) << "a replay must lead to the same state";
     }
     hash = machine_->state_hash();
-  }
-
-  template <typename Response>
-  static std::string StripTerm(const std::string& bytes) {
-    Response response;
-    EXPECT_TRUE(response.ParseFromString(bytes));
-    EXPECT_EQ(response.header().raft_term(), 3u);
-    response.mutable_header()->clear_raft_term();
-    return response.SerializeAsString();
-  }
-
-  static std::string WithoutTerm(const InternalRaftRequest& request, const std::string& bytes) {
-    if (request.has_put()) return StripTerm<etcdserverpb::PutResponse>(bytes);
-    if (request.has_delete_range()) return StripTerm<etcdserverpb::DeleteRangeResponse>(bytes);
-    if (request.has_txn()) return StripTerm<etcdserverpb::TxnResponse>(bytes);
-    if (request.has_compaction()) return StripTerm<etcdserverpb::CompactionResponse>(bytes);
-    if (request.has_lease_grant()) return StripTerm<etcdserverpb::LeaseGrantResponse>(bytes);
-    return StripTerm<etcdserverpb::LeaseRevokeResponse>(bytes);
   }
 
   void CrashAndReplay() {
@@ -249,7 +200,7 @@ class RandomHistory {
       CheckRange("a", kZero, at);
     }
     CheckRange("a", kZero, oldest);
-    CheckRange(RandomKey(), "", oldest + random_.Below(model_.revision() - oldest + 1));
+    CheckRange(requests_.Key(), "", oldest + random_.Below(model_.revision() - oldest + 1));
     CheckRefused(model_.revision() + 1, Error::kFutureRevision);
     if (oldest > 1) CheckRefused(oldest - 1, Error::kCompacted);
   }
@@ -292,121 +243,10 @@ class RandomHistory {
     EXPECT_EQ(ErrorOf(machine_->Range(request, 3, &response)), error);
   }
 
-  std::string RandomKey() { return std::string(1, static_cast<char>('a' + random_.Below(kKeys))); }
-
-  int64_t RandomLease() { return random_.Chance(0.6) ? 0 : 1 + random_.Below(5); }
-
-  InternalRaftRequest RandomRequest() {
-    InternalRaftRequest request;
-    const uint64_t what = random_.Below(100);
-    if (what < 45) {
-      *request.mutable_put() = RandomPut(RandomKey());
-    } else if (what < 57) {
-      FillDelete(request.mutable_delete_range(), random_.Chance(0.2));
-    } else if (what < 85) {
-      std::set<std::string> written;
-      *request.mutable_txn() = RandomTxn(2, &written);
-    } else if (what < 92) {
-      request.mutable_compaction()->set_revision(
-          std::max<int64_t>(0, model_.revision() + 1 - static_cast<int64_t>(random_.Below(25))));
-    } else if (what < 97) {
-      request.mutable_lease_grant()->set_id(1 + random_.Below(5));
-      request.mutable_lease_grant()->set_ttl(10);
-    } else {
-      request.mutable_lease_revoke()->set_id(1 + random_.Below(5));
-    }
-    return request;
-  }
-
-  etcdserverpb::PutRequest RandomPut(const std::string& key) {
-    etcdserverpb::PutRequest put;
-    put.set_key(key);
-    put.set_prev_kv(random_.Chance(0.3));
-    put.set_ignore_value(random_.Chance(0.1));
-    put.set_ignore_lease(random_.Chance(0.1));
-    if (!put.ignore_value()) put.set_value(std::string(random_.Below(9), 'v') + key);
-    if (!put.ignore_lease()) put.set_lease(RandomLease());
-    return put;
-  }
-
-  void FillDelete(etcdserverpb::DeleteRangeRequest* request, bool wide) {
-    request->set_key(RandomKey());
-    if (wide) request->set_range_end(random_.Chance(0.1) ? kZero : RandomKey());
-    request->set_prev_kv(random_.Chance(0.3));
-  }
-
-  TxnRequest RandomTxn(int depth, std::set<std::string>* written) {
-    TxnRequest txn;
-    for (uint64_t i = random_.Below(3); i > 0; --i) *txn.add_compare() = RandomCompare();
-    std::set<std::string> otherwise = *written;
-    FillBranch(txn.mutable_success(), depth, written);
-    FillBranch(txn.mutable_failure(), depth, &otherwise);
-    written->insert(otherwise.begin(), otherwise.end());
-    return txn;
-  }
-
-  Compare RandomCompare() {
-    Compare compare;
-    compare.set_key(RandomKey());
-    if (random_.Chance(0.3)) compare.set_range_end(random_.Chance(0.3) ? kZero : RandomKey());
-    compare.set_result(static_cast<Compare::CompareResult>(random_.Below(4)));
-    compare.set_target(static_cast<Compare::CompareTarget>(random_.Below(5)));
-    const auto near = static_cast<int64_t>(random_.Below(4));
-    switch (compare.target()) {
-      case Compare::VERSION:
-        compare.set_version(near);
-        break;
-      case Compare::CREATE:
-        compare.set_create_revision(near == 0 ? 0 : model_.revision() - 5 * near);
-        break;
-      case Compare::MOD:
-        compare.set_mod_revision(near == 0 ? 0 : model_.revision() - 2 * near);
-        break;
-      case Compare::VALUE:
-        compare.set_value(std::string(near, 'v') + compare.key());
-        break;
-      default:
-        compare.set_lease(near);
-    }
-    return compare;
-  }
-
-  // The API forbids to put a key twice on one path, or to put it after it was deleted by name. But
-  // a key that was put may be deleted, and a delete of a range without an end is allowed anywhere.
-  void FillBranch(google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>* operations,
-                  int depth, std::set<std::string>* written) {
-    for (uint64_t i = random_.Below(4); i > 0; --i) {
-      const uint64_t what = random_.Below(10);
-      if (what < 3) {
-        auto* range = operations->Add()->mutable_request_range();
-        range->set_key(RandomKey());
-        if (random_.Chance(0.6)) range->set_range_end(kZero);
-        if (random_.Chance(0.4)) {
-          range->set_revision(model_.revision() + 1 - static_cast<int64_t>(random_.Below(12)));
-        }
-      } else if (what < 9 || depth == 0) {
-        const std::string key = RandomKey();
-        if (what >= 7) {
-          auto* request = operations->Add()->mutable_request_delete_range();
-          request->set_key(key);
-          request->set_prev_kv(random_.Chance(0.3));
-          if (random_.Chance(0.3)) {
-            request->set_range_end(kZero);
-          } else {
-            written->insert(key);
-          }
-        } else if (written->insert(key).second) {
-          *operations->Add()->mutable_request_put() = RandomPut(key);
-        }
-      } else {
-        *operations->Add()->mutable_request_txn() = RandomTxn(depth - 1, written);
-      }
-    }
-  }
-
   base::Random random_;
   Ground* const ground_;
   VersionModel model_;
+  RandomRequests requests_{&random_, &model_, {}};
   std::unique_ptr<KvMachine> machine_;
   std::vector<raft::EntryRef> log_;
   std::vector<std::string> answers_;

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs seeds of StateScenario. For a longer run, or for one seed:
+//
+//   ./bazelw run //tests/unit/store:state_model_test -- --first_seed=100 --seeds=1000
+
+#include <unistd.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "base/canary.h"
+#include "glog/logging.h"
+#include "gtest/gtest.h"
+#include "tests/unit/store/state_scenario.h"
+
+namespace store {
+namespace {
+
+constexpr int kSteps = 400;
+
+uint64_t first_seed = 1;
+uint64_t seeds = 9;
+
+absl::Status RunSeed(uint64_t seed, Happened* happened) {
+  const std::string directory = absl::StrCat(testing::TempDir(), "/state-model-", getpid());
+  return StateScenario(seed, directory, happened).Run(kSteps);
+}
+
+#ifdef DATUM_CANARIES
+
+class PlantedTest : public testing::TestWithParam<const char*> {};
+
+TEST_P(PlantedTest, IsFound) {
+  constexpr uint64_t kSeedsMax = 300;
+  base::PlantedCanary() = GetParam();
+  Happened happened;
+  absl::Status status;
+  uint64_t seed = first_seed;
+  while (status.ok() && seed < first_seed + kSeedsMax) status = RunSeed(seed++, &happened);
+  base::PlantedCanary().clear();
+  ASSERT_FALSE(status.ok()) << GetParam() << " is not found in " << kSeedsMax << " seeds";
+  std::puts(absl::StrCat(GetParam(), ": found by seed ", seed - 1, ": ", status.message()).c_str());
+}
+
+INSTANTIATE_TEST_SUITE_P(State, PlantedTest,
+                         testing::Values("history-from-last-batch", "scan-swallows-damage",
+                                         "checkpoint-not-checked"));
+
+#else
+
+TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
+  Happened happened;
+  for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {
+    // Printed first, because a failed check of RocksDB ends the process.
+    std::fprintf(stderr, "seed %s\n", absl::StrCat(seed).c_str());
+    const absl::Status status = RunSeed(seed, &happened);
+    ASSERT_TRUE(status.ok()) << "seed " << seed << ", " << status.message();
+  }
+  std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
+  if (seeds < 9) return;
+  for (const char* what : {"backup", "clean restart", "compaction", "crash", "damage reported",
+                           "interruption", "limit", "snapshot"}) {
+    EXPECT_GT(happened[what], 0) << what;
+  }
+}
+
+#endif
+
+bool TakeNumber(absl::string_view argument, absl::string_view flag, uint64_t* number) {
+  return absl::ConsumePrefix(&argument, flag) && absl::SimpleAtoi(argument, number);
+}
+
+}  // namespace
+}  // namespace store
+
+int main(int argc, char** argv) {
+  testing::InitGoogleTest(&argc, argv);
+  // Each reported damage would be logged.
+  FLAGS_minloglevel = google::GLOG_FATAL;
+  for (int i = 1; i < argc; ++i) {
+    if (store::TakeNumber(argv[i], "--first_seed=", &store::first_seed)) continue;
+    if (store::TakeNumber(argv[i], "--seeds=", &store::seeds)) continue;
+    std::fprintf(stderr, "usage: %s [--first_seed=N] [--seeds=N]\n", argv[0]);
+    return 2;
+  }
+  return RUN_ALL_TESTS();
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// state_scenario.h: one random life of a KvMachine on RocksDB with tiny buffers, blocks and files.
+//
+// It mixes requests, reads, background work, snapshots, backups, restarts and flipped bits. It has
+// one thread. But at any read of the engine, it may do the work of the server's other threads.
+//
+// Each answer must equal that of VersionModel. The only exception is damage, and only if a bit of
+// this state was flipped and the state then counts as lost.
+//
+// The seed decides the steps. RocksDB's threads decide when files are merged, so a seed may need
+// several runs to fail again.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "base/random.h"
+#include "store/kv_machine.h"
+#include "tests/unit/store/model_reads.h"
+#include "tests/unit/store/random_requests.h"
+#include "tests/unit/store/version_model.h"
+
+namespace store {
+
+// How often each thing has happened.
+using Happened = std::map<std::string, int>;
+
+class StateScenario {
+ public:
+  // Creates `directory`, and removes it in the end. `happened` must outlive this.
+  StateScenario(uint64_t seed, std::string directory, Happened* happened);
+  ~StateScenario();
+
+  // The error says what went wrong in which step.
+  absl::Status Run(int steps);
+
+ private:
+  // The thread of the server whose work is being done.
+  enum class Thread { kNone, kApply, kRead, kUpkeep };
+
+  struct Logged {
+    raft::EntryRef entry;
+    etcdserverpb::InternalRaftRequest request;
+    // Nothing if the model does not know this kind of request. Only the refusal is compared then.
+    std::optional<std::string> answer;
+    std::string refusal;
+    // The state hash after this entry. 0 until it was the last one of a batch.
+    uint64_t state_hash = 0;
+  };
+
+  absl::Status Step();
+  // Does `work`, during which the other threads may interrupt.
+  absl::Status On(Thread thread, absl::FunctionRef<absl::Status()> work);
+  void Interrupt(double probability);
+  // OK if `result` and that of the interruptions are OK, or are damage that may be reported.
+  absl::Status Judge(const absl::Status& result);
+
+  void Append(const etcdserverpb::InternalRaftRequest& request);
+  void AppendCompaction(int64_t revision);
+  void AppendReadOfOldest();
+  absl::Status Write();
+  absl::Status SetLimit();
+  // Applies the entries that the machine lacks, in random batches.
+  absl::Status CatchUp();
+  absl::Status Upkeep();
+  absl::Status FinishCompaction();
+  // No entry is applied between a compaction and the end of its background work.
+  absl::Status CompactWhileIdle();
+  ModelReads Reads();
+  absl::Status Read();
+  absl::Status CheckHash();
+
+  void FlipRandomBit();
+  absl::StatusOr<std::unique_ptr<Engine>> OpenEngine(const std::string& directory);
+  absl::Status Restart();
+  // Makes a checkpoint, copies it like a snapshot, and continues with the copy.
+  absl::Status MoveToSnapshot();
+  // Continues with the last snapshot, as if another member had sent it.
+  absl::Status Repair();
+  absl::Status Install(const std::string& directory);
+  std::string NewStatePath() { return root_ + "/state-" + std::to_string(++states_); }
+
+  base::Random random_;
+  const std::string root_;
+  Happened& happened_;
+  const bool flips_bits_;
+  VersionModel model_;
+  const RandomRequests::Sizes sizes_;
+  RandomRequests requests_;
+  std::vector<Logged> log_;
+  // HashKV by revision.
+  std::map<int64_t, uint32_t> kv_hashes_;
+
+  int states_ = 0;
+  std::string state_;
+  // A bit in state_ was flipped.
+  bool flipped_ = false;
+  Thread running_ = Thread::kNone;
+  // The first error of an interruption since the last Judge.
+  absl::Status interrupted_;
+  std::unique_ptr<KvMachine> machine_;
+};
+
+}  // namespace store
