@@ -137,6 +137,9 @@ void ServerMetrics::WriteState(MetricsPage* page) const {
   MetricsPage::Metric revision =
       page->Gauge("etcd_debugging_mvcc_current_revision", "The revision of the store.");
   if (state != nullptr) revision.Add(static_cast<double>(state->revision()));
+  MetricsPage::Metric format = page->Gauge(
+      "datum_cluster_format", "The format of the cluster. `datumctl cluster upgrade` raises it.");
+  if (parts_.machine != nullptr) format.Add(parts_.machine->format());
   MetricsPage::Metric auth =
       page->Gauge("etcd_debugging_auth_revision",
                   "How often users, roles or authentication have changed, plus 1.");

@@ -16,6 +16,7 @@
 #include "base/canary.h"
 #include "base/prefetch.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "glog/logging.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/compaction_filter.h"
@@ -430,9 +431,8 @@ absl::Status RocksEngine::CheckNotNewer(const std::string& directory) {
   std::erase(names, rocksdb::kDefaultColumnFamilyName);
   for (size_t i = 0; i < kFamilyCount; ++i) std::erase(names, FamilyName(static_cast<Family>(i)));
   if (names.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("the state in ", directory,
-                                                    " has the unknown column family \"",
-                                                    names.front(), "\": a newer Datum wrote it"));
+  return base::NewerDataError(absl::StrCat(
+      "the state in ", directory, " has the unknown column family ", base::Quoted(names.front())));
 }
 
 absl::StatusOr<std::unique_ptr<Engine>> RocksEngine::Open(const RocksOptions& options) {

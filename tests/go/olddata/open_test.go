@@ -105,6 +105,9 @@ func (o *opened) goOn() {
 	}
 	o.compare("after the first start")
 	o.write("before the raise")
+	// A backup compares the records of the state with each other, the old ones too.
+	_, err := o.build.Run(o.user, o.Member(0), "snapshot", "save", filepath.Join(o.TempDir(), "db"))
+	o.must(err)
 	o.restart((*launcher.Member).Kill9)
 	o.compare("after writes and a kill")
 	o.must(o.build.Raise(o.user, o.Members))

@@ -187,7 +187,7 @@ TEST_F(RocksFilesTest, AnUnknownFamilyIsNewerAndNoFileChanges) {
   const absl::Status opened = RocksEngine::Open({.directory = state_}).status();
   EXPECT_EQ(opened.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(opened.message()),
-              AllOf(HasSubstr(state_), HasSubstr("future"), HasSubstr("a newer Datum wrote")));
+              AllOf(HasSubstr(state_), HasSubstr("future"), HasSubstr("A newer Datum wrote")));
   EXPECT_EQ(RocksEngine::CheckNotNewer(state_), opened);
   EXPECT_EQ(Checksums(state_), before);
 }
