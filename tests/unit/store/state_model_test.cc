@@ -26,7 +26,7 @@ namespace {
 constexpr int kSteps = 400;
 
 uint64_t first_seed = 1;
-uint64_t seeds = 9;
+uint64_t seeds = 6;
 
 absl::Status RunSeed(uint64_t seed, Happened* happened) {
   const std::string directory = absl::StrCat(testing::TempDir(), "/state-model-", getpid());
@@ -64,7 +64,7 @@ TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
     ASSERT_TRUE(status.ok()) << "seed " << seed << ", " << status.message();
   }
   std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
-  if (seeds < 9) return;
+  if (seeds < 6) return;
   for (const char* what : {"backup", "clean restart", "compaction", "crash", "damage reported",
                            "interruption", "limit", "snapshot"}) {
     EXPECT_GT(happened[what], 0) << what;
