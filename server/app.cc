@@ -154,7 +154,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       request_limits_(&state_, &authenticator_, &clock_),
       introductions_(&replica_, &state_, &changer_, &peers_, &clock_, &dialer_,
                      {config.replace_wiped_members, storage_->founders}),
-      formats_(FormatParts(), storage_->is_new_cluster),
+      formats_(FormatParts(), storage_->began_cluster),
       probes_(HealthOf(&replica_, &state_, &clock_)),
       gateway_(GatewayOptionsOf(config, &state_), &client_registry_, &clock_),
       router_({config.cors, config.host_whitelist}, &probes_,

@@ -63,7 +63,7 @@ SpaceWatch WatchedSpace(const Config& config, const Storage& storage) {
 
 PeerIdentity IdentityOf(const Storage& storage) {
   return {storage.identity().cluster_id(), storage.identity().member_id(),
-          storage.identity().data_dir_uuid(), storage.peer_urls};
+          storage.identity().data_dir_uuid(), storage.peer_urls, storage.began_cluster};
 }
 
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state) {

@@ -110,6 +110,7 @@ void BackupService::Register(rpc::Registry* registry) {
 absl::Status BackupService::Write(Flow* flow) {
   static std::atomic<uint64_t> number{0};
   if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
+  if (gate_->StateIsUnconfirmed()) return ErrorStatus(WireError::kNoLeader);
   const base::TimePoint began = gate_->Now();
   const auto snapshot = state_->PlanBackup(absl::StrCat(kClusterVersion, ".0"), &files_,
                                            absl::StrCat(spool_directory_, "/spool-", ++number));

@@ -72,24 +72,27 @@ void ReadOwner(base::FileSystem* files, const std::string& directory, Remains* r
   remains->Learn(raft::Index(owner.configuration().index()), ConfigurationOf(owner));
 }
 
-void ReadState(const DataDir& directory, uint64_t number, Remains* remains) {
+// Errors: base::NewerDataError. A state that cannot be read for another reason is ignored.
+absl::Status ReadState(const DataDir& directory, uint64_t number, Remains* remains) {
   store::RocksOptions rocks;
   rocks.directory = directory.state(number);
   auto engine = store::RocksEngine::Open(rocks);
-  if (!engine.ok()) return;
   store::KvMachineOptions options;
   options.cluster_id = remains->identity.cluster_id();
   options.member_id = remains->identity.member_id();
-  const auto machine = store::KvMachine::Open(*std::move(engine), options);
-  if (!machine.ok()) return;
+  const auto machine =
+      engine.ok() ? store::KvMachine::Open(*std::move(engine), options) : engine.status();
+  if (absl::IsFailedPrecondition(machine.status())) return machine.status();
+  if (!machine.ok()) return absl::OkStatus();
   const store::Membership membership = (*machine)->membership();
   remains->state_number = number;
   remains->term = std::max(remains->term, (*machine)->applied().term);
   remains->Learn(membership.index, membership.configuration);
   remains->members = {membership.members.begin(), membership.members.end()};
+  return absl::OkStatus();
 }
 
-// Errors: DataLoss if the log is gone or damaged.
+// Errors: DataLoss if the log is gone or damaged; base::NewerDataError.
 absl::Status ReadLog(base::FileSystem* files, const DataDir& directory, Remains* remains) {
   store::RaftLogOptions options;
   options.must_exist = true;
@@ -205,8 +208,9 @@ absl::StatusOr<std::unique_ptr<store::Promises>> RecoverPromises(base::FileSyste
   if (remains.identity.member_id() == 0) {
     return CannotContinue(directory, why, "neither its log nor its state names the member");
   }
-  for (uint64_t number : states) ReadState(directory, number, &remains);
+  for (uint64_t number : states) RETURN_IF_ERROR(ReadState(directory, number, &remains));
   const absl::Status log = ReadLog(files, directory, &remains);
+  if (absl::IsFailedPrecondition(log)) return log;
   // Members may have been added after the state was flushed and the owner was recorded. So the log
   // decides.
   if (remains.votes_alone() && !log.ok()) {

@@ -72,7 +72,7 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(const Config& config,
   // In case the file that states the format was lost.
   RETURN_IF_ERROR(storage->directory->RaiseFormat(storage->machine->format()));
   RETURN_IF_ERROR(storage->RaiseFormatFor(storage->start.tail));
-  storage->is_new_cluster =
+  storage->began_cluster =
       storage->start.tail.empty() && !storage->start.state_lost &&
       (storage->machine->just_restored() ||
        (!storage->founders.empty() && storage->start.last_index == raft::Index{}));

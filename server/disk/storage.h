@@ -59,7 +59,7 @@ struct Storage {
   // A summary of the data, for one log line.
   std::string found;
   // This boot has formed the cluster, or is the first one that runs on a restored directory.
-  bool is_new_cluster = false;
+  bool began_cluster = false;
   // --initial-... flags that differ from the data directory, one log line each.
   std::vector<std::string> ignored_flags;
 

@@ -78,6 +78,19 @@ void ClusterFormat::Register(rpc::Registry* registry) const {
           }));
 }
 
+std::optional<PeerBuild> ClusterFormat::BuildOf(uint64_t id) const {
+  return id == parts_.gate->options().member_id ? own_ : parts_.build_of(id);
+}
+
+// One member is not enough: the others may have run an older release for a year before its first
+// start. They cannot have done that without a majority.
+bool ClusterFormat::IsNew(const Status& status) const {
+  const auto began = [this](const MemberBuild& member) {
+    return BuildOf(member.id()).value_or(PeerBuild()).began_cluster;
+  };
+  return may_be_new_ && 2 * std::ranges::count_if(status.members(), began) > status.members_size();
+}
+
 FormatStatusResponse ClusterFormat::CurrentStatus() const {
   FormatStatusResponse status;
   status.set_format(parts_.format());
@@ -85,9 +98,7 @@ FormatStatusResponse ClusterFormat::CurrentStatus() const {
     MemberBuild* shown = status.add_members();
     shown->set_id(id);
     shown->set_name(member.name);
-    const std::optional<PeerBuild> build = id == parts_.gate->options().member_id
-                                               ? PeerBuild{base::kDatumVersion, base::kNewestFormat}
-                                               : parts_.build_of(id);
+    const std::optional<PeerBuild> build = BuildOf(id);
     if (!build) continue;
     shown->set_version(build->version);
     shown->set_newest_format(build->newest_format);
@@ -119,16 +130,19 @@ void ClusterFormat::Upgrade(const rpc::Call& call, const rpc::UnaryDone& done) c
                  });
 }
 
-bool ClusterFormat::raises_soon() const { return is_new_ && MayRaise(CurrentStatus()); }
+bool ClusterFormat::raises_soon() const {
+  const Status status = CurrentStatus();
+  return MayRaise(status) && IsNew(status);
+}
 
 void ClusterFormat::RunOnce(base::TimePoint now) {
   if (logged_format_ == base::kNewestFormat) return;
   const FormatStatusResponse status = CurrentStatus();
   for (const MemberBuild& member : status.members()) {
-    if (IsConnected(member) && member.newest_format() < base::kNewestFormat) is_new_ = false;
+    if (IsConnected(member) && member.newest_format() < base::kNewestFormat) may_be_new_ = false;
   }
   LogChange(status);
-  if (!is_new_ || raising_ || now < raise_due_ || !MayRaise(status)) return;
+  if (raising_ || now < raise_due_ || !MayRaise(status) || !IsNew(status)) return;
   raising_ = true;
   raise_due_ = now + kRaisePause;
   parts_.publish(store::EncodeFormat(base::kNewestFormat),
@@ -142,8 +156,8 @@ void ClusterFormat::LogChange(const Status& status) {
   }
   // Until this member has caught up, the format in its state may be outdated.
   const raft::NodeStatus node = parts_.gate->replica().status();
-  if (is_new_ || node.leader != node.self || node.applied_index < node.last_index) return;
-  if (!MayRaise(status) || std::exchange(logged_hint_, true)) return;
+  if (node.leader != node.self || node.applied_index < node.last_index) return;
+  if (!MayRaise(status) || IsNew(status) || std::exchange(logged_hint_, true)) return;
   LOG(INFO) << "cluster format can be raised to=" << base::kNewestFormat
             << " help=\"datumctl cluster upgrade\"";
 }

@@ -39,8 +39,9 @@ class ClusterFormat {
         publish;
   };
 
-  // `is_new`: this process has formed the cluster, or is the first one on a restored directory.
-  ClusterFormat(Parts parts, bool is_new) : parts_(std::move(parts)), is_new_(is_new) {}
+  // `began_cluster`: see PeerBuild.
+  ClusterFormat(Parts parts, bool began_cluster)
+      : parts_(std::move(parts)), own_(OwnBuild(began_cluster)), may_be_new_(began_cluster) {}
 
   // Adds the service datum.format.ClusterFormat.
   void Register(rpc::Registry* registry) const;
@@ -53,13 +54,16 @@ class ClusterFormat {
  private:
   using Status = datum::format::FormatStatusResponse;
 
+  std::optional<PeerBuild> BuildOf(uint64_t id) const;
   Status CurrentStatus() const;
+  bool IsNew(const Status& status) const;
   void Upgrade(const rpc::Call& call, const rpc::UnaryDone& done) const;
   void LogChange(const Status& status);
 
   const Parts parts_;
+  const PeerBuild own_;
   // False once an older member was seen: its operator may want to go back.
-  std::atomic<bool> is_new_;
+  std::atomic<bool> may_be_new_;
   std::atomic<bool> raising_{false};
   // Used by RunOnce only.
   base::TimePoint raise_due_ = base::TimePoint::min();

@@ -15,6 +15,7 @@ namespace {
 
 constexpr char kVersionName[] = "datum-version";
 constexpr char kFormatName[] = "datum-format";
+constexpr char kBeganName[] = "datum-began-cluster";
 constexpr char kFirstStateName[] = "datum-first-state";
 constexpr size_t kVersionBytesMax = 64;
 
@@ -27,9 +28,15 @@ bool IsVersion(std::string_view text) {
 
 }  // namespace
 
-void AddOwnBuild(uint64_t first_state, std::map<std::string, std::string>* metadata) {
-  (*metadata)[kVersionName] = base::kDatumVersion;
-  (*metadata)[kFormatName] = absl::StrCat(base::kNewestFormat);
+PeerBuild OwnBuild(bool began_cluster) {
+  return {base::kDatumVersion, base::kNewestFormat, began_cluster};
+}
+
+void AddBuild(const PeerBuild& build, uint64_t first_state,
+              std::map<std::string, std::string>* metadata) {
+  (*metadata)[kVersionName] = build.version;
+  (*metadata)[kFormatName] = absl::StrCat(build.newest_format);
+  if (build.began_cluster) (*metadata)[kBeganName] = "true";
   if (first_state != 0) (*metadata)[kFirstStateName] = base::Hex(first_state);
 }
 
@@ -42,6 +49,7 @@ PeerBuild BuildOfSender(const rpc::Call& call) {
   if (absl::SimpleAtoi(std::string(call.Metadata(kFormatName).value_or("")), &format)) {
     build.newest_format = std::max(format, base::kUnstatedFormat);
   }
+  build.began_cluster = call.Metadata(kBeganName).has_value();
   return build;
 }
 

@@ -19,10 +19,15 @@ namespace server {
 struct PeerBuild {
   std::string version = "0.1.0";
   base::Format newest_format = base::kUnstatedFormat;
+  // This process has formed the cluster, or is the first one on a restored directory.
+  bool began_cluster = false;
 };
 
+PeerBuild OwnBuild(bool began_cluster);
+
 // `first_state`: see store/first_state.h.
-void AddOwnBuild(uint64_t first_state, std::map<std::string, std::string>* metadata);
+void AddBuild(const PeerBuild& build, uint64_t first_state,
+              std::map<std::string, std::string>* metadata);
 PeerBuild BuildOfSender(const rpc::Call& call);
 
 // FailedPrecondition if a member that knows the formats up to `newest_format` cannot be part of a

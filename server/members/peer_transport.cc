@@ -160,7 +160,7 @@ std::map<std::string, std::string> PeerTransport::MetadataFor(uint64_t peer) con
       {kUrlsName, absl::StrJoin(identity_.peer_urls, ",")}};
   const std::string to_uuid = hooks_.uuid_of ? hooks_.uuid_of(peer) : "";
   if (!to_uuid.empty()) metadata[kToUuidName] = absl::BytesToHexString(to_uuid);
-  AddOwnBuild(first_state(), &metadata);
+  AddBuild(OwnBuild(identity_.began_cluster), first_state(), &metadata);
   return metadata;
 }
 

@@ -40,6 +40,8 @@ struct PeerIdentity {
   uint64_t self = 0;
   std::string data_dir_uuid;
   std::vector<std::string> peer_urls;
+  // See PeerBuild.
+  bool began_cluster = false;
 };
 
 // Measures the traffic between this member and a peer, since it became a peer.

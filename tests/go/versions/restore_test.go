@@ -47,6 +47,9 @@ func expectNoAnswers(t *testing.T, member *launcher.Member) {
 			t.Errorf("%s answered %v", member.Name, got)
 		}
 	}
+	if backup, err := client.SnapshotWithVersion(within(t, time.Second)); err == nil {
+		t.Errorf("%s sent a backup of version %s", member.Name, backup.Version)
+	}
 	for response := range client.Watch(within(t, time.Second), "key", clientv3.WithRev(1)) {
 		if len(response.Events) > 0 {
 			t.Errorf("%s sent %v", member.Name, response.Events)

@@ -201,7 +201,7 @@ class GuardedMember {
   ClusterFormat formats{{.gate = &gate,
                          .format = [] { return base::kNewestFormat; },
                          .membership = [] { return Membership(); }},
-                        /*is_new=*/false};
+                        /*began_cluster=*/false};
   rpc::Registry registry;
 };
 

@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "store/engine/rocks_engine.h"
+#include "store/state_format.h"
 
 namespace server {
 namespace {
@@ -243,6 +245,36 @@ TEST_F(StorageTest, AMemberWithoutItsPromisesDoesNotAskMembersThatNeverStarted) 
   const Config first_start = ConfigOfFirstStart(config_, lost);
   EXPECT_EQ(first_start.initial_cluster, "default=http://defaulthost:2380,b=http://bhost:2380");
   EXPECT_TRUE(ComputeInitialCluster(first_start).ok());
+}
+
+TEST_F(StorageTest, ANewerStateIsNeitherReplacedNorSetAside) {
+  FillThree();
+  {
+    const auto state = store::RocksEngine::Open({.directory = config_.data_dir + "/state-1"});
+    ASSERT_TRUE(state.ok()) << state.status();
+    const std::string format = store::EncodeFormat(base::kNewestFormat + 1);
+    const store::WriteOperation record{store::Family::kApplied, false, store::kFormatName, format};
+    (*state)->Write({&record, 1});
+    (*state)->Flush();
+  }
+  EXPECT_NE(WhyNot().find("A newer Datum"), std::string::npos);
+  LosePromises();
+  EXPECT_NE(WhyNot().find("A newer Datum"), std::string::npos);
+  EXPECT_FALSE(std::filesystem::exists(config_.data_dir + "/set-aside-1"));
+}
+
+TEST_F(StorageTest, AnInterruptedRaiseOfTheDirectoryIsCompleted) {
+  Fill(1);
+  const std::filesystem::path directory = config_.data_dir;
+  std::filesystem::copy_file(directory / "format-1", directory / "format-2");
+  std::filesystem::create_directory(directory / "lock.new");
+  std::filesystem::rename(directory / "lock", directory / "lock.new/lock");
+  const auto storage = Open();
+  ASSERT_TRUE(storage.ok()) << storage.status();
+  EXPECT_EQ((*storage)->directory->format(), 2u);
+  EXPECT_TRUE(std::filesystem::exists(directory / "lock/lock"));
+  EXPECT_FALSE(std::filesystem::exists(directory / "format-1"));
+  EXPECT_NE(WhyNot().find("in use"), std::string::npos);
 }
 
 TEST_F(StorageTest, DataOfAnUnknownMemberIsNotChanged) {

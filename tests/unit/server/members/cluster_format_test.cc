@@ -15,7 +15,7 @@
 namespace server {
 namespace {
 
-const PeerBuild kNew{"9.9.9", base::kNewestFormat};
+const PeerBuild kNew{"9.9.9", base::kNewestFormat, /*began_cluster=*/true};
 
 // This is member 22. The others are 33 and 44.
 class ClusterFormatTest : public ServicesTest {
@@ -34,7 +34,7 @@ class ClusterFormatTest : public ServicesTest {
   }
 
   absl::Status Upgrade() {
-    const ClusterFormat formats(Parts(), /*is_new=*/false);
+    const ClusterFormat formats(Parts(), /*began_cluster=*/false);
     rpc::Registry registry;
     formats.Register(&registry);
     absl::Status result = absl::UnknownError("no answer");
@@ -49,7 +49,7 @@ class ClusterFormatTest : public ServicesTest {
 };
 
 TEST_F(ClusterFormatTest, ANewClusterIsRaisedWhenAllMembersAreKnown) {
-  ClusterFormat formats(Parts(), /*is_new=*/true);
+  ClusterFormat formats(Parts(), /*began_cluster=*/true);
   builds_[33] = kNew;
   formats.RunOnce(clock_.now);
   EXPECT_FALSE(formats.raises_soon());
@@ -62,13 +62,21 @@ TEST_F(ClusterFormatTest, ANewClusterIsRaisedWhenAllMembersAreKnown) {
 }
 
 TEST_F(ClusterFormatTest, AClusterThatExistedOrHadAnOldMemberIsNotRaised) {
-  ClusterFormat mixed(Parts(), /*is_new=*/true);
-  ClusterFormat existing(Parts(), /*is_new=*/false);
+  ClusterFormat mixed(Parts(), /*began_cluster=*/true);
+  ClusterFormat existing(Parts(), /*began_cluster=*/false);
   builds_ = {{33, kNew}, {44, PeerBuild()}};
   mixed.RunOnce(clock_.now);
   builds_[44] = kNew;
   mixed.RunOnce(clock_.now);
   existing.RunOnce(clock_.now);
+  EXPECT_TRUE(published_.empty());
+}
+
+TEST_F(ClusterFormatTest, ALateFirstStartOfOneMemberDoesNotRaiseTheCluster) {
+  ClusterFormat formats(Parts(), /*began_cluster=*/true);
+  builds_[33] = builds_[44] = OwnBuild(/*began_cluster=*/false);
+  formats.RunOnce(clock_.now);
+  EXPECT_FALSE(formats.raises_soon());
   EXPECT_TRUE(published_.empty());
 }
 
