@@ -396,6 +396,18 @@ void KvMachine::Publish(std::shared_ptr<const View> view) {
 
 raft::LogPosition KvMachine::applied() const { return view()->numbers.applied; }
 
+raft::StateDigest KvMachine::idle_digest() const {
+  const AppliedRecord numbers = view()->numbers;
+  // Older releases have this digest too, so it must stay as it is.
+  if (numbers.digest.index == numbers.applied.index) return numbers.digest;
+  // The state hash misses a difference that was there before the first entry, until a write uses
+  // it. Release 0.1 let such members form a cluster.
+  StateHash hash(numbers.state_hash);
+  hash.Fold(static_cast<uint64_t>(numbers.revision));
+  hash.Fold(static_cast<uint64_t>(numbers.live_bytes));
+  return {numbers.applied.index, hash.value()};
+}
+
 bool KvMachine::just_restored() const { return IsJustRestored(view()->numbers); }
 
 uint64_t KvMachine::logical_bytes() const {

@@ -80,6 +80,7 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
              std::vector<raft::ApplyResult>* results) override;
   raft::LogPosition applied() const override;
   raft::StateDigest digest() const override { return view()->numbers.digest; }
+  raft::StateDigest idle_digest() const override;
   bool lost() const override { return lost_.load(std::memory_order_acquire); }
   // Errors: those of TakeStaged and of the other Install; Unimplemented without set_take_staged.
   absl::StatusOr<raft::InstalledState> Install(uint64_t staged) override;
@@ -180,7 +181,7 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   // Changes below this revision are deleted on this member.
   int64_t dropped_to() const { return view()->backing->compaction.dropped_to()->load(); }
   // Equal on all members at the same applied index.
-  uint64_t state_hash() const override { return view()->numbers.state_hash; }
+  uint64_t state_hash() const { return view()->numbers.state_hash; }
   // The format of the cluster (state_format.h).
   base::Format format() const { return view()->format; }
   // See first_state.h.

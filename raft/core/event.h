@@ -34,8 +34,8 @@ struct Applied {
   Index index;
   // The newest digest of its state.
   StateDigest digest;
-  // The hash of its state at `index`. 0: it has none.
-  uint64_t hash = 0;
+  // The digest at `index`, in case no entry follows.
+  StateDigest idle_digest;
 };
 
 // A client of this node requests a linearizable read.

@@ -117,7 +117,7 @@ void Core::OnApplied(const Applied& applied) {
     applying_bytes_ -= applying_.front().second;
     applying_.pop_front();
   }
-  applied_digest_ = {applied.index, applied.hash};
+  applied_digest_ = applied.idle_digest;
   applied_at_ = now_;
   RecordDigest(applied.digest);
   EvictLog();

@@ -45,7 +45,7 @@ void Core::RecordDigest(StateDigest digest) {
 // writes pause, all members stop at the same index, so they can compare their states there.
 void Core::RecordDigestIfIdle() {
   if (base::Planted("idle-digests-not-compared")) return;
-  if (state_lost_ || applied_digest_.hash == 0 || applied_digest_.index != last_applied_) return;
+  if (state_lost_ || applied_digest_.index != last_applied_) return;
   if (now_ < applied_at_ + kIdleHeartbeats * options_.heartbeat_interval) return;
   RecordDigest(applied_digest_);
 }

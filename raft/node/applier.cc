@@ -87,7 +87,7 @@ void Applier::ApplyBatch(const std::vector<ApplyItem>& items) {
   }
   answers_->Push(std::move(answers));
   inbox_->PushReport(
-      Applied{items.back().entry->index, machine_->digest(), machine_->state_hash()});
+      Applied{items.back().entry->index, machine_->digest(), machine_->idle_digest()});
 }
 
 void Applier::InstallNow(uint64_t staged) {

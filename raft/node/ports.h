@@ -102,8 +102,9 @@ class StateMachine {
 
   // The digest of the state at the newest multiple of kDigestInterval. Threads: apply thread.
   virtual StateDigest digest() const = 0;
-  // The hash of the state at applied(). 0: it has none. Threads: apply thread.
-  virtual uint64_t state_hash() const = 0;
+  // The digest at applied(), which members compare when they are idle. It may cover more than
+  // digest() does. Threads: apply thread.
+  virtual StateDigest idle_digest() const = 0;
 
   // The state is unreadable or wrong. Apply does nothing until the next Install. Threads: any.
   virtual bool lost() const = 0;

@@ -94,7 +94,7 @@ class NodeMetrics::Machine final : public raft::StateMachine {
 
   raft::LogPosition applied() const override { return machine_.applied(); }
   raft::StateDigest digest() const override { return machine_.digest(); }
-  uint64_t state_hash() const override { return machine_.state_hash(); }
+  raft::StateDigest idle_digest() const override { return machine_.idle_digest(); }
   bool lost() const override { return machine_.lost(); }
   void DeclareLost(const absl::Status& why) const override { machine_.DeclareLost(why); }
   absl::StatusOr<raft::InstalledState> Install(uint64_t staged) override {

@@ -39,7 +39,7 @@ class NothingApplied final : public raft::StateMachine {
   }
   raft::LogPosition applied() const override { return {}; }
   raft::StateDigest digest() const override { return {}; }
-  uint64_t state_hash() const override { return 0; }
+  raft::StateDigest idle_digest() const override { return {}; }
   bool lost() const override { return false; }
   void DeclareLost(const absl::Status&) const override {}
   absl::StatusOr<raft::InstalledState> Install(uint64_t) override {

@@ -51,7 +51,7 @@ class SimMachine final : public raft::StateMachine {
              std::vector<raft::ApplyResult>* results) override;
   raft::LogPosition applied() const override { return machine_->applied(); }
   raft::StateDigest digest() const override { return machine_->digest(); }
-  uint64_t state_hash() const override { return machine_->state_hash(); }
+  raft::StateDigest idle_digest() const override { return machine_->idle_digest(); }
   bool lost() const override { return machine_->lost(); }
   void DeclareLost(const absl::Status& why) const override { machine_->DeclareLost(why); }
   absl::StatusOr<raft::InstalledState> Install(uint64_t staged) override;

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -62,6 +63,22 @@ TEST(StateFormatTest, ANewerStateIsNoDamage) {
     EXPECT_NE(status.message().find("A newer Datum"), std::string::npos) << status;
   }
   EXPECT_TRUE(absl::IsDataLoss(OpenWithRecord(kPositionName, "short")));
+}
+
+TEST(StateFormatTest, IdleDigestsShowThatMembersBeganWithDifferentStates) {
+  const auto after_one_entry = [](int64_t first_revision) {
+    MachineDriver driver;
+    std::unique_ptr<Engine> state = driver.CopyOfState();
+    const std::string position = EncodeAppliedRecord({.revision = first_revision});
+    const WriteOperation record{Family::kApplied, false, kPositionName, position};
+    state->Write({&record, 1});
+    EXPECT_TRUE(driver->Install(std::move(state)).ok());
+    ApplyEntry(&driver, raft::EntryKind::kLeaderStart, "");
+    return std::pair(driver->state_hash(), driver->idle_digest());
+  };
+  EXPECT_EQ(after_one_entry(5), after_one_entry(5));
+  EXPECT_EQ(after_one_entry(5).first, after_one_entry(6).first);
+  EXPECT_NE(after_one_entry(5).second, after_one_entry(6).second);
 }
 
 TEST(StateFormatDeathTest, AnUnknownCommandEndsTheProcess) {

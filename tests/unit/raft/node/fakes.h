@@ -116,7 +116,7 @@ class FakeMachine final : public StateMachine {
     return applied_;
   }
   StateDigest digest() const override { return {}; }
-  uint64_t state_hash() const override { return 0; }
+  StateDigest idle_digest() const override { return {}; }
   bool lost() const override {
     std::lock_guard lock(mutex_);
     return lost_;
