@@ -241,6 +241,8 @@ void App::FollowState() {
 absl::StatusOr<PeerAddress> App::FindPeer(raft::NodeId peer) const {
   const std::string address = peers_.AddressOf(peer.value());
   if (address.empty()) return absl::NotFoundError("that member's address is not known");
+  // A checkpoint reads the whole state, so it is not made for a member that is down.
+  if (!peers_.Reaches(peer)) return absl::UnavailableError("that member is not connected");
   return PeerAddress{address, peers_.MetadataFor(peer.value())};
 }
 

@@ -154,10 +154,12 @@ void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus
   }
   if (status.state_lost != state_lost_) {
     state_lost_ = status.state_lost;
+    const char* const next =
+        membership.members.size() == 1
+            ? " help=\"no other member has a copy: restore a backup (docs/operations/backup.md)\""
+            : " action=\"gets the leader's state, and serves no requests until then\"";
     LOG(WARNING) << (state_lost_ ? "state missing" : "state restored") << " member=" << name_
-                 << (state_lost_
-                         ? " action=\"gets the leader's state, and serves no requests until then\""
-                         : "");
+                 << (state_lost_ ? next : "");
   }
   if (status.commit_wait != wait_) {
     if (wait_logged_) {
