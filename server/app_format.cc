@@ -29,6 +29,7 @@ ClusterFormat::Parts App::FormatParts() {
   return {.gate = &gate_,
           .format = [this] { return storage_->machine->format(); },
           .membership = [this] { return state_.membership(); },
+          .directory_format = [this] { return storage_->directory->format(); },
           .build_of = [this](uint64_t id) { return peers_.BuildOf(id); },
           .publish =
               [this](std::string command, base::TimePoint deadline, raft::PublishDone done) {

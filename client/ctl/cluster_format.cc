@@ -32,6 +32,9 @@ void Print(const datum::format::FormatStatusResponse& status, OutputFormat forma
                     connected ? absl::StrCat(member.newest_format()) : "-"});
   }
   std::cout << "Cluster format: " << status.format() << "\n";
+  if (status.raise_unfinished()) {
+    std::cout << "A raise of the format is unfinished: run `datumctl cluster upgrade` again\n";
+  }
   if (format != OutputFormat::kTable) return PrintLines(rows, &std::cout);
   PrintTable({"ID", "NAME", "VERSION", "NEWEST FORMAT"}, rows, &std::cout);
 }
@@ -47,7 +50,14 @@ int RunCluster(Command* command) {
     return kDone;
   }
   const auto upgraded = command->client->ClusterUpgrade();
-  if (!upgraded.ok()) return FailWithAdvice(upgraded.status());
+  if (!upgraded.ok()) {
+    const int code = FailWithAdvice(upgraded.status());
+    if (absl::IsUnavailable(upgraded.status()) || absl::IsDeadlineExceeded(upgraded.status())) {
+      std::cerr
+          << "The raise may have begun. Run this command again, and start no older version.\n";
+    }
+    return code;
+  }
   if (format == OutputFormat::kJson) {
     std::cout << GoJson(*upgraded) << "\n";
   } else {

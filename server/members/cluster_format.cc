@@ -58,12 +58,14 @@ bool MayRaise(const FormatStatusResponse& status) {
 void ClusterFormat::Register(rpc::Registry* registry) const {
   registry->AddUnary(
       "/datum.format.ClusterFormat/Status",
-      rpc::TypedUnary<FormatStatusRequest>(
-          [this](const rpc::Call& call, const FormatStatusRequest&, const rpc::UnaryDone& done) {
-            parts_.gate->Read(call, /*serializable=*/false, [this, done](const absl::Status& read) {
-              rpc::Reply(done, read, CurrentStatus());
-            });
-          }));
+      rpc::TypedUnary<FormatStatusRequest>([this](const rpc::Call& call, const FormatStatusRequest&,
+                                                  const rpc::UnaryDone& done) {
+        // A learner serves only reads of its own state.
+        const bool is_learner = parts_.gate->replica().status().is_learner;
+        parts_.gate->Read(
+            call, /*serializable=*/is_learner,
+            [this, done](const absl::Status& read) { rpc::Reply(done, read, CurrentStatus()); });
+      }));
   registry->AddUnary(
       "/datum.format.ClusterFormat/Upgrade",
       rpc::TypedUnary<UpgradeRequest>(
@@ -94,6 +96,7 @@ bool ClusterFormat::IsNew(const Status& status) const {
 FormatStatusResponse ClusterFormat::CurrentStatus() const {
   FormatStatusResponse status;
   status.set_format(parts_.format());
+  status.set_raise_unfinished(parts_.directory_format() > status.format());
   for (const auto& [id, member] : parts_.membership().members) {
     MemberBuild* shown = status.add_members();
     shown->set_id(id);

@@ -32,6 +32,8 @@ class ClusterFormat {
     // Both as applied.
     std::function<base::Format()> format;
     std::function<Membership()> membership;
+    // See DataDir::format.
+    std::function<base::Format()> directory_format;
     // The build of another member. Empty if it is not connected.
     std::function<std::optional<PeerBuild>(uint64_t id)> build_of;
     // See raft::Node::PublishFormat.

@@ -17,7 +17,7 @@ namespace server {
 
 // The defaults describe the release that says nothing.
 struct PeerBuild {
-  std::string version = "0.1.0";
+  std::string version = "0.1.0 or older";
   base::Format newest_format = base::kUnstatedFormat;
   // This process has formed the cluster, or is the first one on a restored directory.
   bool began_cluster = false;

@@ -84,6 +84,31 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	must(t, err)
 }
 
+func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
+	// The founders are restarted before the third member comes, so the format stays 1.
+	cluster := wipedCluster(t)
+	first := cluster.Member(0)
+	must(t, cluster.Member(1).Launch())
+	must(t, first.Restart())
+	for _, member := range cluster.Members[:2] {
+		must(t, member.Stop())
+	}
+	must(t, os.WriteFile(filepath.Join(first.DataDir(), "format-2"), nil, 0o600))
+	must(t, cluster.RestartAll())
+	endpoints := "--endpoints=" + first.Endpoint()
+	eventually(t, "all members are connected", func() bool {
+		return !strings.Contains(datumctl(t, endpoints, "cluster", "status"), "not connected")
+	})
+	wanted := "Cluster format: 1\nA raise of the format is unfinished"
+	if said := datumctl(t, endpoints, "cluster", "status"); !strings.HasPrefix(said, wanted) {
+		t.Errorf("before the raise, the status is\n%s", said)
+	}
+	datumctl(t, endpoints, "cluster", "upgrade")
+	if said := datumctl(t, endpoints, "cluster", "status"); strings.Contains(said, "unfinished") {
+		t.Errorf("after the raise, the status is\n%s", said)
+	}
+}
+
 func hashesOfFiles(t *testing.T, directory string) map[string][sha256.Size]byte {
 	hashes := map[string][sha256.Size]byte{}
 	must(t, filepath.WalkDir(directory, func(path string, entry fs.DirEntry, err error) error {

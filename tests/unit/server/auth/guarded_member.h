@@ -200,7 +200,8 @@ class GuardedMember {
   LimitService limits{&gate, &state, RunNow};
   ClusterFormat formats{{.gate = &gate,
                          .format = [] { return base::kNewestFormat; },
-                         .membership = [] { return Membership(); }},
+                         .membership = [] { return Membership(); },
+                         .directory_format = [] { return base::kNewestFormat; }},
                         /*began_cluster=*/false};
   rpc::Registry registry;
 };

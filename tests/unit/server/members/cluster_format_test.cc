@@ -24,6 +24,7 @@ class ClusterFormatTest : public ServicesTest {
     return {.gate = &gate_,
             .format = [this] { return format_; },
             .membership = [this] { return state_.membership(); },
+            .directory_format = [this] { return format_; },
             .build_of = [this](uint64_t id) { return builds_[id]; },
             .publish =
                 [this](const std::string& command, base::TimePoint, const raft::PublishDone& done) {
@@ -84,8 +85,9 @@ TEST_F(ClusterFormatTest, UpgradeNamesEachMemberThatPreventsIt) {
   builds_[33] = PeerBuild();
   const absl::Status refused = Upgrade();
   EXPECT_TRUE(absl::IsFailedPrecondition(refused));
-  EXPECT_NE(refused.message().find("b(21) runs Datum 0.1.0; member c(2c) is not connected"),
-            std::string::npos)
+  EXPECT_NE(
+      refused.message().find("b(21) runs Datum 0.1.0 or older; member c(2c) is not connected"),
+      std::string::npos)
       << refused;
   // This member is the old one.
   builds_[33] = builds_[44] = PeerBuild{"9.9.9", base::kNewestFormat + 1};
