@@ -5,18 +5,16 @@ package upgrade
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/release"
 )
 
 // How long the tests watch for something that must not happen. Members dial and send many times in
@@ -41,31 +39,16 @@ func startRaised(t *testing.T) (*mixed, string) {
 	return m, copied
 }
 
-// eachFile calls `visit` for everything in the data directory. A directory has no content.
-func (m *mixed) eachFile(member *launcher.Member, visit func(path string, content []byte)) {
-	root := member.DataDir()
-	m.must(filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		var content []byte
-		if err == nil && !entry.IsDir() {
-			content, err = os.ReadFile(path)
-		}
-		visit(path, content)
-		return err
-	}))
-}
-
 func (m *mixed) hashFiles(member *launcher.Member) map[string]string {
-	hashes := map[string]string{}
-	m.eachFile(member, func(path string, content []byte) {
-		hashes[path] = fmt.Sprintf("%x", sha256.Sum256(content))
-	})
+	hashes, err := release.HashFiles(member)
+	m.must(err)
 	return hashes
 }
 
 func (m *mixed) hasOnDisk(member *launcher.Member, text string) (found bool) {
-	m.eachFile(member, func(_ string, content []byte) {
+	m.must(release.EachFile(member, func(_ string, content []byte) {
 		found = found || bytes.Contains(content, []byte(text))
-	})
+	}))
 	return found
 }
 

@@ -3,8 +3,6 @@
 package versions
 
 import (
-	"crypto/sha256"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/release"
 )
 
 func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
@@ -109,19 +108,6 @@ func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 	}
 }
 
-func hashesOfFiles(t *testing.T, directory string) map[string][sha256.Size]byte {
-	hashes := map[string][sha256.Size]byte{}
-	must(t, filepath.WalkDir(directory, func(path string, entry fs.DirEntry, err error) error {
-		var content []byte
-		if err == nil && !entry.IsDir() {
-			content, err = os.ReadFile(path)
-		}
-		hashes[path] = sha256.Sum256(content)
-		return err
-	}))
-	return hashes
-}
-
 func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 	member := launcher.ForTest(t, 1).Member(0)
 	put(t, member, "key", "value")
@@ -135,13 +121,16 @@ func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 		return err
 	}
 	expectRefusal := func(found string) {
-		before := hashesOfFiles(t, member.DataDir())
+		before, err := release.HashFiles(member)
+		must(t, err)
 		must(t, member.Launch())
 		must(t, member.WaitEnd(30*time.Second))
 		if log := member.LogOfThisProcess(); !strings.Contains(log, found+". A newer Datum wrote") {
 			t.Errorf("the log lacks %q:\n%s", found, log)
 		}
-		if !maps.Equal(before, hashesOfFiles(t, member.DataDir())) {
+		after, err := release.HashFiles(member)
+		must(t, err)
+		if !maps.Equal(before, after) {
 			t.Errorf("files were changed, although the directory %s", found)
 		}
 	}
