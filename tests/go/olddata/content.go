@@ -74,7 +74,7 @@ func turnOnAuthentication(ctx context.Context, build release.Build,
 	return true, cluster.TurnOnAuthentication(ctx)
 }
 
-// writeTenant adds a user who has reached his limit of one key, and a limit for a prefix.
+// writeTenant adds a user who may store one key, and writes that key. It also limits a prefix.
 func writeTenant(ctx context.Context, build release.Build, member *launcher.Member,
 	root *clientv3.Client, name string) error {
 	if err := release.AddWriter(ctx, root, name, name+"/"); err != nil {
