@@ -2,8 +2,8 @@
 //
 // canary.h: bugs that are planted deliberately, to test that the simulator finds them.
 //
-// In the product, Planted() is always false. The simulator's canary build is compiled with
-// DATUM_CANARIES and activates one bug by its name.
+// In the product, Planted() is always false. A planted_library (tools/build/cc.bzl) compiles the
+// files that call it with DATUM_CANARIES, and a test activates one bug by its name.
 
 #pragma once
 
@@ -12,14 +12,16 @@
 
 namespace base {
 
-#ifdef DATUM_CANARIES
 inline std::string& PlantedCanary() {
   static std::string* name = new std::string;
   return *name;
 }
-inline bool Planted(std::string_view name) { return PlantedCanary() == name; }
+
+// Static, because one program may contain both definitions.
+#ifdef DATUM_CANARIES
+static inline bool Planted(std::string_view name) { return PlantedCanary() == name; }
 #else
-constexpr bool Planted(std::string_view) { return false; }
+static constexpr bool Planted(std::string_view) { return false; }
 #endif
 
 }  // namespace base

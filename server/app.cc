@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "rpc/reflection.h"
+#include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
 #include "server/auth/guard.h"
 #include "server/auth/token_reporter.h"
@@ -68,7 +68,7 @@ void LogStatus(const std::string& name, const raft::NodeStatus& status) {
 }  // namespace
 
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
-         std::shared_ptr<const Tokens> tokens, std::unique_ptr<AppLog> audit_log, Signals signals)
+         std::shared_ptr<const Tokens> tokens, std::unique_ptr<Logger> audit_log, Signals signals)
     : config_(config),
       signals_(std::move(signals)),
       storage_(std::move(storage)),

@@ -18,11 +18,11 @@
 #include "base/named_thread.h"
 #include "base/time.h"
 #include "raft/node/node.h"
-#include "rpc/dialer.h"
+#include "rpc/client/dialer.h"
+#include "rpc/grpc/health.h"
 #include "rpc/handler.h"
-#include "rpc/health.h"
-#include "rpc/loop_runner.h"
-#include "rpc/server.h"
+#include "rpc/net/loop_runner.h"
+#include "rpc/server/server.h"
 #include "server/api/answer_memory.h"
 #include "server/api/auth_service.h"
 #include "server/api/backup_service.h"
@@ -37,7 +37,6 @@
 #include "server/api/session_queue.h"
 #include "server/api/watch_service.h"
 #include "server/app_background.h"
-#include "server/app_log.h"
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
 #include "server/config/config.h"
@@ -50,6 +49,7 @@
 #include "server/leases/lease_keeper.h"
 #include "server/limits/limit_service.h"
 #include "server/limits/request_limits.h"
+#include "server/log/logger.h"
 #include "server/members/cluster_format.h"
 #include "server/members/introduce_service.h"
 #include "server/members/member_keeper.h"
@@ -97,7 +97,7 @@ class App {
 
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
-      std::shared_ptr<const Tokens> tokens, std::unique_ptr<AppLog> audit_log, Signals signals);
+      std::shared_ptr<const Tokens> tokens, std::unique_ptr<Logger> audit_log, Signals signals);
 
   absl::Status Listen();
   std::vector<rpc::ServerAddress> ClientAddresses() const;
@@ -184,7 +184,7 @@ class App {
   Gateway gateway_;
   Router router_;
   // Null without --audit-log.
-  const std::unique_ptr<AppLog> audit_log_;
+  const std::unique_ptr<Logger> audit_log_;
   const AuditTrail audit_;
   std::unique_ptr<rpc::Server> peer_server_;
   std::unique_ptr<rpc::Server> client_server_;

@@ -8,8 +8,8 @@
 #include "base/calendar.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "server/app_log_file.h"
 #include "server/auth/password.h"
+#include "server/log/log_file.h"
 
 namespace server {
 namespace {
@@ -80,12 +80,12 @@ int BcryptCostOf(const Config& config) {
   return is_allowed ? static_cast<int>(config.bcrypt_cost) : kBcryptCost;
 }
 
-absl::StatusOr<std::unique_ptr<AppLog>> OpenAuditLog(const Config& config) {
-  if (config.audit_log.empty()) return std::unique_ptr<AppLog>();
+absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config) {
+  if (config.audit_log.empty()) return std::unique_ptr<Logger>();
   ASSIGN_OR_RETURN(auto file, LogFile::Open(config.audit_log, &config.audit_log_rotation));
   std::vector<std::unique_ptr<LogOutput>> outputs;
   outputs.push_back(std::move(file));
-  return std::make_unique<AppLog>(LogFormat::kJson, std::move(outputs), kAuditBytesMax);
+  return std::make_unique<Logger>(LogFormat::kJson, std::move(outputs), kAuditBytesMax);
 }
 
 }  // namespace server

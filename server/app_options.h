@@ -10,11 +10,11 @@
 
 #include "absl/status/statusor.h"
 #include "raft/node/node.h"
-#include "server/app_log.h"
 #include "server/config/config.h"
 #include "server/disk/space_watch.h"
 #include "server/disk/storage.h"
 #include "server/http/gateway.h"
+#include "server/log/logger.h"
 #include "server/members/peer_transport.h"
 #include "server/replica/gate.h"
 #include "store/watch/watch_hub.h"
@@ -34,6 +34,6 @@ GatewayOptions GatewayOptionsOf(const Config& config, const State* state);
 // As in etcd, 10 replaces a cost that bcrypt does not allow.
 int BcryptCostOf(const Config& config);
 // Null if there is none. Errors: InvalidArgument if the file cannot be opened.
-absl::StatusOr<std::unique_ptr<AppLog>> OpenAuditLog(const Config& config);
+absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config);
 
 }  // namespace server

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/time.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "server/config/config.h"
 #include "server/http/health.h"
 #include "server/http/router.h"

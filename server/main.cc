@@ -21,9 +21,9 @@
 #include "base/version.h"
 #include "glog/logging.h"
 #include "server/app.h"
-#include "server/app_log.h"
 #include "server/config/flags.h"
 #include "server/config/tls_settings.h"
+#include "server/log/logger.h"
 #include "server/service_manager.h"
 
 namespace {
@@ -185,7 +185,7 @@ int main(int argc, char** argv) {
       break;
   }
   server::StartLog(argv[0], line->config.log.level);
-  const absl::Status log = server::StartAppLog(line->config.log);
+  const absl::Status log = server::StartLogger(line->config.log);
   if (!log.ok()) {
     std::cerr << "datum: " << log.message() << "\n";
     return 2;

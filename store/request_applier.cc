@@ -8,12 +8,12 @@
 #include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
-#include "store/auth_change.h"
-#include "store/errors.h"
-#include "store/limit_check.h"
-#include "store/limit_count.h"
-#include "store/range.h"
-#include "store/rights.h"
+#include "store/auth/auth_change.h"
+#include "store/auth/rights.h"
+#include "store/format/errors.h"
+#include "store/kv/limit_check.h"
+#include "store/kv/limit_count.h"
+#include "store/kv/range.h"
 
 namespace store {
 namespace {

@@ -10,8 +10,8 @@
 #include "rpc/typed.h"
 #include "server/auth/password.h"
 #include "server/replica/errors.h"
-#include "store/auth_read.h"
-#include "store/keys.h"
+#include "store/auth/auth_read.h"
+#include "store/format/keys.h"
 
 namespace server {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // auth_service.h: etcdserverpb.Auth. Changes are entries of the log, and the state checks who may
-// make them (store/auth_change.h).
+// make them (store/auth/auth_change.h).
 //
 // Passwords are hashed here, on threads of their own, so that only hashes are in the log.
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/replica/errors.h"
-#include "store/range_encoder.h"
+#include "store/kv/range_encoder.h"
 
 namespace server {
 namespace {

@@ -12,7 +12,7 @@
 #include "rpc/typed.h"
 #include "server/api/bounded_read.h"
 #include "server/replica/errors.h"
-#include "store/range_encoder.h"
+#include "store/kv/range_encoder.h"
 
 namespace server {
 namespace {

@@ -10,7 +10,7 @@
 #include "rpc/typed.h"
 #include "server/api/validate.h"
 #include "server/replica/errors.h"
-#include "store/txn.h"
+#include "store/kv/txn.h"
 
 namespace server {
 

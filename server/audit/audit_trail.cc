@@ -15,8 +15,8 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "proto/etcd/rpc.pb.h"
-#include "rpc/certificate.h"
 #include "rpc/forwarded_stream.h"
+#include "rpc/tls/certificate.h"
 #include "rpc/typed.h"
 #include "server/replica/key_prefix.h"
 

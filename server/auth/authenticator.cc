@@ -12,7 +12,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "rpc/certificate.h"
+#include "rpc/tls/certificate.h"
 #include "server/replica/errors.h"
 
 namespace server {

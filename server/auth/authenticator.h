@@ -30,7 +30,7 @@
 #include "server/auth/tokens.h"
 #include "server/replica/callers.h"
 #include "server/replica/replica.h"
-#include "store/auth_view.h"
+#include "store/auth/auth_view.h"
 
 namespace server {
 

@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "server/auth/method_rights.h"
 #include "server/replica/errors.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {

@@ -22,7 +22,7 @@
 #include "base/sha256.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "rpc/openssl_pointer.h"
+#include "rpc/tls/openssl_pointer.h"
 
 namespace server {
 namespace {

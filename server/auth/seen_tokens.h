@@ -15,7 +15,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "store/auth_view.h"
+#include "store/auth/auth_view.h"
 
 namespace server {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace server {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/time.h"
-#include "store/auth_view.h"
+#include "store/auth/auth_view.h"
 
 namespace server {
 

@@ -257,7 +257,7 @@ void SetLogLevel(const std::string& level) {
 }
 
 void StartLog(const char* program, const std::string& level) {
-  // glog must not write to stderr, because it would block if no process reads stderr. app_log.h
+  // glog must not write to stderr, because it would block if no process reads stderr. The Logger
   // writes the lines instead.
   FLAGS_logtostderr = false;
   FLAGS_stderrthreshold = google::NUM_SEVERITIES;

@@ -42,7 +42,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
 std::string HelpText();
 std::string VersionText(std::string_view commit);
 
-// Starts glog with this log level. server/app_log.h then writes the lines.
+// Starts glog with this log level. server/log/logger.h then writes the lines.
 void StartLog(const char* program, const std::string& level);
 // Changes the log level while the program runs. Threads: one at a time.
 void SetLogLevel(const std::string& level);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// tls_settings.h: the TLS settings from the flags. rpc/tls.h applies them.
+// tls_settings.h: the TLS settings from the flags. rpc/tls/tls.h applies them.
 
 #pragma once
 

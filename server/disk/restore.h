@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "store/snapshot_import.h"
+#include "store/backup/snapshot_import.h"
 
 namespace server {
 

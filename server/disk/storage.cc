@@ -17,10 +17,10 @@
 #include "glog/logging.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
-#include "store/auth_change.h"
+#include "store/auth/auth_change.h"
+#include "store/backup/first_state.h"
 #include "store/engine/rocks_engine.h"
-#include "store/first_state.h"
-#include "store/state_format.h"
+#include "store/format/state_format.h"
 
 namespace server {
 namespace {

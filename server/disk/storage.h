@@ -68,7 +68,7 @@ struct Storage {
 
   const datum::disk::Identity& identity() const { return *promises->identity(); }
 
-  // See store/first_state.h. 0 if it is not known.
+  // See store/backup/first_state.h. 0 if it is not known.
   uint64_t FirstState() const;
   // Must be called before `entries` are written to the log. Errors: those of DataDir::RaiseFormat.
   absl::Status RaiseFormatFor(std::span<const raft::EntryRef> entries) const;

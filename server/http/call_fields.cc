@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "rpc/grpc_text.h"
+#include "rpc/grpc/grpc_text.h"
 
 namespace server {
 namespace {

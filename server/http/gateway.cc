@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "rpc/certificate.h"
+#include "rpc/tls/certificate.h"
 #include "server/http/api_paths.h"
 #include "server/http/json_messages.h"
 #include "server/http/json_values.h"

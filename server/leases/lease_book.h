@@ -22,7 +22,7 @@
 #include "base/time.h"
 #include "proto/disk.pb.h"
 #include "proto/peer.pb.h"
-#include "store/lease.h"
+#include "store/kv/lease.h"
 
 namespace server {
 

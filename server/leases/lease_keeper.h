@@ -26,16 +26,16 @@
 #include "base/metrics.h"
 #include "base/time.h"
 #include "proto/peer.pb.h"
+#include "rpc/client/unary_client.h"
 #include "rpc/handler.h"
-#include "rpc/unary_client.h"
 #include "server/api/lease_clock.h"
 #include "server/leases/lease_book.h"
 #include "server/leases/lease_file.h"
 #include "server/leases/lease_leader.h"
 #include "server/members/peer_transport.h"
 #include "server/replica/replica.h"
-#include "store/applied_record.h"
 #include "store/engine/engine.h"
+#include "store/format/applied_record.h"
 
 namespace server {
 

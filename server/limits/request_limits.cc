@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/limits/request_keys.h"
 #include "server/replica/errors.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {

@@ -12,7 +12,7 @@
 #include "glog/logging.h"
 #include "rpc/typed.h"
 #include "server/replica/errors.h"
-#include "store/state_format.h"
+#include "store/format/state_format.h"
 
 namespace server {
 namespace {

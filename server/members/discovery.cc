@@ -15,8 +15,8 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
+#include "rpc/client/unary_client.h"
 #include "rpc/typed.h"
-#include "rpc/unary_client.h"
 #include "server/config/url.h"
 #include "server/members/pause.h"
 

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "proto/peer.pb.h"
+#include "rpc/client/unary_client.h"
 #include "rpc/handler.h"
-#include "rpc/unary_client.h"
 #include "server/members/introduction.h"
 #include "server/members/peer_transport.h"
 #include "server/replica/configuration_changer.h"

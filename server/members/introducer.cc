@@ -13,7 +13,7 @@
 #include "base/version.h"
 #include "glog/logging.h"
 #include "raft/core/joining.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "rpc/typed.h"
 #include "server/members/pause.h"
 

@@ -19,7 +19,7 @@
 #include "base/time.h"
 #include "proto/peer.pb.h"
 #include "raft/core/types.h"
-#include "rpc/unary_client.h"
+#include "rpc/client/unary_client.h"
 #include "server/config/config.h"
 #include "server/members/introduction.h"
 #include "server/members/peer_book.h"

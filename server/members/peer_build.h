@@ -25,7 +25,7 @@ struct PeerBuild {
 
 PeerBuild OwnBuild(bool began_cluster);
 
-// `first_state`: see store/first_state.h.
+// `first_state`: see store/backup/first_state.h.
 void AddBuild(const PeerBuild& build, uint64_t first_state,
               std::map<std::string, std::string>* metadata);
 PeerBuild BuildOfSender(const rpc::Call& call);

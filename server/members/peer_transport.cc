@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "rpc/certificate.h"
 #include "rpc/frames.h"
+#include "rpc/tls/certificate.h"
 
 namespace server {
 namespace {

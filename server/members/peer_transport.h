@@ -26,8 +26,8 @@
 #include "base/metrics.h"
 #include "base/time.h"
 #include "raft/node/ports.h"
+#include "rpc/client/send_stream.h"
 #include "rpc/handler.h"
-#include "rpc/send_stream.h"
 #include "server/config/config.h"
 #include "server/members/peer_book.h"
 #include "server/members/peer_build.h"
@@ -59,7 +59,7 @@ struct PeerTraffic {
 
 class PeerTransport final : public raft::Transport {
  public:
-  // Callbacks, which run on the threads of loops (rpc/loop.h). They must not block. Each may be
+  // Callbacks, which run on the threads of loops (rpc/net/loop.h). They must not block. Each may be
   // empty.
   struct Hooks {
     // Returns an error if this sender must be refused (server/replica/membership.h, CheckPeer).
@@ -76,7 +76,7 @@ class PeerTransport final : public raft::Transport {
     bool any_certificate = false;
     // The format of this member's data directory. Other members must know it.
     std::function<base::Format()> format;
-    // See store/first_state.h.
+    // See store/backup/first_state.h.
     std::function<uint64_t()> first_state;
   };
 

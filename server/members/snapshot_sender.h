@@ -28,7 +28,7 @@
 #include "base/time.h"
 #include "base/version.h"
 #include "raft/node/ports.h"
-#include "rpc/unary_client.h"
+#include "rpc/client/unary_client.h"
 
 namespace server {
 

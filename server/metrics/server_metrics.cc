@@ -13,8 +13,8 @@
 #include "server/config/flags.h"
 #include "server/http/respond.h"
 #include "server/metrics/process_metrics.h"
-#include "store/datum.h"
-#include "store/lease.h"
+#include "store/format/datum.h"
+#include "store/kv/lease.h"
 
 namespace server {
 namespace {

@@ -31,7 +31,7 @@
 #include "server/metrics/page.h"
 #include "server/metrics/received_snapshots.h"
 #include "server/replica/replica.h"
-#include "store/applied_record.h"
+#include "store/format/applied_record.h"
 #include "store/kv_machine.h"
 #include "store/scrub.h"
 #include "store/watch/watch_hub.h"

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "rpc/handler.h"
-#include "store/auth_view.h"
+#include "store/auth/auth_view.h"
 
 namespace server {
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "glog/logging.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {
@@ -165,7 +165,7 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kLimitNotFound:
     case store::Error::kTooManyLimits:
     case store::Error::kCountOutdated:
-      break;  // clients get the code and text of store/errors.cc
+      break;  // clients get the code and text of store/format/errors.cc
     case store::Error::kUnknownRequest:
     case store::Error::kUndecodable:
       return WireError::kUnknownMethod;

@@ -9,8 +9,8 @@
 #include "google/protobuf/io/coded_stream.h"
 #include "rpc/typed.h"
 #include "server/replica/errors.h"
-#include "store/command.h"
-#include "store/errors.h"
+#include "store/format/command.h"
+#include "store/format/errors.h"
 
 namespace server {
 

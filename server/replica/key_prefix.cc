@@ -2,7 +2,7 @@
 
 #include "server/replica/key_prefix.h"
 
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace server {
 

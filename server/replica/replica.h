@@ -19,11 +19,11 @@
 #include "proto/etcd/rpc.pb.h"
 #include "raft/node/node.h"
 #include "server/replica/membership.h"
-#include "store/auth_view.h"
-#include "store/etcd_snapshot.h"
-#include "store/limit_table.h"
-#include "store/range_encoder.h"
-#include "store/range_pages.h"
+#include "store/auth/auth_view.h"
+#include "store/backup/etcd_snapshot.h"
+#include "store/kv/limit_table.h"
+#include "store/kv/range_encoder.h"
+#include "store/kv/range_pages.h"
 
 namespace server {
 
@@ -48,7 +48,7 @@ class State {
   virtual ~State() = default;
   virtual absl::Status Range(const store::Caller& caller, const etcdserverpb::RangeRequest& request,
                              uint64_t raft_term, etcdserverpb::RangeResponse* response) const = 0;
-  // Range, encoded (store/range_encoder.h).
+  // Range, encoded (store/kv/range_encoder.h).
   virtual absl::StatusOr<bool> EncodeRange(const store::Caller& caller,
                                            const etcdserverpb::RangeRequest& request,
                                            uint64_t raft_term, store::Grows grows,
@@ -57,7 +57,7 @@ class State {
   virtual absl::StatusOr<bool> EncodeCached(const store::Caller& caller,
                                             const etcdserverpb::RangeRequest& request,
                                             uint64_t raft_term, store::Pieces* pieces) const = 0;
-  // Range, page by page (store/range_pages.h).
+  // Range, page by page (store/kv/range_pages.h).
   virtual absl::StatusOr<std::unique_ptr<store::RangePages>> OpenPages(
       const store::Caller& caller, const etcdserverpb::RangeRequest& request) const = 0;
   virtual absl::StatusOr<bool> NextPage(store::RangePages* pages, int64_t keys_max,
@@ -65,12 +65,12 @@ class State {
                                         etcdserverpb::RangeResponse* page) const = 0;
   virtual absl::Status ReadTxn(const store::Caller& caller, const etcdserverpb::TxnRequest& request,
                                uint64_t raft_term, etcdserverpb::TxnResponse* response) const = 0;
-  // The whole state as an etcd snapshot file (store/etcd_snapshot.h).
+  // The whole state as an etcd snapshot file (store/backup/etcd_snapshot.h).
   virtual absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string& version, base::FileSystem* files, const std::string& spool_path) const = 0;
   // The hash of all datums at `revision`. Reads the whole store. Does not fill the header.
   virtual absl::Status HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const = 0;
-  // See store/state_hash.h.
+  // See store/format/state_hash.h.
   virtual uint64_t state_hash() const = 0;
   virtual int64_t revision() const = 0;
   virtual absl::StatusOr<std::vector<int64_t>> Leases() const = 0;
@@ -88,7 +88,7 @@ class State {
   virtual std::vector<etcdserverpb::AlarmMember> alarms() const = 0;
   // True while a NOSPACE alarm is raised. Writes that need space are then refused.
   virtual bool no_space() const = 0;
-  // The limits by user and prefix (store/limit_table.h).
+  // The limits by user and prefix (store/kv/limit_table.h).
   virtual std::vector<store::LimitState> limits() const = 0;
   // Null if there are none.
   virtual std::shared_ptr<const std::vector<store::Limit>> request_limits() const = 0;

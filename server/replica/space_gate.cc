@@ -6,7 +6,7 @@
 
 #include "base/status.h"
 #include "server/replica/errors.h"
-#include "store/rights.h"
+#include "store/auth/rights.h"
 
 namespace server {
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "rpc/self_signed.h"
+#include "rpc/tls/self_signed.h"
 
 namespace server {
 namespace {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "rpc/server.h"
-#include "rpc/tls.h"
+#include "rpc/server/server.h"
+#include "rpc/tls/tls.h"
 #include "server/config/config.h"
 
 namespace server {

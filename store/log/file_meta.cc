@@ -12,7 +12,7 @@
 #include "base/end_process.h"
 #include "base/status.h"
 #include "proto/disk.pb.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {

@@ -5,7 +5,7 @@
 #include "base/canary.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace store {
 

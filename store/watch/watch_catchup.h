@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "store/change_batch.h"
+#include "store/format/change_batch.h"
 #include "store/watch/watch_fanout.h"
 #include "store/watch/watcher.h"
 

@@ -6,7 +6,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
-#include "store/key_value.h"
+#include "store/format/key_value.h"
 
 namespace store {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "store/change_batch.h"
+#include "store/format/change_batch.h"
 
 namespace store {
 

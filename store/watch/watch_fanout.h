@@ -17,7 +17,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/etcd/rpc.pb.h"
-#include "store/change_batch.h"
+#include "store/format/change_batch.h"
 #include "store/watch/watch_events.h"
 #include "store/watch/watcher.h"
 #include "store/watch/watcher_index.h"

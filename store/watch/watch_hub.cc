@@ -8,8 +8,8 @@
 #include "base/canary.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "store/errors.h"
-#include "store/keys.h"
+#include "store/format/errors.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {

@@ -33,7 +33,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "proto/etcd/rpc.pb.h"
-#include "store/change_batch.h"
+#include "store/format/change_batch.h"
 #include "store/watch/watch_catchup.h"
 #include "store/watch/watch_fanout.h"
 #include "store/watch/watcher.h"

@@ -18,7 +18,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "base/time.h"
-#include "store/datum.h"
+#include "store/format/datum.h"
 
 namespace store {
 

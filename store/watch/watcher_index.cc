@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "glog/logging.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {

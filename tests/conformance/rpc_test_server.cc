@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // rpc_test_server [CERTIFICATE KEY]: a server for tests with clients of other projects. It has only
-// the transport (rpc/server.h). It serves gRPC's TestService, and plain HTTP on all other paths.
+// the transport (rpc/server/server.h). It serves gRPC's TestService, and plain HTTP on all other
+// paths.
 //
 // It prints its port, and ends when its standard input ends.
 
@@ -12,7 +13,7 @@
 #include <utility>
 
 #include "glog/logging.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "rpc/typed.h"
 #include "tests/conformance/test_service.pb.h"
 

@@ -17,7 +17,7 @@
 #include <utility>
 
 #include "base/time.h"
-#include "rpc/loop.h"
+#include "rpc/net/loop.h"
 #include "tests/fuzz/memory_socket.h"
 
 namespace rpc {

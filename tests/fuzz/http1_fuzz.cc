@@ -15,7 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
-#include "rpc/http1_connection.h"
+#include "rpc/http/http1_connection.h"
 #include "tests/fuzz/connection_runner.h"
 
 namespace rpc {

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "glog/logging.h"
-#include "rpc/server_connection.h"
+#include "rpc/server/server_connection.h"
 #include "tests/fuzz/connection_runner.h"
 
 namespace rpc {

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <utility>
 
-#include "rpc/socket.h"
+#include "rpc/net/socket.h"
 
 namespace rpc {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "glog/logging.h"
-#include "rpc/grpc_text.h"
-#include "rpc/message_reader.h"
+#include "rpc/grpc/grpc_text.h"
+#include "rpc/grpc/message_reader.h"
 
 namespace {
 

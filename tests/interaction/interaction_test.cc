@@ -19,6 +19,7 @@
 
 #include "gtest/gtest.h"
 #include "tests/interaction/interaction.h"
+#include "tests/unit/run_tests.h"
 
 namespace interaction {
 namespace {
@@ -95,5 +96,5 @@ int main(int argc, char** argv) {
     return 0;
   }
   testing::InitGoogleTest(&argc, argv);
-  return RUN_ALL_TESTS();
+  return tests::RunTests();
 }

@@ -2,7 +2,7 @@
 
 #include "tests/simulation/administrator.h"
 
-#include "store/auth_view.h"
+#include "store/auth/auth_view.h"
 
 namespace simulation {
 

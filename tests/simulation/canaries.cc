@@ -119,7 +119,6 @@ struct Found {
   uint64_t seeds = 0;
 };
 
-#ifdef DATUM_CANARIES
 Found Find(const Canary& canary, const RunnerOptions& options) {
   base::PlantedCanary() = canary.name;
   Found found{&canary, {}, 0};
@@ -136,9 +135,6 @@ Found Find(const Canary& canary, const RunnerOptions& options) {
   if (found.failure.seed != 0) found.seeds = found.failure.seed - options.first_seed + 1;
   return found;
 }
-#else
-Found Find(const Canary& canary, const RunnerOptions&) { return {&canary, {}, 0}; }
-#endif
 
 // Makes the text fit into one cell of a Markdown table.
 std::string Short(std::string text) {

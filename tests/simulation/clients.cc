@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace simulation {
 namespace {

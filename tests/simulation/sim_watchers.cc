@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "store/key_value.h"
+#include "store/format/key_value.h"
 
 namespace simulation {
 namespace {

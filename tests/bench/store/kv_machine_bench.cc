@@ -150,7 +150,7 @@ class Bench {
     meter.Print(what, keys_);
   }
 
-  // The first count asks for the blocks (store/key_counts.h).
+  // The first count asks for the blocks (store/index/key_counts.h).
   void Pages() {
     Page("count of all, before the blocks are counted", 1, 0, /*count_only=*/true);
     {

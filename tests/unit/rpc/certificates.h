@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/certificate.h"
-#include "rpc/tls.h"
+#include "rpc/tls/certificate.h"
+#include "rpc/tls/tls.h"
 
 namespace rpc {
 

@@ -14,7 +14,7 @@
 #include <cerrno>
 
 #include "glog/logging.h"
-#include "rpc/message_reader.h"
+#include "rpc/grpc/message_reader.h"
 
 namespace rpc {
 

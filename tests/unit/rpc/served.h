@@ -18,7 +18,7 @@
 #include <memory>
 #include <semaphore>
 
-#include "rpc/server.h"
+#include "rpc/server/server.h"
 #include "tests/unit/rpc/moved_clock.h"
 
 namespace rpc {

@@ -13,7 +13,7 @@
 #include "gtest/gtest.h"
 #include "server/config/flags.h"
 #include "server/replica/errors.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {

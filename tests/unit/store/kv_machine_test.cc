@@ -7,8 +7,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "store/errors.h"
-#include "store/lease.h"
+#include "store/format/errors.h"
+#include "store/kv/lease.h"
 #include "tests/unit/store/machine_driver.h"
 
 namespace store {

@@ -13,7 +13,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 #include "tests/unit/store/machine_driver.h"
 
 namespace store {

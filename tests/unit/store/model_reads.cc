@@ -11,8 +11,8 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "store/bolt/bolt_reader.h"
-#include "store/errors.h"
-#include "store/key_value.h"
+#include "store/format/errors.h"
+#include "store/format/key_value.h"
 
 namespace store {
 namespace {

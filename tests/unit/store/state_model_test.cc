@@ -18,6 +18,7 @@
 #include "base/canary.h"
 #include "glog/logging.h"
 #include "gtest/gtest.h"
+#include "tests/unit/run_tests.h"
 #include "tests/unit/store/state_scenario.h"
 
 namespace store {
@@ -90,5 +91,5 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: %s [--first_seed=N] [--seeds=N]\n", argv[0]);
     return 2;
   }
-  return RUN_ALL_TESTS();
+  return tests::RunTests();
 }

@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "store/engine/rocks_engine.h"
 #include "store/engine/snapshot_files.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
 

@@ -14,7 +14,7 @@
 #include "gtest/gtest.h"
 #include "store/engine/memory_engine.h"
 #include "store/engine/rocks_engine.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 #include "store/kv_machine.h"
 #include "tests/unit/store/forwarding_engine.h"
 #include "tests/unit/store/random_requests.h"

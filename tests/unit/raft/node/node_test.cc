@@ -13,7 +13,7 @@
 
 #include "base/time.h"
 #include "gtest/gtest.h"
-#include "rpc/loop_runner.h"
+#include "rpc/net/loop_runner.h"
 #include "tests/unit/raft/node/fakes.h"
 
 namespace raft {

@@ -14,7 +14,7 @@
 #include "server/api/kv_service.h"
 #include "server/api/maintenance_service.h"
 #include "server/replica/errors.h"
-#include "store/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 

@@ -2,7 +2,7 @@
 //
 // Random clients with random rights: each request is answered if and only if the model says so.
 
-#include "store/rights.h"
+#include "store/auth/rights.h"
 #include "base/canary.h"
 #include "gtest/gtest.h"
 #include "tests/unit/server/auth/random_clients.h"

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "store/engine/rocks_engine.h"
-#include "store/state_format.h"
+#include "store/format/state_format.h"
 
 namespace server {
 namespace {

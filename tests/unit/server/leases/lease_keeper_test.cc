@@ -12,11 +12,11 @@
 #include "gtest/gtest.h"
 #include "proto/membership_change.pb.h"
 #include "raft/core/configuration.h"
-#include "rpc/dialer.h"
+#include "rpc/client/dialer.h"
 #include "server/api/lease_service.h"
 #include "server/replica/errors.h"
-#include "store/errors.h"
-#include "store/keys.h"
+#include "store/format/errors.h"
+#include "store/format/keys.h"
 #include "tests/unit/server/lone_member.h"
 
 namespace server {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "store/state_format.h"
+#include "store/format/state_format.h"
 #include "tests/unit/server/api/services_fixture.h"
 
 namespace server {

@@ -10,8 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "rpc/certificate.h"
-#include "rpc/server.h"
+#include "rpc/server/server.h"
+#include "rpc/tls/certificate.h"
 #include "server/replica/membership.h"
 #include "tests/unit/rpc/certificates.h"
 

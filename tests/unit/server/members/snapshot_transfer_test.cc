@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/snapshot_transfer.pb.h"
-#include "rpc/server.h"
-#include "rpc/unary_client.h"
+#include "rpc/client/unary_client.h"
+#include "rpc/server/server.h"
 #include "server/members/snapshot_receiver.h"
 #include "server/members/snapshot_sender.h"
 

@@ -21,7 +21,7 @@ TEST(DebugVarsTest, HasEtcdsNames) {
   EXPECT_THAT(exchange->body(), HasSubstr(R"("raft.status":{"id":"16","term":4,"commit":7,)"
                                           R"("lead":"16","raftState":"StateLeader","applied":7})"));
   EXPECT_THAT(exchange->body(), HasSubstr(R"("file_descriptor_limit":)"));
-  EXPECT_THAT(exchange->body(), HasSubstr("debug_vars_test\"")) << "the command line";
+  EXPECT_THAT(exchange->body(), HasSubstr("metrics_test\"")) << "the command line";
 }
 
 }  // namespace

@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "store/engine/rocks_engine.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace store {
 

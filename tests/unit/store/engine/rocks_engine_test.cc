@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {

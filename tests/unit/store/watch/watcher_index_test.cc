@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "store/keys.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/client/dialer.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "rpc/net/socket_file.h"
+
+namespace rpc {
+namespace {
+
+// Several threads look up names, so that one slow lookup does not delay the others.
+constexpr int kLookupThreads = 4;
+constexpr size_t kLookupsMax = 1'000;
+
+struct Place {
+  sockaddr_storage address = {};
+  socklen_t length = 0;
+};
+
+constexpr std::string_view kTlsPrefix = "https://";
+
+// The host in "host:port", without the brackets of an IPv6 address. The names of socket files often
+// have this form too.
+std::string HostOf(std::string_view address) {
+  if (IsSocketFile(address)) address = SocketFilePath(address);
+  std::string host(address.substr(0, address.rfind(':')));
+  if (host.size() >= 2 && host.front() == '[') host = host.substr(1, host.size() - 2);
+  return host;
+}
+
+absl::StatusOr<std::vector<Place>> PlaceOfFile(const std::string& address) {
+  const absl::StatusOr<sockaddr_un> file = SocketFileAddress(SocketFilePath(address));
+  if (!file.ok()) return absl::UnavailableError(file.status().message());
+  std::vector<Place> places(1);
+  places[0].length = sizeof(*file);
+  std::memcpy(&places[0].address, &*file, sizeof(*file));
+  return places;
+}
+
+// Blocks while it looks up a name. `flags` are those of getaddrinfo(3).
+absl::StatusOr<std::vector<Place>> LookUp(const std::string& address, int flags) {
+  if (IsSocketFile(address)) return PlaceOfFile(address);
+  const size_t colon = address.rfind(':');
+  if (colon == std::string::npos) {
+    return absl::UnavailableError(absl::StrCat(address, " is not host:port"));
+  }
+  const std::string host = HostOf(address);
+  addrinfo wanted = {};
+  wanted.ai_socktype = SOCK_STREAM;
+  wanted.ai_flags = AI_NUMERICSERV | flags;
+  addrinfo* first = nullptr;
+  const int failure = getaddrinfo(host.c_str(), address.c_str() + colon + 1, &wanted, &first);
+  if (failure != 0) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot find the address of ", host, ": ", gai_strerror(failure)));
+  }
+  std::vector<Place> places;
+  for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {
+    Place& place = places.emplace_back();
+    place.length = each->ai_addrlen;
+    std::memcpy(&place.address, each->ai_addr, each->ai_addrlen);
+  }
+  freeaddrinfo(first);
+  return places;
+}
+
+// Makes the socket call from the host of `source`, if that is an IP address of this machine and of
+// the socket's family. Otherwise the kernel chooses the address.
+void CallFrom(const std::string& source, int descriptor) {
+  if (source.empty()) return;
+  const auto places = LookUp(absl::StrCat(HostOf(source), ":0"), AI_NUMERICHOST);
+  if (!places.ok()) return;
+  const Place& place = places->front();
+  std::ignore = bind(descriptor, reinterpret_cast<const sockaddr*>(&place.address), place.length);
+}
+
+// Tries the addresses of a host in order, until one accepts the connection.
+class Attempt final : public Loop::Participant {
+ public:
+  using End = std::function<void(Attempt*, absl::StatusOr<std::unique_ptr<Socket>>)>;
+
+  // `end` is called once.
+  // `tls` may be null.
+  Attempt(Loop* loop, std::string address, std::vector<Place> places, TlsContext* tls,
+          std::set<std::string>* refused_by, base::Duration timeout, End end)
+      : loop_(*loop),
+        address_(std::move(address)),
+        places_(std::move(places)),
+        tls_(tls),
+        refused_by_(refused_by),
+        timeout_(timeout),
+        end_(std::move(end)),
+        source_(tls != nullptr && refused_by->contains(address_) ? tls->own_address() : ""),
+        timer_(loop, [this] { Fail(ETIMEDOUT); }) {}
+  ~Attempt() override {
+    Unwatch();
+    if (fd_ >= 0) close(fd_);
+  }
+
+  void TryNext() {
+    if (next_ == places_.size() && !source_.empty()) {
+      // There may be no route from that address.
+      source_.clear();
+      next_ = 0;
+    }
+    if (next_ == places_.size()) {
+      return end_(this, absl::UnavailableError(
+                            absl::StrCat("cannot connect to ", address_, ": ", strerror(reason_))));
+    }
+    const Place& place = places_[next_++];
+    fd_ = socket(place.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd_ < 0) return Fail(errno);
+    const int yes = 1;
+    setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
+    CallFrom(source_, fd_);
+    const int result =
+        connect(fd_, reinterpret_cast<const sockaddr*>(&place.address), place.length);
+    if (result != 0 && errno != EINPROGRESS) return Fail(errno);
+    loop_.Watch(fd_, EPOLLOUT, this);
+    watched_ = true;
+    timer_.Set(loop_.now() + timeout_);
+  }
+
+ private:
+  void OnReady(uint32_t) override {
+    if (!watched_) return;
+    int error = 0;
+    socklen_t length = sizeof(error);
+    getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &length);
+    if (error != 0) return Fail(error);
+    Unwatch();
+    const int fd = std::exchange(fd_, -1);
+    if (tls_ == nullptr) return end_(this, std::make_unique<PlainSocket>(fd));
+    // After a refusal, the next connection tries the other source.
+    const auto on_refused = [servers = refused_by_, server = address_, was_own = !source_.empty()] {
+      if (was_own) {
+        servers->erase(server);
+      } else {
+        servers->insert(server);
+      }
+    };
+    end_(this, tls_->Wrap(fd, HostOf(address_), on_refused));
+  }
+
+  void Unwatch() {
+    if (!std::exchange(watched_, false)) return;
+    timer_.Clear();
+    loop_.Forget(fd_);
+  }
+
+  void Fail(int reason) {
+    reason_ = reason;
+    Unwatch();
+    if (fd_ >= 0) close(std::exchange(fd_, -1));
+    TryNext();
+  }
+
+  Loop& loop_;
+  const std::string address_;
+  const std::vector<Place> places_;
+  TlsContext* const tls_;
+  std::set<std::string>* const refused_by_;
+  const base::Duration timeout_;
+  const End end_;
+  std::string source_;
+  size_t next_ = 0;
+  int fd_ = -1;
+  bool watched_ = false;
+  int reason_ = 0;
+  Loop::Timer timer_;
+};
+
+}  // namespace
+
+Dialer::Dialer(const std::string& name, const base::Clock* clock, std::shared_ptr<TlsContext> tls)
+    : tls_(std::move(tls)), lookups_(kLookupsMax), loop_(name, clock) {
+  for (int i = 0; i < kLookupThreads; ++i) {
+    lookup_threads_.emplace_back([this] { lookups_.Run(); });
+  }
+}
+
+Dialer::~Dialer() {
+  stops_ = true;
+  lookups_.Stop();
+  for (std::thread& thread : lookup_threads_) thread.join();
+  loop_.RunAndWait([this] { attempts_.clear(); });
+}
+
+void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) {
+  const bool secure = std::string_view(url).starts_with(kTlsPrefix);
+  const std::string address = secure ? url.substr(kTlsPrefix.size()) : url;
+  TlsContext* const tls = secure ? tls_.get() : nullptr;
+  if (secure && tls == nullptr) {
+    return done(absl::UnavailableError(absl::StrCat(url, ": there is no TLS configuration")));
+  }
+  const auto connect = [this, address, tls, timeout,
+                        done = std::move(done)](absl::StatusOr<std::vector<Place>> places) {
+    if (!places.ok()) return done(places.status());
+    auto attempt = std::make_unique<Attempt>(
+        &loop_, address, *std::move(places), tls, &refused_by_, timeout,
+        [this, done](Attempt* ended, absl::StatusOr<std::unique_ptr<Socket>> socket) {
+          loop_.DestroyLater(std::move(attempts_.extract(ended).mapped()));
+          done(std::move(socket));
+        });
+    Attempt* const raw = attempt.get();
+    attempts_.emplace(raw, std::move(attempt));
+    raw->TryNext();
+  };
+  absl::StatusOr<std::vector<Place>> numeric = LookUp(address, AI_NUMERICHOST);
+  if (numeric.ok()) return connect(std::move(numeric));
+  const bool accepted = lookups_.Post([this, address, connect] {
+    if (stops_) return;
+    loop_.Run([connect, places = LookUp(address, 0)] { connect(places); });
+  });
+  if (!accepted)
+    connect(absl::UnavailableError(absl::StrCat("too many pending name lookups: ", address)));
+}
+
+}  // namespace rpc

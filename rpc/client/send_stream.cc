@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/client/send_stream.h"
+
+#include <algorithm>
+#include <deque>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "glog/logging.h"
+#include "rpc/client/client_connection.h"
+#include "rpc/frames.h"
+#include "rpc/grpc/message_queue.h"
+
+namespace rpc {
+namespace {
+
+// The maximum number of queued urgent messages. They are small.
+constexpr size_t kUrgentMax = 10'000;
+constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
+
+}  // namespace
+
+class SendStream::Impl final : public Http2Stream,
+                               public Loop::Arrival,
+                               public std::enable_shared_from_this<SendStream::Impl> {
+ public:
+  Impl(Dialer* dialer, SendStreamOptions options, OnChange on_change)
+      : dialer_(*dialer),
+        options_(std::move(options)),
+        on_change_(std::move(on_change)),
+        pause_(options_.pause_min),
+        connections_(&dialer->loop()),
+        retry_(&dialer->loop(), [this] { Connect(); }) {}
+
+  void Connect() {
+    if (stopped_) return;
+    dialer_.Connect(options_.address, kConnectTimeout,
+                    [self = shared_from_this()](absl::StatusOr<std::unique_ptr<Socket>> socket) {
+                      self->OnConnected(std::move(socket));
+                    });
+  }
+
+  bool Send(std::string bytes, bool urgent) {
+    {
+      std::lock_guard lock(mutex_);
+      // An empty queue accepts a string of any size. Otherwise a large string could never be sent.
+      const bool full =
+          urgent ? urgent_.size() >= kUrgentMax
+                 : queued_bytes_ > 0 && queued_bytes_ + bytes.size() > options_.queue_bytes_max;
+      if (!connected_ || full) return false;
+      queued_bytes_ += bytes.size();
+      (urgent ? urgent_ : queue_).push_back(std::move(bytes));
+      if (std::exchange(arriving_, true)) return true;
+    }
+    // Stop waits until this arrival has been handled.
+    dialer_.loop().Bring(this);
+    return true;
+  }
+
+  bool connected() const {
+    std::lock_guard lock(mutex_);
+    return connected_;
+  }
+
+  void ConnectNow() {
+    dialer_.loop().Run([self = shared_from_this()] {
+      // The timer is set only while the stream waits for its next attempt.
+      if (!self->retry_.set()) return;
+      self->retry_.Clear();
+      self->Connect();
+    });
+  }
+
+  // Threads: any but the loop's.
+  void Stop() {
+    dialer_.loop().RunAndWait([this] {
+      stopped_ = true;
+      retry_.Clear();
+      connections_.EndAll();
+    });
+    // Arrivals that Send has brought are handled before this job.
+    dialer_.loop().RunAndWait([] {});
+  }
+
+ private:
+  void OnConnected(absl::StatusOr<std::unique_ptr<Socket>> socket) {
+    if (stopped_) return;
+    if (!socket.ok()) return Retry(socket.status());
+    status_ = ResponseStatus();
+    sending_ = MessageQueue();
+    connection_ =
+        connections_.Add(*std::move(socket), {options_.keepalive_time, options_.keepalive_timeout},
+                         [](ClientConnection*) {});
+    connection_->set_on_round_trip(options_.on_round_trip);
+    std::map<std::string, std::string> metadata = options_.metadata;
+    if (options_.fresh_metadata) metadata.merge(options_.fresh_metadata());
+    id_ = connection_->Call(options_.method, options_.address, metadata, base::kForever, this);
+    CHECK_GE(id_, 0) << "a new connection takes a call";
+  }
+
+  void Retry(const absl::Status& why) {
+    on_change_(false, std::string(why.message()));
+    // The peer does not accept this member. It is useless to try again soon.
+    if (absl::IsFailedPrecondition(why)) pause_ = options_.pause_max;
+    retry_.Set(dialer_.loop().now() + pause_);
+    pause_ = std::min(pause_ * 2, options_.pause_max);
+  }
+
+  void Arrive() override {
+    {
+      std::lock_guard lock(mutex_);
+      arriving_ = false;
+    }
+    if (connection_ != nullptr) connection_->Resume(id_);
+  }
+
+  // The functions of Http2Stream.
+  void OnHeader(std::string_view name, std::string_view value) override {
+    status_.Add(name, value);
+  }
+  void OnHeadersEnd(bool ended) override {
+    // A peer that refuses the stream ends it together with its headers.
+    if (ended) return;
+    pause_ = options_.pause_min;
+    {
+      std::lock_guard lock(mutex_);
+      connected_ = true;
+    }
+    on_change_(true, "");
+  }
+  void OnData(std::string_view) override {}
+  void OnEnd() override {}
+  void OnClose(uint32_t error_code) override {
+    {
+      std::lock_guard lock(mutex_);
+      connected_ = false;
+      urgent_.clear();
+      queue_.clear();
+      queued_bytes_ = 0;
+    }
+    // The connection has no other stream, so it ends too.
+    ClientConnection* const connection = std::exchange(connection_, nullptr);
+    connection->EndInOrder();
+    if (!stopped_) Retry(status_.Get(error_code, connection->why_closed()));
+  }
+  Body NextBody(size_t bytes_max) override {
+    if (sending_.bytes() == 0) JoinStrings();
+    return {sending_.Promise(bytes_max), /*last=*/false};
+  }
+  void TakeBody(size_t, std::string* out) override { sending_.Take(out); }
+  std::vector<Http2Field> Trailers() override { return {}; }
+
+  // Makes one message of the strings that wait.
+  void JoinStrings() {
+    std::vector<std::string> pieces;
+    size_t size = 0;
+    {
+      std::lock_guard lock(mutex_);
+      for (std::deque<std::string>* queue : {&urgent_, &queue_}) {
+        while (!queue->empty() &&
+               (size == 0 || size + queue->front().size() <= options_.message_bytes_max)) {
+          size += queue->front().size() + kFrameHeaderBytes;
+          queued_bytes_ -= queue->front().size();
+          pieces.push_back(FrameHeader(queue->front().size()));
+          pieces.push_back(std::move(queue->front()));
+          queue->pop_front();
+        }
+      }
+    }
+    if (!pieces.empty()) sending_.Add(Answer(std::move(pieces), nullptr));
+  }
+
+  Dialer& dialer_;
+  const SendStreamOptions options_;
+  const OnChange on_change_;
+
+  // The fields from here to mutex_ belong to the loop's thread.
+  bool stopped_ = false;
+  base::Duration pause_;
+  ClientConnections connections_;
+  Loop::Timer retry_;
+  // Null while the stream is not open.
+  ClientConnection* connection_ = nullptr;
+  int32_t id_ = -1;
+  ResponseStatus status_;
+  // At most one message, so that urgent strings do not wait long.
+  MessageQueue sending_;
+
+  mutable std::mutex mutex_;
+  // The fields below are guarded by mutex_.
+  bool connected_ = false;
+  bool arriving_ = false;
+  std::deque<std::string> urgent_;
+  std::deque<std::string> queue_;
+  size_t queued_bytes_ = 0;
+};
+
+SendStream::SendStream(Dialer* dialer, SendStreamOptions options, OnChange on_change)
+    : impl_(std::make_shared<Impl>(dialer, std::move(options), std::move(on_change))) {
+  dialer->loop().Run([impl = impl_] { impl->Connect(); });
+}
+
+SendStream::~SendStream() { impl_->Stop(); }
+
+bool SendStream::Send(std::string bytes, bool urgent) {
+  return impl_->Send(std::move(bytes), urgent);
+}
+
+bool SendStream::connected() const { return impl_->connected(); }
+
+void SendStream::ConnectNow() { impl_->ConnectNow(); }
+
+}  // namespace rpc

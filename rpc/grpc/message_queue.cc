@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/grpc/message_queue.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+
+#include "glog/logging.h"
+#include "rpc/grpc/message_reader.h"
+
+namespace rpc {
+
+void MessageQueue::Add(Answer message) {
+  Message& added = messages_.emplace_back();
+  AppendMessagePrefix(message.bytes(), &added.prefix);
+  added.bytes = added.prefix.size() + message.bytes();
+  added.held = message.held();
+  added.pieces = message.TakePieces();
+  bytes_ += added.bytes;
+}
+
+void MessageQueue::Clear() {
+  std::string promised;
+  if (promised_ > 0) Take(&promised);
+  messages_.clear();
+  bytes_ = promised_ = promised.size();
+  if (promised.empty()) return;
+  messages_.emplace_back().prefix = std::move(promised);
+}
+
+size_t MessageQueue::Promise(size_t bytes_max) {
+  promised_ = std::min(bytes_, bytes_max);
+  return promised_;
+}
+
+size_t MessageQueue::Take(std::string* out) {
+  size_t completed = 0;
+  while (promised_ > 0) {
+    const std::string_view next = NextPiece().substr(0, promised_);
+    out->append(next);
+    promised_ -= next.size();
+    bytes_ -= next.size();
+    completed += Advance(next.size());
+  }
+  return completed;
+}
+
+std::string_view MessageQueue::NextPiece() const {
+  const Message& message = messages_.front();
+  const std::string& piece = message.prefix_sent ? message.pieces[message.piece] : message.prefix;
+  return std::string_view(piece).substr(message.offset);
+}
+
+size_t MessageQueue::Advance(size_t bytes) {
+  Message& message = messages_.front();
+  message.offset += bytes;
+  // Empty pieces are skipped, so NextPiece is never empty.
+  for (;;) {
+    const size_t size =
+        message.prefix_sent ? message.pieces[message.piece].size() : message.prefix.size();
+    if (message.offset < size) return 0;
+    message.offset = 0;
+    if (message.prefix_sent) {
+      // Each piece is freed as soon as it is sent, not when the whole message is sent.
+      message.pieces[message.piece] = std::string();
+      ++message.piece;
+    }
+    message.prefix_sent = true;
+    if (message.piece == message.pieces.size()) break;
+  }
+  const size_t completed = message.bytes;
+  messages_.pop_front();
+  return completed;
+}
+
+}  // namespace rpc

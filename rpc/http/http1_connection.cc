@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/http/http1_connection.h"
+
+#include <sys/epoll.h>
+
+#include <array>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "glog/logging.h"
+#include "rpc/http/http1_parser.h"
+#include "rpc/http/http_exchange.h"
+#include "rpc/http/websocket.h"
+
+namespace rpc {
+namespace {
+
+// Requests that arrive before the current one is answered wait in this buffer. When it is full,
+// they wait in the kernel.
+constexpr size_t kWaitingBytesMax = 64 << 10;
+constexpr base::Duration kEndingMax = std::chrono::seconds(1);
+
+std::string_view ReasonOf(int status) {
+  switch (status) {
+    case 101:
+      return "Switching Protocols";
+    case 200:
+      return "OK";
+    case 307:
+      return "Temporary Redirect";
+    case 400:
+      return "Bad Request";
+    case 401:
+      return "Unauthorized";
+    case 403:
+      return "Forbidden";
+    case 404:
+      return "Not Found";
+    case 405:
+      return "Method Not Allowed";
+    case 409:
+      return "Conflict";
+    case 413:
+      return "Request Entity Too Large";
+    case 421:
+      return "Misdirected Request";
+    case 429:
+      return "Too Many Requests";
+    case 431:
+      return "Request Header Fields Too Large";
+    case 500:
+      return "Internal Server Error";
+    case 501:
+      return "Not Implemented";
+    case 503:
+      return "Service Unavailable";
+    case 504:
+      return "Gateway Timeout";
+    default:
+      return "Status";
+  }
+}
+
+bool Has(const HttpRequest& request, std::string_view name, std::string_view word) {
+  const std::optional<std::string_view> value = request.Find(name);
+  return value && absl::StrContains(absl::AsciiStrToLower({value->data(), value->size()}),
+                                    {word.data(), word.size()});
+}
+
+class Connection final : public Http1Connection, private ServedExchange::Output {
+ public:
+  Connection(Loop* loop, std::unique_ptr<Socket> socket, std::string first_bytes,
+             const Http1Options& options, const HttpHandler* handler,
+             std::function<void(Http1Connection*)> ended)
+      : loop_(*loop),
+        socket_(std::move(socket)),
+        peer_(PeerOf(socket_->descriptor())),
+        options_(options),
+        handler_(*handler),
+        ended_(std::move(ended)),
+        input_(std::move(first_bytes)),
+        input_timer_(loop, [this] { End(); }),
+        output_timer_(loop, [this] { End(); }) {
+    loop_.Watch(socket_->descriptor(), events_, this);
+    input_timer_.Set(loop_.now() + options_.request_timeout);
+    // The caller does not have this object yet, so the connection must not end here.
+    loop_.AtTurnEnd(this);
+  }
+  ~Connection() override { CHECK(state_ == State::kEnded); }
+
+  void Drain() override {
+    draining_ = true;
+    if (state_ == State::kOpen && exchange_ == nullptr) WaitForEnd();
+  }
+
+  void End() override {
+    if (std::exchange(state_, State::kEnded) == State::kEnded) return;
+    input_timer_.Clear();
+    output_timer_.Clear();
+    loop_.Forget(socket_->descriptor());
+    CloseExchange();
+    ended_(this);
+  }
+
+ private:
+  enum class State { kOpen, kEnding, kEnded };
+
+  void OnReady(uint32_t events) override {
+    if (state_ == State::kEnded) return;
+    if ((events & EPOLLOUT) != 0) loop_.AtTurnEnd(this);
+    if ((events & ~EPOLLOUT) == 0) return;
+    std::array<char, Socket::kReadBytesMin> buffer;
+    const Socket::Result result = socket_->Read(buffer.data(), buffer.size());
+    if (result.outcome == Socket::Outcome::kClosed) return End();
+    if (state_ == State::kOpen) input_.append(buffer.data(), result.bytes);
+    loop_.AtTurnEnd(this);
+  }
+
+  void OnTurnEnd() override {
+    if (state_ == State::kOpen) Process();
+    if (state_ != State::kEnded) Write();
+  }
+
+  // Reads requests until one is in progress or more bytes are needed.
+  void Process() {
+    while (state_ == State::kOpen && !input_.empty() && !last_response_) {
+      if (websocket_ != nullptr) {
+        const std::string input = std::exchange(input_, std::string());
+        if (!websocket_->Receive(input, &out_)) last_response_ = true;
+        return;
+      }
+      if (request_read_) return;
+      if (parser_ == nullptr) NewParser();
+      int error_status = 0;
+      const size_t used = parser_->Put(input_, &error_status);
+      input_.erase(0, used);
+      if (error_status != 0) return Refuse(error_status);
+      if (used == 0) return;
+    }
+  }
+
+  void NewParser() {
+    input_timer_.Set(loop_.now() + options_.request_timeout);
+    parser_ = std::make_unique<Http1Parser>(
+        options_.header_bytes_max, options_.body_bytes_max,
+        Http1Parser::Callbacks{[this](Http1Parser::Head head) { OnHead(std::move(head)); },
+                               [this](std::string_view piece) {
+                                 if (exchange_ != nullptr) exchange_->OnBody(std::string(piece));
+                               },
+                               [this] {
+                                 request_read_ = true;
+                                 input_timer_.Clear();
+                                 if (exchange_ != nullptr && !upgrade_) exchange_->OnBodyEnd();
+                               }});
+  }
+
+  void OnHead(Http1Parser::Head head) {
+    keep_alive_ = head.keep_alive;
+    chunks_allowed_ = !head.is_http10;
+    has_body_ = head.request.method != "HEAD";
+    head.request.secure = socket_->secure();
+    head.request.certificate = socket_->certificate();
+    if (Has(head.request, "expect", "100-continue")) out_ += "HTTP/1.1 100 Continue\r\n\r\n";
+    const std::optional<std::string_view> key = head.request.Find("sec-websocket-key");
+    upgrade_ = key && Has(head.request, "upgrade", "websocket");
+    head.request.websocket = upgrade_;
+    if (upgrade_) {
+      accepted_fields_ = {{"Upgrade", "websocket"},
+                          {"Connection", "Upgrade"},
+                          {"Sec-WebSocket-Accept", WebSocketAccept(*key)}};
+      // Browsers require that the response names one of the protocols that they have offered.
+      if (const auto offered = head.request.Find("sec-websocket-protocol")) {
+        accepted_fields_.emplace_back("Sec-WebSocket-Protocol",
+                                      offered->substr(0, offered->find(',')));
+      }
+    }
+    exchange_ = ServedExchange::Start(&loop_, std::move(head.request), peer_, this, handler_);
+    // The client sends its first message after this.
+    if (upgrade_ && !exchange_->Ends()) OpenWebSocket();
+  }
+
+  void OpenWebSocket() {
+    head_sent_ = true;
+    out_ += "HTTP/1.1 101 Switching Protocols\r\n";
+    AppendFields(accepted_fields_);
+    websocket_ = std::make_unique<WebSocket>(options_.body_bytes_max, [this](std::string text) {
+      if (exchange_ != nullptr) exchange_->OnBody(std::move(text));
+    });
+    loop_.AtTurnEnd(this);
+  }
+
+  void Refuse(int status) {
+    last_response_ = true;
+    CloseExchange();
+    if (head_sent_ || status == Http1Parser::kNotHttp) return;
+    absl::StrAppend(&out_, "HTTP/1.1 ", status, " ", std::string(ReasonOf(status)),
+                    "\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n"
+                    "Content-Length: 0\r\n\r\n");
+  }
+
+  // The functions of ServedExchange::Output.
+  void SendHead(int status, const HttpFields& fields, std::optional<size_t> length) override {
+    if (websocket_ != nullptr) return;
+    if (upgrade_ && status == 200) return OpenWebSocket();
+    head_sent_ = true;
+    if (upgrade_ || draining_ || (!length && !chunks_allowed_)) keep_alive_ = false;
+    chunked_ = !length && chunks_allowed_ && has_body_;
+    absl::StrAppend(&out_, "HTTP/1.1 ", status, " ", std::string(ReasonOf(status)), "\r\n");
+    if (length) absl::StrAppend(&out_, "Content-Length: ", *length, "\r\n");
+    if (chunked_) out_ += "Transfer-Encoding: chunked\r\n";
+    if (!keep_alive_) out_ += "Connection: close\r\n";
+    AppendFields(fields);
+    loop_.AtTurnEnd(this);
+  }
+
+  void AppendFields(const HttpFields& fields) {
+    for (const auto& [name, value] : fields) absl::StrAppend(&out_, name, ": ", value, "\r\n");
+    out_ += "\r\n";
+  }
+
+  void SendBody(std::string piece) override {
+    body_bytes_ += piece.size();
+    if (!has_body_) return loop_.AtTurnEnd(this);
+    if (websocket_ != nullptr) {
+      websocket_->Send(piece, &out_);
+    } else if (chunked_) {
+      // An empty chunk would end the body.
+      if (!piece.empty()) absl::StrAppend(&out_, absl::Hex(piece.size()), "\r\n", piece, "\r\n");
+    } else {
+      out_ += piece;
+    }
+    loop_.AtTurnEnd(this);
+  }
+
+  void EndResponse(bool complete) override {
+    if (websocket_ != nullptr) {
+      websocket_->Close(&out_);
+      last_response_ = true;
+    } else if (!complete) {
+      last_response_ = true;
+    } else if (chunked_) {
+      out_ += "0\r\n\r\n";
+    }
+    // If the handler has not read the whole request, the rest of it would be taken for the next
+    // request.
+    if (!keep_alive_ || !request_read_) last_response_ = true;
+    response_ended_ = true;
+    loop_.AtTurnEnd(this);
+  }
+
+  void Write() {
+    if (!out_.empty()) {
+      const Socket::Result result = socket_->Write(std::string_view(out_).substr(written_));
+      if (result.outcome == Socket::Outcome::kClosed) return End();
+      written_ += result.bytes;
+      if (written_ < out_.size()) {
+        if (result.bytes > 0 || !output_timer_.set()) {
+          output_timer_.Set(loop_.now() + options_.unread_max);
+        }
+        // If a client is always a little behind, the part that was already sent is removed from
+        // memory.
+        if (2 * written_ >= out_.size()) out_.erase(0, std::exchange(written_, 0));
+        return ListenFor(EPOLLOUT);
+      }
+      // An idle connection has no buffer.
+      out_ = std::string();
+      written_ = 0;
+      output_timer_.Clear();
+    }
+    if (state_ != State::kOpen) return;
+    if (exchange_ != nullptr && body_bytes_ > 0) exchange_->OnSent(std::exchange(body_bytes_, 0));
+    if (response_ended_) FinishRequest();
+    if (last_response_ || (draining_ && exchange_ == nullptr)) return WaitForEnd();
+    const bool reads = !request_read_ || input_.size() < kWaitingBytesMax;
+    ListenFor(reads ? uint32_t{EPOLLIN} : 0);
+  }
+
+  // The response has been sent.
+  void FinishRequest() {
+    CloseExchange();
+    response_ended_ = request_read_ = upgrade_ = chunked_ = head_sent_ = false;
+    parser_.reset();
+    input_timer_.Set(loop_.now() + options_.idle_timeout);
+    // The next request may be here already.
+    if (!input_.empty()) loop_.AtTurnEnd(this);
+  }
+
+  void CloseExchange() {
+    if (exchange_ != nullptr) std::exchange(exchange_, nullptr)->Close();
+  }
+
+  void WaitForEnd() {
+    state_ = State::kEnding;
+    CloseExchange();
+    socket_->EndWrite();
+    ListenFor(EPOLLIN);
+    output_timer_.Clear();
+    input_timer_.Set(loop_.now() + kEndingMax);
+  }
+
+  void ListenFor(uint32_t events) {
+    if (events == events_) return;
+    events_ = events;
+    loop_.Change(socket_->descriptor(), events, this);
+  }
+
+  Loop& loop_;
+  const std::unique_ptr<Socket> socket_;
+  const std::string peer_;
+  const Http1Options options_;
+  const HttpHandler& handler_;
+  const std::function<void(Http1Connection*)> ended_;
+
+  State state_ = State::kOpen;
+  uint32_t events_ = EPOLLIN;
+  bool draining_ = false;
+  std::string input_;
+  // The socket has taken the first `written_` bytes of out_.
+  std::string out_;
+  size_t written_ = 0;
+
+  // The current request.
+  std::unique_ptr<Http1Parser> parser_;
+  std::shared_ptr<ServedExchange> exchange_;
+  std::unique_ptr<WebSocket> websocket_;
+  // The header fields of the response that opens the WebSocket.
+  HttpFields accepted_fields_;
+  bool upgrade_ = false;
+  bool request_read_ = false;
+  bool head_sent_ = false;
+  bool response_ended_ = false;
+  bool keep_alive_ = true;
+  bool chunks_allowed_ = true;
+  bool chunked_ = false;
+  // False if the request is HEAD.
+  bool has_body_ = true;
+  // How many bytes of out_ belong to the body.
+  size_t body_bytes_ = 0;
+  // The connection ends when out_ has been sent.
+  bool last_response_ = false;
+  // These timers end the connection if its client sends or reads too slowly.
+  Loop::Timer input_timer_;
+  Loop::Timer output_timer_;
+};
+
+}  // namespace
+
+std::unique_ptr<Http1Connection> Http1Connection::New(Loop* loop, std::unique_ptr<Socket> socket,
+                                                      std::string first_bytes,
+                                                      const Http1Options& options,
+                                                      const HttpHandler* handler,
+                                                      std::function<void(Http1Connection*)> ended) {
+  return std::make_unique<Connection>(loop, std::move(socket), std::move(first_bytes), options,
+                                      handler, std::move(ended));
+}
+
+}  // namespace rpc

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// http2_connection.h: moves bytes between a socket and an HTTP/2 session.
+//
+// In each turn of the loop, a connection reads once and writes once. A server stops reading while
+// its socket accepts no more output. A client always reads, because otherwise both sides could wait
+// for each other for ever.
+//
+// Threads: the loop's.
+
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/time.h"
+#include "rpc/http/http2_session.h"
+#include "rpc/net/loop.h"
+#include "rpc/net/newcomers.h"
+#include "rpc/net/socket.h"
+
+namespace rpc {
+
+class Http2Connection : public Loop::Participant, public Http2Session::Owner {
+ public:
+  struct Options {
+    Http2Session::Side side = Http2Session::Side::kServer;
+    Http2Settings settings;
+    // If a connection is silent for `keepalive_time`, it gets a ping. It is closed if it is still
+    // silent `keepalive_timeout` later.
+    base::Duration keepalive_time = std::chrono::hours(2);
+    base::Duration keepalive_timeout = std::chrono::seconds(20);
+    // The other side must begin to speak HTTP/2 within this time.
+    base::Duration handshake_timeout = std::chrono::seconds(10);
+    // Watches the connection until JoinOthers. May be null.
+    Newcomers* newcomers = nullptr;
+  };
+  // `loop` must outlive the connection.
+  Http2Connection(Loop* loop, std::unique_ptr<Socket> socket, const Options& options);
+  // Requires: the connection has ended.
+  ~Http2Connection() override;
+
+  // Processes bytes that the caller has already read from the socket.
+  void Begin(std::string_view bytes);
+  // Ends the connection at once. All its streams close.
+  void End();
+  // Ends the connection after all pending output has been sent. Its streams close.
+  void EndInOrder();
+
+ protected:
+  Loop& loop() { return loop_; }
+  Http2Session& session() { return *session_; }
+  bool open() const { return state_ == State::kOpen; }
+  const Socket& socket() const { return *socket_; }
+  // The time at which the last ping for a silent connection was sent.
+  base::TimePoint pinged_at() const { return pinged_at_; }
+  // From now on, the connection is no newcomer.
+  void JoinOthers();
+  // Must be called when the session may have something to send.
+  void SendSoon() { loop_.AtTurnEnd(this); }
+
+  virtual void OnReceived(size_t bytes) {}
+  // The socket has accepted as much output as it can now.
+  virtual void OnSent() {}
+  // The connection has ended. It is not used again, and must be destroyed when the turn is over.
+  virtual void OnEnded() = 0;
+
+  void OnSettings() override;
+
+ private:
+  enum class State {
+    kOpen,
+    // This side has sent everything, and waits until the other side closes the connection. Closing
+    // the socket earlier could destroy data that the other side has not read yet.
+    kEnding,
+    kEnded,
+  };
+
+  void OnReady(uint32_t events) override;
+  void OnTurnEnd() override;
+  void Receive();
+  void Take(std::string_view bytes);
+  // Returns false if the socket takes no more.
+  bool Write(std::string_view bytes);
+  void WaitForEnd();
+  void ListenFor(uint32_t events);
+  void OnSilence();
+
+  Loop& loop_;
+  const Options options_;
+  const std::unique_ptr<Socket> socket_;
+  std::unique_ptr<Http2Session> session_;
+  State state_ = State::kOpen;
+  uint32_t events_;
+  // Null if the loop watches the socket itself.
+  Newcomers* newcomers_;
+  // Output that the socket has not accepted yet.
+  std::string unsent_;
+  // The other side has broken the protocol.
+  bool broken_ = false;
+  bool greeted_ = false;
+  bool pinged_ = false;
+  base::TimePoint pinged_at_;
+  base::TimePoint received_at_;
+  Loop::Timer silence_;
+  // Ends the connection if the other side takes nothing for a minute.
+  Loop::Timer stuck_;
+};
+
+}  // namespace rpc

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/server/server.h"
+
+#include <atomic>
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "rpc/http/http1_connection.h"
+#include "rpc/net/acceptor.h"
+#include "rpc/net/greeting.h"
+#include "rpc/net/newcomers.h"
+#include "rpc/server/server_connection.h"
+#include "rpc/tls/either_socket.h"
+
+namespace rpc {
+namespace {
+
+// When the server stops, clients have this time to read the last answers.
+constexpr base::Duration kLastAnswers = std::chrono::seconds(1);
+constexpr int kArrivingMax = 16;
+
+// Objects of one loop, which it owns until they have ended.
+template <typename Participant>
+class Owned {
+ public:
+  Participant* Add(std::unique_ptr<Participant> added) {
+    Participant* const key = added.get();
+    all_.emplace(key, std::move(added));
+    return key;
+  }
+  void Remove(Participant* ended, Loop* loop) {
+    loop->DestroyLater(std::move(all_.extract(ended).mapped()));
+  }
+  // `visit` may remove its argument.
+  void ForEach(const std::function<void(Participant*)>& visit) {
+    for (auto next = all_.begin(); next != all_.end();) visit((next++)->first);
+  }
+
+ private:
+  std::map<Participant*, std::unique_ptr<Participant>> all_;
+};
+
+class ServerImpl final : public Server {
+ public:
+  ServerImpl(const ServerOptions& options, const Registry* registry, const base::Clock* clock)
+      : state_{options, *registry},
+        acceptor_(AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
+                                  .unacknowledged_max = options.keepalive_timeout}) {
+    for (int i = 0; i < options.loops; ++i) {
+      loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock,
+                                                    options.shared_loop));
+    }
+  }
+  ~ServerImpl() override { Stop(base::Duration::zero()); }
+
+  absl::Status Listen() {
+    ports_.assign(state_.options.addresses.size(), 0);
+    for (size_t i = 0; i < state_.options.addresses.size(); ++i) {
+      RETURN_IF_ERROR(acceptor_.Listen(state_.options.addresses[i].address, &ports_[i]));
+    }
+    acceptor_.Start([this](size_t address, int fd) {
+      // accepted_ needs no lock, because the acceptor has only one thread.
+      ServerLoop* const next = loops_[accepted_++ % loops_.size()].get();
+      // The clients of the loop wait while it takes new connections. So a burst of connections
+      // waits in the kernel.
+      for (int arriving = next->arriving; arriving >= kArrivingMax; arriving = next->arriving) {
+        next->arriving.wait(arriving);
+      }
+      ++next->arriving;
+      next->loop.Run([this, next, address, fd] {
+        Greet(next, address, fd);
+        --next->arriving;
+        next->arriving.notify_one();
+      });
+    });
+    return absl::OkStatus();
+  }
+
+  const std::vector<int>& ports() const override { return ports_; }
+
+  Usage usage() const override {
+    std::lock_guard lock(mutex_);
+    return {connections_, state_.request_bytes};
+  }
+
+  void Stop(base::Duration grace) override {
+    acceptor_.Stop();
+    ForEachLoop([](ServerLoop* loop) {
+      loop->greetings.ForEach([](Greeting* greeting) { greeting->End(); });
+      loop->http1.ForEach([](Http1Connection* connection) { connection->Drain(); });
+      loop->http2.ForEach([](ServerConnection* connection) { connection->Drain(); });
+    });
+    WaitForConnections(grace);
+    ForEachLoop([](ServerLoop* loop) {
+      loop->http1.ForEach([](Http1Connection* connection) { connection->End(); });
+      loop->http2.ForEach([](ServerConnection* connection) { connection->EndCalls(); });
+    });
+    WaitForConnections(kLastAnswers);
+    ForEachLoop([](ServerLoop* loop) {
+      loop->http2.ForEach([](ServerConnection* connection) { connection->End(); });
+    });
+    for (size_t calls = state_.calls; calls != 0; calls = state_.calls) state_.calls.wait(calls);
+  }
+
+ private:
+  struct ServerLoop {
+    ServerLoop(const std::string& name, const base::Clock* clock, Loop* shared)
+        : own_loop(shared == nullptr ? std::make_unique<Loop>(name, clock) : nullptr),
+          loop(shared == nullptr ? *own_loop : *shared) {
+      newcomers = std::make_unique<Newcomers>(&loop);
+    }
+    ~ServerLoop() {
+      loop.RunAndWait([this] { loop.DestroyLater(std::move(newcomers)); });
+      // This job runs in a later turn. By then the loop has destroyed all parts of this server.
+      loop.RunAndWait([] {});
+    }
+    // New connections that the acceptor has passed to the loop, and the loop has not taken yet.
+    std::atomic<int> arriving = 0;
+    // Used only by the loop's thread.
+    Owned<Greeting> greetings;
+    Owned<Http1Connection> http1;
+    Owned<ServerConnection> http2;
+    std::unique_ptr<Newcomers> newcomers;
+    // Declared last, because its thread uses the others.
+    const std::unique_ptr<Loop> own_loop;
+    Loop& loop;
+  };
+
+  static std::unique_ptr<Socket> SocketOf(const ServerAddress& from, int fd) {
+    if (from.tls == nullptr) return std::make_unique<PlainSocket>(fd);
+    if (from.tls_is_optional) return std::make_unique<EitherSocket>(fd, from.tls);
+    return from.tls->Wrap(fd);
+  }
+
+  void Greet(ServerLoop* on, size_t address, int fd) {
+    const ServerAddress& from = state_.options.addresses[address];
+    Count(1);
+    on->greetings.Add(std::make_unique<Greeting>(
+        &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
+        state_.options.handshake_timeout,
+        [this, on, &from](Greeting* greeting, std::unique_ptr<Socket> socket, std::string bytes,
+                          Protocol protocol) {
+          on->greetings.Remove(greeting, &on->loop);
+          if (protocol == Protocol::kHttp2) {
+            return AddHttp2(on, &from, std::move(socket), bytes);
+          }
+          if (protocol == Protocol::kHttp1 && from.http) {
+            return AddHttp1(on, std::move(socket), std::move(bytes), &from.http);
+          }
+          Count(-1);
+        }));
+  }
+
+  void AddHttp2(ServerLoop* to, const ServerAddress* from, std::unique_ptr<Socket> socket,
+                const std::string& bytes) {
+    const auto ended = [this, to](ServerConnection* connection) {
+      to->http2.Remove(connection, &to->loop);
+      Count(-1);
+    };
+    to->http2
+        .Add(std::make_unique<ServerConnection>(&state_, from, &to->loop, std::move(socket), ended,
+                                                to->newcomers.get()))
+        ->Begin(bytes);
+  }
+
+  void AddHttp1(ServerLoop* to, std::unique_ptr<Socket> socket, std::string bytes,
+                const HttpHandler* handler) {
+    to->http1.Add(Http1Connection::New(&to->loop, std::move(socket), std::move(bytes),
+                                       Http1Options(), handler, [this, to](Http1Connection* ended) {
+                                         to->http1.Remove(ended, &to->loop);
+                                         Count(-1);
+                                       }));
+  }
+
+  void ForEachLoop(const std::function<void(ServerLoop*)>& visit) {
+    for (const auto& each : loops_) each->loop.RunAndWait([&] { visit(each.get()); });
+  }
+
+  void Count(int change) {
+    std::lock_guard lock(mutex_);
+    connections_ += change;
+    if (connections_ == 0) none_.notify_all();
+  }
+
+  void WaitForConnections(base::Duration patience) {
+    std::unique_lock lock(mutex_);
+    none_.wait_for(lock, patience, [this] { return connections_ == 0; });
+  }
+
+  ServerState state_;
+  std::vector<int> ports_;
+  size_t accepted_ = 0;
+  mutable std::mutex mutex_;
+  std::condition_variable none_;
+  // Guarded by mutex_.
+  int connections_ = 0;
+  std::vector<std::unique_ptr<ServerLoop>> loops_;
+  Acceptor acceptor_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
+                                                      const Registry* registry,
+                                                      const base::Clock* clock) {
+  if (options.addresses.empty()) return absl::InvalidArgumentError("no address to listen on");
+  auto server = std::make_unique<ServerImpl>(options, registry, clock);
+  RETURN_IF_ERROR(server->Listen());
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+}  // namespace rpc

@@ -1,0 +1,357 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "rpc/server/server_call.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "rpc/grpc/grpc_text.h"
+
+namespace rpc {
+namespace {
+
+// Larger requests are refused while the memory for incomplete requests is used up.
+constexpr size_t kSmallRequestBytes = 64 << 10;
+constexpr std::string_view kContentType = "application/grpc";
+
+}  // namespace
+
+ServerCall* ServerCall::New(ServerState* server, StreamConnection* connection, int32_t id) {
+  std::shared_ptr<ServerCall> call(new ServerCall(server, connection, id));
+  call->self_ = call;
+  return call.get();
+}
+
+ServerCall::ServerCall(ServerState* server, StreamConnection* connection, int32_t id)
+    : server_(*server),
+      loop_(connection->loop()),
+      id_(id),
+      peer_(connection->peer()),
+      certificate_(connection->certificate()),
+      connection_(connection),
+      reader_(server->options.receive_bytes_max),
+      request_timer_(
+          &loop_,
+          [this] {
+            Abort(absl::DeadlineExceededError("datum: the client does not send its request"));
+          }),
+      unread_timer_(&loop_, [this] {
+        Abort(absl::DeadlineExceededError("datum: the client does not read its answer"));
+      }) {
+  ++server_.calls;
+}
+
+// The functions that receive the request.
+
+void ServerCall::OnHeader(std::string_view name, std::string_view value) {
+  // Headers after the request have no meaning in gRPC.
+  if (!has_headers_) headers_.Add(name, value, loop_.now());
+}
+
+void ServerCall::OnHeadersEnd(bool ended) {
+  if (!std::exchange(has_headers_, true)) {
+    const ServerAddress& address = connection_->address();
+    if ((!headers_.is_grpc() || !address.grpc) && address.http) return HandToHttp(ended);
+    std::optional<RequestHeaders::Refusal> refusal = headers_.Check(loop_.now());
+    const Registry::Method* const method = server_.registry.Find(headers_.path());
+    if (!refusal && method == nullptr) {
+      refusal = {"200", server_.registry.UnknownMethod(headers_.path())};
+    }
+    if (!refusal && !headers_.encoding().empty()) {
+      const absl::Status known = reader_.SetEncoding(headers_.encoding());
+      if (!known.ok()) refusal = {"200", known};
+    }
+    if (refusal) {
+      SetStatus(refusal->status);
+      return SendStatusOnly(refusal->http_status);
+    }
+    Open(*method);
+  }
+  if (ended) return OnEnd();
+  // If the request is not complete at the end of this turn, OnUnsent begins to count it.
+  if (unary_ != nullptr) connection_->SendSoon(id_);
+}
+
+void ServerCall::HandToHttp(bool ended) {
+  const std::shared_ptr<ServerCall> self = shared_from_this();
+  std::exchange(connection_, nullptr)->ServeHttp(id_, headers_.ToHttpRequest(), ended);
+  ReleaseIfDone();
+}
+
+void ServerCall::Open(const Registry::Method& method) {
+  unary_ = std::get_if<UnaryHandler>(&method);
+  if (unary_ != nullptr) {
+    allowance_ = server_.options.unread_max;
+    return;
+  }
+  handler_ = std::get<StreamOpener>(method)(shared_from_this());
+  // The client gets the headers as soon as the stream is accepted. If the stream is refused at
+  // once, it gets only the status.
+  if (!Ends()) StartResponse();
+}
+
+void ServerCall::OnData(std::string_view bytes) {
+  if (finished_ || Ends()) return;
+  const absl::Status status =
+      reader_.Add(bytes, [this](std::string message) { TakeMessage(std::move(message)); });
+  if (!status.ok()) return Abort(status);
+  const size_t expected = reader_.expected_bytes();
+  if (expected != std::exchange(expected_bytes_, expected)) {
+    if (expected > 0) {
+      request_timer_.Set(loop_.now() + server_.options.unread_max + TimeOf(expected));
+      connection_->session().GrowWindow(id_, expected + kMessagePrefixBytes);
+    } else if (unary_ == nullptr) {
+      request_timer_.Clear();
+    }
+  }
+  // Most requests come in one piece. These are never counted.
+  if (counted_bytes_ == 0 && ReceivedBytes() <= kSmallRequestBytes) return;
+  if (CountRequest()) return;
+  Abort(absl::ResourceExhaustedError("datum: too many requests are being received; try again"));
+}
+
+size_t ServerCall::ReceivedBytes() const {
+  return reader_.pending_bytes() + (request_ ? request_->size() : 0);
+}
+
+bool ServerCall::CountRequest() {
+  const size_t received = ReceivedBytes();
+  // This is at least 1, so that OnData continues to count.
+  const size_t count = std::max<size_t>(received, 1);
+  const size_t all = server_.request_bytes += count - counted_bytes_;
+  counted_bytes_ = count;
+  // Small requests are served even if others use up the memory.
+  return received <= kSmallRequestBytes || all <= server_.options.request_bytes_max;
+}
+
+void ServerCall::EndRequest() {
+  request_ended_ = true;
+  request_timer_.Clear();
+  if (counted_bytes_ > 0) server_.request_bytes -= std::exchange(counted_bytes_, 0);
+}
+
+void ServerCall::TakeMessage(std::string message) {
+  if (Ends()) return;
+  if (unary_ == nullptr) return handler_->OnMessage(std::move(message));
+  if (request_) {
+    return Abort(absl::InternalError(
+        "cardinality violation: received multiple request messages for non-client-streaming RPC"));
+  }
+  request_ = std::move(message);
+}
+
+void ServerCall::OnEnd() {
+  EndRequest();
+  if (finished_ || Ends()) return;
+  const absl::Status status = reader_.End();
+  if (!status.ok()) return Abort(status);
+  if (unary_ != nullptr) {
+    RunUnary();
+  } else {
+    handler_->OnHalfClose();
+  }
+}
+
+void ServerCall::RunUnary() {
+  if (!request_) {
+    return Abort(absl::InternalError(
+        "cardinality violation: received no request message from non-client-streaming RPC"));
+  }
+  unary_runs_ = true;
+  const auto done = [this](absl::Status status, Answer answer) {
+    HandOver([&] {
+      handover_.answered = true;
+      if (closed_ || aborted_) return true;
+      if (status.ok()) Add(std::move(answer));
+      handover_.status = std::move(status);
+      return true;
+    });
+  };
+  (*unary_)(*this, *std::exchange(request_, std::nullopt), done);
+}
+
+// The functions that services call.
+
+template <typename Change>
+void ServerCall::HandOver(const Change& change) {
+  {
+    std::lock_guard lock(mutex_);
+    if (!change() || std::exchange(arriving_, true)) return;
+  }
+  // arriving_ keeps the call alive until Arrive.
+  loop_.Bring(this);
+}
+
+void ServerCall::Add(Answer message) {
+  queued_bytes_ += message.bytes() + kMessagePrefixBytes;
+  handover_.messages.push_back(std::move(message));
+}
+
+size_t ServerCall::Write(std::string message) {
+  size_t waiting = 0;
+  HandOver([&] {
+    if (closed_ || ends_) return false;
+    Add(std::move(message));
+    waiting = queued_bytes_;
+    return true;
+  });
+  return waiting;
+}
+
+void ServerCall::Finish(absl::Status status) {
+  HandOver([&] {
+    if (closed_ || ends_) return false;
+    ends_ = true;
+    handover_.status = std::move(status);
+    return true;
+  });
+}
+
+void ServerCall::Abort(absl::Status status) {
+  HandOver([&] {
+    if (closed_ || aborted_) return false;
+    ends_ = aborted_ = true;
+    handover_.messages.clear();
+    handover_.status = std::move(status);
+    return true;
+  });
+}
+
+void ServerCall::EndIfUnread() {
+  HandOver([&] { return handover_.end_if_unread = !closed_; });
+}
+
+bool ServerCall::Ends() const {
+  std::lock_guard lock(mutex_);
+  return ends_;
+}
+
+// The functions that send the response.
+
+void ServerCall::Arrive() {
+  Handover taken;
+  bool aborted;
+  {
+    std::lock_guard lock(mutex_);
+    arriving_ = false;
+    taken = std::exchange(handover_, Handover());
+    aborted = aborted_;
+  }
+  if (taken.answered) unary_runs_ = false;
+  if (connection_ == nullptr) return ReleaseIfDone();
+  // An Abort that comes after the status has no effect.
+  if (ended_) return;
+  if (taken.end_if_unread) {
+    allowance_ = server_.options.unread_max;
+    unread_timer_.Clear();
+  }
+  if (aborted) queue_.Clear();
+  for (Answer& message : taken.messages) queue_.Add(std::move(message));
+  if (taken.status) SetStatus(*taken.status);
+  Respond(aborted);
+}
+
+void ServerCall::SetStatus(const absl::Status& status) {
+  finished_ = true;
+  status_code_ = std::to_string(status.raw_code());
+  status_message_ = EncodeGrpcMessage({status.message().data(), status.message().size()});
+}
+
+void ServerCall::Respond(bool aborted) {
+  Http2Session& session = connection_->session();
+  // The status is not delayed by a message, or by missing credit of the client.
+  const bool only_status = finished_ && (aborted || queue_.bytes() == 0);
+  if (!response_started_) {
+    if (only_status) return SendStatusOnly("200");
+    StartResponse();
+  } else if (only_status) {
+    session.EndBody(id_, Trailers());
+  } else {
+    session.ResumeBody(id_);
+  }
+  connection_->SendSoon(id_);
+}
+
+void ServerCall::StartResponse() {
+  response_started_ = true;
+  connection_->session().SubmitResponse(id_, {{":status", "200"}, {"content-type", kContentType}},
+                                        /*has_body=*/true);
+  connection_->SendSoon(id_);
+}
+
+void ServerCall::SendStatusOnly(std::string_view http_status) {
+  response_started_ = true;
+  std::vector<Http2Field> fields = {{":status", http_status}, {"content-type", kContentType}};
+  for (const Http2Field& field : Trailers()) fields.push_back(field);
+  connection_->session().SubmitResponse(id_, fields, /*has_body=*/false);
+  connection_->SendSoon(id_);
+}
+
+std::vector<Http2Field> ServerCall::Trailers() {
+  ended_ = true;
+  std::vector<Http2Field> fields = {{"grpc-status", status_code_}};
+  if (!status_message_.empty()) fields.push_back({"grpc-message", status_message_});
+  return fields;
+}
+
+Http2Stream::Body ServerCall::NextBody(size_t bytes_max) {
+  const size_t bytes = queue_.Promise(bytes_max);
+  return {bytes, finished_ && bytes == queue_.bytes()};
+}
+
+void ServerCall::TakeBody(size_t, std::string* out) {
+  const size_t completed = queue_.Take(out);
+  if (completed == 0) return;
+  bool drained;
+  {
+    std::lock_guard lock(mutex_);
+    queued_bytes_ -= completed;
+    drained = queued_bytes_ == 0;
+  }
+  if (unread_timer_.set()) {
+    // A client cannot extend its time by reading a long stream slowly.
+    allowance_ = std::min(unread_timer_.when() - loop_.now(), server_.options.unread_max);
+    unread_timer_.Clear();
+    OnUnsent();
+  }
+  if (drained && handler_ != nullptr) handler_->OnDrained();
+}
+
+void ServerCall::OnUnsent() {
+  if (unary_ != nullptr && !request_ended_ && counted_bytes_ == 0) {
+    CountRequest();
+    if (!request_timer_.set()) request_timer_.Set(loop_.now() + server_.options.unread_max);
+  }
+  if (!allowance_ || queue_.bytes() == 0 || unread_timer_.set()) return;
+  unread_timer_.Set(loop_.now() + *allowance_ + TimeOf(queue_.front_bytes()));
+}
+
+// The functions for the end of the call.
+
+void ServerCall::OnClose(uint32_t) {
+  connection_ = nullptr;
+  EndRequest();
+  unread_timer_.Clear();
+  {
+    std::lock_guard lock(mutex_);
+    closed_ = true;
+  }
+  // If the transport has aborted a unary call, its handler still runs. The callback tells it that
+  // its answer is no longer needed.
+  cancel_hook_.Close(/*cancelled=*/!ended_ || unary_runs_);
+  if (handler_ != nullptr) handler_->OnDone();
+  ReleaseIfDone();
+}
+
+void ServerCall::ReleaseIfDone() {
+  {
+    std::lock_guard lock(mutex_);
+    if (unary_runs_ || arriving_) return;
+  }
+  if (--server_.calls == 0) server_.calls.notify_all();
+  handler_.reset();
+  self_.reset();
+}
+
+}  // namespace rpc

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/auth/auth_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+#include "base/canary.h"
+#include "base/status.h"
+#include "store/auth/auth_change.h"
+#include "store/auth/auth_record.h"
+#include "store/format/errors.h"
+#include "store/format/keys.h"
+
+namespace store {
+namespace {
+
+// Calls `visit` with each name and value below the prefix.
+absl::Status ForEach(const Reader& state, std::string_view prefix,
+                     absl::FunctionRef<absl::Status(std::string_view, std::string_view)> visit) {
+  const std::unique_ptr<Cursor> cursor = state.NewCursor(Family::kAuth, {});
+  for (cursor->Seek(prefix); cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
+    RETURN_IF_ERROR(visit(cursor->key().substr(prefix.size()), cursor->value()));
+  }
+  return cursor->status();
+}
+
+template <typename Record>
+absl::Status Parse(std::string_view bytes, Record* record) {
+  if (record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return absl::OkStatus();
+  return absl::DataLossError("a record of a user or role cannot be read");
+}
+
+uint64_t NumberIn(std::string_view bytes) {
+  return bytes.size() == 8 ? DecodeFixed64(bytes.data()) : 0;
+}
+
+}  // namespace
+
+absl::Status AuthTable::Load(const Reader& state) {
+  auto view = std::make_shared<AuthView>();
+  const auto get = [&](std::string_view name, OnValue on_value) {
+    return state.Get(Family::kAuth, name, on_value).status();
+  };
+  RETURN_IF_ERROR(get(kAuthEnabledName, [&](std::string_view bytes) {
+    view->enabled = !bytes.empty() && bytes[0] != 0;
+  }));
+  RETURN_IF_ERROR(get(kAuthRevisionName, [&](std::string_view bytes) {
+    view->revision = std::max<uint64_t>(NumberIn(bytes), 1);
+  }));
+  RETURN_IF_ERROR(get(kAuthTokenKeyName, [&](std::string_view bytes) { view->token_key = bytes; }));
+  RETURN_IF_ERROR(ForEach(state, kAuthRolePrefix, [&](std::string_view name, std::string_view v) {
+    return Parse(v, &view->roles[std::string(name)]);
+  }));
+  RETURN_IF_ERROR(ForEach(state, kAuthUserPrefix, [&](std::string_view name, std::string_view v) {
+    return Parse(v, &view->users[std::string(name)].record);
+  }));
+  RETURN_IF_ERROR(ForEach(state, kAuthSincePrefix, [&](std::string_view name, std::string_view v) {
+    const auto user = view->users.find(name);
+    if (user != view->users.end()) user->second.since = NumberIn(v);
+    return absl::OkStatus();
+  }));
+  RETURN_IF_ERROR(ForEach(state, kAuthTokenUsePrefix, [&](std::string_view id, std::string_view v) {
+    view->token_uses.emplace(id, static_cast<int64_t>(NumberIn(v)));
+    return absl::OkStatus();
+  }));
+  if (base::Planted("token-uses-not-loaded")) view->token_uses.clear();
+  for (auto& [name, user] : view->users) ComputeRights(*view, &user);
+  Publish(std::move(view));
+  return absl::OkStatus();
+}
+
+void AuthTable::OnVisible(const AuthView& view) {
+  enabled_.store(view.enabled, std::memory_order_release);
+  version_.fetch_add(1, std::memory_order_release);
+}
+
+std::shared_ptr<const AuthView> AuthTable::view() const {
+  std::lock_guard lock(mutex_);
+  return view_;
+}
+
+void AuthTable::Publish(std::shared_ptr<const AuthView> view) {
+  if (view->enabled) enabled_.store(true, std::memory_order_release);
+  // The old view is destroyed after the lock is released.
+  std::lock_guard lock(mutex_);
+  view_.swap(view);
+}
+
+absl::Status AuthTable::Apply(const etcdserverpb::InternalRaftRequest& request,
+                              const Caller& caller, PendingWrites* pending) {
+  AuthChange change(*view(), caller, pending);
+  RETURN_IF_ERROR(change.Run(request));
+  if (change.changed()) Publish(std::make_shared<const AuthView>(std::move(change).Take()));
+  return absl::OkStatus();
+}
+
+}  // namespace store

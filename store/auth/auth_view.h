@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// auth_view.h: users, roles and their rights at one point of the log.
+//
+// Each view of the state has one. So a read is judged by the rights of the state that it reads, and
+// a write by those of the state that it changes.
+//
+// Threads: any. A view does not change.
+
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "proto/etcd/auth.pb.h"
+#include "store/auth/key_set.h"
+
+namespace store {
+
+// Who sends a request.
+struct Caller {
+  // Empty: a client without a token or certificate.
+  std::string user;
+  // The server itself. It may do everything.
+  bool is_server = false;
+  // AuthView::revision when the client's token was issued. 0 for a client without a token.
+  uint64_t token_revision = 0;
+
+  static const Caller& Server();
+};
+
+// A user with this role is an administrator. The role need not exist.
+inline constexpr std::string_view kRootName = "root";
+
+// The size limit of AuthView::token_uses. Each change of users or roles copies them.
+inline constexpr size_t kTokenUsesMax = 10'000;
+
+struct AuthView {
+  struct User {
+    authpb::User record;
+    // The revision at which the user was added, or got the present password. Older tokens are not
+    // valid.
+    uint64_t since = 0;
+    KeySet reads;
+    KeySet writes;
+    bool is_admin = false;
+  };
+
+  bool enabled = false;
+  // Rises with each change of users and roles.
+  uint64_t revision = 1;
+  std::map<std::string, User, std::less<>> users;
+  std::map<std::string, authpb::Role, std::less<>> roles;
+  // Signs tokens. Empty: none was chosen yet.
+  std::string token_key;
+  // The last reported use of simple tokens, by their ids, in Unix seconds. Only tokens that are
+  // used long after their login are reported.
+  std::map<std::string, int64_t> token_uses;
+
+  // Errors: kUserEmpty for a client without a name; kTokenInvalid if the password has changed since
+  // the login; kPermissionDenied.
+  absl::Status CheckRead(const Caller& caller, std::string_view key,
+                         std::string_view range_end) const;
+  absl::Status CheckWrite(const Caller& caller, std::string_view key,
+                          std::string_view range_end) const;
+  // Errors: kUserEmpty, kUserNotFound, kPermissionDenied.
+  absl::Status CheckAdmin(const Caller& caller) const;
+  // Errors: kUserEmpty, kUserNotFound.
+  absl::Status CheckUser(const Caller& caller) const;
+  // A user may change his own password, which etcd reserves to administrators. Errors: those of
+  // CheckAdmin.
+  absl::Status CheckPasswordChange(const Caller& caller, std::string_view of_user) const;
+
+  const User* Find(std::string_view name) const;
+};
+
+// The keys that one caller may use. It looks the user up once, for any number of checks.
+class Access {
+ public:
+  // `view` must outlive this object.
+  Access(const AuthView& view, const Caller& caller);
+
+  // True for administrators and the server, and while authentication is off.
+  bool has_all_keys() const { return has_all_keys_; }
+  // True if the user was deleted, or got another password, after the caller's token was issued.
+  bool token_is_stale() const { return token_is_stale_; }
+
+  // Errors: those of AuthView::CheckRead.
+  absl::Status CheckRead(std::string_view key, std::string_view range_end) const {
+    return CheckKeys(&AuthView::User::reads, key, range_end);
+  }
+  absl::Status CheckWrite(std::string_view key, std::string_view range_end) const {
+    return CheckKeys(&AuthView::User::writes, key, range_end);
+  }
+
+ private:
+  absl::Status CheckKeys(KeySet AuthView::User::*set, std::string_view key,
+                         std::string_view range_end) const;
+
+  const AuthView::User* user_ = nullptr;
+  bool has_name_;
+  bool has_all_keys_ = false;
+  bool token_is_stale_ = false;
+};
+
+}  // namespace store

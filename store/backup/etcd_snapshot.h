@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd_snapshot.h: writes the store at one revision as a snapshot file that etcd's tools can read.
+//
+// The bucket `key` is sorted by revision: first the versions that were live at the compact
+// revision, then every later change. The live versions are sorted on disk, by keys and sizes only;
+// their values are read when they are written. So the memory use does not depend on the size of the
+// store. The store can be used meanwhile. Compactions keep the data of the snapshot until this
+// object is destroyed.
+//
+// A backup that lacks data is worse than none. So its number of keys must equal that of the family
+// `presence`, from which it takes nothing, and its changes must add up to AppliedRecord's size.
+//
+// Threads: one at a time; any.
+// Errors:  those of the engine's reads, and those of the disk with the temporary file; DataLoss if
+//          the file would lack data.
+
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/file.h"
+#include "store/backup/sorted_spool.h"
+#include "store/bolt/bolt_writer.h"
+#include "store/kv/view.h"
+#include "store/members/cluster_record.h"
+#include "store/versions/key_space.h"
+
+namespace store {
+
+class EtcdSnapshot {
+ public:
+  struct Cluster {
+    Membership membership;
+    std::vector<Alarm> alarms;
+    // For example "3.7.0".
+    std::string version;
+  };
+
+  // Computes the layout of the file. `spool_path` is the path of a temporary file for sorting.
+  // Requires: the caller has called Compaction::Hold before it created the view.
+  static absl::StatusOr<std::unique_ptr<EtcdSnapshot>> Plan(std::shared_ptr<const View> view,
+                                                            Cluster cluster,
+                                                            base::FileSystem* files,
+                                                            const std::string& spool_path);
+  ~EtcdSnapshot();
+
+  // The size of the whole file.
+  uint64_t bytes() const { return bytes_; }
+  int64_t revision() const { return view_->numbers.revision; }
+  // Errors: Cancelled if the sink refused more data.
+  absl::Status Write(const bolt::Sink& sink);
+  // Called with the error if Write finds that the state is damaged.
+  void set_on_damage(std::function<void(const absl::Status&)> on_damage) {
+    on_damage_ = std::move(on_damage);
+  }
+
+ private:
+  EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster, base::FileSystem* files,
+               const std::string& spool_path);
+
+  absl::Status SortLive();
+  void AddBuckets();
+  bool FillKeys(bolt::TreeWriter* tree, bool planning);
+  // Both add the keys that they create to `keys`, and subtract those that they delete.
+  absl::Status FillLive(bolt::TreeWriter* tree, bool planning, int64_t* keys);
+  absl::Status FillChanges(bolt::TreeWriter* tree, bool planning, int64_t* keys);
+  bool FillLeases(bolt::TreeWriter* tree);
+  bool FillAuth(bolt::TreeWriter* tree, const std::string& prefix);
+  void AddMeta();
+
+  const std::shared_ptr<const View> view_;
+  const Cluster cluster_;
+  const KeySpace keys_;
+  SortedSpool live_;
+  bolt::FileWriter file_;
+  uint64_t bytes_ = 0;
+  // The number of keys in the family `presence`.
+  int64_t present_keys_ = 0;
+  absl::Status failed_;
+  std::function<void(const absl::Status&)> on_damage_;
+};
+
+}  // namespace store

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/backup/first_state.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "store/format/state_hash.h"
+#include "store/versions/key_space.h"
+#include "store/versions/kv_hash.h"
+
+namespace store {
+namespace {
+
+constexpr std::string_view kFirstStateName = "first_state";
+
+absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord& numbers) {
+  const Engine& state = *backing.engine;
+  const History history(&state, backing.compaction.dropped_to());
+  StateHash hash(0);
+  hash.Fold(static_cast<uint64_t>(numbers.revision));
+  hash.Fold(static_cast<uint64_t>(numbers.compact_revision));
+  ASSIGN_OR_RETURN(const uint32_t datums, HashKeySpace(KeySpace(&state, history), kNewest));
+  hash.Fold(datums);
+  const auto fold_change = [&](int64_t revision, const Change& change) {
+    hash.Fold(static_cast<uint64_t>(revision));
+    hash.Fold(change.key);
+    hash.Fold(change.datum.value);
+  };
+  RETURN_IF_ERROR(history.ForEachChange(std::max<int64_t>(numbers.compact_revision, 0),
+                                        numbers.revision, fold_change));
+  for (const Family family : {Family::kLease, Family::kAuth}) {
+    const std::unique_ptr<Cursor> records = state.NewCursor(family, {});
+    for (records->Seek({}); records->Valid(); records->Next()) {
+      hash.Fold(records->key());
+      hash.Fold(records->value());
+    }
+    RETURN_IF_ERROR(records->status());
+  }
+  return std::max(hash.value(), kEmptyFirstState + 1);
+}
+
+}  // namespace
+
+bool IsJustRestored(const AppliedRecord& numbers) {
+  return numbers.applied.index != raft::Index{} && numbers.state_hash == 0;
+}
+
+absl::StatusOr<uint64_t> LoadFirstState(Backing* backing, const AppliedRecord& numbers) {
+  uint64_t hash = 0;
+  const auto on_record = [&](std::string_view bytes) {
+    if (bytes.size() == sizeof hash) hash = DecodeFixed64(bytes.data());
+  };
+  RETURN_IF_ERROR(backing->engine->Get(Family::kApplied, kFirstStateName, on_record).status());
+  if (hash != 0 || !IsJustRestored(numbers)) return hash;
+  ASSIGN_OR_RETURN(hash, HashContent(*backing, numbers));
+  // No flush is needed: after a crash that loses the record, the state is just restored again.
+  std::string bytes;
+  AppendFixed64(&bytes, hash);
+  const WriteOperation record{Family::kApplied, false, kFirstStateName, bytes};
+  backing->engine->Write({&record, 1});
+  return hash;
+}
+
+}  // namespace store

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// first_state.h: a hash of the backup that a cluster was restored from.
+//
+// The state hash covers only what was applied. So it cannot show that members were restored from
+// different files. Members compare this hash instead, when they connect.
+//
+// It is the record "first_state" in the family `applied`, so snapshots carry it. It is not part of
+// the state hash, and builds that do not know it ignore it. It covers the content and not its
+// encoding, because any version of datumctl may have restored the file.
+
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "store/format/applied_record.h"
+#include "store/versions/backing.h"
+
+namespace store {
+
+// Stands for the empty state of a cluster that was not restored. No backup has this hash.
+inline constexpr uint64_t kEmptyFirstState = 1;
+
+// True if the state was restored from a backup, and no entry has been applied to it.
+bool IsJustRestored(const AppliedRecord& numbers);
+
+// Returns the hash, or 0 if the state has none. For a state that was just restored, it reads the
+// whole state and writes the record. Errors: those of the engine's reads, DataLoss.
+absl::StatusOr<uint64_t> LoadFirstState(Backing* backing, const AppliedRecord& numbers);
+
+}  // namespace store

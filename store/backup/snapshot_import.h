@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// snapshot_import.h: converts an etcd snapshot file into a state of this store.
+//
+// The file has only versions; the state also has links to the versions that they replaced. So the
+// changes above the compact revision are written as if they were applied. The result is compared
+// with the file.
+// Threads: one.
+// Errors:  DataLoss for an invalid file; FailedPrecondition for one that must not be served.
+
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/bolt/bolt_reader.h"
+#include "store/engine/engine.h"
+#include "store/members/cluster_record.h"
+
+namespace store {
+
+struct ImportOptions {
+  // The members of the new cluster. Those in the file are ignored.
+  std::vector<Member> members;
+  raft::Configuration configuration;
+  // The position of the new state.
+  raft::LogPosition position;
+  // Added to the revision. So the revisions that clients have seen after the snapshot was taken are
+  // not used again for other changes.
+  int64_t bump_revision = 0;
+  // Marks all revisions in the file as compacted, so that watchers notice the restore.
+  bool mark_compacted = false;
+  // Users and roles are imported, but authentication is off.
+  bool accept_auth_off = false;
+  // Called from time to time with the number of imported changes.
+  std::function<void(uint64_t changes)> on_progress;
+};
+
+struct Imported {
+  int64_t revision = 0;
+  int64_t compact_revision = 0;
+  uint64_t changes = 0;
+  uint64_t leases = 0;
+  uint64_t users = 0;
+  uint64_t roles = 0;
+};
+
+// Writes the state into `engine`, which must be empty, and flushes it.
+absl::StatusOr<Imported> ImportSnapshot(const bolt::FileReader& file, const ImportOptions& options,
+                                        Engine* engine);
+
+// The values that `etcdutl snapshot status` prints.
+struct SnapshotSummary {
+  uint32_t hash = 0;
+  int64_t revision = 0;
+  // The number of live keys.
+  uint64_t total_keys = 0;
+  std::string version;
+};
+absl::StatusOr<SnapshotSummary> SummarizeSnapshot(const bolt::FileReader& file);
+
+}  // namespace store

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/format/command_decoder.h"
+
+#include <limits>
+
+#include "absl/strings/str_cat.h"
+#include "base/version.h"
+#include "google/protobuf/io/coded_stream.h"
+#include "store/format/command.h"
+
+namespace store {
+namespace {
+
+using etcdserverpb::InternalRaftRequest;
+using google::protobuf::io::CodedInputStream;
+
+constexpr size_t kCommandBytesMax = std::numeric_limits<int32_t>::max();
+constexpr int kLengthDelimited = 2;
+
+CodedInputStream StreamOf(std::string_view bytes) {
+  return CodedInputStream(reinterpret_cast<const uint8_t*>(bytes.data()),
+                          static_cast<int>(bytes.size()));
+}
+
+// If `message` begins with the field `number`, removes the field and returns its content.
+// Requires: number < 16.
+std::optional<std::string_view> TakeField(int number, std::string_view* message) {
+  if (message->empty() || message->front() != (number << 3 | kLengthDelimited)) return std::nullopt;
+  // Longer lengths than 4 bytes are left to protobuf, which refuses some of them.
+  size_t length = 0;
+  for (size_t at = 1; at <= 4 && at < message->size(); ++at) {
+    const auto byte = static_cast<uint8_t>((*message)[at]);
+    length |= size_t{byte & 0x7fu} << 7 * (at - 1);
+    if (byte >= 0x80) continue;
+    const std::string_view content = message->substr(at + 1, length);
+    if (content.size() < length) break;
+    message->remove_prefix(at + 1 + length);
+    return content;
+  }
+  return std::nullopt;
+}
+
+bool Parse(std::string_view bytes, google::protobuf::MessageLite* message) {
+  return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+}
+
+}  // namespace
+
+const InternalRaftRequest* CommandDecoder::Decode(std::string_view command) {
+  if (command.size() > kCommandBytesMax) return nullptr;
+  if (DecodePut(command)) return &request_;
+  after_put_.reset();
+  CodedInputStream stream = StreamOf(command);
+  stream.SetRecursionLimit(kCommandNestingMax);
+  const bool valid = request_.ParseFromCodedStream(&stream) && stream.ConsumedEntireMessage();
+  return valid ? &request_ : nullptr;
+}
+
+bool CommandDecoder::DecodePut(std::string_view command) {
+  const auto put = TakeField(InternalRaftRequest::kPutFieldNumber, &command);
+  if (!put.has_value()) return false;
+  if (after_put_ != command) {
+    // A second put would have to be merged with the first one.
+    if (!Parse(command, &request_) || request_.has_put()) return false;
+    after_put_ = command;
+  }
+  return Parse(*put, request_.mutable_put());
+}
+
+absl::Status CheckFieldsKnown(const google::protobuf::Message& command) {
+  const auto& unknown = command.GetReflection()->GetUnknownFields(command);
+  if (unknown.empty()) return absl::OkStatus();
+  return base::NewerDataError(
+      absl::StrCat("the command has the unknown field ", unknown.field(0).number()));
+}
+
+std::optional<std::string_view> KeyOfPut(std::string_view command) {
+  auto put = TakeField(InternalRaftRequest::kPutFieldNumber, &command);
+  return put.has_value() ? TakeField(etcdserverpb::PutRequest::kKeyFieldNumber, &*put) : put;
+}
+
+}  // namespace store

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/format/datum.h"
+
+#include <cstring>
+
+#include "absl/status/status.h"
+
+namespace store {
+namespace {
+
+constexpr size_t kWrittenBytes = 8;
+constexpr size_t kOldHeadBytes = 1 + kRevisionBytes + 4;
+constexpr size_t kHeadBytes = kOldHeadBytes + kWrittenBytes;
+// A bit in the byte `kind`: the change has the field `written`.
+constexpr uint8_t kHasWritten = 2;
+constexpr uint8_t kKindsEnd = 4;
+
+constexpr size_t kDatumHeadBytes = 36;
+// The position of the byte that has the number of links.
+constexpr size_t kLinkCountAt = 20;
+// A bit in that byte: the datum has an origin.
+constexpr uint8_t kHasOrigin = 0x80;
+constexpr int kTimestampBits = 56;
+constexpr uint64_t kTimestampMask = (uint64_t{1} << kTimestampBits) - 1;
+// The time and the length of the user's name share one number.
+constexpr size_t kOriginHeadBytes = 8;
+constexpr int kUserLengthBits = 16;
+// The timestamps of link i are multiples of kLinkSpan^(i+1).
+constexpr int64_t kLinkSpan = 16;
+
+bool IsKnown(const Origin& origin) { return origin.time_ms != 0 || !origin.user.empty(); }
+
+size_t UserBytesIn(const char* origin) {
+  return DecodeFixed64(origin) & ((uint64_t{1} << kUserLengthBits) - 1);
+}
+
+}  // namespace
+
+size_t EncodedDatumBytes(const Datum& datum) {
+  const size_t origin = IsKnown(datum.origin) ? kOriginHeadBytes + datum.origin.user.size() : 0;
+  return kDatumHeadBytes + datum.links.size() + origin + datum.value.size();
+}
+
+Revision RevisionOf(std::string_view datum) { return DecodeRevision(datum.data() + 8); }
+
+Timestamp TimestampOf(std::string_view datum) {
+  return static_cast<Timestamp>(DecodeFixed64(datum.data() + kLinkCountAt) & kTimestampMask);
+}
+
+std::string LinksAfter(const Datum& replaced) {
+  std::string links(replaced.links);
+  int64_t span = kLinkSpan;
+  for (size_t i = 0; i < kLinksMax && replaced.timestamp % span == 0; ++i, span *= kLinkSpan) {
+    const size_t at = i * kRevisionBytes;
+    if (links.size() < at) break;
+    if (links.size() == at) links.resize(at + kRevisionBytes);
+    EncodeRevision(links.data() + at, replaced.mod_revision);
+  }
+  return links;
+}
+
+Revision LinkAfter(const Datum& datum, int64_t at) {
+  for (size_t end = datum.links.size(); end > 0; end -= kRevisionBytes) {
+    const Revision link = DecodeRevision(datum.links.data() + end - kRevisionBytes);
+    if (link.main > at) return link;
+  }
+  return {};
+}
+
+void EncodeDatum(char* out, const Datum& datum) {
+  EncodeFixed64(out, static_cast<uint64_t>(datum.create_revision));
+  EncodeRevision(out + 8, datum.mod_revision);
+  const bool has_origin = IsKnown(datum.origin);
+  const uint64_t links = datum.links.size() / kRevisionBytes | (has_origin ? kHasOrigin : 0);
+  EncodeFixed64(out + kLinkCountAt,
+                links << kTimestampBits | static_cast<uint64_t>(datum.timestamp));
+  EncodeFixed64(out + 28, static_cast<uint64_t>(datum.lease));
+  out += kDatumHeadBytes;
+  if (!datum.links.empty()) std::memcpy(out, datum.links.data(), datum.links.size());
+  out += datum.links.size();
+  if (has_origin) {
+    const std::string_view user = datum.origin.user;
+    EncodeFixed64(out,
+                  static_cast<uint64_t>(datum.origin.time_ms) << kUserLengthBits | user.size());
+    out += kOriginHeadBytes;
+    if (!user.empty()) std::memcpy(out, user.data(), user.size());
+    out += user.size();
+  }
+  if (!datum.value.empty()) std::memcpy(out, datum.value.data(), datum.value.size());
+}
+
+absl::StatusOr<Datum> DecodeDatum(std::string_view bytes) {
+  Datum datum;
+  const absl::Status status = DecodeDatum(bytes, &datum);
+  if (!status.ok()) return status;
+  return datum;
+}
+
+absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
+  if (bytes.size() < kDatumHeadBytes) return absl::DataLossError("a datum's record is too short");
+  Datum& datum = *decoded;
+  datum.origin = {};
+  datum.create_revision = static_cast<int64_t>(DecodeFixed64(bytes.data()));
+  datum.mod_revision = DecodeRevision(bytes.data() + 8);
+  const uint64_t links_and_timestamp = DecodeFixed64(bytes.data() + kLinkCountAt);
+  datum.timestamp = static_cast<int64_t>(links_and_timestamp & kTimestampMask);
+  datum.lease = static_cast<int64_t>(DecodeFixed64(bytes.data() + 28));
+  bytes.remove_prefix(kDatumHeadBytes);
+  const uint64_t links_and_flag = links_and_timestamp >> kTimestampBits;
+  const uint64_t links = links_and_flag & ~uint64_t{kHasOrigin};
+  if (links > kLinksMax || bytes.size() < links * kRevisionBytes) {
+    return absl::DataLossError("a datum's record has wrong links");
+  }
+  datum.links = bytes.substr(0, links * kRevisionBytes);
+  bytes.remove_prefix(datum.links.size());
+  if (links_and_flag != links) {
+    if (bytes.size() < kOriginHeadBytes ||
+        bytes.size() - kOriginHeadBytes < UserBytesIn(bytes.data())) {
+      return absl::DataLossError("a datum's record ends within its origin");
+    }
+    datum.origin.time_ms = static_cast<int64_t>(DecodeFixed64(bytes.data()) >> kUserLengthBits);
+    datum.origin.user = bytes.substr(kOriginHeadBytes, UserBytesIn(bytes.data()));
+    bytes.remove_prefix(kOriginHeadBytes + datum.origin.user.size());
+  }
+  datum.value = bytes;
+  return absl::OkStatus();
+}
+
+size_t EncodedChangeBytes(const Change& change) {
+  const size_t head = kHeadBytes + change.key.size();
+  return change.kind == ChangeKind::kDelete ? head : head + EncodedDatumBytes(change.datum);
+}
+
+void EncodeChange(char* out, const Change& change) {
+  *out++ = static_cast<char>(static_cast<uint8_t>(change.kind) | kHasWritten);
+  EncodeFixed64(out, static_cast<uint64_t>(change.written));
+  out += kWrittenBytes;
+  EncodeRevision(out, change.previous);
+  out += kRevisionBytes;
+  EncodeFixed32(out, static_cast<uint32_t>(change.key.size()));
+  out += 4;
+  if (!change.key.empty()) std::memcpy(out, change.key.data(), change.key.size());
+  if (change.kind == ChangeKind::kPut) EncodeDatum(out + change.key.size(), change.datum);
+}
+
+absl::StatusOr<Change> DecodeChange(std::string_view bytes) {
+  const uint8_t kind = bytes.empty() ? 0 : static_cast<uint8_t>(bytes[0]);
+  if (kind >= kKindsEnd) return absl::DataLossError("a change's record has an unknown kind");
+  const bool has_written = (kind & kHasWritten) != 0;
+  if (bytes.size() < (has_written ? kHeadBytes : kOldHeadBytes)) {
+    return absl::DataLossError("a change's record is too short");
+  }
+  Change change;
+  change.kind = static_cast<ChangeKind>(kind & ~kHasWritten);
+  bytes.remove_prefix(1);
+  if (has_written) {
+    change.written = static_cast<int64_t>(DecodeFixed64(bytes.data()));
+    bytes.remove_prefix(kWrittenBytes);
+  }
+  change.previous = DecodeRevision(bytes.data());
+  const size_t key_bytes = DecodeFixed32(bytes.data() + kRevisionBytes);
+  bytes.remove_prefix(kRevisionBytes + 4);
+  if (bytes.size() < key_bytes) return absl::DataLossError("a change's record ends within its key");
+  change.key = bytes.substr(0, key_bytes);
+  bytes.remove_prefix(key_bytes);
+  if (change.kind == ChangeKind::kDelete) {
+    if (!bytes.empty()) return absl::DataLossError("a delete's record has a datum");
+    return change;
+  }
+  const absl::Status status = DecodeDatum(bytes, &change.datum);
+  if (!status.ok()) return status;
+  return change;
+}
+
+std::string_view DatumBytesOf(const Change& change, std::string_view bytes) {
+  return bytes.substr(bytes.size() - EncodedDatumBytes(change.datum));
+}
+
+}  // namespace store

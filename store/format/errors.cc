@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/format/errors.h"
+
+#include <string>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "glog/logging.h"
+
+namespace store {
+namespace {
+
+constexpr char kPayload[] = "datum/store.Error";
+
+struct Row {
+  Error error;
+  absl::StatusCode code;
+  const char* message;
+};
+
+using absl::StatusCode;
+
+constexpr Row kTable[] = {
+    {Error::kCompacted, StatusCode::kOutOfRange,
+     "etcdserver: mvcc: required revision has been compacted"},
+    {Error::kFutureRevision, StatusCode::kOutOfRange,
+     "etcdserver: mvcc: required revision is a future revision"},
+    {Error::kKeyNotFound, StatusCode::kInvalidArgument, "etcdserver: key not found"},
+    {Error::kLeaseNotFound, StatusCode::kNotFound, "etcdserver: requested lease not found"},
+    {Error::kLeaseExists, StatusCode::kFailedPrecondition, "etcdserver: lease already exists"},
+    {Error::kLeaseTtlTooLarge, StatusCode::kOutOfRange, "etcdserver: too large lease TTL"},
+    {Error::kNoSpace, StatusCode::kResourceExhausted, "etcdserver: mvcc: database space exceeded"},
+    {Error::kCorrupt, StatusCode::kDataLoss, "etcdserver: corrupt cluster"},
+    {Error::kUnknownRequest, StatusCode::kUnknown, "etcdserver: unknown method"},
+    {Error::kUndecodable, StatusCode::kInternal, "the command cannot be decoded"},
+    {Error::kAnswerTooLarge, StatusCode::kResourceExhausted,
+     "datum: the answer is larger than max"},
+    {Error::kMemberExists, StatusCode::kFailedPrecondition, "etcdserver: member ID already exist"},
+    {Error::kPeerUrlExists, StatusCode::kFailedPrecondition,
+     "etcdserver: Peer URLs already exists"},
+    {Error::kMemberNotFound, StatusCode::kNotFound, "etcdserver: member not found"},
+    {Error::kMemberNotLearner, StatusCode::kFailedPrecondition,
+     "etcdserver: can only promote a learner member"},
+    {Error::kMemberBound, StatusCode::kFailedPrecondition,
+     "datum: the member was started with another data directory"},
+    {Error::kOtherTerm, StatusCode::kFailedPrecondition,
+     "datum: the leader that proposed this is no longer the leader"},
+    {Error::kUserEmpty, StatusCode::kInvalidArgument, "etcdserver: user name is empty"},
+    {Error::kPermissionDenied, StatusCode::kPermissionDenied, "etcdserver: permission denied"},
+    {Error::kAuthNotEnabled, StatusCode::kFailedPrecondition,
+     "etcdserver: authentication is not enabled"},
+    {Error::kRootUserNotExist, StatusCode::kFailedPrecondition,
+     "etcdserver: root user does not exist"},
+    {Error::kRootRoleNotExist, StatusCode::kFailedPrecondition,
+     "etcdserver: root user does not have root role"},
+    {Error::kUserExists, StatusCode::kFailedPrecondition, "etcdserver: user name already exists"},
+    {Error::kUserNotFound, StatusCode::kFailedPrecondition, "etcdserver: user name not found"},
+    {Error::kRoleEmpty, StatusCode::kInvalidArgument, "etcdserver: role name is empty"},
+    {Error::kRoleExists, StatusCode::kFailedPrecondition, "etcdserver: role name already exists"},
+    {Error::kRoleNotFound, StatusCode::kFailedPrecondition, "etcdserver: role name not found"},
+    {Error::kRoleNotGranted, StatusCode::kFailedPrecondition,
+     "etcdserver: role is not granted to the user"},
+    {Error::kPermissionNotGiven, StatusCode::kInvalidArgument, "etcdserver: permission not given"},
+    {Error::kPermissionNotGranted, StatusCode::kFailedPrecondition,
+     "etcdserver: permission is not granted to the role"},
+    {Error::kInvalidAuthManagement, StatusCode::kInvalidArgument,
+     "etcdserver: invalid auth management"},
+    {Error::kLimitReached, StatusCode::kResourceExhausted,
+     "datum: limit \"NAME\": more than MAXIMUM"},
+    {Error::kLimitNotFound, StatusCode::kNotFound, "datum: there is no limit with this name"},
+    {Error::kTooManyLimits, StatusCode::kFailedPrecondition,
+     "datum: there are too many limits; remove one first"},
+    {Error::kCountOutdated, StatusCode::kAborted,
+     "datum: too much was written while the keys of the limit were counted; try again"},
+    {Error::kTokenInvalid, StatusCode::kUnauthenticated, "etcdserver: invalid auth token"},
+};
+static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
+
+const Row& RowOf(Error error) {
+  const Row& row = kTable[static_cast<size_t>(error)];
+  CHECK(row.error == error) << "the table is not in the order of the enum";
+  return row;
+}
+
+absl::Status Named(Error error, absl::StatusCode code, absl::string_view message) {
+  absl::Status status(code, message);
+  status.SetPayload(kPayload, absl::Cord(std::string(1, static_cast<char>(error))));
+  return status;
+}
+
+}  // namespace
+
+absl::Status ErrorStatus(Error error) {
+  const Row& row = RowOf(error);
+  return Named(error, row.code, row.message);
+}
+
+absl::Status ReadAnswerTooLarge(uint64_t bytes_max) {
+  return Named(Error::kAnswerTooLarge, absl::StatusCode::kResourceExhausted,
+               absl::StrCat("datum: the answer is larger than max (", bytes_max,
+                            " bytes); ask for less at once, with a limit"));
+}
+
+absl::Status AppliedAnswerTooLarge(uint64_t bytes_max) {
+  return Named(
+      Error::kAnswerTooLarge, absl::StatusCode::kResourceExhausted,
+      absl::StrCat("datum: the request was applied, but its answer is not sent, because it "
+                   "is larger than max (",
+                   bytes_max, " bytes) or would take too long to read"));
+}
+
+absl::Status LimitReached(std::string_view name, std::string_view maximum) {
+  return Named(
+      Error::kLimitReached, absl::StatusCode::kResourceExhausted,
+      absl::StrCat("datum: limit \"", std::string(name), "\": more than ", std::string(maximum)));
+}
+
+std::optional<Error> ErrorOf(const absl::Status& status) {
+  const auto payload = status.GetPayload(kPayload);
+  if (!payload.has_value()) return std::nullopt;
+  return static_cast<Error>(std::string(*payload)[0]);
+}
+
+}  // namespace store

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/index/datum_cache.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <functional>
+#include <mutex>
+#include <new>
+#include <string>
+#include <utility>
+
+#include "base/prefetch.h"
+#include "store/format/datum.h"
+
+namespace store {
+namespace {
+
+constexpr size_t kShards = 64;
+constexpr size_t kSlots = 7;
+// The table has one bucket for this much of the memory limit.
+constexpr size_t kBytesPerBucket = 1024;
+// Larger datums are not cached, because they are copied while the shard is locked.
+constexpr size_t kItemBytesMax = 256 << 10;
+constexpr size_t kPrefetchedBytes = 384;
+
+// A key with its place in the cache. Each part uses other bits of the hash.
+struct HashedKey {
+  explicit HashedKey(std::string_view key) : text(key), hash(std::hash<std::string_view>()(key)) {}
+
+  size_t shard() const { return hash % kShards; }
+  uint8_t tag() const { return static_cast<uint8_t>(hash >> 8); }
+  size_t BucketAmong(size_t buckets) const { return (hash >> 32) * buckets >> 32; }
+
+  const std::string_view text;
+  const uint64_t hash;
+};
+
+// The head of one allocation. The key and the encoded datum follow it.
+struct Item {
+  // The datum's revision, or the revision since which the key is known not to exist.
+  int64_t revision = 0;
+  uint32_t key_bytes = 0;
+  uint32_t datum_bytes = 0;
+
+  // Rounds up as jemalloc does, which has four sizes between two powers of two.
+  static size_t BytesFor(std::string_view key, std::string_view datum) {
+    const size_t bytes = sizeof(Item) + key.size() + datum.size();
+    const size_t step = std::max<size_t>(std::bit_floor(bytes) / 4, 16);
+    return (bytes + step - 1) & ~(step - 1);
+  }
+  size_t bytes() { return BytesFor(key(), datum()); }
+  char* content() { return reinterpret_cast<char*>(this + 1); }
+  std::string_view key() { return {content(), key_bytes}; }
+  std::string_view datum() { return {content() + key_bytes, datum_bytes}; }
+
+  struct Free {
+    void operator()(Item* item) const { ::operator delete(item); }
+  };
+};
+
+struct alignas(64) Bucket {
+  std::array<std::unique_ptr<Item, Item::Free>, kSlots> items;
+  // A lookup reads only the items that have the tag of its key.
+  std::array<uint8_t, kSlots> tags = {};
+  // One bit for each slot: Find has returned its item since the clock hand passed.
+  uint8_t referenced = 0;
+
+  bool IsReferenced(size_t slot) const { return (referenced >> slot & 1) != 0; }
+
+  std::optional<size_t> SlotOf(const HashedKey& key) const {
+    for (size_t slot = 0; slot < kSlots; ++slot) {
+      if (tags[slot] == key.tag() && items[slot] && items[slot]->key() == key.text) return slot;
+    }
+    return std::nullopt;
+  }
+
+  // Returns a free slot, or else one whose item should be evicted.
+  size_t SlotForNew(const HashedKey& key) {
+    const auto free = std::find(items.begin(), items.end(), nullptr);
+    if (free != items.end()) return static_cast<size_t>(free - items.begin());
+    size_t slot = key.tag() % kSlots;
+    for (; IsReferenced(slot); slot = (slot + 1) % kSlots) referenced &= ~(1 << slot);
+    return slot;
+  }
+};
+
+}  // namespace
+
+// Callers hold `mutex`.
+class DatumCache::Shard {
+ public:
+  explicit Shard(size_t bytes_max)
+      : buckets_(bytes_max / kBytesPerBucket + 1),
+        bytes_max_(bytes_max - std::min(bytes_max, buckets_.size() * sizeof(Bucket))) {}
+
+  Item* Find(const HashedKey& key) {
+    Bucket& bucket = BucketOf(key);
+    const std::optional<size_t> slot = bucket.SlotOf(key);
+    if (!slot) return nullptr;
+    bucket.referenced |= 1 << *slot;
+    return bucket.items[*slot].get();
+  }
+
+  void Store(const HashedKey& key, std::string_view datum, int64_t revision) {
+    const size_t bytes = Item::BytesFor(key.text, datum);
+    if (bytes > std::min(kItemBytesMax, bytes_max_ / 4)) return Erase(key);
+    Bucket& bucket = BucketOf(key);
+    const std::optional<size_t> found = bucket.SlotOf(key);
+    const size_t slot = found ? *found : bucket.SlotForNew(key);
+    auto& item = bucket.items[slot];
+    if (item == nullptr || item->bytes() != bytes) {
+      Evict(&bucket, slot);
+      while (bytes_ + bytes > bytes_max_) AdvanceHand();
+      item.reset(new (::operator new(bytes)) Item);
+      bytes_ += bytes;
+    }
+    bucket.tags[slot] = key.tag();
+    *item = {revision, static_cast<uint32_t>(key.text.size()), static_cast<uint32_t>(datum.size())};
+    std::copy(datum.begin(), datum.end(),
+              std::copy(key.text.begin(), key.text.end(), item->content()));
+  }
+
+  void Erase(const HashedKey& key) {
+    Bucket& bucket = BucketOf(key);
+    if (const std::optional<size_t> slot = bucket.SlotOf(key)) Evict(&bucket, *slot);
+  }
+
+  // Needs no lock, because the table never moves.
+  void PrefetchBucket(const HashedKey& key) { base::Prefetch(&BucketOf(key)); }
+
+  void PrefetchItem(const HashedKey& key) {
+    const Bucket& bucket = BucketOf(key);
+    for (size_t slot = 0; slot < kSlots; ++slot) {
+      if (bucket.tags[slot] != key.tag() || !bucket.items[slot]) continue;
+      base::Prefetch(bucket.items[slot].get(), kPrefetchedBytes);
+    }
+  }
+
+  std::mutex mutex;
+  // The revision of the last change of a key that belongs to this shard.
+  int64_t updated_at = 0;
+  Uses uses;
+
+ private:
+  Bucket& BucketOf(const HashedKey& key) { return buckets_[key.BucketAmong(buckets_.size())]; }
+
+  void Evict(Bucket* bucket, size_t slot) {
+    if (const auto item = std::move(bucket->items[slot])) bytes_ -= item->bytes();
+    bucket->referenced &= ~(1 << slot);
+  }
+
+  void AdvanceHand() {
+    hand_ = (hand_ + 1) % buckets_.size();
+    Bucket& bucket = buckets_[hand_];
+    for (size_t slot = 0; slot < kSlots; ++slot) {
+      if (!bucket.IsReferenced(slot)) Evict(&bucket, slot);
+    }
+    bucket.referenced = 0;
+  }
+
+  std::vector<Bucket> buckets_;
+  // The limit for the items, and their size.
+  const size_t bytes_max_;
+  size_t bytes_ = 0;
+  size_t hand_ = 0;
+};
+
+DatumCache::DatumCache(size_t bytes_max) : shards_(kShards) {
+  for (auto& shard : shards_) shard = std::make_unique<Shard>(bytes_max / kShards);
+}
+
+DatumCache::~DatumCache() = default;
+
+std::optional<bool> DatumCache::Find(std::string_view key, int64_t revision, OnValue on_value) {
+  const HashedKey hashed(key);
+  Shard& shard = *shards_[hashed.shard()];
+  std::unique_lock lock(shard.mutex);
+  Item* const item = shard.Find(hashed);
+  if (item == nullptr || item->revision > revision) {
+    ++shard.uses.misses;
+    return std::nullopt;
+  }
+  ++shard.uses.hits;
+  if (item->datum_bytes == 0) return false;
+  // `on_value` may wait for the disk, so it gets a copy and runs without the lock.
+  const std::string datum(item->datum());
+  lock.unlock();
+  on_value(datum);
+  return true;
+}
+
+void DatumCache::Update(std::string_view key, std::string_view datum_bytes, int64_t revision) {
+  const HashedKey hashed(key);
+  Shard& shard = *shards_[hashed.shard()];
+  std::lock_guard lock(shard.mutex);
+  shard.updated_at = revision;
+  // Most deleted keys are never read again.
+  if (datum_bytes.empty()) return shard.Erase(hashed);
+  shard.Store(hashed, datum_bytes, revision);
+}
+
+void DatumCache::Offer(std::string_view key, std::string_view datum_bytes, int64_t revision) {
+  int64_t known_from = revision;
+  if (!datum_bytes.empty()) {
+    const auto datum = DecodeDatum(datum_bytes);
+    if (!datum.ok()) return;
+    known_from = datum->mod_revision.main;
+  }
+  const HashedKey hashed(key);
+  Shard& shard = *shards_[hashed.shard()];
+  std::lock_guard lock(shard.mutex);
+  // The shard does not record which of its keys has changed. It may be this one.
+  if (shard.updated_at <= revision) shard.Store(hashed, datum_bytes, known_from);
+}
+
+void DatumCache::Prefetch(std::span<const std::string_view> keys) {
+  const std::vector<HashedKey> hashed(keys.begin(), keys.end());
+  for (const HashedKey& key : hashed) shards_[key.shard()]->PrefetchBucket(key);
+  for (const HashedKey& key : hashed) {
+    Shard& shard = *shards_[key.shard()];
+    std::lock_guard lock(shard.mutex);
+    shard.PrefetchItem(key);
+  }
+}
+
+DatumCache::Uses DatumCache::uses() const {
+  Uses all;
+  for (const std::unique_ptr<Shard>& shard : shards_) {
+    std::lock_guard lock(shard->mutex);
+    all.hits += shard->uses.hits;
+    all.misses += shard->uses.misses;
+  }
+  return all;
+}
+
+}  // namespace store

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/kv/change_writer.h"
+
+#include "base/canary.h"
+#include "base/status.h"
+#include "glog/logging.h"
+
+namespace store {
+
+absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prior* prior) const {
+  absl::Status decoded;
+  auto found = pending_->Get(Family::kDatum, key, [&](std::string_view bytes) {
+    decoded = DecodeDatum(bytes, &prior->datum);
+    if (!decoded.ok()) return;
+    prior->value_bytes = prior->datum.value.size();
+    if (!want_value && prior->datum.mod_revision.main > numbers_->compact_revision) {
+      bytes.remove_suffix(prior->value_bytes);
+    }
+    prior->bytes.assign(bytes);
+    decoded = DecodeDatum(prior->bytes, &prior->datum);
+  });
+  if (!found.ok()) return found.status();
+  RETURN_IF_ERROR(decoded);
+  prior->exists = *found;
+  return absl::OkStatus();
+}
+
+void ChangeWriter::End() {
+  if (changes_ > 0) ++numbers_->revision;
+  changes_ = 0;
+}
+
+absl::Status ChangeWriter::Put(std::string_view key, std::string_view value, int64_t lease,
+                               const Prior& prior) {
+  Change change;
+  change.kind = ChangeKind::kPut;
+  change.written = numbers_->written_bytes;
+  if (prior.exists) {
+    change.previous = prior.datum.mod_revision;
+  } else {
+    ASSIGN_OR_RETURN(change.previous, TakeTombstone(key));
+  }
+  const Revision revision = NextRevision();
+  change.key = key;
+  change.datum.create_revision = prior.exists ? prior.datum.create_revision : revision.main;
+  change.datum.mod_revision = revision;
+  change.datum.timestamp = prior.exists ? prior.datum.timestamp + 1 : 1;
+  change.datum.lease = lease;
+  change.datum.value = value;
+  change.datum.origin = origin_;
+  std::string links;
+  if (prior.exists) links = LinksAfter(prior.datum);
+  change.datum.links = links;
+  const std::string_view encoded = Record(revision, change, prior);
+  const std::string_view datum_bytes = DatumBytesOf(change, encoded);
+  // The key within the encoded change, directly before the datum.
+  const std::string_view own_key(datum_bytes.data() - key.size(), key.size());
+  pending_->Put(Family::kDatum, own_key, datum_bytes);
+  if (!prior.exists) pending_->Put(Family::kPresence, own_key, {});
+  MoveLease(key, prior.exists ? prior.datum.lease : 0, lease);
+  numbers_->live_bytes += static_cast<int64_t>(key.size() + value.size());
+  if (prior.exists) numbers_->live_bytes -= static_cast<int64_t>(key.size() + prior.value_bytes);
+  if (is_limited()) {
+    if (prior.exists) limits_->Count({key, prior.datum.origin.user, prior.value_bytes}, -1);
+    limits_->Count({key, origin_.user, value.size()}, 1);
+  }
+  return absl::OkStatus();
+}
+
+void ChangeWriter::Delete(std::string_view key, const Prior& prior) {
+  CHECK(prior.exists);
+  Change change;
+  change.kind = ChangeKind::kDelete;
+  change.written = numbers_->written_bytes;
+  change.previous = prior.datum.mod_revision;
+  change.key = key;
+  const Revision revision = NextRevision();
+  const std::string_view encoded = Record(revision, change, prior);
+  const std::string_view own_key = encoded.substr(encoded.size() - key.size());
+  char* const tombstone = pending_->Allocate(kRevisionBytes);
+  EncodeRevision(tombstone, revision);
+  pending_->Delete(Family::kDatum, own_key);
+  pending_->Delete(Family::kPresence, own_key);
+  pending_->Put(Family::kDeleted, own_key, {tombstone, kRevisionBytes});
+  MoveLease(key, prior.datum.lease, 0);
+  numbers_->live_bytes -= static_cast<int64_t>(key.size() + prior.value_bytes);
+  if (is_limited()) limits_->Count({key, prior.datum.origin.user, prior.value_bytes}, -1);
+}
+
+absl::StatusOr<Revision> ChangeWriter::TakeTombstone(std::string_view key) {
+  Revision tombstone;
+  ASSIGN_OR_RETURN(const bool found,
+                   pending_->Get(Family::kDeleted, key, [&](std::string_view bytes) {
+                     if (bytes.size() == kRevisionBytes) tombstone = DecodeRevision(bytes.data());
+                   }));
+  if (!found) return Revision{};
+  pending_->Delete(Family::kDeleted, pending_->Copy(key));
+  // A tombstone at or before the compact revision counts as absent, even if it is still on disk.
+  // Otherwise the result would depend on the progress of this member's background work.
+  if (base::Planted("tombstone-by-own-progress")) return tombstone;
+  if (tombstone.main <= numbers_->compact_revision) return Revision{};
+  return tombstone;
+}
+
+std::string_view ChangeWriter::Record(Revision revision, const Change& change, const Prior& prior) {
+  char* const revision_key = pending_->Allocate(kRevisionBytes);
+  EncodeRevision(revision_key, revision);
+  const std::string_view own_revision(revision_key, kRevisionBytes);
+  const size_t bytes = EncodedChangeBytes(change);
+  char* const encoded = pending_->Allocate(bytes);
+  EncodeChange(encoded, change);
+  numbers_->written_bytes += static_cast<int64_t>(bytes);
+  pending_->Put(Family::kRevision, own_revision, {encoded, bytes});
+  bool keeps = prior.exists && prior.datum.mod_revision.main <= numbers_->compact_revision;
+  if (base::Planted("replaced-version-not-kept")) keeps = false;
+  if (keeps) {
+    pending_->Put(Family::kKept, own_revision, pending_->Copy(prior.bytes));
+  }
+  return {encoded, bytes};
+}
+
+absl::Status ChangeWriter::CountCompaction(int64_t revision) {
+  int64_t written = numbers_->written_bytes;
+  const std::unique_ptr<Cursor> after = pending_->NewCursor(Family::kRevision, {});
+  after->Seek(RevisionKey({revision + 1, 0}));
+  RETURN_IF_ERROR(after->status());
+  if (after->Valid()) {
+    ASSIGN_OR_RETURN(const Change change, DecodeChange(after->value()));
+    if (change.written != kWrittenUnknown) written = change.written;
+  }
+  numbers_->size_offset = numbers_->live_bytes - written;
+  return absl::OkStatus();
+}
+
+void ChangeWriter::MoveLease(std::string_view key, int64_t from, int64_t to) {
+  if (from == to) return;
+  if (from != 0) pending_->Delete(Family::kLeaseKey, pending_->Copy(LeaseUserKey(from, key)));
+  if (to != 0) pending_->Put(Family::kLeaseKey, pending_->Copy(LeaseUserKey(to, key)), {});
+}
+
+}  // namespace store

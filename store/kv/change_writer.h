@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// change_writer.h: writes a change of one key into all column families that need it.
+//
+// Threads: the apply thread only.
+// Errors:  those of the engine's reads. Nothing was written then.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/format/applied_record.h"
+#include "store/format/datum.h"
+#include "store/kv/limit_table.h"
+#include "store/versions/pending_writes.h"
+
+namespace store {
+
+// A key's datum before a change.
+struct Prior {
+  bool exists = false;
+  // The value is filled only if it was requested, or if a compaction must keep it.
+  Datum datum;
+  size_t value_bytes = 0;
+  // The encoded datum, or parts of it, into which the views in `datum` point. So a Prior must not
+  // be moved.
+  std::string bytes;
+
+  Prior() = default;
+  Prior(const Prior&) = delete;
+  Prior& operator=(const Prior&) = delete;
+};
+
+class ChangeWriter {
+ public:
+  // All must outlive this. The changes update the revision and the live bytes in `numbers`, and the
+  // uses in `limits`. `limits` may be null.
+  ChangeWriter(PendingWrites* pending, AppliedRecord* numbers, LimitTable* limits = nullptr)
+      : pending_(pending), numbers_(numbers), limits_(limits) {}
+
+  // Reads the current datum of `key`, including pending changes.
+  absl::Status ReadPrior(std::string_view key, bool want_value, Prior* prior) const;
+
+  // Begins a write. All its changes get the revision after numbers->revision. Its puts get this
+  // origin, whose user must be valid until End. A longer name than kUserBytesMax is cut.
+  void Begin(const Origin& origin = {}) {
+    changes_ = 0;
+    origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
+  }
+  // Ends the write. The store's revision increases by one if there was a change, as in etcd.
+  void End();
+
+  // Requires: `prior` was read by ReadPrior, and the key has not changed since.
+  absl::Status Put(std::string_view key, std::string_view value, int64_t lease, const Prior& prior);
+  // Requires: prior.exists.
+  void Delete(std::string_view key, const Prior& prior);
+
+  // Versions below `revision` no longer count towards the size of the store. Errors: those of the
+  // engine's reads, DataLoss.
+  absl::Status CountCompaction(int64_t revision);
+
+  // The revision for the header of a response within this write.
+  int64_t revision_now() const { return numbers_->revision + (changes_ > 0 ? 1 : 0); }
+
+ private:
+  Revision NextRevision() { return {numbers_->revision + 1, changes_++}; }
+  // Removes the key's tombstone and returns its revision. Main 0 if there is none after the compact
+  // revision.
+  absl::StatusOr<Revision> TakeTombstone(std::string_view key);
+  // Writes the change to `revision`, and the replaced datum to `kept` if a compaction needs it.
+  // Returns the encoded change.
+  std::string_view Record(Revision revision, const Change& change, const Prior& prior);
+  bool is_limited() const { return limits_ != nullptr && limits_->counts(); }
+  void MoveLease(std::string_view key, int64_t from, int64_t to);
+
+  PendingWrites* const pending_;
+  AppliedRecord* const numbers_;
+  LimitTable* const limits_;
+  int32_t changes_ = 0;
+  Origin origin_;
+};
+
+}  // namespace store

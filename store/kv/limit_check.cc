@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/kv/limit_check.h"
+
+#include "base/status.h"
+
+namespace store {
+
+using etcdserverpb::RequestOp;
+
+absl::Status LimitCheck::Check(const etcdserverpb::PutRequest& put) {
+  RETURN_IF_ERROR(Add(put));
+  return limits_->Check(growth_, told_);
+}
+
+absl::Status LimitCheck::Check(const etcdserverpb::TxnRequest& txn, const Branches& branches) {
+  RETURN_IF_ERROR(Add(txn, branches));
+  return limits_->Check(growth_, told_);
+}
+
+absl::Status LimitCheck::Add(const etcdserverpb::PutRequest& put) {
+  Prior prior;
+  RETURN_IF_ERROR(Replace(put.key(), &prior));
+  const size_t value_bytes = put.ignore_value() ? prior.value_bytes : put.value().size();
+  limits_->AddTo({put.key(), user_, value_bytes}, 1, &growth_);
+  return absl::OkStatus();
+}
+
+absl::Status LimitCheck::Add(const etcdserverpb::DeleteRangeRequest& request) {
+  const KeyRange range = KeyRangeOf(request.key(), request.range_end());
+  Prior prior;
+  if (range.single) return Replace(range.begin, &prior);
+  absl::Status added;
+  RETURN_IF_ERROR(keys_->ScanKeys(range, [&](std::string_view key) {
+    Prior deleted;
+    if (added.ok()) added = Replace(key, &deleted);
+  }));
+  return added;
+}
+
+absl::Status LimitCheck::Replace(std::string_view key, Prior* prior) {
+  RETURN_IF_ERROR(writer_->ReadPrior(key, /*want_value=*/false, prior));
+  if (!prior->exists || !replaced_.emplace(key).second) return absl::OkStatus();
+  limits_->AddTo({key, prior->datum.origin.user, prior->value_bytes}, -1, &growth_);
+  return absl::OkStatus();
+}
+
+absl::Status LimitCheck::Add(const etcdserverpb::TxnRequest& txn, const Branches& branches) {
+  for (const RequestOp& operation : OperationsOf(txn, branches[next_branch_++])) {
+    if (operation.has_request_put()) RETURN_IF_ERROR(Add(operation.request_put()));
+    if (operation.has_request_delete_range()) {
+      RETURN_IF_ERROR(Add(operation.request_delete_range()));
+    }
+    if (operation.has_request_txn()) RETURN_IF_ERROR(Add(operation.request_txn(), branches));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace store

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// operations.h: executes Range, Put, DeleteRange and Txn requests that were checked.
+//
+// A response may be null if no client waits for it. Then no data is read for the response. Reading
+// also stops when the budget is exceeded. The response is then incomplete and must not be used. The
+// writes are the same in all cases.
+// Threads: those of the readers and the writer.
+// Errors:  those of the reads. After an error, the pending writes must not be used.
+
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "proto/etcd/rpc.pb.h"
+#include "store/kv/answer_budget.h"
+#include "store/kv/change_writer.h"
+#include "store/kv/txn.h"
+#include "store/versions/key_space.h"
+
+namespace store {
+
+class Operations {
+ public:
+  // For a Txn with only Ranges, at a view of `revision`.
+  Operations(const KeySpace* keys, AnswerBudget* budget, int64_t revision)
+      : keys_(keys), budget_(budget), revision_(revision) {}
+  // For reads and writes. `keys` must also see the writer's pending changes.
+  Operations(const KeySpace* keys, AnswerBudget* budget, ChangeWriter* writer)
+      : keys_(keys), budget_(budget), writer_(writer) {}
+
+  absl::Status Range(const etcdserverpb::RangeRequest& request,
+                     etcdserverpb::RangeResponse* response) const;
+  absl::Status Put(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse* response);
+  absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
+                           etcdserverpb::DeleteRangeResponse* response);
+  // Requires: `branches` was chosen for `request`, and CheckTxn passed.
+  absl::Status Txn(const etcdserverpb::TxnRequest& request, const Branches& branches,
+                   etcdserverpb::TxnResponse* response);
+
+ private:
+  absl::Status RunTxn(const etcdserverpb::TxnRequest& request, const Branches& branches,
+                      size_t* next_branch, etcdserverpb::TxnResponse* response);
+  absl::Status RunOne(const etcdserverpb::RequestOp& operation, const Branches& branches,
+                      size_t* next_branch, etcdserverpb::ResponseOp* response);
+  // Adds the previous datum to a response.
+  void ShowPrior(std::string_view key, const Datum& datum, mvccpb::KeyValue* kv) const;
+  int64_t revision_now() const { return writer_ ? writer_->revision_now() : revision_; }
+
+  const KeySpace* const keys_;
+  AnswerBudget* const budget_;
+  // Null if nothing may be written.
+  ChangeWriter* const writer_ = nullptr;
+  const int64_t revision_ = 0;
+};
+
+}  // namespace store

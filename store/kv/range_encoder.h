@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// range_encoder.h: encodes the response of a Range while reading, in pieces of bounded size. So the
+// response is in memory only once, and not also as objects and as one string.
+//
+// Threads: those of the KeySpace.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "proto/etcd/rpc.pb.h"
+#include "store/kv/answer_budget.h"
+#include "store/versions/key_space.h"
+
+namespace store {
+
+// The bytes of one message, to be concatenated.
+using Pieces = std::vector<std::string>;
+
+// Up to this size, `grows` is not called.
+inline constexpr uint64_t kSmallAnswerBytes = 4 << 10;
+
+// Called before a response grows to `bytes`. If it returns false, encoding ends.
+using Grows = absl::FunctionRef<bool(uint64_t bytes)>;
+
+// Like ReadRange (range.h), but includes the header. Returns false if `grows` returned false.
+// `pieces` must then not be used.
+absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const etcdserverpb::RangeRequest& request,
+                                 const etcdserverpb::ResponseHeader& header, Grows grows,
+                                 AnswerBudget* budget, Pieces* pieces);
+
+}  // namespace store

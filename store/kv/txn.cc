@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/kv/txn.h"
+
+#include <optional>
+#include <string_view>
+
+#include "base/status.h"
+#include "store/format/errors.h"
+#include "store/kv/range.h"
+
+namespace store {
+namespace {
+
+using etcdserverpb::Compare;
+using etcdserverpb::RequestOp;
+using etcdserverpb::TxnRequest;
+
+template <typename T>
+int ThreeWay(const T& a, const T& b) {
+  return a < b ? -1 : b < a ? 1 : 0;
+}
+
+// Compares the datum with the value in `compare`. Fields of the union that are not set count as 0
+// or empty. An unknown target compares as equal, as in etcd.
+int Order(const Compare& compare, const Datum& datum) {
+  switch (compare.target()) {
+    case Compare::VERSION:
+      return ThreeWay(datum.timestamp, compare.version());
+    case Compare::CREATE:
+      return ThreeWay(datum.create_revision, compare.create_revision());
+    case Compare::MOD:
+      return ThreeWay(datum.mod_revision.main, compare.mod_revision());
+    case Compare::VALUE:
+      return ThreeWay(datum.value, std::string_view(compare.value()));
+    case Compare::LEASE:
+      return ThreeWay(datum.lease, compare.lease());
+    default:
+      return 0;
+  }
+}
+
+bool Holds(const Compare& compare, const Datum& datum) {
+  const int order = Order(compare, datum);
+  switch (compare.result()) {
+    case Compare::EQUAL:
+      return order == 0;
+    case Compare::NOT_EQUAL:
+      return order != 0;
+    case Compare::GREATER:
+      return order > 0;
+    case Compare::LESS:
+      return order < 0;
+    default:
+      return true;
+  }
+}
+
+absl::StatusOr<bool> Holds(const Compare& compare, const KeySpace& keys) {
+  bool any = false;
+  bool holds = true;
+  RETURN_IF_ERROR(keys.Scan(KeyRangeOf(compare.key(), compare.range_end()), kNewest,
+                            [&](std::string_view, const Datum& datum) {
+                              any = true;
+                              holds = Holds(compare, datum);
+                              return holds;
+                            }));
+  if (any) return holds;
+  // A key that does not exist has no value: every comparison of values fails, also "not equal". Its
+  // numbers are 0.
+  if (compare.target() == Compare::VALUE) return false;
+  return Holds(compare, Datum{});
+}
+
+absl::Status AppendBranches(const TxnRequest& txn, const KeySpace& keys, Branches* branches) {
+  bool succeeded = true;
+  for (const Compare& compare : txn.compare()) {
+    ASSIGN_OR_RETURN(const bool holds, Holds(compare, keys));
+    if (!holds) {
+      succeeded = false;
+      break;
+    }
+  }
+  branches->push_back(succeeded);
+  for (const RequestOp& operation : OperationsOf(txn, succeeded)) {
+    if (!operation.has_request_txn()) continue;
+    RETURN_IF_ERROR(AppendBranches(operation.request_txn(), keys, branches));
+  }
+  return absl::OkStatus();
+}
+
+// Checks the operations on the chosen branches in the order of execution.
+class OperationsCheck {
+ public:
+  OperationsCheck(const Branches& branches, const CheckScope& scope)
+      : branches_(branches), scope_(scope) {}
+
+  absl::Status Check(const TxnRequest& txn) {
+    for (const RequestOp& operation : OperationsOf(txn, branches_[next_branch_++])) {
+      switch (operation.request_case()) {
+        case RequestOp::kRequestRange:
+          RETURN_IF_ERROR(CheckTxnReadRevision(operation.request_range().revision(),
+                                               scope_.revision, scope_.compact_revision));
+          break;
+        case RequestOp::kRequestPut:
+          RETURN_IF_ERROR(CheckPut(operation.request_put(), scope_));
+          RETURN_IF_ERROR(CheckStillThere(operation.request_put()));
+          break;
+        case RequestOp::kRequestDeleteRange:
+          if (scope_.leases == nullptr) {
+            return absl::InvalidArgumentError("a delete in a Txn that only reads");
+          }
+          Remember(operation.request_delete_range());
+          break;
+        case RequestOp::kRequestTxn:
+          RETURN_IF_ERROR(Check(operation.request_txn()));
+          break;
+        case RequestOp::REQUEST_NOT_SET:
+          return ErrorStatus(Error::kKeyNotFound);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  // Refuses a put that keeps the value or lease of a key that the same Txn has deleted before.
+  // (etcd crashes in this case.)
+  absl::Status CheckStillThere(const etcdserverpb::PutRequest& put) const {
+    const bool keeps = put.ignore_value() || put.ignore_lease();
+    if (!keeps || !deleted_from_.has_value() || put.key() < *deleted_from_) return absl::OkStatus();
+    return ErrorStatus(Error::kKeyNotFound);
+  }
+
+  // A put can follow a deletion of its key only if the deleted range has no end. In all other
+  // cases, server/api/validate.h refuses the Txn.
+  void Remember(const etcdserverpb::DeleteRangeRequest& request) {
+    const KeyRange range = KeyRangeOf(request.key(), request.range_end());
+    if (range.single || !range.end.empty()) return;
+    if (!deleted_from_.has_value() || range.begin < *deleted_from_) deleted_from_ = range.begin;
+  }
+
+  const Branches& branches_;
+  const CheckScope& scope_;
+  size_t next_branch_ = 0;
+  // All keys from here on are deleted.
+  std::optional<std::string_view> deleted_from_;
+};
+
+}  // namespace
+
+absl::StatusOr<Branches> ChooseBranches(const TxnRequest& txn, const KeySpace& keys) {
+  Branches branches;
+  RETURN_IF_ERROR(AppendBranches(txn, keys, &branches));
+  return branches;
+}
+
+absl::Status CheckPut(const etcdserverpb::PutRequest& put, const CheckScope& scope) {
+  if (scope.leases == nullptr) {
+    return absl::InvalidArgumentError("a put in a Txn that only reads");
+  }
+  // Check the lease first, as etcd does, because both errors may apply.
+  if (put.lease() != 0 && !scope.leases->Exists(put.lease())) {
+    return ErrorStatus(Error::kLeaseNotFound);
+  }
+  if (put.ignore_value() || put.ignore_lease()) {
+    ASSIGN_OR_RETURN(const bool found, scope.keys->Get(put.key(), kNewest, [](const Datum&) {}));
+    if (!found) return ErrorStatus(Error::kKeyNotFound);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckTxn(const TxnRequest& txn, const Branches& branches, const CheckScope& scope) {
+  return OperationsCheck(branches, scope).Check(txn);
+}
+
+bool HasPut(const TxnRequest& txn) {
+  for (const auto* operations : {&txn.success(), &txn.failure()}) {
+    for (const RequestOp& operation : *operations) {
+      if (operation.has_request_put()) return true;
+      if (operation.has_request_txn() && HasPut(operation.request_txn())) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace store

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// view.h: the state after one batch. All reads that begin before the next batch share it.
+
+#pragma once
+
+#include <memory>
+
+#include "base/version.h"
+#include "store/auth/auth_view.h"
+#include "store/engine/engine.h"
+#include "store/format/applied_record.h"
+#include "store/versions/backing.h"
+
+namespace store {
+
+// Immutable. Threads: any.
+struct View {
+  // Keeps the engine of `reader` alive.
+  std::shared_ptr<Backing> backing;
+  std::shared_ptr<const IndexView> reader;
+  // The position and counters of the state that `reader` reads.
+  AppliedRecord numbers;
+  // Who may read it.
+  std::shared_ptr<const AuthView> auth;
+  base::Format format = base::kUnstatedFormat;
+};
+
+}  // namespace store

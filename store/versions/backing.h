@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// backing.h: the engine of a state, with its compaction. Installing a snapshot
+// replaces all of it.
+//
+// Reads and background work keep using the Backing with which they began.
+
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "store/index/late_index.h"
+#include "store/versions/compaction.h"
+
+namespace store {
+
+// Threads: see the members.
+struct Backing {
+  Backing(std::unique_ptr<LateIndex> state, int64_t dropped_to)
+      : engine(std::move(state)), compaction(engine.get(), dropped_to) {}
+
+  const std::unique_ptr<LateIndex> engine;
+  Compaction compaction;
+  // See first_state.h. It is set before other threads see this object.
+  uint64_t first_state = 0;
+};
+
+}  // namespace store

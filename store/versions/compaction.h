@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// compaction.h: the background work of a compaction, done in small steps.
+//
+// A compaction to revision C, applied when the store was at revision A, has three stages:
+//  1. Scan `revision` from C to A. If a change there replaced a version at or below C, copy that
+//     version to `kept`, under the key of the change that replaced it. (Changes after A do this
+//     themselves; see change_writer.h.)
+//  2. Flush. Then the copies survive a crash, and a replay of the log needs nothing below C.
+//  3. Delete `revision` below C, and `kept` and tombstones up to C. The changes at C itself stay,
+//     for watchers that start at the compact revision.
+// After a crash, unfinished work is repeated. That is safe, because each copy has the same key and
+// value as before. The background work never changes the result of an apply or a read.
+//
+// Stage 3 waits while a backup or a range stream still reads old versions (Hold).
+//
+// Threads: Hold, Release and dropped_to from any; Request from the apply thread; Step from one
+// background thread.
+// Errors:  those of the engine's reads; DataLoss if a version is in neither `revision` nor `kept`.
+
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/engine/engine.h"
+#include "store/format/keys.h"
+
+namespace store {
+
+class Compaction {
+ public:
+  // `engine` must outlive this. `dropped_to` is the value stored by an earlier boot, or
+  // kNeverCompacted.
+  Compaction(Engine* engine, int64_t dropped_to) : engine_(engine), dropped_to_(dropped_to) {}
+
+  // The store, at revision `compacted_at`, was compacted to `compact_revision`. Requires: the
+  // engine already contains this compaction.
+  void Request(int64_t compact_revision, int64_t compacted_at);
+
+  // Handles up to `records_max` changes of stage 1, or does a later stage. True if there is more to
+  // do.
+  absl::StatusOr<bool> Step(size_t records_max);
+
+  // Delays the deletion of old versions until Release was called as often as Hold. A view that is
+  // created after Hold can then be read at every revision from its own compact revision on.
+  void Hold() { holds_.fetch_add(1); }
+  void Release() { holds_.fetch_sub(1); }
+
+  // Changes below this revision may be deleted. The revision is raised before any are deleted.
+  const std::atomic<int64_t>* dropped_to() const { return &dropped_to_; }
+
+ private:
+  struct Job {
+    int64_t compact_revision = 0;
+    int64_t compacted_at = 0;
+    // The next change to scan.
+    Revision next;
+    bool scanned = false;
+  };
+  // A version to copy to `kept`, and the change that replaced it.
+  struct Replaced {
+    Revision version;
+    Revision successor;
+  };
+
+  // Starts the newest requested job if none is under way. False if there is nothing to do.
+  bool HasJob();
+  absl::Status Scan(size_t records_max);
+  absl::Status Copy(const std::vector<Replaced>& replaced);
+  void Drop();
+
+  Engine* const engine_;
+  std::atomic<int64_t> dropped_to_;
+  std::atomic<int> holds_{0};
+  // Used by the background thread only. A newer request waits until this job is done.
+  std::optional<Job> job_;
+  std::mutex mutex_;
+  // Protected by mutex_.
+  std::optional<Job> requested_;
+};
+
+}  // namespace store

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// key_space.h: reads datums in key order, the newest ones or those at an older revision.
+
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/engine/engine.h"
+#include "store/format/datum.h"
+#include "store/format/keys.h"
+#include "store/index/key_counts.h"
+#include "store/versions/history.h"
+
+namespace store {
+
+// The value of `at` that reads the newest datums.
+inline constexpr int64_t kNewest = 0;
+
+// Called for each datum. If it returns false, the scan ends.
+using VisitDatum = absl::FunctionRef<bool(std::string_view key, const Datum& datum)>;
+
+// Threads: those of the readers.
+// Errors:  those of History and of the engine's reads.
+class KeySpace {
+ public:
+  // `state` reads `datum`, `deleted` and `presence` at one point in time. It must outlive this.
+  KeySpace(const Reader* state, History history) : state_(state), history_(history) {}
+  // Counts with the help of `counts`. `revision` is that of `state`. `counts` must outlive this.
+  KeySpace(const Reader* state, History history, KeyCounts* counts, int64_t revision)
+      : state_(state), history_(history), counts_(counts), revision_(revision) {}
+
+  // `at` is kNewest, or a revision between the compact revision and the state's own.
+  absl::StatusOr<bool> Get(std::string_view key, int64_t at, OnDatum on_datum) const;
+  absl::Status Scan(const KeyRange& range, int64_t at, VisitDatum visit) const;
+  // Scans the newest keys without reading values. Requires: `range` is not a single key.
+  absl::Status ScanKeys(const KeyRange& range,
+                        absl::FunctionRef<void(std::string_view key)> visit) const;
+  // If `at` is kNewest, values are not read.
+  absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at) const;
+
+ private:
+  absl::Status ScanNewest(const KeyRange& range, VisitDatum visit) const;
+  absl::Status ScanPast(const KeyRange& range, int64_t at, VisitDatum visit) const;
+  // Reads the creations and deletions since `revision`, if that helps to count.
+  absl::Status RecallCounts(int64_t revision) const;
+  // Like Count, for a part of a block.
+  absl::StatusOr<int64_t> CountPart(const KeyRange& range, int64_t at) const;
+  absl::StatusOr<int64_t> CountByReading(const KeyRange& range, int64_t at) const;
+
+  const Reader* const state_;
+  const History history_;
+  KeyCounts* const counts_ = nullptr;
+  const int64_t revision_ = 0;
+};
+
+}  // namespace store
