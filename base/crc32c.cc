@@ -2,25 +2,21 @@
 
 #include "base/crc32c.h"
 
-#include <nmmintrin.h>
-
-#include <cstring>
+#include <isa-l/crc.h>
 
 namespace base {
 
 uint32_t Crc32c(std::string_view bytes, uint32_t seed) {
-  uint64_t crc = ~seed;
-  const char* at = bytes.data();
-  size_t left = bytes.size();
-  for (; left >= 8; at += 8, left -= 8) {
-    uint64_t word;
-    std::memcpy(&word, at, 8);
-    crc = _mm_crc32_u64(crc, word);
+  // ISA-L takes the length as an int.
+  constexpr size_t kPieceBytesMax = size_t{1} << 30;
+  uint32_t crc = ~seed;
+  while (!bytes.empty()) {
+    const std::string_view piece = bytes.substr(0, kPieceBytesMax);
+    crc = crc32_iscsi(reinterpret_cast<unsigned char*>(const_cast<char*>(piece.data())),
+                      static_cast<int>(piece.size()), crc);
+    bytes.remove_prefix(piece.size());
   }
-  for (; left > 0; ++at, --left) {
-    crc = _mm_crc32_u8(static_cast<uint32_t>(crc), static_cast<uint8_t>(*at));
-  }
-  return ~static_cast<uint32_t>(crc);
+  return ~crc;
 }
 
 }  // namespace base

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// crc32c.h: CRC-32C (Castagnoli, RFC 3720 B.4), computed with the SSE4.2 instruction.
+// crc32c.h: CRC-32C (Castagnoli, RFC 3720 B.4), by ISA-L, which picks the code for the CPU.
 
 #pragma once
 

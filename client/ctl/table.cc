@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "base/utf8.h"
 
 namespace client {
 namespace {
@@ -27,7 +28,8 @@ void Rule(const Widths& widths, const char* left, const char* between, const cha
 void Row(const std::vector<std::string>& cells, const Widths& widths, std::ostream* out) {
   *out << "│";
   for (size_t column = 0; column < cells.size(); ++column) {
-    *out << std::string(widths[column] - cells[column].size() + 1, ' ') << cells[column] << " │";
+    const size_t padding = widths[column] - base::TerminalColumns(cells[column]);
+    *out << std::string(padding + 1, ' ') << cells[column] << " │";
   }
   *out << "\n";
 }
@@ -40,10 +42,11 @@ void PrintTable(const std::vector<std::string>& titles, const Rows& rows, std::o
   std::vector<std::string> centred;
   for (size_t column = 0; column < titles.size(); ++column) {
     const std::string& title = titles[column];
-    size_t width = title.size();
-    for (const auto& row : rows) width = std::max(width, row[column].size());
+    const size_t title_width = base::TerminalColumns(title);
+    size_t width = title_width;
+    for (const auto& row : rows) width = std::max(width, base::TerminalColumns(row[column]));
     widths.push_back(width);
-    const size_t right = width - title.size() - (width - title.size()) / 2;
+    const size_t right = width - title_width - (width - title_width) / 2;
     centred.push_back(title + std::string(right, ' '));
   }
   Rule(widths, "┌", "┬", "┐", out);

@@ -9,40 +9,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "base/utf8.h"
 
 namespace client {
 namespace {
 
 constexpr std::string_view kEscapeLetters = "abfnrtv\\\"'";
 constexpr std::string_view kEscapeBytes = "\a\b\f\n\r\t\v\\\"'";
-
-// Returns the length of the valid UTF-8 sequence at the front, or 0 if there is none.
-size_t Utf8Length(std::string_view text) {
-  const auto byte = [text](size_t i) { return static_cast<uint8_t>(text[i]); };
-  const uint8_t first = byte(0);
-  if (first < 0x80) return 1;
-  const size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || text.size() < length) return 0;
-  for (size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-  }
-  // Overlong sequences, surrogates, and code points above U+10FFFF are invalid.
-  if (first == 0xe0 && byte(1) < 0xa0) return 0;
-  if (first == 0xed && byte(1) > 0x9f) return 0;
-  if (first == 0xf0 && byte(1) < 0x90) return 0;
-  if (first == 0xf4 && byte(1) > 0x8f) return 0;
-  return length;
-}
-
-// Returns the code point of a valid sequence.
-uint32_t CodePoint(std::string_view sequence) {
-  if (sequence.size() == 1) return static_cast<uint8_t>(sequence[0]);
-  uint32_t point = static_cast<uint8_t>(sequence[0]) & (0x7fu >> sequence.size());
-  for (const char byte : sequence.substr(1)) {
-    point = (point << 6) | (static_cast<uint8_t>(byte) & 0x3f);
-  }
-  return point;
-}
 
 // Returns false for the characters that Go escapes: control characters, spaces other than ' ',
 // format characters and private use. Unlike in Go, unassigned code points count as printable.
@@ -58,24 +31,6 @@ bool IsPrintableBeyondAscii(uint32_t point) {
     if (point >= span.first && point <= span.last) return false;
   }
   return true;
-}
-
-void AppendUtf8(uint32_t point, std::string* out) {
-  if (point < 0x80) {
-    out->push_back(static_cast<char>(point));
-  } else if (point < 0x800) {
-    out->push_back(static_cast<char>(0xc0 | (point >> 6)));
-    out->push_back(static_cast<char>(0x80 | (point & 0x3f)));
-  } else if (point < 0x10000) {
-    out->push_back(static_cast<char>(0xe0 | (point >> 12)));
-    out->push_back(static_cast<char>(0x80 | ((point >> 6) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | (point & 0x3f)));
-  } else {
-    out->push_back(static_cast<char>(0xf0 | (point >> 18)));
-    out->push_back(static_cast<char>(0x80 | ((point >> 12) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | ((point >> 6) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | (point & 0x3f)));
-  }
 }
 
 // Removes `count` digits of `base` from the front of *text, and returns their value.
@@ -114,12 +69,8 @@ bool TakeEscape(std::string_view* text, std::string* out) {
     if (number && *number > 255) return false;
   }
   if (!number) return false;
-  if (letter == 'u' || letter == 'U') {
-    if (*number > 0x10ffff || (*number >= 0xd800 && *number < 0xe000)) return false;
-    AppendUtf8(*number, out);
-  } else {
-    out->push_back(static_cast<char>(*number));
-  }
+  if (letter == 'u' || letter == 'U') return base::AppendUtf8(*number, out);
+  out->push_back(static_cast<char>(*number));
   return true;
 }
 
@@ -128,15 +79,14 @@ bool TakeEscape(std::string_view* text, std::string* out) {
 std::string GoQuoted(std::string_view text) {
   std::string quoted = "\"";
   while (!text.empty()) {
-    const size_t length = Utf8Length(text);
+    const auto [point, length] = base::FirstCharacter(text);
     const size_t escape = kEscapeBytes.find(text.front());
     if (escape != std::string_view::npos && text.front() != '\'') {
       quoted += {'\\', kEscapeLetters[escape]};
     } else if (length == 0 ||
                (length == 1 && !absl::ascii_isprint(static_cast<unsigned char>(text.front())))) {
       absl::StrAppendFormat(&quoted, "\\x%02x", static_cast<uint8_t>(text.front()));
-    } else if (const uint32_t point = CodePoint(text.substr(0, length));
-               length > 1 && !IsPrintableBeyondAscii(point)) {
+    } else if (length > 1 && !IsPrintableBeyondAscii(point)) {
       if (point < 0x10000) {
         absl::StrAppendFormat(&quoted, "\\u%04x", point);
       } else {
@@ -182,7 +132,7 @@ std::optional<std::string> TakeGoQuoted(std::string_view* text) {
 std::string GoJsonString(std::string_view text) {
   std::string json = "\"";
   while (!text.empty()) {
-    const size_t length = Utf8Length(text);
+    const size_t length = base::FirstCharacter(text).length;
     const char byte = text.front();
     if (length == 0) {
       json += "\\ufffd";

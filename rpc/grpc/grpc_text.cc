@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/utf8.h"
 
 namespace rpc {
 namespace {
@@ -38,23 +39,6 @@ std::optional<base::Duration> UnitOf(char unit) {
     default:
       return std::nullopt;
   }
-}
-
-// The length of the valid UTF-8 sequence at the start of `text`, or 0.
-size_t Utf8Length(std::string_view text) {
-  const auto byte = [&](size_t i) { return static_cast<unsigned char>(text[i]); };
-  if (byte(0) < 0x80) return 1;
-  const size_t length = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
-  if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < length) return 0;
-  for (size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-  }
-  // These are invalid: overlong forms, surrogates, and code points above U+10FFFF.
-  if (byte(0) == 0xe0 && byte(1) < 0xa0) return 0;
-  if (byte(0) == 0xed && byte(1) > 0x9f) return 0;
-  if (byte(0) == 0xf0 && byte(1) < 0x90) return 0;
-  if (byte(0) == 0xf4 && byte(1) > 0x8f) return 0;
-  return length;
 }
 
 bool IsPlain(char c) { return c >= 0x20 && c <= 0x7e && c != '%'; }
@@ -103,7 +87,7 @@ std::string EncodeGrpcMessage(std::string_view message) {
   }
   std::string encoded;
   while (!message.empty()) {
-    const size_t length = Utf8Length(message);
+    const size_t length = base::FirstCharacter(message).length;
     const size_t before = encoded.size();
     AppendEncoded(length == 0 ? kReplacement : message.substr(0, length), &encoded);
     if (encoded.size() > kMessageBytesMax) {

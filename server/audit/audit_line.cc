@@ -5,9 +5,9 @@
 #include <set>
 
 #include "absl/strings/escaping.h"
+#include "base/utf8.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/io/coded_stream.h"
-#include "google/protobuf/stubs/common.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "proto/etcd/rpc.pb.h"
 
@@ -107,7 +107,7 @@ void AddKeysOf(const Message& message, std::vector<RequestedKeys>* keys) {
 
 // Keys may have any bytes, but JSON has only UTF-8.
 void AddHexIfBinary(const std::string& name, const std::string& bytes, Json* described) {
-  if (google::protobuf::internal::IsStructurallyValidUTF8(bytes)) return;
+  if (base::IsUtf8(bytes)) return;
   (*described)[name + "_hex"] = absl::BytesToHexString(bytes.substr(0, kTextBytesMax));
 }
 

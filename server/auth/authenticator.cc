@@ -11,6 +11,7 @@
 #include "base/canary.h"
 #include "base/log_values.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "glog/logging.h"
 #include "rpc/tls/certificate.h"
 #include "server/replica/errors.h"
@@ -38,11 +39,6 @@ std::optional<std::string_view> TokenIn(const rpc::Call& call) {
   if (!token) token = call.Metadata("authorization");
   if (token && token->starts_with(kBearer)) token->remove_prefix(kBearer.size());
   return token;
-}
-
-// In UTF-8, each byte of a character but the first has the form 10xxxxxx.
-size_t CountCharacters(std::string_view text) {
-  return std::count_if(text.begin(), text.end(), [](char byte) { return (byte & 0xc0) != 0x80; });
 }
 
 uint64_t NextNumber() {
@@ -255,7 +251,7 @@ void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,
 
 void Authenticator::Hash(const rpc::Call& call, const std::string& password,
                          PasswordChecker::Hashed done) const {
-  if (CountCharacters(password) < options_.min_password_length) {
+  if (base::CountCharacters(password) < options_.min_password_length) {
     return done(absl::InvalidArgumentError(absl::StrFormat(
         "datum: a password must have at least %d characters (--min-password-length)",
         options_.min_password_length)));

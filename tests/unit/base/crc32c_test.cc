@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/random.h"
 #include "gtest/gtest.h"
 
 namespace base {
@@ -32,6 +33,21 @@ TEST(Crc32c, CanBeComputedInParts) {
   const std::string text = "a longer text whose parts have lengths of every remainder by eight";
   for (size_t cut = 0; cut <= text.size(); ++cut) {
     EXPECT_EQ(Crc32c(text.substr(cut), Crc32c(text.substr(0, cut))), Crc32c(text)) << cut;
+  }
+}
+
+// The library has other code for long inputs, and for those that begin at odd addresses.
+TEST(Crc32c, EqualsTheDefinitionForEachLengthAndAlignment) {
+  Random random(1);
+  std::string text(7000, '\0');
+  for (char& byte : text) byte = static_cast<char>(random.Next());
+  for (size_t begin = 0; begin < 8; ++begin) {
+    uint32_t crc = ~0u;
+    for (size_t end = begin; end < text.size(); ++end) {
+      ASSERT_EQ(Crc32c(std::string_view(text).substr(begin, end - begin)), ~crc) << end;
+      crc ^= static_cast<uint8_t>(text[end]);
+      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ (crc & 1 ? 0x82f63b78u : 0);
+    }
   }
 }
 

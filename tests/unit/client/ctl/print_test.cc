@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/ctl/json.h"
+#include "client/ctl/table.h"
 #include "gtest/gtest.h"
 
 namespace client {
@@ -67,6 +68,18 @@ TEST(DatumctlPrint, TheColumnsOfATableAreAligned) {
             "├────┼───────────┼──────┼────────────┼──────────────┼────────────┤\n"
             "│ ff │ unstarted │      │            │              │      false │\n"
             "└────┴───────────┴──────┴────────────┴──────────────┴────────────┘\n");
+}
+
+TEST(DatumctlPrint, WideCharactersKeepATableAligned) {
+  std::ostringstream out;
+  PrintTable({"NAME"}, {{"größe"}, {"配置库"}}, &out);
+  EXPECT_EQ(out.str(),
+            "┌────────┐\n"
+            "│  NAME  │\n"
+            "├────────┤\n"
+            "│  größe │\n"
+            "│ 配置库 │\n"
+            "└────────┘\n");
 }
 
 TEST(DatumctlPrint, AMemberThatIsCatchingUpIsMarked) {

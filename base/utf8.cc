@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "base/utf8.h"
+
+#include <utf8proc.h>
+
+#include <algorithm>
+#include <array>
+
+namespace base {
+namespace {
+
+template <typename Measure>
+size_t SumOverCharacters(std::string_view text, Measure measure) {
+  size_t sum = 0;
+  while (!text.empty()) {
+    const Character character = FirstCharacter(text);
+    sum += measure(character);
+    text.remove_prefix(std::max<size_t>(character.length, 1));
+  }
+  return sum;
+}
+
+}  // namespace
+
+Character FirstCharacter(std::string_view text) {
+  utf8proc_int32_t code_point = 0;
+  const utf8proc_ssize_t length =
+      utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()),
+                       static_cast<utf8proc_ssize_t>(text.size()), &code_point);
+  if (length <= 0) return {};
+  return {static_cast<uint32_t>(code_point), static_cast<size_t>(length)};
+}
+
+bool AppendUtf8(uint32_t code_point, std::string* text) {
+  const auto number = static_cast<utf8proc_int32_t>(code_point);
+  if (!utf8proc_codepoint_valid(number)) return false;
+  std::array<utf8proc_uint8_t, 4> bytes;
+  text->append(bytes.begin(), bytes.begin() + utf8proc_encode_char(number, bytes.data()));
+  return true;
+}
+
+bool IsUtf8(std::string_view text) {
+  return SumOverCharacters(text, [](Character one) { return one.length; }) == text.size();
+}
+
+size_t CountCharacters(std::string_view text) {
+  return SumOverCharacters(text, [](Character) { return 1; });
+}
+
+size_t TerminalColumns(std::string_view text) {
+  return SumOverCharacters(text, [](Character one) {
+    return one.length == 0 ? 1 : utf8proc_charwidth(static_cast<utf8proc_int32_t>(one.code_point));
+  });
+}
+
+}  // namespace base

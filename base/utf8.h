@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// utf8.h: UTF-8 in text that may also have other bytes. It uses utf8proc.
+
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace base {
+
+struct Character {
+  uint32_t code_point = 0;
+  // In bytes. 0 if the text does not begin with a valid sequence.
+  size_t length = 0;
+};
+Character FirstCharacter(std::string_view text);
+
+// Returns false, and appends nothing, for a surrogate or a number above U+10FFFF.
+bool AppendUtf8(uint32_t code_point, std::string* text);
+
+bool IsUtf8(std::string_view text);
+
+// In these two, an invalid byte counts as one.
+size_t CountCharacters(std::string_view text);
+size_t TerminalColumns(std::string_view text);
+
+}  // namespace base
