@@ -77,18 +77,6 @@ bool IsHashed(Family family) {
          family == Family::kAuth || family == Family::kApplied;
 }
 
-absl::Status LostError() {
-  return absl::UnavailableError(
-      "datum: the state of this member is damaged and is being rebuilt from its peers");
-}
-
-void SwapViews(std::shared_ptr<const View>* current, std::shared_ptr<const View>* next,
-               AuthTable* auth) {
-  current->swap(*next);
-  const View* const before = next->get();
-  if (before == nullptr || before->auth != (*current)->auth) auth->OnVisible(*(*current)->auth);
-}
-
 }  // namespace
 
 struct KvMachine::Workbench {
@@ -120,7 +108,9 @@ struct KvMachine::Workbench {
   CommandDecoder commands;
 };
 
-KvMachine::KvMachine(const KvMachineOptions& options) : options_(options) {}
+KvMachine::KvMachine(const KvMachineOptions& options)
+    : KvReader(options.cluster_id, options.member_id, options.answer_bytes_max),
+      options_(options) {}
 
 KvMachine::~KvMachine() = default;
 
@@ -134,7 +124,7 @@ absl::StatusOr<std::unique_ptr<KvMachine>> KvMachine::Open(std::unique_ptr<Engin
 std::unique_ptr<KvMachine> KvMachine::OpenLost(const KvMachineOptions& options) {
   auto machine =
       Open(std::make_unique<MemoryEngine>(std::make_shared<MemoryDisk>()), options).value();
-  machine->lost_.store(true);
+  machine->MarkLost();
   return machine;
 }
 
@@ -167,11 +157,9 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   limits_.TakeFrom(&limits);
   if (!base::Planted("rights-of-replaced-state")) auth_.TakeFrom(auth);
   bench_ = std::move(bench);
-  auto view = std::make_shared<const View>(
-      View{backing, backing->engine->NewIndexView(), numbers, auth_.view(), format});
-  std::lock_guard<std::mutex> lock(view_mutex_);
-  SwapViews(&view_, &view, &auth_);
-  lost_.store(false, std::memory_order_release);
+  Publish(std::make_shared<const View>(
+              View{backing, backing->engine->NewIndexView(), numbers, auth_.view(), format}),
+          &auth_);
   return absl::OkStatus();
 }
 
@@ -207,26 +195,6 @@ absl::StatusOr<raft::InstalledState> KvMachine::Install(uint64_t staged) {
   const Membership membership = cluster_.membership();
   return raft::InstalledState{applied(), membership.configuration, membership.index};
 }
-
-void KvMachine::DeclareLost(const absl::Status& why) const { DeclareLost(why, nullptr); }
-
-void KvMachine::DeclareLost(const absl::Status& why, const Backing* met_in) const {
-  {
-    std::lock_guard<std::mutex> lock(view_mutex_);
-    if (met_in != nullptr && view_->backing.get() != met_in) return;
-    if (lost_.exchange(true, std::memory_order_acq_rel)) return;
-  }
-  LOG(ERROR) << "state lost error=" << base::Quoted(why.message());
-  if (on_damage_) on_damage_(why);
-}
-
-absl::Status KvMachine::Checked(absl::Status status, const Backing& met_in) const {
-  // kCorrupt is the error of an alarm. It does not mean that this member's state is damaged.
-  if (absl::IsDataLoss(status) && !ErrorOf(status).has_value()) DeclareLost(status, &met_in);
-  return status;
-}
-
-absl::Status KvMachine::CheckNotLost() const { return lost() ? LostError() : absl::OkStatus(); }
 
 void KvMachine::Apply(std::span<const raft::ApplyItem> items,
                       std::vector<raft::ApplyResult>* results) {
@@ -358,7 +326,8 @@ bool KvMachine::Commit() {
   bench.newest.set_view(bench.view.get());
   const std::shared_ptr<const View> before = view();
   Publish(std::make_shared<View>(
-      View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format}));
+              View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format}),
+          &auth_);
   TellObserver(*before);
   if (on_commit_) on_commit_(bench.pending.operations(), bench.numbers);
   bench.pending.Clear();
@@ -381,17 +350,6 @@ void KvMachine::TellObserver(const View& before) const {
   }
   changes.set_through(revision);
   observer_->OnChanges(std::move(changes));
-}
-
-std::shared_ptr<const View> KvMachine::view() const {
-  std::lock_guard<std::mutex> lock(view_mutex_);
-  return view_;
-}
-
-void KvMachine::Publish(std::shared_ptr<const View> view) {
-  // `view`, now the old one, is destroyed after the lock is released.
-  std::lock_guard<std::mutex> lock(view_mutex_);
-  SwapViews(&view_, &view, &auth_);
 }
 
 raft::LogPosition KvMachine::applied() const { return view()->numbers.applied; }
@@ -491,6 +449,19 @@ absl::Status KvMachine::Checkpoint(const std::string& directory) {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<Backing> backing = view()->backing;
   return Checked(backing->engine->Checkpoint(directory), *backing);
+}
+
+absl::StatusOr<std::unique_ptr<EtcdSnapshot>> KvMachine::PlanEtcdSnapshot(
+    const std::string& version, base::FileSystem* files, const std::string& spool_path) const {
+  RETURN_IF_ERROR(CheckNotLost());
+  std::shared_ptr<const View> view = HoldView();
+  const std::shared_ptr<Backing> backing = view->backing;
+  EtcdSnapshot::Cluster cluster{cluster_.membership(), alarms(), version};
+  auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), files, spool_path);
+  RETURN_IF_ERROR(Checked(snapshot.status(), *backing));
+  (*snapshot)->set_on_damage(
+      [this, backing](const absl::Status& why) { DeclareLostIn(backing.get(), why); });
+  return snapshot;
 }
 
 }  // namespace store

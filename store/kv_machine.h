@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kv_machine.h: the state machine: etcd's key-value store, built from the log.
+// kv_machine.h: the state machine: etcd's key-value store, built from the log. Its reads are in
+// kv_reader.h.
 //
 // Threads: Apply and Install from the apply thread; CompactStep, SettleIfDue and FlushIfDue from
-// one background
-//          thread; everything else from any. Reads use a shared view and never wait.
+//          one background thread; everything else from any.
 // Errors:  a refused request has its error in its result or return value (errors.h). If the state
 //          is damaged, it counts as lost: it serves no reads and applies nothing until an Install.
 //          A command that this build does not know ends the process.
@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -33,14 +32,11 @@
 #include "store/engine/engine.h"
 #include "store/format/change_batch.h"
 #include "store/index/late_index.h"
-#include "store/kv/lease.h"
 #include "store/kv/limit_table.h"
-#include "store/kv/range_encoder.h"
-#include "store/kv/range_pages.h"
 #include "store/kv/view.h"
+#include "store/kv_reader.h"
 #include "store/members/cluster_record.h"
 #include "store/versions/backing.h"
-#include "store/versions/history.h"
 #include "store/versions/prefix_sizes.h"
 
 namespace store {
@@ -59,12 +55,11 @@ struct KvMachineOptions {
   uint64_t digest_interval = raft::kDigestInterval;
 };
 
-class KvMachine final : public raft::StateMachine, public ChangeReader {
+class KvMachine final : public raft::StateMachine, public KvReader {
  public:
   // Opens the state of the snapshot `staged`. If the process ends after that, the next boot still
   // uses the old state.
   using TakeStaged = std::function<absl::StatusOr<std::unique_ptr<Engine>>(uint64_t staged)>;
-  using OnDamage = std::function<void(const absl::Status&)>;
 
   // Loads the state in `engine`. Errors: those of the engine's reads, DataLoss,
   // base::NewerDataError.
@@ -81,7 +76,7 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   raft::LogPosition applied() const override;
   raft::StateDigest digest() const override { return view()->numbers.digest; }
   raft::StateDigest idle_digest() const override;
-  bool lost() const override { return lost_.load(std::memory_order_acquire); }
+  bool lost() const override { return KvReader::lost(); }
   // Errors: those of TakeStaged and of the other Install; Unimplemented without set_take_staged.
   absl::StatusOr<raft::InstalledState> Install(uint64_t staged) override;
 
@@ -102,8 +97,6 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   }
   // The observer is called with all later changes. It must outlive the last Apply.
   void set_observer(ChangeObserver* observer) { observer_ = observer; }
-  // Called once when the state is lost, on the thread that found the damage.
-  void set_on_damage(OnDamage on_damage) { on_damage_ = std::move(on_damage); }
   // Called on the apply thread with the writes of each batch, after they can be read and before
   // clients get their responses. Must not block.
   using OnCommit = std::function<void(std::span<const WriteOperation>, const AppliedRecord&)>;
@@ -113,43 +106,7 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
     clock_ = clock;
     write_duration_ = duration;
   }
-  void DeclareLost(const absl::Status& why) const override;
-
-  // The current leases, and the keys attached to a lease. Errors: those of Range.
-  absl::StatusOr<LeaseTtls> Leases() const;
-  absl::StatusOr<std::vector<std::string>> KeysOfLease(int64_t lease) const;
-
-  // Local reads of the newest state. They are linearizable only after a ReadIndex
-  // (raft/node/node.h). The header has `raft_term` and the exact revision that was read.
-  // Errors: kCompacted, kFutureRevision, kAnswerTooLarge, and those of CheckTxn for a Txn; DataLoss
-  //         for the read that finds damage, Unavailable for later ones.
-  absl::Status Range(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
-                     etcdserverpb::RangeResponse* response,
-                     const Caller& caller = Caller::Server()) const;
-  absl::Status ReadTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
-                       etcdserverpb::TxnResponse* response,
-                       const Caller& caller = Caller::Server()) const;
-  // Like Range, but encodes the response while it reads (range_encoder.h). Returns false if `grows`
-  // returned false.
-  absl::StatusOr<bool> EncodeRange(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
-                                   Grows grows, Pieces* pieces,
-                                   const Caller& caller = Caller::Server()) const;
-  // Like EncodeRange, for a small datum that is in memory. Returns false if it is not, or not
-  // small. Never reads from the disk. Requires: the request is for the newest datum of one key.
-  absl::StatusOr<bool> EncodeCached(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
-                                    Pieces* pieces, const Caller& caller) const;
-  // Like Range, but page by page. Requires: the request fits RangePages. Errors: those of Range.
-  absl::StatusOr<std::unique_ptr<RangePages>> OpenPages(
-      const etcdserverpb::RangeRequest& request, const Caller& caller = Caller::Server()) const;
-  // Calls RangePages::Next. If that finds damage, the state counts as lost.
-  absl::StatusOr<bool> NextPage(RangePages* pages, int64_t keys_max, uint64_t bytes_max,
-                                etcdserverpb::RangeResponse* page) const;
-
-  // For watchers (change_batch.h).
-  absl::StatusOr<ChangeBatch> ReadChanges(int64_t from, int64_t through,
-                                          size_t bytes_max) const override;
-  absl::StatusOr<bool> ReadPrevious(Revision revision, const Change& change,
-                                    OnDatum on_datum) const override;
+  void DeclareLost(const absl::Status& why) const override { DeclareLostIn(nullptr, why); }
 
   // A snapshot of the store in etcd's file format (etcd_snapshot.h). `version` is etcd's, for
   // example "3.7.0". Errors: Unavailable if the state is lost; those of EtcdSnapshot. If
@@ -157,27 +114,9 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   absl::StatusOr<std::unique_ptr<EtcdSnapshot>> PlanEtcdSnapshot(
       const std::string& version, base::FileSystem* files, const std::string& spool_path) const;
 
-  // A hash of the store at `revision`, or at the newest one for kNewest (kv_hash.h). It reads the
-  // whole store. Errors: those of Range.
-  struct Hash {
-    uint32_t hash = 0;
-    int64_t revision = 0;
-    int64_t compact_revision = 0;
-    // The newest revision, for the header.
-    int64_t newest_revision = 0;
-  };
-  absl::StatusOr<Hash> HashKv(int64_t revision) const;
-
-  // Counts what the limit counts, and returns the command that sets it. Reads all keys below its
-  // prefix. Errors: those of Range; kCountOutdated if the state was replaced or compacted
-  // meanwhile.
-  absl::StatusOr<datum::limits::LimitSetRequest> CountFor(const Limit& limit) const;
   // See LimitTable::all, refusals and of_requests.
   const LimitTable& limits() const { return limits_; }
 
-  int64_t revision() const override { return view()->numbers.revision; }
-  // kNeverCompacted if the store was never compacted.
-  int64_t compact_revision() const override { return view()->numbers.compact_revision; }
   // Changes below this revision are deleted on this member.
   int64_t dropped_to() const { return view()->backing->compaction.dropped_to()->load(); }
   // Equal on all members at the same applied index.
@@ -252,28 +191,11 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   // Writes the batch and publishes a new view. False if the engine has found damage.
   bool Commit();
   void TellObserver(const View& before) const;
-  // Returns `status`. If it is DataLoss and `met_in` is still the current state, the state counts
-  // as lost.
-  absl::Status Checked(absl::Status status, const Backing& met_in) const;
-  void DeclareLost(const absl::Status& why, const Backing* met_in) const;
-  absl::Status CheckNotLost() const;
-  absl::StatusOr<bool> EncodeRangeOf(const View& view, const Reader* reader,
-                                     const etcdserverpb::RangeRequest& request, uint64_t raft_term,
-                                     Grows grows, Pieces* pieces, const Caller& caller) const;
-  absl::Status ReadRangeOf(const View& view, const etcdserverpb::RangeRequest& request,
-                           etcdserverpb::RangeResponse* response) const;
-  absl::Status ReadTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
-                         etcdserverpb::TxnResponse* response) const;
-  std::shared_ptr<const View> view() const;
-  // Returns a view and calls Hold on its compaction. The caller must call Release.
-  std::shared_ptr<const View> HoldView() const;
-  void Publish(std::shared_ptr<const View> view);
 
   const KvMachineOptions options_;
   TakeStaged take_staged_;
   KeepStaged keep_staged_;
   std::function<void()> on_installed_;
-  OnDamage on_damage_;
   ChangeObserver* observer_ = nullptr;
   OnCommit on_commit_;
   // Null if nothing is measured.
@@ -284,11 +206,6 @@ class KvMachine final : public raft::StateMachine, public ChangeReader {
   LimitTable limits_;
   // Used by the apply thread only.
   std::unique_ptr<Workbench> bench_;
-
-  mutable std::atomic<bool> lost_{false};
-  mutable std::mutex view_mutex_;
-  // Protected by view_mutex_. Never null after Open.
-  std::shared_ptr<const View> view_;
 
   // The size and number of the commands applied since the last flush.
   std::atomic<uint64_t> unflushed_bytes_{0};

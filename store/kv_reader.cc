@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The part of KvMachine that reads the state.
+
+#include "store/kv_reader.h"
 
 #include <cstdint>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/log_values.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "store/auth/rights.h"
 #include "store/format/errors.h"
 #include "store/kv/lease.h"
@@ -15,7 +17,6 @@
 #include "store/kv/operations.h"
 #include "store/kv/range.h"
 #include "store/kv/txn.h"
-#include "store/kv_machine.h"
 #include "store/versions/key_space.h"
 #include "store/versions/kv_hash.h"
 
@@ -24,14 +25,6 @@ namespace {
 
 // The apply thread counts the changes of so few revisions in less than a millisecond.
 constexpr int64_t kFewRevisions = 100;
-
-void FillHeader(const KvMachineOptions& options, int64_t revision, uint64_t raft_term,
-                etcdserverpb::ResponseHeader* header) {
-  header->set_cluster_id(options.cluster_id);
-  header->set_member_id(options.member_id);
-  header->set_revision(revision);
-  header->set_raft_term(raft_term);
-}
 
 // The history for reads at older revisions. It uses the newest records, not those of the view.
 History NewestHistory(const View& view) {
@@ -44,8 +37,52 @@ KeySpace KeysOf(const View& view, const Reader* reader) {
 
 }  // namespace
 
-absl::StatusOr<ChangeBatch> KvMachine::ReadChanges(int64_t from, int64_t through,
-                                                   size_t bytes_max) const {
+void KvReader::Publish(std::shared_ptr<const View> view, AuthTable* auth) {
+  // `view`, now the old one, is destroyed after the lock is released.
+  std::lock_guard<std::mutex> lock(view_mutex_);
+  view_.swap(view);
+  if (view == nullptr || view->auth != view_->auth) auth->OnVisible(*view_->auth);
+  if (view == nullptr || view->backing != view_->backing) {
+    lost_.store(false, std::memory_order_release);
+  }
+}
+
+std::shared_ptr<const View> KvReader::view() const {
+  std::lock_guard<std::mutex> lock(view_mutex_);
+  return view_;
+}
+
+void KvReader::DeclareLostIn(const Backing* state, const absl::Status& why) const {
+  {
+    std::lock_guard<std::mutex> lock(view_mutex_);
+    if (state != nullptr && view_->backing.get() != state) return;
+    if (lost_.exchange(true, std::memory_order_acq_rel)) return;
+  }
+  LOG(ERROR) << "state lost error=" << base::Quoted(why.message());
+  if (on_damage_) on_damage_(why);
+}
+
+absl::Status KvReader::Checked(absl::Status status, const Backing& met_in) const {
+  // kCorrupt is the error of an alarm. It does not mean that this member's state is damaged.
+  if (absl::IsDataLoss(status) && !ErrorOf(status).has_value()) DeclareLostIn(&met_in, status);
+  return status;
+}
+
+absl::Status KvReader::LostError() {
+  return absl::UnavailableError(
+      "datum: the state of this member is damaged and is being rebuilt from its peers");
+}
+
+void KvReader::FillHeader(int64_t revision, uint64_t raft_term,
+                          etcdserverpb::ResponseHeader* header) const {
+  header->set_cluster_id(cluster_id_);
+  header->set_member_id(member_id_);
+  header->set_revision(revision);
+  header->set_raft_term(raft_term);
+}
+
+absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
+                                                  size_t bytes_max) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   if (through > view->numbers.revision) {
@@ -77,8 +114,8 @@ absl::StatusOr<ChangeBatch> KvMachine::ReadChanges(int64_t from, int64_t through
   return batch;
 }
 
-absl::StatusOr<bool> KvMachine::ReadPrevious(Revision revision, const Change& change,
-                                             OnDatum on_datum) const {
+absl::StatusOr<bool> KvReader::ReadPrevious(Revision revision, const Change& change,
+                                            OnDatum on_datum) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   if (revision.main - 1 < view->numbers.compact_revision) return false;
@@ -88,7 +125,7 @@ absl::StatusOr<bool> KvMachine::ReadPrevious(Revision revision, const Change& ch
   return found;
 }
 
-absl::StatusOr<LeaseTtls> KvMachine::Leases() const {
+absl::StatusOr<LeaseTtls> KvReader::Leases() const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   absl::StatusOr<LeaseTtls> leases = ReadLeases(*view->reader);
@@ -96,7 +133,7 @@ absl::StatusOr<LeaseTtls> KvMachine::Leases() const {
   return leases;
 }
 
-absl::StatusOr<std::vector<std::string>> KvMachine::KeysOfLease(int64_t lease) const {
+absl::StatusOr<std::vector<std::string>> KvReader::KeysOfLease(int64_t lease) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   absl::StatusOr<std::vector<std::string>> keys = LeaseTable::KeysOf(lease, *view->reader);
@@ -104,40 +141,40 @@ absl::StatusOr<std::vector<std::string>> KvMachine::KeysOfLease(int64_t lease) c
   return keys;
 }
 
-absl::Status KvMachine::Range(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
-                              etcdserverpb::RangeResponse* response, const Caller& caller) const {
+absl::Status KvReader::Range(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
+                             etcdserverpb::RangeResponse* response, const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   RETURN_IF_ERROR(view->auth->CheckRead(caller, request.key(), request.range_end()));
   RETURN_IF_ERROR(Checked(ReadRangeOf(*view, request, response), *view->backing));
-  FillHeader(options_, view->numbers.revision, raft_term, response->mutable_header());
+  FillHeader(view->numbers.revision, raft_term, response->mutable_header());
   return absl::OkStatus();
 }
 
-absl::Status KvMachine::ReadRangeOf(const View& view, const etcdserverpb::RangeRequest& request,
-                                    etcdserverpb::RangeResponse* response) const {
+absl::Status KvReader::ReadRangeOf(const View& view, const etcdserverpb::RangeRequest& request,
+                                   etcdserverpb::RangeResponse* response) const {
   const AppliedRecord& numbers = view.numbers;
   RETURN_IF_ERROR(
       CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
   const CachedReader reader(view.reader.get(), view.backing->engine->cache());
-  AnswerBudget budget(options_.answer_bytes_max);
+  AnswerBudget budget(answer_bytes_max_);
   RETURN_IF_ERROR(ReadRange(KeysOf(view, &reader), request, &budget, response));
   if (budget.exceeded()) return ReadAnswerTooLarge(budget.bytes_max());
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> KvMachine::EncodeRange(const etcdserverpb::RangeRequest& request,
-                                            uint64_t raft_term, Grows grows, Pieces* pieces,
-                                            const Caller& caller) const {
+absl::StatusOr<bool> KvReader::EncodeRange(const etcdserverpb::RangeRequest& request,
+                                           uint64_t raft_term, Grows grows, Pieces* pieces,
+                                           const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   const CachedReader reader(view->reader.get(), view->backing->engine->cache());
   return EncodeRangeOf(*view, &reader, request, raft_term, grows, pieces, caller);
 }
 
-absl::StatusOr<bool> KvMachine::EncodeCached(const etcdserverpb::RangeRequest& request,
-                                             uint64_t raft_term, Pieces* pieces,
-                                             const Caller& caller) const {
+absl::StatusOr<bool> KvReader::EncodeCached(const etcdserverpb::RangeRequest& request,
+                                            uint64_t raft_term, Pieces* pieces,
+                                            const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   const CachedReader reader(view->reader.get(), view->backing->engine->cache(),
@@ -148,17 +185,17 @@ absl::StatusOr<bool> KvMachine::EncodeCached(const etcdserverpb::RangeRequest& r
   return is_small && reader.complete();
 }
 
-absl::StatusOr<bool> KvMachine::EncodeRangeOf(const View& view, const Reader* reader,
-                                              const etcdserverpb::RangeRequest& request,
-                                              uint64_t raft_term, Grows grows, Pieces* pieces,
-                                              const Caller& caller) const {
+absl::StatusOr<bool> KvReader::EncodeRangeOf(const View& view, const Reader* reader,
+                                             const etcdserverpb::RangeRequest& request,
+                                             uint64_t raft_term, Grows grows, Pieces* pieces,
+                                             const Caller& caller) const {
   RETURN_IF_ERROR(view.auth->CheckRead(caller, request.key(), request.range_end()));
   const AppliedRecord& numbers = view.numbers;
   RETURN_IF_ERROR(
       CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
   etcdserverpb::ResponseHeader header;
-  FillHeader(options_, numbers.revision, raft_term, &header);
-  AnswerBudget budget(options_.answer_bytes_max);
+  FillHeader(numbers.revision, raft_term, &header);
+  AnswerBudget budget(answer_bytes_max_);
   const absl::StatusOr<bool> encoded =
       store::EncodeRange(KeysOf(view, reader), request, header, grows, &budget, pieces);
   RETURN_IF_ERROR(Checked(encoded.status(), *view.backing));
@@ -166,7 +203,7 @@ absl::StatusOr<bool> KvMachine::EncodeRangeOf(const View& view, const Reader* re
   return encoded;
 }
 
-std::shared_ptr<const View> KvMachine::HoldView() const {
+std::shared_ptr<const View> KvReader::HoldView() const {
   // Call Hold before the view is created. If a snapshot was installed meanwhile, try again with the
   // new state.
   std::shared_ptr<const View> held = view();
@@ -179,7 +216,7 @@ std::shared_ptr<const View> KvMachine::HoldView() const {
   }
 }
 
-absl::StatusOr<std::unique_ptr<RangePages>> KvMachine::OpenPages(
+absl::StatusOr<std::unique_ptr<RangePages>> KvReader::OpenPages(
     const etcdserverpb::RangeRequest& request, const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   auto pages = std::make_unique<RangePages>(HoldView(), request);
@@ -190,41 +227,41 @@ absl::StatusOr<std::unique_ptr<RangePages>> KvMachine::OpenPages(
   return pages;
 }
 
-absl::StatusOr<bool> KvMachine::NextPage(RangePages* pages, int64_t keys_max, uint64_t bytes_max,
-                                         etcdserverpb::RangeResponse* page) const {
+absl::StatusOr<bool> KvReader::NextPage(RangePages* pages, int64_t keys_max, uint64_t bytes_max,
+                                        etcdserverpb::RangeResponse* page) const {
   absl::StatusOr<bool> more = pages->Next(keys_max, bytes_max, page);
   RETURN_IF_ERROR(Checked(more.status(), *pages->view()->backing));
   return more;
 }
 
-absl::Status KvMachine::ReadTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
-                                etcdserverpb::TxnResponse* response, const Caller& caller) const {
+absl::Status KvReader::ReadTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
+                               etcdserverpb::TxnResponse* response, const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   // A Txn that only reads needs no keys of leases.
   const auto no_keys = [](int64_t) { return std::vector<std::string>(); };
   RETURN_IF_ERROR(Rights(Access(*view->auth, caller), no_keys).Check(request));
   RETURN_IF_ERROR(Checked(ReadTxnOf(*view, request, response), *view->backing));
-  FillHeader(options_, view->numbers.revision, raft_term, response->mutable_header());
+  FillHeader(view->numbers.revision, raft_term, response->mutable_header());
   return absl::OkStatus();
 }
 
-absl::Status KvMachine::ReadTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
-                                  etcdserverpb::TxnResponse* response) const {
+absl::Status KvReader::ReadTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
+                                 etcdserverpb::TxnResponse* response) const {
   const AppliedRecord& numbers = view.numbers;
   const CachedReader reader(view.reader.get(), view.backing->engine->cache());
   const KeySpace keys(&reader, NewestHistory(view));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(request, keys));
   RETURN_IF_ERROR(
       CheckTxn(request, branches, {&keys, numbers.revision, numbers.compact_revision, nullptr}));
-  AnswerBudget budget(options_.answer_bytes_max);
+  AnswerBudget budget(answer_bytes_max_);
   Operations operations(&keys, &budget, numbers.revision);
   RETURN_IF_ERROR(operations.Txn(request, branches, response));
   if (budget.exceeded()) return ReadAnswerTooLarge(budget.bytes_max());
   return absl::OkStatus();
 }
 
-absl::StatusOr<KvMachine::Hash> KvMachine::HashKv(int64_t revision) const {
+absl::StatusOr<KvReader::Hash> KvReader::HashKv(int64_t revision) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   const AppliedRecord& numbers = view->numbers;
@@ -237,7 +274,7 @@ absl::StatusOr<KvMachine::Hash> KvMachine::HashKv(int64_t revision) const {
   return Hash{*hash, at, numbers.compact_revision, numbers.revision};
 }
 
-absl::StatusOr<datum::limits::LimitSetRequest> KvMachine::CountFor(const Limit& limit) const {
+absl::StatusOr<datum::limits::LimitSetRequest> KvReader::CountFor(const Limit& limit) const {
   RETURN_IF_ERROR(CheckNotLost());
   datum::limits::LimitSetRequest request;
   *request.mutable_limit() = limit;
@@ -266,19 +303,6 @@ absl::StatusOr<datum::limits::LimitSetRequest> KvMachine::CountFor(const Limit& 
   request.set_keys(use->keys);
   request.set_bytes(use->bytes);
   return request;
-}
-
-absl::StatusOr<std::unique_ptr<EtcdSnapshot>> KvMachine::PlanEtcdSnapshot(
-    const std::string& version, base::FileSystem* files, const std::string& spool_path) const {
-  RETURN_IF_ERROR(CheckNotLost());
-  std::shared_ptr<const View> view = HoldView();
-  const std::shared_ptr<Backing> backing = view->backing;
-  EtcdSnapshot::Cluster cluster{cluster_.membership(), alarms(), version};
-  auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), files, spool_path);
-  RETURN_IF_ERROR(Checked(snapshot.status(), *backing));
-  (*snapshot)->set_on_damage(
-      [this, backing](const absl::Status& why) { DeclareLost(why, backing.get()); });
-  return snapshot;
 }
 
 }  // namespace store
