@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// end_process.h: ends the process after a disk error that makes it unsafe to continue.
+// end_process.h: ends the process when it is unsafe to continue, such as after a disk error.
 //
 // In the simulator, many members run in one process. There, EndProcess ends only one member.
 //

@@ -2,71 +2,25 @@
 //
 // app.h: one member of a cluster, from its start to its end.
 //
-// It starts the disk, the node, the peers and the services, in this order, and stops them in the
-// opposite order. Services first finish the requests that they have begun.
+// App is the list of the server's parts. Each part uses only those before it, and owns its threads.
+// A new protocol for clients is one more part, which calls the methods of ClientCalls.
 
 #pragma once
 
-#include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "base/named_thread.h"
-#include "base/time.h"
-#include "raft/node/node.h"
-#include "rpc/client/dialer.h"
-#include "rpc/grpc/health.h"
-#include "rpc/handler.h"
-#include "rpc/net/loop_runner.h"
-#include "rpc/server/server.h"
-#include "server/api/answer_memory.h"
-#include "server/api/auth_service.h"
-#include "server/api/backup_service.h"
-#include "server/api/cluster_service.h"
-#include "server/api/election_service.h"
-#include "server/api/key_waiters.h"
-#include "server/api/kv_service.h"
-#include "server/api/lease_service.h"
-#include "server/api/lock_service.h"
-#include "server/api/maintenance_service.h"
-#include "server/api/range_stream.h"
-#include "server/api/session_queue.h"
-#include "server/api/watch_service.h"
-#include "server/app_background.h"
-#include "server/audit/audit_trail.h"
-#include "server/auth/authenticator.h"
+#include "server/announcer.h"
+#include "server/client_calls.h"
 #include "server/config/config.h"
-#include "server/disk/no_space_alarm.h"
-#include "server/disk/storage.h"
-#include "server/disk/upkeep.h"
 #include "server/http/gateway.h"
 #include "server/http/health.h"
 #include "server/http/router.h"
-#include "server/leases/lease_keeper.h"
-#include "server/limits/limit_service.h"
-#include "server/limits/request_limits.h"
-#include "server/log/logger.h"
-#include "server/members/cluster_format.h"
-#include "server/members/introduce_service.h"
-#include "server/members/member_keeper.h"
-#include "server/members/peer_book.h"
-#include "server/members/peer_transport.h"
-#include "server/members/snapshot_receiver.h"
-#include "server/members/snapshot_sender.h"
-#include "server/metrics/server_metrics.h"
-#include "server/replica/compaction_waiters.h"
-#include "server/replica/configuration_changer.h"
-#include "server/replica/gate.h"
-#include "server/replica/node_replica.h"
-#include "server/replica/quota.h"
-#include "server/replica/space_gate.h"
-#include "server/replica/transfers.h"
-#include "server/tls/tls_contexts.h"
-#include "store/watch/watch_hub.h"
+#include "server/listeners.h"
+#include "server/local_member.h"
+#include "server/services.h"
 
 namespace server {
 
@@ -88,122 +42,29 @@ class App {
   ~App();
 
   // Stops cleanly: transfers leadership, and ends all pending requests, some of them with the error
-  // that the server stops. Idempotent.
+  // that the server stops. Idempotent. Threads: the one that called Start.
   void Stop();
 
   // The reason why the member ended by itself. Otherwise empty.
-  std::string why_ended() const;
-  bool state_is_lost() const { return storage_->machine->lost(); }
+  std::string why_ended() const { return member_.why_ended(); }
+  bool state_is_lost() const { return member_.storage->machine->lost(); }
 
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
       std::shared_ptr<const Tokens> tokens, std::unique_ptr<Logger> audit_log, Signals signals);
 
-  absl::Status Listen();
-  std::vector<rpc::ServerAddress> ClientAddresses() const;
-  // Writes this member's name and client URLs to the log. Tries again until they are applied.
-  void PublishAttributes();
-  void ReportReady();
-  // Runs the periodic background work (server/disk/upkeep.h).
-  void KeepUp();
-  // Delivers changes to watchers (store/watch/watch_hub.h), and ends overdue waits for memory.
-  void SendWatchEvents();
-  // Runs the member keeper (server/members/member_keeper.h).
-  void KeepMembers();
-  void HandOver();
-  void EndBecause(const std::string& why);
-  // Loads the leases from the state. From now on, leases and waiting locks see all applied changes.
-  void FollowState();
-  // These run before entries or a snapshot are written.
-  void BookEntries(std::span<const raft::EntryRef> entries);
-  absl::Status AcceptSnapshot(base::Format format);
-  PeerTransport::Hooks TransportHooks();
-  ClusterFormat::Parts FormatParts();
-  MemberKeeper::Parts KeeperParts();
-  ClusterServiceOptions ClusterOptions() const;
-  ServerMetrics::Parts MetricsParts() const;
-  absl::StatusOr<PeerAddress> FindPeer(raft::NodeId peer) const;
-  bool StopsWithin(base::Duration pause);
+  absl::Status StartParts();
 
-  const Config config_;
-  const Signals signals_;
-  const base::SystemClock clock_;
-  const std::unique_ptr<Storage> storage_;
-  const TlsContexts tls_;
-  ServerMetrics metrics_;
-  MachineState state_;
-  Transfers transfers_;
-  PeerBook book_;
-  BookedLog log_;
-  // Its loop is the raft thread. It also serves all connections between members (docs/adr/0009).
-  rpc::Dialer dialer_;
-  rpc::LoopRunner raft_runner_{&dialer_.loop()};
-  PeerTransport peers_;
-  SnapshotReceiver snapshots_in_;
-  SnapshotSender snapshots_out_;
-  store::WatchHub watch_hub_;
-  LeaseFile lease_file_;
-  // Declared before node_, because the reports of node_ use it.
-  LeaseKeeper leases_;
-  raft::Node node_;
-  NodeReplica replica_;
-  ConfigurationChanger changer_;
-  MemberKeeper keeper_;
-  Quota quota_;
-  CompactionWaiters compactions_;
-  NoSpaceAlarm alarm_;
-  Upkeep upkeep_;
-  Authenticator authenticator_;
-  Gate gate_;
-  SpaceGate space_gate_;
-  AnswerMemory answer_memory_;
-  Background background_;
-  Background large_reads_;
-  Background backup_threads_;
-  Background password_thread_;
-  KvService kv_;
-  RangeStreamService range_streams_;
-  WatchService watches_;
-  AuthService auth_;
-  MaintenanceService maintenance_;
-  BackupService backups_;
-  LeaseService lease_service_;
-  KeyWaiters waiters_;
-  SessionQueue session_queue_;
-  LockService locks_;
-  ElectionService elections_;
-  ClusterService members_;
-  LimitService limits_;
-  RequestLimits request_limits_;
-  IntroduceService introductions_;
-  ClusterFormat formats_;
-  rpc::HealthService health_;
-  rpc::Registry client_registry_;
-  rpc::Registry peer_registry_;
+  LocalMember member_;
+  ClientCalls calls_;
+  Services services_;
   HealthHandlers probes_;
   Gateway gateway_;
   Router router_;
-  // Null without --audit-log.
-  const std::unique_ptr<Logger> audit_log_;
-  const AuditTrail audit_;
-  std::unique_ptr<rpc::Server> peer_server_;
-  std::unique_ptr<rpc::Server> client_server_;
-  // True once both servers exist. The first one may receive requests before that.
-  std::atomic<bool> listening_{false};
+  Listeners listeners_;
+  Announcer announcer_;
 
-  mutable std::mutex mutex_;
-  std::condition_variable stop_asked_;
-  bool stopping_ = false;
-  std::string why_ended_;
-  base::NamedThread publisher_;
-  base::NamedThread upkeep_thread_;
-  base::NamedThread space_thread_;
-  base::NamedThread receiving_thread_;
-  base::NamedThread sending_thread_;
-  base::NamedThread members_thread_;
-  base::NamedThread watch_thread_;
-  base::NamedThread leases_thread_;
-  base::NamedThread lease_file_thread_;
+  bool stopped_ = false;
 };
 
 }  // namespace server

@@ -2,7 +2,7 @@
 //
 // watch_service.h: etcdserverpb.Watch, streams of requests and responses over the watch hub.
 //
-// Threads: Register before the transport starts; EndStreamsWithoutLeader on the watch thread.
+// Threads: Register before the transport starts; EndStreamsWithoutLeader on any.
 
 #pragma once
 

@@ -14,6 +14,14 @@ constexpr int kReportsOfTokenPerTtl = 4;
 
 }  // namespace
 
+void TokenReporter::Start(const base::Clock* clock) {
+  if (authenticator_->renewal() == base::Duration::zero()) return;
+  worker_.Repeat("tokens", [this, clock] {
+    ReportIfDue(clock->Now());
+    return due_ - clock->Now();
+  });
+}
+
 void TokenReporter::ReportIfDue(base::TimePoint now) {
   const base::Duration ttl = authenticator_->renewal();
   if (ttl == base::Duration::zero() || now < due_) return;

@@ -8,11 +8,12 @@
 // A member proposes at most ten reports in a TTL, and a token is in at most four of them. Requests
 // never wait for a report.
 //
-// Threads: one.
+// Threads: its own.
 
 #pragma once
 
 #include "base/time.h"
+#include "base/worker.h"
 #include "server/auth/authenticator.h"
 #include "server/replica/replica.h"
 
@@ -24,13 +25,18 @@ class TokenReporter {
   TokenReporter(const Authenticator* authenticator, Replica* replica)
       : authenticator_(authenticator), replica_(replica) {}
 
-  // Call it often. If a report is lost, the next one has its tokens again.
+  // Starts a thread that calls ReportIfDue, if tokens are renewed. `clock` must outlive it.
+  void Start(const base::Clock* clock);
+  void Stop() { worker_.Stop(); }
+  void Join() { worker_.Join(); }
+  // If a report is lost, the next one has its tokens again.
   void ReportIfDue(base::TimePoint now);
 
  private:
   const Authenticator* const authenticator_;
   Replica* const replica_;
   base::TimePoint due_ = base::TimePoint::min();
+  base::Worker worker_;
 };
 
 }  // namespace server

@@ -21,6 +21,7 @@ constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
 constexpr base::Duration kSpaceLookInterval = std::chrono::milliseconds(50);
 
 constexpr size_t kPrefixesMax = 20;
+constexpr base::Duration kPrefixesPause = std::chrono::minutes(1);
 
 // A spare segment must not take the last free space. A flush at that moment would end the process.
 void PrepareSegment(Storage* storage) {
@@ -43,6 +44,23 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
       auto_compaction_(
           *ParseAutoCompaction(config.auto_compaction_mode, config.auto_compaction_retention)),
       scrub_({config.scrub_rate_bytes, config.scrub_pause}, storage->machine.get()) {}
+
+void Upkeep::Start(const base::Clock* clock) {
+  rounds_.Repeat("upkeep", [this, clock] { return Once(clock->Now()); });
+  space_checks_.Repeat("space", [this, clock] { return CheckSpace(clock->Now()); });
+  prefix_measures_.Repeat("prefixes", [this] {
+    MeasurePrefixes();
+    return kPrefixesPause;
+  });
+}
+
+void Upkeep::Stop() {
+  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_}) worker->Stop();
+}
+
+void Upkeep::Join() {
+  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_}) worker->Join();
+}
 
 base::Duration Upkeep::Once(base::TimePoint now) {
   PrepareSegment(storage_);

@@ -3,7 +3,7 @@
 // upkeep.h: regular work in the background: compaction, flushes, preparing the next log segment,
 // releasing old log segments, the scrub, and checking the free space.
 //
-// Threads: one, which may wait for the disk.
+// Threads: three of its own, which may wait for the disk.
 
 #pragma once
 
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "base/worker.h"
 #include "raft/node/node.h"
 #include "server/config/auto_compaction.h"
 #include "server/config/config.h"
@@ -33,20 +34,25 @@ class Upkeep {
   // compaction is proposed. Threads: any.
   void StateIsCurrent() { state_is_current_ = true; }
 
-  // Finds the prefixes whose keys need most space. May wait for the disk. Threads: any.
-  void MeasurePrefixes();
-  // The result of the last MeasurePrefixes. Threads: any.
+  // The prefixes whose keys need most space, as last measured. Threads: any.
   std::vector<store::PrefixSize> prefixes() const;
   // Threads: any.
   store::ScrubCounts scrub_counts() const { return scrub_.counts(); }
 
-  // Does one round of work. Returns the pause before the next round.
-  base::Duration Once(base::TimePoint now);
-  // Checks the free space. Returns the pause before the next check. Threads: one of its own,
-  // because the disk can fill up while Once waits for a flush.
-  base::Duration CheckSpace(base::TimePoint now);
+  // `clock` must outlive Join.
+  void Start(const base::Clock* clock);
+  void Stop();
+  void Join();
 
  private:
+  // Does one round of work. Returns the pause before the next round.
+  base::Duration Once(base::TimePoint now);
+  // Checks the free space. Returns the pause before the next check. It has its own thread, because
+  // the disk can fill up while Once waits for a flush.
+  base::Duration CheckSpace(base::TimePoint now);
+  // Finds the prefixes whose keys need most space. It has its own thread, because Once must prepare
+  // log segments in time.
+  void MeasurePrefixes();
   void ReleaseLog();
   // Proposes the next automatic compaction if it is due.
   void CompactIfDue(base::TimePoint now);
@@ -62,6 +68,10 @@ class Upkeep {
   base::TimePoint look_due_;
   mutable std::mutex mutex_;
   std::vector<store::PrefixSize> prefixes_;  // guarded by mutex_
+
+  base::Worker rounds_;
+  base::Worker space_checks_;
+  base::Worker prefix_measures_;
 };
 
 }  // namespace server

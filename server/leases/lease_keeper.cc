@@ -104,6 +104,16 @@ void LeaseKeeper::KeepAlive(int64_t lease, base::TimePoint deadline, KeepAliveDo
   done(ErrorStatus(refused));
 }
 
+void LeaseKeeper::Start() {
+  thread_.Start("leases", [this] { Run(); });
+  file_thread_.Start("lease file", [this] { KeepFile(); });
+}
+
+void LeaseKeeper::Join() {
+  thread_.Join();
+  file_thread_.Join();
+}
+
 void LeaseKeeper::Run() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {

@@ -7,7 +7,7 @@
 // work for it. The thread of KeepFile writes the lease file. One lock protects book and leader. It
 // is never held during disk access.
 //
-// Threads: any, except for Run and KeepFile.
+// Threads: any.
 
 #pragma once
 
@@ -24,6 +24,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/metrics.h"
+#include "base/named_thread.h"
 #include "base/time.h"
 #include "proto/peer.pb.h"
 #include "rpc/client/unary_client.h"
@@ -74,18 +75,18 @@ class LeaseKeeper final : public LeaseClock {
   // Registers the methods for the other members.
   void Register(rpc::Registry* registry);
 
-  // Does all work except for the lease file, until Stop.
-  void Run();
+  // Starts the threads of Run and KeepFile.
+  void Start();
   // Does the work that is due now. Called by Run, and by tests.
   void RunOnce();
-  // Keeps the lease file up to date until Stop.
-  void KeepFile();
   // Updates the lease file if that is due. Called by KeepFile, and by tests.
   void FileOnce();
   // Pending requests get the error that the server stops. Idempotent.
   void Stop();
+  // Waits for both threads. Requires: Stop was called.
+  void Join();
   // Writes the remaining time of all leases. Requires: no entry is applied and no request comes any
-  // more, and KeepFile has returned.
+  // more, and Join has returned.
   void FileLast();
   // Cancels the requests to other members and waits until their callbacks have run. Requires: Stop
   // was called, and no request comes any more.
@@ -117,6 +118,11 @@ class LeaseKeeper final : public LeaseClock {
     raft::NodeId forward_to;
     std::vector<std::function<void()>> calls;
   };
+
+  // Does all work except for the lease file, until Stop.
+  void Run();
+  // Keeps the lease file up to date until Stop.
+  void KeepFile();
 
   // These functions require that mutex_ is held.
   Work Plan(base::TimePoint now);
@@ -187,6 +193,9 @@ class LeaseKeeper final : public LeaseClock {
   std::vector<Ended> ended_;
   std::multimap<base::TimePoint, std::function<void()>> later_;
   rpc::UnaryClients clients_;
+
+  base::NamedThread thread_;
+  base::NamedThread file_thread_;
 };
 
 }  // namespace server

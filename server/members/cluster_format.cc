@@ -22,6 +22,7 @@ using datum::format::FormatStatusResponse;
 using datum::format::MemberBuild;
 using datum::format::UpgradeRequest;
 
+constexpr base::Duration kLookPause = std::chrono::milliseconds(20);
 constexpr base::Duration kRaisePause = std::chrono::milliseconds(100);
 
 bool IsConnected(const MemberBuild& member) { return member.newest_format() != 0; }
@@ -136,6 +137,14 @@ void ClusterFormat::Upgrade(const rpc::Call& call, const rpc::UnaryDone& done) c
 bool ClusterFormat::raises_soon() const {
   const Status status = CurrentStatus();
   return MayRaise(status) && IsNew(status);
+}
+
+void ClusterFormat::Start(const base::Clock* clock) {
+  worker_.Repeat("format", [this, clock]() -> std::optional<base::Duration> {
+    RunOnce(clock->Now());
+    if (logged_format_ == base::kNewestFormat) return std::nullopt;
+    return kLookPause;
+  });
 }
 
 void ClusterFormat::RunOnce(base::TimePoint now) {

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "base/worker.h"
 #include "proto/cluster_format.pb.h"
 #include "raft/node/node.h"
 #include "rpc/handler.h"
@@ -48,7 +49,11 @@ class ClusterFormat {
   // Adds the service datum.format.ClusterFormat.
   void Register(rpc::Registry* registry) const;
 
-  // Raises a new cluster when all members are connected. Must be called regularly.
+  // Starts a thread that calls RunOnce until the format is the newest. `clock` must outlive it.
+  void Start(const base::Clock* clock);
+  void Stop() { worker_.Stop(); }
+  void Join() { worker_.Join(); }
+  // Raises a new cluster when all members are connected.
   void RunOnce(base::TimePoint now);
   // True if a new cluster is about to be raised.
   bool raises_soon() const;
@@ -71,6 +76,8 @@ class ClusterFormat {
   base::TimePoint raise_due_ = base::TimePoint::min();
   base::Format logged_format_ = 0;
   bool logged_hint_ = false;
+
+  base::Worker worker_;
 };
 
 }  // namespace server

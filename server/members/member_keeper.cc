@@ -33,6 +33,13 @@ void MemberKeeper::OnRefused(const std::string& why) {
   if (why == kRemovedText) removed_ = true;
 }
 
+void MemberKeeper::Start() {
+  worker_.Repeat("members", [this] {
+    RunOnce(parts_.clock->Now());
+    return std::chrono::milliseconds(20);
+  });
+}
+
 void MemberKeeper::RunOnce(base::TimePoint now) {
   const Membership membership = parts_.state->membership();
   FollowMembership(membership);

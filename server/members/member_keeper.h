@@ -16,6 +16,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "base/worker.h"
 #include "raft/core/core.h"
 #include "server/members/peer_book.h"
 #include "server/members/peer_transport.h"
@@ -53,7 +54,11 @@ class MemberKeeper {
   void OnNews() { news_ = true; }
   // Must be called when another member refuses messages from this one.
   void OnRefused(const std::string& why);
-  // Does the work that is due. Must be called regularly.
+  // Starts the thread that calls RunOnce.
+  void Start();
+  void Stop() { worker_.Stop(); }
+  void Join() { worker_.Join(); }
+  // Does the work that is due.
 
   void RunOnce(base::TimePoint now);
 
@@ -97,6 +102,8 @@ class MemberKeeper {
   bool wait_logged_ = false;
   bool abstaining_ = false;
   bool state_lost_ = false;
+
+  base::Worker worker_;
 };
 
 }  // namespace server

@@ -7,7 +7,7 @@
 // it. There is one transfer at a time. A new one replaces a transfer whose sender has given up or
 // is silent.
 //
-// Threads: the handlers run on the thread of Run, one at a time. Discard and Take from any thread.
+// Threads: the handlers run on its own thread, one at a time. Discard and Take from any thread.
 // Errors:  the sender gets the error, and the files of the transfer are removed.
 
 #pragma once
@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "base/file.h"
 #include "base/job_queue.h"
+#include "base/named_thread.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "raft/core/event.h"
@@ -46,9 +47,15 @@ class SnapshotReceiver {
 
   void Register(rpc::Registry* registry);
 
-  // Runs the handlers. Returns after Stop.
-  void Run() { jobs_.Run(); }
-  void Stop() { jobs_.Stop(); }
+  // Starts the thread that runs the handlers.
+  void Start() {
+    thread_.Start("state in", [this] { jobs_.Run(); });
+  }
+  // Returns when all calls that have begun are answered.
+  void Stop() {
+    jobs_.Stop();
+    thread_.Join();
+  }
 
   // Returns the directory of a received state that will be installed. The caller must move it.
   // Errors: NotFound if the state has been discarded.
@@ -86,6 +93,7 @@ class SnapshotReceiver {
   std::mutex transfer_mutex_;
   std::optional<Transfer> transfer_;
   uint64_t next_number_;
+  base::NamedThread thread_;
 };
 
 }  // namespace server

@@ -7,8 +7,7 @@
 // not faster than the configured rate. Then it removes the checkpoint. Peers are served one after
 // the other. So memory and disk use do not depend on the size of the state.
 //
-// Threads: SendSnapshot and Discard from the raft thread. Run needs its own thread, and returns
-//          after Stop.
+// Threads: SendSnapshot and Discard from the raft thread. It sends on its own thread.
 
 #pragma once
 
@@ -25,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "base/file.h"
 #include "base/job_queue.h"
+#include "base/named_thread.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "raft/node/ports.h"
@@ -60,9 +60,12 @@ class SnapshotSender final : public raft::SnapshotTransport {
   void SendSnapshot(raft::NodeId peer, raft::Term term, Done done) override;
   void Discard(uint64_t staged) override { discard_(staged); }
 
-  void Run() { jobs_.Run(); }
+  void Start() {
+    thread_.Start("state out", [this] { jobs_.Run(); });
+  }
   // Pending transfers end with Cancelled.
   void Stop();
+  void Join() { thread_.Join(); }
 
  private:
   absl::StatusOr<raft::LogPosition> Send(raft::NodeId peer, raft::Term term);
@@ -89,10 +92,11 @@ class SnapshotSender final : public raft::SnapshotTransport {
   std::set<raft::NodeId> busy_;  // the peers in jobs_
   std::shared_ptr<rpc::UnaryClient> client_;
 
-  // Used on the thread of Run only.
+  // Used on thread_ only.
   std::map<std::string, std::string> metadata_;
   uint64_t sent_bytes_ = 0;
   base::TimePoint began_;
+  base::NamedThread thread_;
 };
 
 }  // namespace server

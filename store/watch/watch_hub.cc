@@ -128,6 +128,19 @@ void WatchHub::OnInstall(int64_t revision_before, int64_t revision) {
   inbox_.Push(std::move(item));
 }
 
+void WatchHub::Start(const base::Clock* clock) {
+  thread_.Start("watch", [this, clock] {
+    while (!inbox_.closed()) {
+      if (!Turn(clock->Now())) inbox_.Wait(next_due_);
+    }
+  });
+}
+
+void WatchHub::Stop() {
+  inbox_.Close();
+  thread_.Join();
+}
+
 bool WatchHub::Turn(base::TimePoint now) {
   std::vector<ChangeBatch> batches;
   for (Item& item : inbox_.TakeNow()) {

@@ -15,7 +15,7 @@
 //
 // Memory: limits in bytes apply to pending changes, to pending requests, and to responses that
 // clients have not read yet. The number of watchers is limited too.
-// Threads: Turn and Wait on the watch thread; the others on any. No method blocks, except Wait.
+// Threads: Turn on the watch thread; the others on any. No method blocks, except Stop.
 
 #pragma once
 
@@ -30,6 +30,7 @@
 
 #include "absl/status/status.h"
 #include "base/batch_queue.h"
+#include "base/named_thread.h"
 #include "base/random.h"
 #include "base/time.h"
 #include "proto/etcd/rpc.pb.h"
@@ -91,13 +92,13 @@ class WatchHub final : public ChangeObserver {
 
   // Does all pending work. True if Turn should be called again at once.
   bool Turn(base::TimePoint now);
-  // Returns when there is work, or at `until` at the latest.
-  void Wait(base::TimePoint until) { inbox_.Wait(std::min(until, next_due())); }
   // The time of the next progress notification.
   base::TimePoint next_due() const { return next_due_; }
-  // From now on Wait returns at once.
-  void Stop() { inbox_.Close(); }
-  bool stopped() const { return inbox_.closed(); }
+
+  // Starts the watch thread. The simulator calls Turn instead. `clock` must outlive Stop.
+  void Start(const base::Clock* clock);
+  // Returns when the watch thread has ended.
+  void Stop();
 
   // For metrics. Threads: any.
   struct Usage {
@@ -192,6 +193,8 @@ class WatchHub final : public ChangeObserver {
   size_t sent_bytes_ = 0;
   std::vector<WatchStream*> filled_;
   base::TimePoint next_due_ = base::kForever;
+
+  base::NamedThread thread_;
 };
 
 }  // namespace store

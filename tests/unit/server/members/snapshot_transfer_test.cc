@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
@@ -67,14 +66,13 @@ class SnapshotTransferTest : public testing::Test {
           return PeerAddress{absl::StrCat("127.0.0.1:", server_->ports()[0]), {{"who", who_}}};
         },
         [](uint64_t) {});
-    receiver_thread_ = std::thread([this] { receiver_->Run(); });
-    sender_thread_ = std::thread([this] { sender_->Run(); });
+    receiver_->Start();
+    sender_->Start();
   }
   ~SnapshotTransferTest() override {
     sender_->Stop();
-    sender_thread_.join();
+    sender_->Join();
     receiver_->Stop();
-    receiver_thread_.join();
     server_->Stop(base::Duration::zero());
   }
 
@@ -125,8 +123,6 @@ class SnapshotTransferTest : public testing::Test {
   std::unique_ptr<rpc::Server> server_;
   std::unique_ptr<SnapshotReceiver> receiver_;
   std::unique_ptr<SnapshotSender> sender_;
-  std::thread receiver_thread_;
-  std::thread sender_thread_;
 };
 
 TEST_F(SnapshotTransferTest, AStateArrivesCompleteAndIsTakenOnce) {
@@ -209,7 +205,7 @@ TEST_F(SnapshotTransferTest, ASecondTransferToTheSamePeerIsRefused) {
         return PeerAddress{"127.0.0.1:1", {}};
       },
       [](uint64_t) {});
-  std::thread thread([&] { slow->Run(); });
+  slow->Start();
   slow->SendSnapshot(NodeId(2), Term(5), [&](auto outcome) { first.set_value(outcome); });
   bool refused = false;
   slow->SendSnapshot(NodeId(2), Term(5), [&](auto outcome) { refused = !outcome.ok(); });
@@ -217,7 +213,7 @@ TEST_F(SnapshotTransferTest, ASecondTransferToTheSamePeerIsRefused) {
   go_on.set_value();
   EXPECT_FALSE(first.get_future().get().ok());
   slow->Stop();
-  thread.join();
+  slow->Join();
 }
 
 }  // namespace

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/announcer.h"
+
+#include <future>
+#include <string>
+
+#include "absl/strings/str_join.h"
+#include "glog/logging.h"
+#include "proto/etcd/raft_internal.pb.h"
+
+namespace server {
+namespace {
+
+constexpr base::Duration kPublishPause = std::chrono::milliseconds(200);
+constexpr base::Duration kVotePause = std::chrono::milliseconds(20);
+
+}  // namespace
+
+void Announcer::Start() {
+  worker_.Start("publisher", [this] {
+    if (!PublishAttributes()) return;
+    // The state now contains everything that was committed before this boot.
+    member_->upkeep.StateIsCurrent();
+    calls_->authenticator.LearnRights();
+    if (WaitUntilVoting()) ReportReady();
+  });
+}
+
+bool Announcer::PublishAttributes() {
+  etcdserverpb::InternalRaftRequest request;
+  auto* attributes = request.mutable_cluster_member_attr_set();
+  attributes->set_member_id(member_->storage->identity().member_id());
+  attributes->mutable_member_attributes()->set_name(member_->config.name);
+  for (const std::string& url : member_->config.advertise_client_urls) {
+    attributes->mutable_member_attributes()->add_client_urls(url);
+  }
+  const std::string command = request.SerializeAsString();
+  // Applying this command twice does no harm, so it is proposed again after a timeout.
+  do {
+    std::promise<raft::PublishOutcome> promise;
+    member_->node.Publish(
+        command, member_->clock.Now() + member_->config.RequestTimeout(),
+        [&](raft::PublishOutcome outcome) { promise.set_value(std::move(outcome)); });
+    const raft::PublishOutcome outcome = promise.get_future().get();
+    // The command fails until the applied membership contains this member.
+    if (outcome.kind == raft::PublishOutcome::Kind::kApplied && outcome.result.status.ok()) {
+      return true;
+    }
+  } while (!worker_.StopsWithin(kPublishPause));
+  return false;
+}
+
+// A rolling restart stops the next member after the report. If this member did not vote yet, the
+// cluster could then lose its quorum.
+bool Announcer::WaitUntilVoting() {
+  while (!CheckVoting(member_->node.status(), member_->state.membership()).ok() ||
+         services_->format_raises_soon()) {
+    if (worker_.StopsWithin(kVotePause)) return false;
+  }
+  return true;
+}
+
+void Announcer::ReportReady() {
+  services_->ReportServing();
+  LOG(INFO) << "ready to serve client requests member=" << member_->config.name;
+  // Scripts that were written for etcd wait for one of these two lines.
+  LOG(INFO) << "serving client traffic urls="
+            << absl::StrJoin(member_->config.listen_client_urls, ",");
+  if (ready_) ready_();
+}
+
+}  // namespace server

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/client_calls.h"
+
+#include <string>
+
+#include "rpc/grpc/reflection.h"
+#include "server/app_options.h"
+#include "server/auth/guard.h"
+
+namespace server {
+
+ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
+                         std::unique_ptr<Logger> audit_log)
+    : authenticator(
+          {std::move(tokens), member->config.client_tls.client_cert_auth,
+           KnowsRights(member->storage->start), BcryptCostOf(member->config),
+           member->config.min_password_length},
+          &member->state, &member->clock,
+          [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
+      gate(GateOptionsOf(member->config, *member->storage),
+           member->metrics.node().Measure(&member->replica), &member->clock, &authenticator),
+      space_gate(&gate, &member->state, &member->quota),
+      answer_memory(member->config.answer_memory_bytes, kAnswersWaitingMax),
+      request_limits(&member->state, &authenticator, &member->clock),
+      member_(member),
+      token_reporter_(&authenticator, &member->replica),
+      audit_log_(std::move(audit_log)),
+      audit_({member->config.audit_log_methods, member->config.audit_log_prefixes}, &authenticator,
+             [this](absl::Time at, std::string line) {
+               audit_log_->WriteLine({LogLevel::kInfo, at, std::move(line)});
+             }) {
+  AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
+}
+
+void ClientCalls::Seal() {
+  rpc::RegisterReflection(&registry);
+  // Each step wraps the handlers, so a call passes the last one first.
+  request_limits.Guard(&registry);
+  GuardMethods(&gate, &authenticator, &member_->state, &registry);
+  if (audit_log_ != nullptr) audit_.Follow(&registry);
+  member_->metrics.calls().Measure(&registry);
+}
+
+void ClientCalls::Start() {
+  token_reporter_.Start(&member_->clock);
+  checker_.Repeat("deadlines", [this] {
+    for (const std::function<void()>& check : checks_) check();
+    return member_->config.election_timeout / 4;
+  });
+}
+
+void ClientCalls::BeginStop() {
+  token_reporter_.Stop();
+  gate.BeginStop();
+}
+
+void ClientCalls::FinishStop() {
+  checker_.Stop();
+  checker_.Join();
+  password_thread_.Stop();
+  token_reporter_.Join();
+}
+
+void ClientCalls::DrainAuditLog(base::Duration within) {
+  if (audit_log_ != nullptr) audit_log_->Drain(within);
+}
+
+}  // namespace server

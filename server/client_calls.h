@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// client_calls.h: the one way in for the calls of clients, whatever protocol they arrive by. It has
+// the methods, and applies identity, rights, limits, audit and metrics to each of them.
+//
+// Threads: its functions from the thread that starts and stops the server.
+
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/thread_pool.h"
+#include "base/time.h"
+#include "base/worker.h"
+#include "rpc/handler.h"
+#include "server/api/answer_memory.h"
+#include "server/audit/audit_trail.h"
+#include "server/auth/authenticator.h"
+#include "server/auth/token_reporter.h"
+#include "server/limits/request_limits.h"
+#include "server/local_member.h"
+#include "server/log/logger.h"
+#include "server/replica/gate.h"
+#include "server/replica/space_gate.h"
+
+namespace server {
+
+// The maximum number of large answers that wait for memory, and that wait to be read.
+inline constexpr size_t kAnswersWaitingMax = 10'000;
+
+class ClientCalls {
+ public:
+  // `member` must outlive this object. `audit_log` is null without --audit-log.
+  ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
+              std::unique_ptr<Logger> audit_log);
+
+  // `check` ends calls that have waited too long. It runs several times in each election timeout.
+  // Requires: Start was not called yet.
+  void AddCheck(std::function<void()> check) { checks_.push_back(std::move(check)); }
+  // Guards all methods of `registry`. No method may be added afterwards.
+  void Seal();
+
+  void Start();
+  // Refuses new calls.
+  void BeginStop();
+  // Requires: the node has stopped.
+  void FinishStop();
+  void DrainAuditLog(base::Duration within);
+
+  rpc::Registry registry;
+  Authenticator authenticator;
+  Gate gate;
+  SpaceGate space_gate;
+  AnswerMemory answer_memory;
+  RequestLimits request_limits;
+
+ private:
+  LocalMember* const member_;
+  base::ThreadPool password_thread_{"passwords", /*threads=*/1, /*jobs_max=*/1};
+  TokenReporter token_reporter_;
+  const std::unique_ptr<Logger> audit_log_;
+  const AuditTrail audit_;
+  std::vector<std::function<void()>> checks_;
+  base::Worker checker_;
+};
+
+}  // namespace server

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/listeners.h"
+
+#include <algorithm>
+#include <future>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "server/app_options.h"
+
+namespace server {
+namespace {
+
+// The maximum size of a message between members. Most messages contain frames of up to 1 MiB in
+// total. A single frame can be larger, if it contains a large entry or many forwarded publishes.
+// NodeOptions::inbox_bytes_max limits these.
+constexpr size_t kPeerMessageBytesMax = size_t{72} << 20;
+// The maximum number of open calls on one connection between members. Further calls wait at the
+// member that makes them.
+constexpr uint32_t kPeerStreamsMax = 256;
+// The same for a connection of a client, if --max-concurrent-streams allows more.
+constexpr uint32_t kClientStreamsMax = 10'000;
+
+std::vector<rpc::ServerAddress> ClientAddresses(const Config& config, const TlsContexts& tls,
+                                                const Router& router) {
+  const rpc::HttpHandler http = router.HandlerOf(Port::kClient);
+  const bool separate = !config.listen_client_http_urls.empty();
+  std::vector<rpc::ServerAddress> all =
+      AddressesOf(config.listen_client_urls, tls.for_clients, separate ? rpc::HttpHandler() : http);
+  const auto add = [&](const std::vector<std::string>& urls, const rpc::HttpHandler& handler) {
+    for (rpc::ServerAddress& address : AddressesOf(urls, tls.for_clients, handler)) {
+      address.grpc = false;
+      all.push_back(std::move(address));
+    }
+  };
+  add(config.listen_client_http_urls, http);
+  add(config.listen_metrics_urls, router.HandlerOf(Port::kMetrics));
+  return all;
+}
+
+rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, const Router& router,
+                               rpc::Loop* raft_loop) {
+  rpc::ServerOptions options;
+  options.endpoint = "peer";
+  options.shared_loop = raft_loop;
+  options.addresses =
+      AddressesOf(config.listen_peer_urls, tls.for_peers, router.HandlerOf(Port::kPeer));
+  options.receive_bytes_max = kPeerMessageBytesMax;
+  options.concurrent_streams_max = kPeerStreamsMax;
+  options.request_bytes_max = config.rpc_memory_bytes;
+  // Members ping each other on silent connections, to notice when the network is interrupted.
+  options.ping_interval_min = std::chrono::milliseconds(100);
+  options.pings_without_calls = true;
+  // The limit for clients is lower, so they cannot use up all connections.
+  options.descriptors_percent = 75;
+  options.keepalive_time = std::chrono::seconds(2);
+  options.keepalive_timeout = std::chrono::seconds(3);
+  return options;
+}
+
+rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
+                                 const Router& router) {
+  rpc::ServerOptions options;
+  options.name = "clients";
+  options.descriptors_percent = 60;
+  options.addresses = ClientAddresses(config, tls, router);
+  options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;
+  options.concurrent_streams_max =
+      static_cast<uint32_t>(std::min<uint64_t>(config.max_concurrent_streams, kClientStreamsMax));
+  options.ping_interval_min = config.grpc_keepalive_min_time;
+  options.keepalive_time = config.grpc_keepalive_interval;
+  options.keepalive_timeout = config.grpc_keepalive_timeout;
+  options.request_bytes_max = config.rpc_memory_bytes;
+  options.unread_max = config.unread_timeout;
+  return options;
+}
+
+}  // namespace
+
+absl::Status Listeners::Open(LocalMember* member, const rpc::Registry* client_methods,
+                             const Router& router) {
+  const Config& config = member->config;
+  ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
+                                   PeerOptions(config, member->tls, router, &member->dialer.loop()),
+                                   &member->peer_registry, &member->clock));
+  ASSIGN_OR_RETURN(for_clients_, rpc::Server::Start(ClientOptions(config, member->tls, router),
+                                                    client_methods, &member->clock));
+  open_ = true;
+  return absl::OkStatus();
+}
+
+void Listeners::Close(LocalMember* member, base::Duration grace) {
+  // The transport waits for all calls, and a call may wait for a quorum that does not exist. So
+  // the stop of the node ends the remaining calls after the grace period.
+  auto drained = std::async(std::launch::async, [this, grace] {
+    if (for_clients_ != nullptr) for_clients_->Stop(grace);
+  });
+  drained.wait_for(grace);
+  member->StopNode([this] {
+    if (for_peers_ != nullptr) for_peers_->Stop(base::Duration::zero());
+  });
+  drained.wait();
+}
+
+}  // namespace server

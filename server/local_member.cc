@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/local_member.h"
+
+#include <future>
+#include <utility>
+
+#include "base/end_process.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/app_options.h"
+#include "server/replica/errors.h"
+
+namespace server {
+namespace {
+
+constexpr char kOlderCopy[] =
+    "the data directory is an older copy: this member has acknowledged entries that are not in it. "
+    "Start the member again. It abstains from voting until it has these entries";
+
+}  // namespace
+
+LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsContexts contexts,
+                         std::function<void()> end)
+    : config(std::move(settings)),
+      storage(std::move(opened)),
+      tls(std::move(contexts)),
+      metrics({.member_id = storage->identity().member_id(),
+               .extensive = config.metrics == "extensive",
+               .slow_request = config.warning_unary_request_duration},
+              &clock),
+      state(storage->machine.get()),
+      book(storage->identity().member_id(), storage->known),
+      log(storage->log.get(), [this](auto entries) { BookEntries(entries); }),
+      dialer("raft", &clock, tls.to_peers),
+      peers(IdentityOf(*storage), &clock, &dialer, TransportHooks()),
+      snapshots_in(
+          storage->directory->path() + "/incoming", &clock,
+          [this](const rpc::Call& call) { return peers.CheckSender(call); },
+          [this](base::Format format) { return AcceptSnapshot(format); },
+          [this](const std::string& directory) { return storage->Inspect(directory); },
+          [this](raft::SnapshotArrived arrived) { node.Report(arrived); }),
+      snapshots_out(
+          {storage->directory->path(), config.snapshot_rate_bytes}, &dialer,
+          [this](const std::string& directory) { return storage->Checkpoint(directory); },
+          [this](raft::NodeId peer) { return FindPeer(peer); },
+          [this](uint64_t staged) { snapshots_in.Discard(staged); }),
+      watch_hub(WatchHubOptionsOf(config, *storage), storage->machine.get(),
+                [this] { return node.status().term.value(); }),
+      lease_file(&storage->files, storage->directory->path()),
+      leases({&replica, &state, &peers, &clock, config.election_timeout, &lease_file, &dialer}),
+      node(NodeOptionsOf(config, *storage), storage->start,
+           metrics.node().Measure({&clock, &log, storage->promises.get(), storage->machine.get(),
+                                   &peers, &snapshots_out, &raft_runner}),
+           [this](const raft::NodeStatus& status) { OnStatus(status); }),
+      replica(&node, &state),
+      changer(&replica, &state, &clock),
+      keeper(config.name, KeeperParts()),
+      quota(&state, config.quota_backend_bytes),
+      alarm({storage->identity().member_id(), config.RequestTimeout()},
+            WatchedSpace(config, *storage), &replica, &state, &quota),
+      upkeep(config, storage.get(), &node, &alarm, &compactions),
+      introductions(&replica, &state, &changer, &peers, &clock, &dialer,
+                    {config.replace_wiped_members, storage->founders}),
+      end_(std::move(end)) {
+  book.Append(storage->start.tail);
+  FollowState();
+  peers.Register(&peer_registry, [this](std::string bytes) { node.Receive(std::move(bytes)); });
+  introductions.Register(&peer_registry);
+  leases.Register(&peer_registry);
+  snapshots_in.Register(&peer_registry);
+  metrics.received_snapshots().Measure(&peer_registry);
+}
+
+void LocalMember::FollowState() {
+  storage->machine->set_on_damage([this](const absl::Status& damage) {
+    LOG(ERROR) << "state damaged member=" << config.name
+               << " error=" << base::Quoted(damage.message());
+    node.Report(raft::StateLost{});
+    watch_hub.EndAll(ErrorStatus(WireError::kStateLost));
+  });
+  storage->machine->set_observer(&watch_hub);
+  storage->machine->set_take_staged(
+      [this](uint64_t staged) -> absl::StatusOr<std::unique_ptr<store::Engine>> {
+        ASSIGN_OR_RETURN(const std::string directory, snapshots_in.Take(staged));
+        return storage->TakeStaged(directory);
+      });
+  storage->machine->set_keep_staged(
+      [this](raft::LogPosition position) { storage->KeepTaken(position); });
+  storage->machine->set_on_commit(
+      [this](std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers) {
+        metrics.OnCommit(batch, numbers);
+        leases.OnCommit(batch, numbers);
+        for (const Observer& observer : observers_) observer.on_commit(batch);
+      });
+  storage->machine->set_on_installed([this] {
+    storage->RemoveOtherStates();
+    LoadLeases();
+    for (const Observer& observer : observers_) observer.on_installed();
+  });
+  // The lease file of an abstaining member is removed, because acknowledged renewals may be missing
+  // in it.
+  if (storage->promises->hard_state().abstaining) {
+    const absl::Status removed = lease_file.Remove();
+    if (!removed.ok())
+      LOG(FATAL) << "outdated lease renewals not removed error=" << base::Quoted(removed.message());
+  }
+  LoadLeases();
+  metrics.Measure(storage->machine.get());
+}
+
+void LocalMember::LoadLeases() {
+  const absl::StatusOr<store::LeaseTtls> ttls = storage->machine->Leases();
+  // A lost state has no leases. The state that replaces it is loaded when it is installed.
+  leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied().index);
+}
+
+// Called after each change of role, term or leader.
+void LocalMember::OnStatus(const raft::NodeStatus& status) {
+  LOG(INFO) << "role changed member=" << config.name << " role=" << raft::RoleName(status.role)
+            << " term=" << status.term << " leader="
+            << (status.leader == raft::kNobody ? std::string("none")
+                                               : base::Hex(status.leader.value()));
+  metrics.node().OnStatus(status);
+  if (status.has_later_boot) EndBecause(kOlderCopy);
+  transfers.EndFinished(status, clock.Now());
+  leases.Wake();
+}
+
+void LocalMember::BookEntries(std::span<const raft::EntryRef> entries) {
+  const base::Format before = storage->directory->format();
+  const absl::Status raised = storage->RaiseFormatFor(entries);
+  if (!raised.ok()) base::EndProcess(std::string(raised.message()));
+  // After a change of the format, the streams of older members must end.
+  if (book.Append(entries) || storage->directory->format() != before) keeper.OnNews();
+}
+
+absl::Status LocalMember::AcceptSnapshot(base::Format format) {
+  absl::Status known = base::CheckFormatKnown("the leader's snapshot", format);
+  if (known.ok()) return storage->directory->RaiseFormat(format);
+  EndBecause(std::string(known.message()));
+  return known;
+}
+
+absl::StatusOr<PeerAddress> LocalMember::FindPeer(raft::NodeId peer) const {
+  const std::string address = peers.AddressOf(peer.value());
+  if (address.empty()) return absl::NotFoundError("that member's address is not known");
+  // A checkpoint reads the whole state, so it is not made for a member that is down.
+  if (!peers.Reaches(peer)) return absl::UnavailableError("that member is not connected");
+  return PeerAddress{address, peers.MetadataFor(peer.value())};
+}
+
+PeerTransport::Hooks LocalMember::TransportHooks() {
+  return {.check =
+              [this](uint64_t from, const std::string& uuid) {
+                return CheckPeer(state.membership(), from, uuid);
+              },
+          .uuid_of =
+              [this](uint64_t peer) {
+                const Membership membership = state.membership();
+                const Member* member = membership.Find(peer);
+                return member == nullptr ? std::string() : member->data_dir_uuid;
+              },
+          .learn =
+              [this](uint64_t from, const PeerPlace& place) {
+                if (book.Learn(from, place)) keeper.OnNews();
+              },
+          .lost = [this](uint64_t peer) { node.Report(raft::PeerLost{raft::NodeId(peer)}); },
+          .refused = [this](uint64_t, const std::string& why) { keeper.OnRefused(why); },
+          .any_certificate = config.peer_tls.skip_client_san_verification,
+          .format = [this] { return storage->directory->format(); },
+          .first_state = [this] { return storage->FirstState(); }};
+}
+
+MemberKeeper::Parts LocalMember::KeeperParts() {
+  return {.replica = &replica,
+          .state = &state,
+          .changer = &changer,
+          .book = &book,
+          .transfers = &transfers,
+          .clock = &clock,
+          .identity = peers.identity(),
+          .set_peers = [this](const auto& places) { peers.SetPeers(places); },
+          .connected = [this](uint64_t id) { return peers.ConnectedSince(id).has_value(); },
+          .connected_uuid = [this](uint64_t id) { return peers.IncomingUuid(id); },
+          .on_configuration =
+              [this](const Membership& now) {
+                storage->promises->SaveConfiguration(now.index, now.configuration());
+              },
+          .on_removed = [this](const std::string& why) { EndBecause(why); }};
+}
+
+void LocalMember::EndBecause(const std::string& why) {
+  LOG(ERROR) << "member ends member=" << config.name << " cause=" << base::Quoted(why);
+  {
+    std::lock_guard lock(mutex_);
+    why_ended_ = why;
+  }
+  if (end_) end_();
+}
+
+std::string LocalMember::why_ended() const {
+  std::lock_guard lock(mutex_);
+  return why_ended_;
+}
+
+void LocalMember::Start() {
+  peers.SetPeers(book.Peers());
+  node.Start();
+  upkeep.Start(&clock);
+  snapshots_in.Start();
+  snapshots_out.Start();
+  leases.Start();
+  keeper.Start();
+  watch_hub.Start(&clock);
+}
+
+void LocalMember::HandOver() {
+  const raft::NodeStatus status = node.status();
+  if (status.leader != status.self || state.membership().configuration().voters().size() < 2) {
+    return;
+  }
+  auto handed_over = std::make_shared<std::promise<void>>();
+  auto done = handed_over->get_future();
+  const base::TimePoint deadline = clock.Now() + config.election_timeout;
+  transfers.Add(raft::kNobody, status, deadline,
+                [handed_over](const absl::Status&) { handed_over->set_value(); });
+  node.TransferLeadership(raft::kNobody);
+  done.wait_for(config.election_timeout);
+}
+
+void LocalMember::BeginStop() {
+  upkeep.Stop();
+  keeper.Stop();
+  watch_hub.EndAll(ErrorStatus(WireError::kStopped));
+  compactions.Stop();
+  transfers.Stop();
+  leases.Stop();
+}
+
+void LocalMember::StopNode(const std::function<void()>& close_peer_port) {
+  snapshots_out.Stop();
+  snapshots_in.Stop();
+  introductions.Disconnect();
+  close_peer_port();
+  snapshots_out.Join();
+  node.Stop();
+}
+
+void LocalMember::FinishStop() {
+  watch_hub.Stop();
+  upkeep.Join();
+  keeper.Join();
+  leases.Join();
+  // Callbacks of pending calls use services, which are destroyed before this object.
+  leases.Disconnect();
+  peers.Disconnect();
+  leases.FileLast();
+  // After this, the next boot need not apply any entry again.
+  storage->machine->Flush();
+}
+
+}  // namespace server

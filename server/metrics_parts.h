@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// metrics_parts.h: gives the metrics access to the other parts of the server.
+
+#pragma once
+
+#include "server/client_calls.h"
+#include "server/http/health.h"
+#include "server/listeners.h"
+#include "server/local_member.h"
+#include "server/metrics/server_metrics.h"
+
+namespace server {
+
+// All arguments must outlive the result.
+ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
+                                    const Listeners* listeners, const HealthHandlers* probes);
+
+}  // namespace server

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/services.h"
+
+#include <span>
+#include <string>
+#include <utility>
+
+#include "base/random.h"
+
+namespace server {
+namespace {
+
+// For hashes of the whole store: how many run at a time, and how many may wait.
+constexpr size_t kHashThreads = 2;
+constexpr size_t kHashJobsMax = 64;
+// The same two numbers for backups.
+constexpr size_t kBackupsMax = 2;
+constexpr size_t kLargeReadThreads = 2;
+// --strict-reconfig-check counts a member as connected after this time, as in etcd.
+constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
+
+ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
+  const uint64_t self = member->storage->identity().member_id();
+  ClusterServiceOptions options;
+  options.strict_reconfig_check = member->config.strict_reconfig_check;
+  options.connections.self = self;
+  options.connections.steady = [member, self](uint64_t id) {
+    const auto since = member->peers.ConnectedSince(id);
+    return id == self || (since && *since + kSteadyAfter <= member->clock.Now());
+  };
+  options.connections.connected = [member, self](uint64_t id) {
+    return id == self || member->peers.ConnectedSince(id).has_value();
+  };
+  options.salt = base::EntropySeed;
+  return options;
+}
+
+ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
+  return {.gate = gate,
+          .format = [member] { return member->storage->machine->format(); },
+          .membership = [member] { return member->state.membership(); },
+          .directory_format = [member] { return member->storage->directory->format(); },
+          .build_of = [member](uint64_t id) { return member->peers.BuildOf(id); },
+          .publish =
+              [member](std::string command, base::TimePoint deadline, raft::PublishDone done) {
+                member->node.PublishFormat(std::move(command), deadline, std::move(done));
+              }};
+}
+
+}  // namespace
+
+Services::Services(LocalMember* member, ClientCalls* calls)
+    : clock_(&member->clock),
+      hashes_("hashes", kHashThreads, kHashJobsMax),
+      large_reads_("large reads", kLargeReadThreads, kAnswersWaitingMax),
+      backup_threads_("backups", kBackupsMax, kBackupsMax),
+      kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+          &member->compactions, static_cast<int>(member->config.max_txn_ops),
+          large_reads_.Poster()),
+      range_streams_(&calls->gate, &member->state, &calls->answer_memory,
+                     member->config.max_request_bytes),
+      watches_(&calls->gate, &member->state, &member->watch_hub),
+      auth_(&calls->gate, &member->state, &calls->authenticator),
+      maintenance_(&calls->gate, &member->state, &member->transfers, hashes_.Poster(),
+                   member->config.quota_backend_bytes),
+      backups_(&calls->gate, &member->state, backup_threads_.Poster(),
+               member->storage->directory->path()),
+      leases_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+              &member->leases, base::EntropySeed),
+      session_queue_(&calls->gate, &calls->space_gate, &member->state, &leases_, &waiters_,
+                     static_cast<int>(member->config.max_txn_ops)),
+      locks_(&session_queue_),
+      elections_(&session_queue_, &calls->answer_memory),
+      members_(&calls->gate, &member->state, &member->changer, ClusterOptionsOf(member)),
+      limits_(&calls->gate, &member->state, hashes_.Poster()),
+      formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster) {
+  rpc::Registry* const registry = &calls->registry;
+  range_streams_.Register(registry);
+  watches_.Register(registry);
+  kv_.Register(registry);
+  leases_.Register(registry);
+  locks_.Register(registry);
+  elections_.Register(registry);
+  maintenance_.Register(registry);
+  backups_.Register(registry);
+  members_.Register(registry);
+  auth_.Register(registry);
+  limits_.Register(registry);
+  formats_.Register(registry);
+  health_.Register(registry);
+  member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
+                   .on_installed = [this] { waiters_.WakeAll(); }});
+  calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
+}
+
+void Services::BeginStop() {
+  formats_.Stop();
+  health_.SetServing("", false);
+  health_.Stop();
+}
+
+void Services::FinishStop() {
+  hashes_.Stop();
+  large_reads_.Stop();
+  backup_threads_.Stop();
+  formats_.Join();
+}
+
+}  // namespace server

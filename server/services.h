@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// services.h: the gRPC services for clients, etcd's and our own, and the threads for their long
+// work.
+//
+// Threads: its functions from the thread that starts and stops the server, unless they say
+//          otherwise.
+
+#pragma once
+
+#include "base/thread_pool.h"
+#include "rpc/grpc/health.h"
+#include "server/api/auth_service.h"
+#include "server/api/backup_service.h"
+#include "server/api/cluster_service.h"
+#include "server/api/election_service.h"
+#include "server/api/key_waiters.h"
+#include "server/api/kv_service.h"
+#include "server/api/lease_service.h"
+#include "server/api/lock_service.h"
+#include "server/api/maintenance_service.h"
+#include "server/api/range_stream.h"
+#include "server/api/session_queue.h"
+#include "server/api/watch_service.h"
+#include "server/client_calls.h"
+#include "server/limits/limit_service.h"
+#include "server/local_member.h"
+#include "server/members/cluster_format.h"
+
+namespace server {
+
+class Services {
+ public:
+  // Adds their methods to `calls`. Both arguments must outlive this object.
+  Services(LocalMember* member, ClientCalls* calls);
+
+  void Start() { formats_.Start(clock_); }
+  void BeginStop();
+  // Requires: the node has stopped.
+  void FinishStop();
+
+  // True if a new cluster is about to get the newest format. Threads: any.
+  bool format_raises_soon() const { return formats_.raises_soon(); }
+  // Makes gRPC's health service say so. Threads: any.
+  void ReportServing() { health_.SetServing("", true); }
+
+ private:
+  const base::Clock* const clock_;
+  base::ThreadPool hashes_;
+  base::ThreadPool large_reads_;
+  base::ThreadPool backup_threads_;
+  KvService kv_;
+  RangeStreamService range_streams_;
+  WatchService watches_;
+  AuthService auth_;
+  MaintenanceService maintenance_;
+  BackupService backups_;
+  LeaseService leases_;
+  KeyWaiters waiters_;
+  SessionQueue session_queue_;
+  LockService locks_;
+  ElectionService elections_;
+  ClusterService members_;
+  LimitService limits_;
+  ClusterFormat formats_;
+  rpc::HealthService health_;
+};
+
+}  // namespace server
