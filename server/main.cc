@@ -115,14 +115,6 @@ void LogFlags(const server::CommandLine& line) {
   const server::Config& config = line.config;
   LOG(INFO) << "starting version=" << base::kDatumVersion << " commit=" << base::kCommit
             << " newest_format=" << base::kNewestFormat;
-  // etcd logs its settings under the names of the flags, and TestSnapshotCatchupEntriesFlag reads
-  // one.
-  LOG(INFO) << "disk limits quota-backend-bytes=" << config.quota_backend_bytes
-            << " log-reserve-bytes=" << config.log_reserve_bytes
-            << " snapshot-catchup-entries=" << config.snapshot_catchup_entries;
-  // These are etcd's words. Its TestBootstrapDefragFlag waits for them.
-  LOG_IF(INFO, config.bootstrap_defrag_threshold_megabytes > 0)
-      << "Skipping defragmentation cause=\"Datum frees space in the background\"";
   if (!line.without_effect.empty()) {
     LOG(WARNING) << "flags without effect flags=" << absl::StrJoin(line.without_effect, ",");
   }

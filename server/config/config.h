@@ -97,8 +97,6 @@ struct Config {
 
   uint64_t log_reserve_bytes = 256 << 20;
   uint64_t snapshot_catchup_entries = 0;
-  // Only for a log line.
-  uint64_t bootstrap_defrag_threshold_megabytes = 0;
   // The maximum rate at which a snapshot is sent to another member, in bytes per second. 0: no
   // limit.
   uint64_t snapshot_rate_bytes = 128 << 20;

@@ -86,12 +86,9 @@ void AddNumbers(std::vector<Flag>* flags) {
        {"proxy-refresh-interval", ""},
        {"proxy-dial-timeout", ""},
        {"proxy-write-timeout", ""},
-       {"proxy-read-timeout", ""}},
+       {"proxy-read-timeout", ""},
+       {"bootstrap-defrag-threshold-megabytes", "0"}},
       flags);
-  flags->push_back({.name = "bootstrap-defrag-threshold-megabytes",
-                    .default_text = "0",
-                    .value = SetNumber(&Config::bootstrap_defrag_threshold_megabytes),
-                    .has_effect = false});
   Add(FlagKind::kDuration,
       {{"backend-batch-interval", ""},
        {"warning-apply-duration", ""},
