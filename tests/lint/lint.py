@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the house rules: includes between folders, sizes, and where calls are allowed.
+"""Checks the house rules: where libraries and calls are allowed, and what BUILD files must name.
 
   lint.py ROOT        checks every file in ROOT that git would commit; exit code 1 for offences
   lint.py --selftest  checks that planted offences of each kind are found
 
 Each rule is a function of a file, or of the whole tree. Each message says what to do instead.
-ARCHITECTURE.md describes these rules in "Which folder may include which".
+CONTRIBUTING.md describes these rules.
 """
 
 import os
@@ -13,69 +13,23 @@ import re
 import subprocess
 import sys
 
-FILE_LINES_MAX = 600
-HEADER_LINES_MAX = 350
-FUNCTION_LINES_MAX = 70
+import build_files
+
 COLUMNS_MAX = 100
 
 CODE_SUFFIXES = (".cc", ".h")
 OUR_FOLDERS = ("base", "raft", "store", "rpc", "server", "client")
 
-# What each folder may include: folders (without their subfolders) and single headers. Every folder
-# may also include its own headers and base/.
-MAY_INCLUDE = {
-    "base": [],
-    "raft/core": [],
-    "raft/wire": ["proto", "raft/core"],
-    "raft/node": ["raft/core", "raft/wire"],
-    "rpc": ["proto", "proto/grpc"],
-    "store/engine": [],
-    "store/bolt": [],
-    "store": ["proto", "proto/etcd", "store/bolt", "store/engine", "raft/core/configuration.h",
-              "raft/core/types.h", "raft/node/ports.h"],
-    "store/log": ["proto", "store", "store/engine/rocks_status.h", "raft/core/configuration.h",
-                  "raft/core/types.h", "raft/node/node_start.h", "raft/node/ports.h"],
-    "store/watch": ["proto/etcd", "store"],
-    "server/config": [],
-    "server/replica": ["proto", "proto/etcd", "raft/core", "raft/node", "rpc", "server/config",
-                       "store"],
-    "server/tls": ["rpc", "server/config"],
-    "server/members": ["proto", "proto/etcd", "raft/core", "raft/node", "rpc", "server/config",
-                       "server/replica", "server/tls", "store", "store/engine"],
-    "server/disk": ["proto", "proto/etcd", "raft/core", "raft/node", "server/config",
-                    "server/members", "server/replica", "store", "store/bolt", "store/engine",
-                    "store/log"],
-    "server/auth": ["proto/etcd", "raft/node", "rpc", "server/replica", "store"],
-    "server/limits": ["proto", "proto/etcd", "rpc", "server/replica", "store"],
-    "server/audit": ["proto/etcd", "rpc", "server/replica"],
-    "server/api": ["proto", "proto/etcd", "raft/core", "rpc", "server/auth", "server/config",
-                   "server/replica", "store", "store/engine", "store/watch"],
-    "server/http": ["proto/etcd", "rpc"],
-    "server/metrics": ["proto/etcd", "raft/core", "raft/node", "rpc", "server/config",
-                       "server/http", "server/members", "server/replica", "store",
-                       "store/engine", "store/watch"],
-    "server/leases": ["proto", "proto/etcd", "raft/core", "rpc", "server/api", "server/members",
-                      "server/replica", "store", "store/engine"],
-    "server": ["proto", "proto/etcd", "raft/core", "raft/node", "rpc", "server/api", "server/audit",
-               "server/auth",
-               "server/config", "server/disk", "server/http", "server/leases", "server/limits",
-               "server/members", "server/metrics", "server/replica", "server/tls", "store",
-               "store/engine", "store/log", "store/watch"],
-    "client": ["proto", "proto/etcd"],
-    # datumctl creates data directories from backups. That needs no running server.
-    "client/ctl": ["proto", "proto/etcd", "client", "server/disk/restore.h"],
-}
-
 # (rule, prefixes of the include, allowed files, what to do instead)
 HOMES_OF_LIBRARIES = [
     ("rocksdb", ("rocksdb/",), r"^store/(engine|log)/rocks_",
      "RocksDB headers stand in rocks_* of store/engine and store/log; use store/engine/engine.h"),
-    ("grpc", ("grpc/", "grpcpp/"), r"^(rpc/grpc_|client/|tests/)",
-     "grpc++ headers stand in rpc/grpc_* and client/; use rpc/handler.h"),
+    ("grpc", ("grpc/", "grpcpp/"), r"^(client/|tests/)",
+     "grpc++ headers stand in client/; use rpc/handler.h"),
     ("nghttp2", ("nghttp2/", "openssl/"),
-     r"^(rpc/|tests/bench/|tests/unit/rpc/|base/sha256\.cc|server/auth/jwt_keys\.cc"
+     r"^(rpc/|tests/bench/|tests/unit/rpc/|base/sha(1|256)\.cc|server/auth/jwt_keys\.cc"
      r"|tests/unit/server/auth/jwt_tokens_test\.cc)",
-     "nghttp2 and OpenSSL headers stand in rpc/, base/sha256.cc and server/auth/jwt_keys.cc; use "
+     "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc and server/auth/jwt_keys.cc; use "
      "rpc/handler.h"),
     ("gflags", ("gflags/",),
      r"^(server/config/flags\.|client/.*main\.cc$|tests/.*(main|_bench)\.cc$)",
@@ -89,17 +43,13 @@ HOMES_OF_LIBRARIES = [
 # (rule, pattern in code without comments and strings, folders with this rule, exceptions, what to
 # do instead)
 HOMES_OF_CALLS = [
-    ("thread", r"\bstd::(jthread|thread|async)\b|\bNamedThread\b|\bpthread_create\b",
-     OUR_FOLDERS, r"^(base/named_thread\.h|raft/node/|rpc/|store/watch/|server/app|client/)",
-     "threads are made in raft/node, rpc, store/watch, server/app* and client; "
-     "hand the work to a thread that is there"),
     ("clock",
      r"\b(steady_clock|system_clock|high_resolution_clock)::now\b|\bsleep_(for|until)\b"
      r"|\b(usleep|nanosleep|clock_gettime|gettimeofday)\s*\(|\babsl::Now\b|\bstd::time\s*\(",
      OUR_FOLDERS + ("tests/unit", "tests/interaction", "tests/simulation"),
      # Deadlines of grpc++ are system_clock times. sim_main measures its own run time.
      # The audit log has the calendar time.
-     r"^(base/(time|calendar)\.cc|rpc/grpc_|client/|server/audit/audit_trail\.cc"
+     r"^(base/(time|calendar)\.cc|client/|server/audit/audit_trail\.cc"
      r"|tests/simulation/sim_main\.cc)",
      "the clock is read in base/time.cc and base/calendar.cc; take a base::TimePoint or a "
      "base::Clock"),
@@ -117,7 +67,7 @@ HOMES_OF_CALLS = [
      r"(?!\s*::)",
      # RocksDB and some C libraries use these names.
      OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/)",
-     "say index, options, message, ... in full (ARCHITECTURE.md, words)"),
+     "say index, options, message, ... in full"),
     ("core purity",
      r"\bstd::(mutex|shared_mutex|thread|condition_variable|atomic|async|future|ofstream|ifstream)"
      r"|\bV?LOG\s*\(|\bstd::(cout|cerr)\b|\bgoogle::protobuf\b|\babsl::Mutex\b",
@@ -166,15 +116,6 @@ def in_folders(path, folders):
     return any(path.startswith(folder + "/") for folder in folders)
 
 
-def may_include(path, included):
-    folder = os.path.dirname(path)
-    if folder not in MAY_INCLUDE:
-        # Every new folder of ours must be added to the table.
-        return not in_folders(path, OUR_FOLDERS)
-    allowed = [folder, "base"] + MAY_INCLUDE[folder]
-    return os.path.dirname(included) in allowed or included in allowed
-
-
 def check_includes(path, text):
     for match in re.finditer(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', text, re.MULTILINE):
         included, line = match.group(1), line_of(text, match.start())
@@ -183,11 +124,6 @@ def check_includes(path, text):
                 yield Offence(path, line, rule, f"{included}: {message}")
         if included in ("cassert", "assert.h"):
             yield Offence(path, line, "assert", "use CHECK, which is on in every build")
-        ours = included.split("/")[0] in OUR_FOLDERS + ("proto", "tests") and "/" in included
-        if ours and not may_include(path, included):
-            allowed = ", ".join(["base"] + MAY_INCLUDE[os.path.dirname(path)])
-            yield Offence(path, line, "layering",
-                          f"{os.path.dirname(path)} may include only {allowed}; not {included}")
         if path.startswith("raft/core/") and (
                 included in CORE_MAY_NOT_INCLUDE
                 or included.startswith(tuple(p for p in CORE_MAY_NOT_INCLUDE if "/" in p))):
@@ -225,67 +161,12 @@ def check_lines(path, text):
                       "begin with the line // SPDX-License-Identifier: Apache-2.0")
     if path.endswith(".h") and "\n#pragma once\n" not in text:
         yield Offence(path, 1, "pragma once", "say #pragma once behind the block comment")
-    limit = HEADER_LINES_MAX if path.endswith(".h") else FILE_LINES_MAX
-    count = text.count("\n")
-    if count > limit:
-        yield Offence(path, limit, "file size",
-                      f"{count} lines of at most {limit}; give its second idea a file of its own")
-
-
-def functions(text):
-    """Returns (first line, number of lines) of each function.
-
-    A function is a block with a parameter list that is only inside namespaces and classes.
-    """
-    code = re.sub(r"^[ \t]*#(?:[^\n]*\\\n)*[^\n]*", lambda m: re.sub(r"[^\n]", " ", m.group(0)),
-                  blank_out(text), flags=re.MULTILINE)
-    open_blocks = []
-    head_begins = 0
-    for match in re.finditer(r"[{};]", code):
-        character, at = match.group(0), match.start()
-        if character == "{":
-            head = code[head_begins:at]
-            container = re.search(r"\b(namespace|class|struct|union|enum|extern)\b", head) and \
-                not re.search(r"\)\s*(const|override|noexcept|final|\s)*(->[^{]*)?$", head)
-            function = not container and "(" in head and \
-                all(kind == "container" for kind, _ in open_blocks)
-            begin = head_begins + len(head) - len(head.lstrip())
-            kind = "container" if container else "function" if function else "block"
-            open_blocks.append((kind, begin))
-        elif character == "}" and open_blocks:
-            kind, begin = open_blocks.pop()
-            if kind == "function":
-                yield line_of(code, begin), code.count("\n", begin, at) + 1
-        head_begins = at + 1
-
-
-def check_functions(path, text):
-    for line, count in functions(text):
-        if count > FUNCTION_LINES_MAX:
-            yield Offence(path, line, "function size",
-                          f"{count} lines of at most {FUNCTION_LINES_MAX}; name its steps")
-
-
-def check_build(path, build_path, build_text):
-    """Every source file must be in a target of the nearest package."""
-    name = os.path.relpath(path, os.path.dirname(build_path) or ".")
-    if f'"{name}"' in build_text:
-        return
-    stem, suffix = os.path.splitext(name)
-    # For example [cc_test(name = name, srcs = [name + ".cc"]) for name in ["a_test", ...]]
-    if f'"{stem}"' in build_text and f'name + "{suffix}"' in build_text:
-        return
-    for pattern in re.findall(r'"([^"]*\*[^"]*)"', build_text):
-        if pattern.endswith(suffix) and ("/" not in name or "**" in pattern):
-            return
-    yield Offence(path, 1, "build", f"name it in a target of {build_path}, or delete it")
 
 
 def check_file(path, text):
     if is_code(path):
         yield from check_includes(path, text)
         yield from check_calls(path, text)
-        yield from check_functions(path, text)
     if not path.startswith("tests/lint/"):
         yield from check_words(path, text)
     yield from check_lines(path, text)
@@ -311,28 +192,17 @@ def files_of(root):
     return found
 
 
-def nearest_build(root, path):
-    folder = os.path.dirname(path)
-    while True:
-        candidate = os.path.join(folder, "BUILD.bazel")
-        if os.path.isfile(os.path.join(root, candidate)):
-            return candidate
-        if not folder:
-            return None
-        folder = os.path.dirname(folder)
-
-
 def check_tree(root):
+    texts = {}
     for path in sorted(files_of(root)):
         if skipped(path):
             continue
         with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
             text = file.read()
         yield from check_file(path, text)
-        if is_code(path):
-            build_path = nearest_build(root, path)
-            with open(os.path.join(root, build_path), encoding="utf-8") as file:
-                yield from check_build(path, build_path, file.read())
+        texts[path] = text
+    for finding in build_files.check(texts):
+        yield Offence(*finding)
 
 
 def main():

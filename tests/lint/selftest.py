@@ -1,22 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that lint.py finds planted offences, and accepts code that only looks like one."""
 
+import build_files
 import lint
 
 SPDX = "// SPDX-License-Identifier: Apache-2.0\n"
 
 # (expected rule, path, text after the licence line)
 PLANTED = [
-    ("layering", "base/a.cc", '#include "store/engine/engine.h"\n'),
-    ("layering", "raft/core/a.cc", '#include "raft/node/node.h"\n'),
-    ("layering", "raft/wire/a.cc", '#include "raft/node/node.h"\n'),
-    ("layering", "raft/node/a.cc", '#include "store/log/raft_log.h"\n'),
-    ("layering", "store/a.cc", '#include "raft/core/core.h"\n'),
-    ("layering", "rpc/a.cc", '#include "server/replica/errors.h"\n'),
-    ("layering", "store/a.cc", '#include "store/log/raft_log.h"\n'),
-    ("layering", "server/replica/a.cc", '#include "server/api/kv_service.h"\n'),
-    ("layering", "server/config/a.cc", '#include "server/replica/errors.h"\n'),
-    ("layering", "client/a.cc", '#include "store/datum.h"\n'),
     ("rocksdb", "store/kv_machine.cc", '#include "rocksdb/db.h"\n'),
     ("rocksdb", "server/app.cc", "#include <rocksdb/options.h>\n"),
     ("grpc", "server/api/kv_service.cc", "#include <grpcpp/server.h>\n"),
@@ -24,8 +15,6 @@ PLANTED = [
     ("nghttp2", "client/a.cc", "#include <openssl/ssl.h>\n"),
     ("gflags", "store/a.cc", "#include <gflags/gflags.h>\n"),
     ("flags", "server/app.cc", "int port = FLAGS_port;\n"),
-    ("thread", "store/a.cc", "std::thread worker_;\n"),
-    ("thread", "server/replica/gate.cc", "auto later = std::async(Work);\n"),
     ("clock", "raft/node/a.cc", "auto now = std::chrono::steady_clock::now();\n"),
     ("clock", "tests/unit/base/a_test.cc", "std::this_thread::sleep_for(kSecond);\n"),
     ("random", "store/a.cc", "std::random_device seed;\n"),
@@ -41,26 +30,39 @@ PLANTED = [
     ("core purity", "raft/core/a.cc", "void F() { LOG(INFO) << 1; }\n"),
     ("core purity", "raft/core/a.cc", "std::mutex mutex_;\n"),
     ("columns", "store/a.cc", "// " + "x" * 98 + "\n"),
-    ("file size", "store/a.cc", "int x;\n" * 600),
-    ("file size", "store/a.h", "#pragma once\n" + "int x;\n" * 350),
-    ("function size", "store/a.cc", "void F() {\n" + "  G();\n" * 69 + "}\n"),
-    ("function size", "store/a.cc",
-     "namespace a {\nclass B {\n  int F() const override {\n" + "    G();\n" * 69 + "  }\n};\n}\n"),
-    ("function size", "store/a.cc", "A::A(int b)\n    : b_(b) {\n" + "  G();\n" * 69 + "}\n"),
     ("pragma once", "store/a.h", "\nint x;\n"),
 ]
 
 HARMLESS = [
     ("store/a.cc", '// std::thread, assert(x), rand()\nconst char* text = "LOG(x) assert(x)";\n'),
     ("store/engine/rocks_engine.cc", '#include "rocksdb/db.h"\n'),
-    ("store/a.cc", '#include "raft/core/types.h"\n#include "raft/node/ports.h"\n'),
     ("store/a.cc", "static_assert(sizeof(int) == 4);\nint operand(int);\n"),
     ("store/a.cc", "// TODO(#12): something\n"),
-    ("raft/node/a.cc", "std::thread worker;\n"),
     ("base/time.cc", "auto now = std::chrono::steady_clock::now();\n"),
-    ("store/a.cc", "void F() {\n" + "  G();\n" * 60 + "}\nvoid H() {\n" + "  G();\n" * 60 + "}\n"),
-    ("store/a.cc", "const int table[] = {\n" + "    1,\n" * 80 + "};\n"),
     ("store/a.cc", "void F(char a = '\"', int n = 20'000) {}  // \"\n"),
+]
+
+TREE = {
+    "low/BUILD.bazel": 'cc_library(name = "low", srcs = ["own.h"], hdrs = ["low.h"])',
+    "low/low.h": '#include "low/own.h"',
+    "low/own.h": "",
+    "mid/BUILD.bazel":
+        'cc_library(name = "mid", srcs = glob(["*.cc"], exclude = ["*_test.cc"]),'
+        '           hdrs = glob(["*.h"]), deps = ["//low"])\n'
+        'unit_test(name = "test", srcs = glob(["*_test.cc"]), deps = [":mid"])',
+    "mid/mid.h": '#include "low/low.h"',
+    "mid/mid_test.cc": '#include "mid/mid.h"\nTEST(A, B) {}',
+}
+
+# (expected rule, path, text), each added to TREE
+PLANTED_IN_TREE = [
+    ("layering", "low/low.h", '#include "mid/mid.h"'),
+    ("layering", "mid/a_test.cc", '#include "low/low.h"'),
+    ("layering", "mid/a.cc", '#include "low/own.h"'),
+    ("build", "low/a.cc", ""),
+    ("build", "mid/deep/a.cc", ""),
+    ("build", "mid/a_tests.cc", "TEST_F(A, B) {}"),
+    ("build", "mid/a.cc", 'bool wrong = base::Planted("a");'),
 ]
 
 
@@ -75,14 +77,12 @@ def run():
             failures.append(f"harmless code was refused: {offence}")
     if not any(o.rule == "licence" for o in lint.check_file("store/a.cc", "int x;\n")):
         failures.append("a file without its licence line was not found")
-    globbed = 'cc_library(srcs = glob(["*.cc"]))'
-    cases = [("store/b.cc", 'cc_library(srcs = ["a.cc"])', 1), ("store/a.cc", globbed, 0),
-             ("store/deep/a.cc", globbed, 1), ("store/a.cc", '"a.cc"', 0)]
-    for path, build, expected in cases:
-        if len(list(lint.check_build(path, "store/BUILD.bazel", build))) != expected:
-            failures.append(f"build rule: {path} in {build!r}")
+    failures += [f"a good tree was refused: {finding}" for finding in build_files.check(TREE)]
+    for rule, path, text in PLANTED_IN_TREE:
+        if [finding[2] for finding in build_files.check({**TREE, path: text})] != [rule]:
+            failures.append(f"a planted offence was not found: {rule} in {path}: {text!r}")
     for failure in failures:
         print(failure)
-    planted = len(PLANTED) + 1 + 2
+    planted = len(PLANTED) + 1 + len(PLANTED_IN_TREE)
     print(f"lint selftest: {planted} planted offences, {len(failures)} failures")
     return 1 if failures else 0
