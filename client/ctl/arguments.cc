@@ -330,7 +330,7 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
   ParsedLine parsed;
   // CLI11's callbacks use this pointer during parse().
   Arguments* arguments = &parsed.arguments;
-  CLI::App app("Reads and writes a Datum or etcd cluster, with the commands and flags of etcdctl.",
+  CLI::App app("Reads and writes a Datum or etcd cluster, with most commands and flags of etcdctl.",
                "datumctl");
   app.require_subcommand(1);
   app.footer(kFooter);

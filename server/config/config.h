@@ -129,7 +129,6 @@ struct Config {
 
   // Serves /v3/... as JSON.
   bool enable_grpc_gateway = true;
-  bool enable_pprof = false;
   // "extensive" adds histograms of the duration of each RPC.
   std::string metrics = "basic";
   // Origins such as http://host:port. "*" or an empty list allows all.

@@ -159,8 +159,6 @@ std::vector<Flag> HttpFlags() {
        "'extensive' adds histograms of the duration of each RPC.", SetText(&Config::metrics)},
       {"enable-grpc-gateway", kGroup, "bool", "true", "Serves the API as JSON under /v3/.",
        SetBool(&Config::enable_grpc_gateway)},
-      {"enable-pprof", kGroup, "bool", "false", "Serves profiles under /debug/pprof/.",
-       SetBool(&Config::enable_pprof)},
       {"cors", kGroup, "origins", "*", "The origins whose web pages may use the API.",
        SetTexts(&Config::cors)},
       {"host-whitelist", kGroup, "hosts", "*",

@@ -113,6 +113,7 @@ void AddSwitches(std::vector<Flag>* flags) {
        {"socket-reuse-address", "false"},
        {"memory-mlock", "false"},
        {"enable-v2", "false"},
+       {"enable-pprof", "false"},
        {"unsafe-no-fsync", "false"},
        {"disable-log-sampling", "true"},
        {"enable-distributed-tracing", "false"},

@@ -28,7 +28,7 @@
 
 namespace store {
 
-// The column families. ARCHITECTURE.md, "The state", describes them.
+// The column families. docs/design/state.md describes them.
 enum class Family : uint8_t {
   kDatum,
   kDeleted,

@@ -39,7 +39,7 @@ namespace store {
 namespace {
 
 constexpr int kCheckpointTries = 5;
-// The age at which a file is compacted in any case. This removes its dropped and deleted records.
+// An older file is compacted after the next flush. This removes its dropped and deleted records.
 constexpr uint64_t kCompactionPeriodSeconds = 6 * 3600;
 constexpr size_t kManyDeletes = 4096;
 // Sorted records are scattered in memory, so they are prefetched.

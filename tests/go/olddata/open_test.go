@@ -29,7 +29,7 @@ type opened struct {
 	want  []string
 	// The kinds of answers that the files do not contain.
 	ignored []string
-	// HashKV had another seed before the first release (CHANGELOG.md).
+	// HashKV had another seed before the first release (docs/operations/upgrade.md).
 	otherHash bool
 }
 

@@ -87,7 +87,8 @@ TEST(FlagsTest, DoesNotReportFlagsThatChangeNothing) {
 
 TEST(FlagsTest, BooleansAreThoseOfGo) {
   for (const char* yes : {"1", "t", "T", "true", "TRUE", "True"}) {
-    EXPECT_TRUE(Parse({std::string("--enable-pprof=") + yes})->config.enable_pprof) << yes;
+    EXPECT_TRUE(Parse({std::string("--force-new-cluster=") + yes})->config.force_new_cluster)
+        << yes;
   }
   for (const char* no : {"0", "f", "F", "false", "FALSE", "False"}) {
     EXPECT_FALSE(
