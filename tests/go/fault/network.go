@@ -5,11 +5,13 @@
 package fault
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -36,18 +38,31 @@ type Network struct {
 
 var networksMade atomic.Int64
 
+var ownSubnet = sync.OnceValues(func() (string, error) {
+	for i := range 250 {
+		if subnet := fmt.Sprintf("10.77.%d", (os.Getpid()+i)%250+1); launcher.Reserve(subnet) {
+			return subnet, nil
+		}
+	}
+	return "", errors.New("no free subnet in 10.77.0.0/16")
+})
+
 // Host is the number of this process in Cut and Heal. The clients run here.
 const Host = -1
 
 // NewNetwork creates n namespaces.
 func NewNetwork(n int) (*Network, error) {
 	SweepNetworks()
+	subnet, err := ownSubnet()
+	if err != nil {
+		return nil, err
+	}
 	// The kernel removes a namespace some time after it was deleted, so each name is used only
 	// once.
 	pid, made := os.Getpid(), networksMade.Add(1)
 	network := &Network{
 		bridge: fmt.Sprintf("db%dn%d", pid, made),
-		subnet: fmt.Sprintf("10.77.%d", pid%250+1),
+		subnet: subnet,
 	}
 	steps := [][]string{
 		{"link", "add", network.bridge, "type", "bridge"},

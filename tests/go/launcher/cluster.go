@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -391,29 +390,22 @@ func (c *Cluster) Close() {
 	}
 }
 
-var (
-	portsMutex sync.Mutex
-	portsTaken = map[int]bool{} // by this process, even if not in use
-)
-
 // FreePorts returns ports on which no process listens. They are below the range that the kernel uses
-// for outgoing connections.
+// for outgoing connections. No other test gets them, even while their server is down.
 func FreePorts(n int) ([]int, error) {
 	const first, last = 15000, 32000
-	portsMutex.Lock()
-	defer portsMutex.Unlock()
 	var ports []int
 	for attempt := 0; attempt < 1000 && len(ports) < n; attempt++ {
 		port := first + rand.IntN(last-first)
+		// This comes first, because the probe below would disturb a server that restarts.
+		if !Reserve(fmt.Sprint("port-", port)) {
+			continue
+		}
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
 			continue
 		}
 		listener.Close()
-		if portsTaken[port] {
-			continue
-		}
-		portsTaken[port] = true
 		ports = append(ports, port)
 	}
 	if len(ports) < n {

@@ -7,25 +7,22 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
+	"syscall"
 )
 
 // EtcdVersion is the version of etcd with which Datum is compared.
 const EtcdVersion = "v3.7.4"
 
-var stockMutex sync.Mutex
-
 // Stock builds one of etcd's own programs from the Go module proxy: "etcdctl", "etcdutl" or
 // "server". Each build has its own go.mod, because in this module Go would choose the newest
-// version.
+// version. The programs are kept in the user's cache, so each is built once for all tests.
 func Stock(program string) (string, error) {
-	stockMutex.Lock()
-	defer stockMutex.Unlock()
-	home := os.Getenv("TEST_TMPDIR")
-	if home == "" {
-		home = os.TempDir()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
 	}
-	directory := filepath.Join(home, "datum-etcd-"+EtcdVersion+"-"+program)
+	home := filepath.Join(cache, "datum-tools", "etcd-"+EtcdVersion)
+	directory := filepath.Join(home, program)
 	binary := filepath.Join(directory, "program")
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
@@ -33,15 +30,27 @@ func Stock(program string) (string, error) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return "", err
 	}
+	// The programs share most of their packages, so they have one lock.
+	lock, err := os.Open(home)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(binary); err == nil {
+		return binary, nil
+	}
 	pkg := "go.etcd.io/etcd/" + program + "/v3"
 	module := fmt.Sprintf("module stock\n\ngo 1.26\n\nrequire %s %s\n", pkg, EtcdVersion)
 	if err := os.WriteFile(filepath.Join(directory, "go.mod"), []byte(module), 0o644); err != nil {
 		return "", err
 	}
-	build := exec.Command("go", "build", "-mod=mod", "-o", binary, pkg)
+	build := exec.Command("go", "build", "-mod=mod", "-o", binary+".part", pkg)
 	build.Dir = directory
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", pkg, err, output)
 	}
-	return binary, nil
+	return binary, os.Rename(binary+".part", binary)
 }
