@@ -6,83 +6,118 @@
 The old files are a list and not a commit, because a shallow clone has no history.
 """
 
+import json
 import os
 import re
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import lint
 import tidy
 
 RUFF_VERSION = "0.17.5"
+MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
 
-
-def run(directory, *command):
-    return subprocess.run(command, cwd=directory, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False)
+# Gets the root and paths below it. Returns the findings, or "" if the files are good.
+Linter = Callable[[Path, list[str]], str]
 
 
-def complaint(directory, *command):
-    done = run(directory, *command)
-    return (done.stdout or f"exit code {done.returncode}") if done.returncode else ""
+def run(directory: Path, *command: str | Path,
+        **environment: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, cwd=directory, env={**os.environ, **environment},
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
 
-def gofmt(root, paths):
-    return run(root, "gofmt", "-d", *paths).stdout
+def complaint(done: subprocess.CompletedProcess[str]) -> str:
+    return f"{done.stdout}exit code {done.returncode}\n" if done.returncode else ""
 
 
-def go_vet(root, paths):
-    """go vet checks whole packages, so its lines about old files are dropped."""
-    modules = {}
+def from_pypi(package: str, version: str) -> Path:
+    """Installs a package once, and returns its directory. Debian 12's are missing or too old."""
+    home = CACHE / f"{package}-{version}-{sys.implementation.cache_tag}"
+    if not (home / "complete").exists():
+        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target",
+                        home, f"{package}=={version}"], check=True)
+        (home / "complete").touch()
+    return home
+
+
+def gofmt(root: Path, paths: list[str]) -> str:
+    done = run(root, "gofmt", "-d", *paths)
+    return complaint(done) or done.stdout
+
+
+def go_vet(root: Path, paths: list[str]) -> str:
+    """go vet checks whole packages, so its findings in old files are dropped."""
+    modules: dict[Path, set[Path]] = {}
     for path in paths:
         module = next(folder for folder in (root / path).parents if (folder / "go.mod").exists())
-        modules.setdefault(module, set()).add((root / path).relative_to(module))
-    lines = []
+        modules.setdefault(module, set()).add(root / path)
+    output = ""
     for module, files in modules.items():
-        packages = sorted({f"./{file.parent}" for file in files})
-        for line in complaint(module, "go", "vet", *packages).splitlines():
-            finding = re.match(r"(\S+\.go):\d+:\d+: ", line)
-            if finding and Path(finding.group(1)) not in files:
-                continue
-            if not line.startswith(("#", "go: downloading")):
-                lines.append(line)
-    return "\n".join(lines)
+        # With -json, the exit code tells only whether go vet could do its work.
+        done = run(module, "go", "vet", "-json", *sorted({file.parent for file in files}))
+        output += complaint(done)
+        for report in re.findall(r"^\{$.*?^\}$", done.stdout, re.MULTILINE | re.DOTALL):
+            for analyzers in json.loads(report).values():
+                for findings in analyzers.values():
+                    output += "".join(f"{one['posn']}: {one['message']}\n" for one in findings
+                                      if module / one["posn"].rsplit(":", 2)[0] in files)
+    return output
 
 
-def shellcheck(root, paths):
-    return complaint(root, "shellcheck", "--external-sources", *paths)
+def shellcheck(root: Path, paths: list[str]) -> str:
+    return complaint(run(root, "shellcheck", "--external-sources", *paths))
 
 
-def clang_format(root, paths):
-    return complaint(root, "clang-format-14", "--dry-run", "--Werror", *paths)
+def clang_format(root: Path, paths: list[str]) -> str:
+    return complaint(run(root, "clang-format-14", "--dry-run", "--Werror", *paths))
 
 
-def clang_tidy(root, paths):
+def clang_tidy(root: Path, paths: list[str]) -> str:
     return tidy.check(root, paths, CACHE / "tidy")
 
 
-def ruff(root, paths):
-    """Debian 12 has no ruff, so it is installed from PyPI once."""
-    home = CACHE / f"ruff-{RUFF_VERSION}"
-    program = home / "bin" / "ruff"
-    if not program.exists():
-        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target",
-                        home, f"ruff=={RUFF_VERSION}"], check=True)
-    return complaint(root, program, "check", "--no-cache", "--line-length=100", *paths)
+def ruff(root: Path, paths: list[str]) -> str:
+    program = from_pypi("ruff", RUFF_VERSION) / "bin" / "ruff"
+    return complaint(run(root, program, "check", "--no-cache", "--line-length=100", *paths))
 
 
-LINTERS = {
+def mypy(root: Path, paths: list[str]) -> str:
+    """Leaves out tests. Old modules have no types, so they may be called and are not reported."""
+    sources = [path for path in paths if not path.endswith(("_test.py", "selftest.py"))]
+    old = {path for path in lint.files_of(str(root)) if path.endswith(".py")} - set(paths)
+    command = [sys.executable, "-m", "mypy", "--strict", "--follow-imports=silent",
+               "--scripts-are-modules", f"--cache-dir={os.devnull}",
+               *(f"--untyped-calls-exclude={Path(path).stem}" for path in sorted(old))]
+    home = str(from_pypi("mypy", MYPY_VERSION))
+    # Each folder has its own run, because modules of different folders may have the same name.
+    return "".join(
+        complaint(run(root, *command, *(path for path in sources if Path(path).parent == folder),
+                      PYTHONPATH=home))
+        for folder in sorted({Path(path).parent for path in sources}))
+
+
+def typescript(root: Path, paths: list[str]) -> str:
+    return "".join(f"{path}:1: nothing checks TypeScript yet. Add ESLint, and tsc for files that "
+                   "are not tests, to tests/lint/new_files.py\n" for path in paths)
+
+
+LINTERS: dict[str, list[Linter]] = {
     ".go": [gofmt, go_vet],
     ".sh": [shellcheck],
     ".cc": [clang_format, clang_tidy],
     ".h": [clang_format, clang_tidy],
-    ".py": [ruff],
+    ".py": [ruff, mypy],
+    ".ts": [typescript],
+    ".tsx": [typescript],
 }
 
 
-def kind_of(file):
+def kind_of(file: Path) -> str:
     if file.suffix:
         return file.suffix
     with file.open("rb") as opened:
@@ -92,16 +127,23 @@ def kind_of(file):
     return ".py" if re.match(rb"#!.*\bpython", first_line) else ""
 
 
-def check(root, old):
+def findings_of(linter: Linter, root: Path, paths: list[str]) -> str:
+    try:
+        return linter(root, paths)
+    except (OSError, subprocess.CalledProcessError) as error:
+        return f"could not run: {error}"
+
+
+def check(root: Path, old: set[str]) -> dict[str, str]:
     """Returns the output of each linter that has files to check. It is empty if they are good."""
-    files = {}
+    files: dict[Linter, list[str]] = {}
     for path in sorted(set(lint.files_of(str(root))) - old):
         for linter in LINTERS.get(kind_of(root / path), []):
             files.setdefault(linter, []).append(path)
-    return {linter.__name__: linter(root, paths) for linter, paths in files.items()}
+    return {linter.__name__: findings_of(linter, root, paths) for linter, paths in files.items()}
 
 
-def main():
+def main() -> int:
     root = Path(sys.argv[1]).resolve()
     outputs = check(root, set((root / "tests/lint/old_files.txt").read_text().splitlines()))
     for name, output in outputs.items():

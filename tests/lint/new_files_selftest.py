@@ -1,23 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that each linter of new_files.py finds a planted offence, but not in an old file."""
+"""Checks that each linter of new_files.py finds a planted offence, but not in an old file.
 
+A linter that is missing or crashes must also fail.
+"""
+
+import os
 import shutil
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import new_files
 
 CPP = "int*  Nothing() { return 0; }\n"
 GO = 'package p\n\nimport "fmt"\n\nfunc  init() { fmt.Printf("%d", "text") }\n'
+PYTHON = "import os\nimport stale\ndef untyped(): pass\nstale.untyped()\n"
 SHELL = "#!/bin/sh\necho $1\n"
 PLANTED = {
     "clang_format": ["base/{}.cc", "base/{}.h"],
     "clang_tidy": ["base/{}.cc", "base/{}.h", "base/{}_alone.h"],
     "go_vet": ["{}.go"],
     "gofmt": ["{}.go"],
+    "mypy": ["{}.py"],
     "ruff": ["{}.py"],
     "shellcheck": ["{}.sh", "{}_script"],
+    "typescript": ["{}.ts", "{}.tsx"],
 }
 
 
@@ -27,7 +35,10 @@ def plant(root, name):
         f"base/{name}.h": CPP.replace("Nothing", name),
         f"base/{name}_alone.h": CPP,
         f"{name}.go": GO,
-        f"{name}.py": "import os\n",
+        f"{name}.py": PYTHON,
+        f"{name}_test.py": "def test(): pass\n",
+        f"{name}.ts": "",
+        f"{name}.tsx": "",
         f"{name}.sh": SHELL,
         f"{name}_script": SHELL,
     }
@@ -37,20 +48,45 @@ def plant(root, name):
 
 
 class NewFilesTest(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        (self.root / "base").mkdir()
+        (self.root / "go.mod").write_text("module planted\n\ngo 1.26\n")
+        for name in (".clang-format", ".clang-tidy"):
+            shutil.copy(Path(__file__).resolve().parents[2] / name, self.root)
+        plant(self.root, "fresh")
+        self.old = plant(self.root, "stale")
+
     def test_only_new_files_are_reported(self):
-        with tempfile.TemporaryDirectory() as directory:
-            root = Path(directory)
-            (root / "base").mkdir()
-            (root / "go.mod").write_text("module planted\n\ngo 1.26\n")
-            for name in (".clang-format", ".clang-tidy"):
-                shutil.copy(Path(__file__).resolve().parents[2] / name, root)
-            plant(root, "fresh")
-            outputs = new_files.check(root, plant(root, "stale"))
+        outputs = new_files.check(self.root, self.old)
         self.assertEqual(outputs.keys(), PLANTED.keys())
         for linter, paths in PLANTED.items():
             for path in paths:
                 self.assertRegex(outputs[linter], path.format("fresh") + r"(:\d| line|\.orig)")
             self.assertNotRegex(outputs[linter], r"stale\S*(:\d| line|\.orig)")
+        self.assertNotIn("fresh_test.py", outputs["mypy"])
+        self.assertNotIn("no-untyped-call", outputs["mypy"])
+
+    def test_go_vet_fails_if_an_old_file_does_not_compile(self):
+        (self.root / "stale.go").write_text("package p\n\nvar _ = undefined\n")
+        self.assertIn("exit code", new_files.go_vet(self.root, ["fresh.go"]))
+
+    def test_a_linter_that_is_missing_or_crashes_fails(self):
+        tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (tools / "bin").mkdir()
+        for needed in ("git", "g++"):
+            (tools / "bin" / needed).symlink_to(shutil.which(needed))
+        self.enterContext(mock.patch.dict(os.environ, PATH=str(tools / "bin")))
+        self.enterContext(mock.patch.object(new_files, "from_pypi", return_value=tools))
+        missing = new_files.check(self.root, self.old)
+        for name in ("clang-format-14", "clang-tidy-14", "go", "gofmt", "ruff", "shellcheck"):
+            (tools / "bin" / name).write_text("#!/bin/sh\nexit 3\n")
+            (tools / "bin" / name).chmod(0o755)
+        (tools / "mypy.py").write_text("raise SystemExit(3)\n")
+        crashed = new_files.check(self.root, self.old)
+        for linter in PLANTED.keys() - {"typescript"}:
+            self.assertTrue(missing[linter], linter)
+            self.assertIn("exit code 3", crashed[linter], linter)
 
 
 if __name__ == "__main__":

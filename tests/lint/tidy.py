@@ -11,11 +11,12 @@ import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
-FLAGS = ["-xc++", "-std=c++20", "-msse4.2", "-I."]
+FLAGS = ["-xc++", "-std=c++20", "-I."]
 
 
-def generate_headers(root, directory):
+def generate_headers(root: Path, directory: str) -> None:
     protos = [path.relative_to(root) for path in root.glob("proto/**/*.proto")]
     if protos:
         plugin = f"--plugin=protoc-gen-grpc={shutil.which('grpc_cpp_plugin')}"
@@ -23,13 +24,13 @@ def generate_headers(root, directory):
                         f"--grpc_out={directory}", *protos], cwd=root, check=True)
 
 
-def check_unit(root, path, headers, generated, cache):
+def check_unit(root: Path, path: str, headers: list[str], generated: str, cache: Path) -> str:
     flags = [*FLAGS, "-isystem", generated]
     # -C keeps the comments, because they may say NOLINT.
     source = subprocess.run(["g++", "-E", "-P", "-C", "-w", *flags, path], cwd=root,
                             capture_output=True, check=False)
     if source.returncode:
-        return source.stderr.decode()
+        return f"{source.stderr.decode()}{path}: g++ -E: exit code {source.returncode}\n"
     settings = [(root / ".clang-tidy").read_bytes(), (root / path).read_bytes(), path.encode()]
     passed = cache / hashlib.sha256(b"\0".join([*settings, source.stdout])).hexdigest()
     if passed.exists():
@@ -44,7 +45,7 @@ def check_unit(root, path, headers, generated, cache):
     return ""
 
 
-def check(root, paths, cache):
+def check(root: Path, paths: list[str], cache: Path) -> str:
     """Returns the findings as text."""
     headers = [path for path in paths if path.endswith(".h")]
     sources = [path for path in paths if path not in headers]
