@@ -10,14 +10,17 @@ prometheus_tools="$HOME/.cache/datum-promtool"
 take() {
   local program=$1
   shift
-  [ -x "$prometheus_tools/usr/bin/$program" ] && return
   local packages
   packages=$(mktemp -d)
+  mkdir -p "$prometheus_tools"
   (
+    flock 9 # another test may have unpacked half of the program
+    [ ! -x "$prometheus_tools/usr/bin/$program" ] || exit 0
     cd "$packages" || exit 1
     apt-get download -q "$@" >&2 || { apt-get update -qq && apt-get download -q "$@" >&2; }
     for package in *.deb; do dpkg-deb --extract "$package" "$prometheus_tools"; done
-  ) || { echo "this test needs $program, and it could not be downloaded" >&2; exit 1; }
+  ) 9>"$prometheus_tools/lock" ||
+    { echo "this test needs $program, and it could not be downloaded" >&2; exit 1; }
   rm -rf "$packages"
 }
 

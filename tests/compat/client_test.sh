@@ -48,7 +48,7 @@ case "$client" in
     ;;
   *.sh)
     for program in $(needs go); do
-      GOBIN="$work/bin" GOFLAGS= go install "$program"
+      GOBIN="$work/bin" go install "$program"
     done
     export PATH="$work/bin:$PATH"
     command=(bash "$client")
@@ -56,7 +56,7 @@ case "$client" in
     ;;
   */Cargo.toml)
     command -v cargo >/dev/null ||
-      { echo "this test needs cargo in PATH (Debian: cargo-web)" >&2; exit 1; }
+      { echo "this test needs cargo in PATH; tools/dev compat installs it" >&2; exit 1; }
     cp -RL "$(dirname "$2")" "$work/crate"
     chmod -R u+w "$work/crate"
     CARGO_TARGET_DIR="$HOME/.cache/datum-cargo" \
@@ -66,7 +66,7 @@ case "$client" in
   *) command=("$client") ;;
 esac
 
-(cd "$go_module" && go build -o "$work/with_cluster" ./cmd/with_cluster)
+build_with_cluster
 for members in 1 3; do
   for tls in false true; do
     echo "$(basename "$client"): $members members, TLS: $tls"

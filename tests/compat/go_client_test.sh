@@ -18,7 +18,7 @@ cp -R "$work/root/client/go" "$work/committed"
 "$work/root/client/go/generate.sh"
 diff -r "$work/committed" "$work/root/client/go"
 
-(cd "$go_module" && go build -o "$work/with_cluster" ./cmd/with_cluster)
+build_with_cluster
 (cd "$work/root/client/go" && go vet ./... && go build -o "$work/example" ./example)
 # shellcheck disable=SC2016
 "$work/with_cluster" -members 3 -server "$server" -- \

@@ -25,10 +25,16 @@ mkdir -p "$work/root/$project" "$work/root/proto/etcd"
 cp -RL "$project/." "$work/root/$project"
 [ ! -d proto/etcd ] || cp -L proto/etcd/*.proto "$work/root/proto/etcd"
 chmod -R u+w "$work/root"
-(cd "$go_module" && go build -o "$work/with_cluster" ./cmd/with_cluster)
+build_with_cluster
 
 cd "$work/root/$project"
 rm -rf target
+# These JVMs live for seconds, so the optimizing compiler would only cost CPU time.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
+# Maven does not lock its repository, and another test may download the same files.
+mkdir -p "$HOME/.m2"
+exec 9>"$HOME/.m2/datum.lock"
+flock 9
 mvn --quiet --batch-mode package
 main_class() { # FLAG...
   # shellcheck disable=SC2016
@@ -37,6 +43,7 @@ main_class() { # FLAG...
 }
 
 main_class -members 3
+flock --unlock 9
 [ $# -ge 3 ] || exit 0
 main_class -members 1
 main_class -members 1 -tls
@@ -47,8 +54,13 @@ for class in "${@:4}"; do
     mvn --quiet --batch-mode exec:java "-Dmain.class=$class"
 done
 
+# These runs mostly wait, so they run at the same time.
+runs=()
 for users in -users -tls; do
-  # shellcheck disable=SC2086
-  "$work/with_cluster" -members 3 $users -server "$server" -kill 4s -- \
-    mvn --quiet --batch-mode exec:java "-Dmain.class=$3"
+  "$work/with_cluster" -members 3 "$users" -server "$server" -kill 4s -- \
+    mvn --quiet --batch-mode exec:java "-Dmain.class=$3" &
+  runs+=($!)
 done
+status=0
+for run in "${runs[@]}"; do wait "$run" || status=1; done
+exit $status

@@ -23,14 +23,22 @@ fi
 cp -RL tests/compat/npm_etcd3 "$work/suite"
 chmod -R u+w "$work/suite"
 (cd "$work/suite" && npm install --silent --no-audit --no-fund)
-(cd "$go_module" && go build -o "$work/with_cluster" ./cmd/with_cluster)
+build_with_cluster
 suite() { # FLAG...
   "$work/with_cluster" "$@" -server "$server" -- node "$work/suite/suite.js"
 }
-suite -members 1
-suite -members 1 -tls
-suite -members 3 -tls -kill 4s
+# The runs mostly wait, so they run at the same time.
+runs=()
+suite -members 1 && suite -members 1 -tls &
+runs+=($!)
+suite -members 3 -tls -kill 4s &
+runs+=($!)
 # The client's tokens expire whenever it pauses.
-suite -members 3 -users -flags=--auth-token-ttl=1 -kill 4s
-CHANGE_RIGHTS=1 suite -members 3 -users
-EXPIRE_TOKEN=1 suite -members 1 -users -flags=--auth-token-ttl=5
+suite -members 3 -users -flags=--auth-token-ttl=1 -kill 4s &
+runs+=($!)
+CHANGE_RIGHTS=1 suite -members 3 -users &&
+  EXPIRE_TOKEN=1 suite -members 1 -users -flags=--auth-token-ttl=5 &
+runs+=($!)
+status=0
+for run in "${runs[@]}"; do wait "$run" || status=1; done
+exit $status

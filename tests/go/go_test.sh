@@ -1,20 +1,28 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# go_test.sh SERVER PACKAGE [FLAG...]: runs `go test` for a package of tests/go with this server.
+# go_test.sh PACKAGE [FILE...]: builds the tests of a Go package, and runs them with
+# run_go_tests.py. The macro go_test (defs.bzl) sets the variables GO_TEST_*.
 set -euo pipefail
-server=$(readlink -f "$1")
+package=$1
 shift
 work=$(mktemp -d "${TEST_TMPDIR:-/tmp}/go_test.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 # shellcheck source=tests/go/run_go.sh
 source tests/go/run_go.sh
 
-[ -z "${DATUMCTL:-}" ] || DATUMCTL=$(readlink -f "$DATUMCTL")
-export DATUMCTL
-[ -z "${DATUM_SERVER_WITH_CANARIES:-}" ] ||
-  DATUM_SERVER_WITH_CANARIES=$(readlink -f "$DATUM_SERVER_WITH_CANARIES")
-export DATUM_SERVER_WITH_CANARIES
-cd "$go_module"
-export DATUM_SERVER=$server
-TEST_TMPDIR=$work go test -count=1 -timeout=600s "$@"
+for variable in $GO_TEST_PATHS; do
+  path=$(readlink -e "${!variable}")
+  export "$variable=$path"
+done
+module=$package
+until [ -e "$module/go.mod" ] || [ "$module" = . ]; do module=$(dirname "$module"); done
+copy_module "$module"
+# shellcheck source=/dev/null
+[ -z "${GO_TEST_SETUP:-}" ] || source "$GO_TEST_SETUP"
+
+directory=$go_module${package#"$module"}
+# //tests/lint:new_files runs go vet.
+go_in_turn -C "$directory" test -c -vet=off -o "$work/tests"
+TEST_TMPDIR=$work python3 -B tests/lint/run_go_tests.py --parallel "$GO_TEST_PARALLEL" \
+  --run "${TESTBRIDGE_TEST_ONLY:-}" "$work/tests" "$directory" "$@"

@@ -1,15 +1,33 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Tests source this file in the root of the runfiles. It finds Go, copies this module to $work, and
-# sets $go_module. The copy is needed because runfiles are links, and Go does not follow links out
-# of a module. The test must set $work to a directory of its own.
+# Tests source this file in the root of the runfiles. It finds Go, and sets it up so that all tests
+# share what it has compiled. The functions need $work, a directory of the test's own.
 
 # shellcheck source=tests/go/find_go.sh
 source tests/go/find_go.sh
-export GOFLAGS="-mod=mod -buildvcs=false"
+# Without -trimpath, the directory of a package is part of its key in Go's cache. Leaving out the
+# debug information makes compiling and linking faster. Stack traces do not need it.
+export GOFLAGS="-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s"
+export CGO_ENABLED=0
 
-go_module="$work/go_module"
-mkdir -p "$go_module"
-cp -RL tests/go/. "$go_module"
-chmod -R u+w "$go_module"
+# go_in_turn ARGUMENT...: runs go while no other test does. Otherwise tests that start together
+# would each compile the same packages.
+go_in_turn() {
+  mkdir -p "$GOCACHE"
+  flock --close "$GOCACHE/datum.lock" go "$@"
+}
+
+# copy_module DIRECTORY: copies a module to $go_module. Runfiles are links, and Go does not follow
+# links out of a module.
+copy_module() {
+  go_module="$work/go_module"
+  cp -RL "$1" "$go_module"
+  chmod -R u+w "$go_module"
+}
+
+# Builds $work/with_cluster.
+build_with_cluster() {
+  copy_module tests/go
+  go_in_turn -C "$go_module" build -o "$work/with_cluster" ./cmd/with_cluster
+}

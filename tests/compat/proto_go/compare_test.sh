@@ -7,16 +7,13 @@ set -euo pipefail
 
 work=$(mktemp -d "${TEST_TMPDIR:-/tmp}/proto_go.XXXXXX")
 trap 'rm -rf "$work"' EXIT
-# shellcheck source=tests/go/find_go.sh
-source tests/go/find_go.sh
+# shellcheck source=tests/go/run_go.sh
+source tests/go/run_go.sh
 protos=(proto/etcd/{auth,kv,membership,rpc,raft_internal,v3lock,v3election}.proto)
 protos+=(proto/limits.proto) # the others import it
 
-# -L copies the files, because runfiles are links, and Go does not follow links out of a module.
-mkdir "$work/module"
-cp -L tests/compat/proto_go/{go.mod,go.sum,compare.go} "$work/module"
-chmod u+w "$work"/module/*
-(cd "$work/module" && GOFLAGS=-mod=mod go build -o ../compare .)
+copy_module tests/compat/proto_go
+go_in_turn -C "$go_module" build -o "$work/compare" .
 
 protoc -I. --descriptor_set_out="$work/ours" "${protos[@]}"
 "$work/compare" "$work/ours"

@@ -122,8 +122,18 @@ func (r *Recording) end() string { return (time.Duration(r.count-1) * ruleInterv
 // test runs tests of queries (Prometheus' promql_test_case) on the recording.
 func (r *Recording) test(t *testing.T, rules, job string, queries []any) {
 	t.Helper()
+	rulesText, err := os.ReadFile(rules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expressions := fmt.Sprint(string(rulesText), queries)
 	var input []any
 	for labels, values := range r.series {
+		// Each series costs promtool CPU time, and most of them are in no expression.
+		name, _, _ := strings.Cut(labels, "{")
+		if !strings.Contains(expressions, name) && !strings.Contains(expressions, "__name__") {
+			continue
+		}
 		input = append(input, map[string]any{
 			"series": strings.Replace(labels, "{", `{job="`+job+`",`, 1),
 			"values": strings.Join(values, " "),
@@ -187,6 +197,7 @@ func expectBoth(t *testing.T, recording *Recording, ours, etcds []string) {
 }
 
 func TestAlertsOfAClusterThatLosesItsMembers(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	stopLoad := load(t, cluster)
 	expectBoth(t, Record(t, cluster.Members), nil, nil)
@@ -250,6 +261,7 @@ func queries(t *testing.T, path string) []string {
 }
 
 func TestEachQueryOfTheDashboardHasAResult(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	load(t, cluster)
 	recording := Record(t, cluster.Members)
@@ -272,6 +284,7 @@ func TestEachQueryOfTheDashboardHasAResult(t *testing.T) {
 }
 
 func TestAlertsOfAFullStore(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 1, "--quota-backend-bytes=1000000")
 	client, err := launcher.Connect(cluster.Endpoints()...)
 	if err != nil {
@@ -289,6 +302,7 @@ func TestAlertsOfAFullStore(t *testing.T) {
 }
 
 func TestAlertsOfAFullDisk(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("this test needs root, because it mounts a disk")
 	}

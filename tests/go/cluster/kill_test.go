@@ -28,6 +28,7 @@ func deadline(t *testing.T, after time.Duration) context.Context {
 
 // 16 writers use three members. Every 5 s the leader is killed with kill -9 and restarted.
 func TestTheLeaderIsKilledAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	w := newTraffic(t, cluster)
 	ctx, stop := context.WithTimeout(context.Background(), killTime())
@@ -68,6 +69,7 @@ func TestTheLeaderIsKilledAgainAndAgain(t *testing.T) {
 
 // All three members are killed at the same time, several times, during writes.
 func TestAllMembersAreKilledAtOnce(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	w := newTraffic(t, cluster)
 	for round := 0; round < 3; round++ {
@@ -93,6 +95,7 @@ var loaded = regexp.MustCompile(`term=(\d+) vote=(\w+) last_index=(\d+) applied_
 
 // After a restart, a member has the same vote in the same term, or a later term.
 func TestTermAndVoteAreLoadedAgain(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 2*time.Minute)
 	voted := map[string]map[string]string{}

@@ -171,13 +171,11 @@ func TestCommandLineClients(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tools := map[string]string{"etcdctl": stock}
-	if debian, err := exec.LookPath("etcdctl"); err == nil {
-		tools["etcdctl-debian"] = debian
+	debian, err := exec.LookPath("etcdctl")
+	if err != nil {
+		t.Fatal("this test needs etcdctl in PATH (Debian package etcd-client)")
 	}
-	if datumctl := os.Getenv("DATUMCTL"); datumctl != "" {
-		tools["datumctl"] = datumctl
-	}
+	tools := map[string]string{"etcdctl": stock, "etcdctl-debian": debian, "datumctl": datumctl(t)}
 	for name, binary := range tools {
 		t.Run(name, func(t *testing.T) {
 			onEachMember(t, func(w world) {

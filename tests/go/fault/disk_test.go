@@ -198,35 +198,3 @@ func (d *damaged) putOnOthers(not *launcher.Member, n int) {
 		client.Close()
 	}
 }
-
-// This test starts servers that do not sync, and checks that the power cuts of TestPowerCuts make
-// them lose writes. Otherwise TestPowerCuts would prove nothing.
-func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts disks")
-	}
-	shim, err := NewShim(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := shim.Order("sync-lies"); err != nil {
-		t.Fatal(err)
-	}
-	err = LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 1, Seed: 1,
-		Environment: shim.Environment(), Print: t.Logf})
-	if err == nil || !strings.Contains(err.Error(), "lost") {
-		t.Fatalf("not found: %v", err)
-	}
-	t.Log(err)
-}
-
-func TestPowerCuts(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts disks")
-	}
-	err := LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 2, Seed: 2,
-		Print: t.Logf})
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -4,7 +4,7 @@ package fault
 
 import (
 	"context"
-	"net"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +21,7 @@ import (
 // the initial members, but must not form a new cluster. The first one has exchanged messages with
 // the old cluster, and remembers this after a restart.
 func TestTwoWipedMembersDoNotFormANewCluster(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	d.put(20)
 	survivor, first, second := d.Member(0), d.Member(1), d.Member(2)
@@ -49,6 +50,7 @@ func TestTwoWipedMembersDoNotFormANewCluster(t *testing.T) {
 // The members of a cluster are stopped in turn. Each restarts with an empty directory and another
 // token while the next one still runs. They form a new cluster on the old addresses.
 func TestANewClusterFormsOnTheAddressesOfAnOldOne(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	d.put(20)
 	for i := 0; i < 3; i++ {
@@ -76,6 +78,7 @@ func TestANewClusterFormsOnTheAddressesOfAnOldOne(t *testing.T) {
 // entries. It reports this and ends. After the next start it catches up before it votes. If the
 // member was started only once since the copy, the copy and the original have the same boot count.
 func TestAnOlderCopyOfADirectoryIsDetected(t *testing.T) {
+	t.Parallel()
 	for name, starts := range map[string]int{"StartedOnceSince": 1, "StartedTwiceSince": 2} {
 		t.Run(name, func(t *testing.T) { olderCopyIsFoundOut(t, starts) })
 	}
@@ -130,6 +133,7 @@ func (d *damaged) wipedBeforeItVotes(rig *Rig, member *launcher.Member) {
 
 // A member loses its directory again before it votes.
 func TestAMemberWipedTwiceVotesInTheEnd(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	rig := &Rig{Cluster: d.Cluster}
 	d.put(20)
@@ -140,6 +144,7 @@ func TestAMemberWipedTwiceVotesInTheEnd(t *testing.T) {
 
 // A member is added as a voter, and loses its directory before it has ever voted.
 func TestAMemberWipedBeforeItVotesVotesInTheEnd(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	rig := &Rig{Cluster: d.Cluster}
 	d.put(20)
@@ -156,6 +161,7 @@ func TestAMemberWipedBeforeItVotesVotesInTheEnd(t *testing.T) {
 
 // SIGTERM under load must always end the process with exit code 0. Stop checks that.
 func TestSigtermEndsTheProcessCleanly(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	load, err := StartLoad(d.Cluster, 4, 5*time.Millisecond)
 	d.must(err)
@@ -172,6 +178,7 @@ func TestSigtermEndsTheProcessCleanly(t *testing.T) {
 
 // A client waits for a leader transfer to a member that is down.
 func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	d.put(1)
 	leader, err := d.Leader(within(t, time.Minute))
@@ -184,19 +191,23 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	d.must(err)
 	d.must(dead.Kill9())
 	asked := make(chan error, 1)
+	asking, giveUp := context.WithCancel(within(t, time.Minute))
+	defer giveUp()
 	go func() {
-		_, err := client.MoveLeader(within(t, time.Minute), status.Header.MemberId)
+		_, err := client.MoveLeader(asking, status.Header.MemberId)
 		asked <- err
 	}()
 	time.Sleep(100 * time.Millisecond)
 	began := time.Now()
 	d.must(leader.Stop())
+	giveUp() // the client would retry until its deadline
 	t.Logf("the process ended after %v, and the client got %v",
 		time.Since(began).Round(time.Millisecond), <-asked)
 }
 
 // Clients see a new member as a voter from the start, although it is still catching up.
 func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
+	t.Parallel()
 	d := startDamaged(t)
 	d.put(20)
 	member, err := d.Extend(launcher.Place{})
@@ -232,6 +243,7 @@ func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
 // Nothing reads the server's log, and the pipe is full from the start. The server must still serve.
 // (In etcd#22214, every linearizable read hung while the health check succeeded.)
 func TestAServerWhoseLogIsNotReadStillServes(t *testing.T) {
+	t.Parallel()
 	reads, writes, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -242,15 +254,12 @@ func TestAServerWhoseLogIsNotReadStillServes(t *testing.T) {
 	for err == nil {
 		_, err = writes.Write(make([]byte, 4096))
 	}
-	urls := make([]string, 2)
-	for i := range urls {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		urls[i] = "http://" + listener.Addr().String()
-		listener.Close()
+	ports, err := launcher.FreePorts(2)
+	if err != nil {
+		t.Fatal(err)
 	}
+	urls := []string{fmt.Sprint("http://127.0.0.1:", ports[0]),
+		fmt.Sprint("http://127.0.0.1:", ports[1])}
 	server := exec.Command(os.Getenv(launcher.ServerVariable),
 		"--name=mute", "--data-dir="+t.TempDir()+"/d",
 		"--listen-client-urls="+urls[0], "--advertise-client-urls="+urls[0],

@@ -65,6 +65,7 @@ func must[T any](t *testing.T) func(value T, err error) T {
 }
 
 func TestLeases(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	onEachMember(t, cluster, aLeaseLivesAndIsRevoked)
 	onEachMember(t, cluster, aLeaseExpiresUnlessItIsKeptAlive)
@@ -280,6 +281,7 @@ func left(t *testing.T, ctx context.Context, cluster *launcher.Cluster, lease cl
 
 // The remaining TTL stays correct, within about a second, when leaders change.
 func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 100*time.Second)
 	all := connect(t, cluster.Endpoints()...)
@@ -312,6 +314,7 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 // All members are killed before they have written the lease to their files. The lease then gets at
 // least its remaining TTL, so it does not expire early.
 func TestALeaseDoesNotExpireEarlyAfterAKillOfAllMembers(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 60*time.Second)
 	grant := must[*clientv3.LeaseGrantResponse](t)(
@@ -340,6 +343,7 @@ func TestALeaseDoesNotExpireEarlyAfterAKillOfAllMembers(t *testing.T) {
 
 // A leader that was paused until the lease had expired must not acknowledge a renewal.
 func TestAPausedLeaderAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 60*time.Second)
 	leader, err := cluster.Leader(ctx)

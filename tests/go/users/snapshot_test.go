@@ -39,6 +39,7 @@ func (g *guarded) releaseLog() {
 // 14571: a member that catches up by a snapshot must use the rights in it. 13172, 13975: leases
 // must expire when that member is the leader.
 func TestRightsAfterASnapshot(t *testing.T) {
+	t.Parallel()
 	// With this timeout, a busy machine causes no election.
 	g := guard(t, launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--election-timeout=2000"))
 	away, err := g.Follower(g.ctx)

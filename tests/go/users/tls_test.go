@@ -38,6 +38,7 @@ func (g *guarded) sendRaw(url, bytes string) net.Conn {
 
 // GHSA-6vch-q96h-7gc3: a TLS handshake that never ends must not keep its connection.
 func TestUnfinishedHandshakesAreClosed(t *testing.T) {
+	t.Parallel()
 	const startOfHello = "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"
 	g := guardWithTLS(t, 1)
 	var connections []net.Conn
@@ -53,6 +54,7 @@ func TestUnfinishedHandshakesAreClosed(t *testing.T) {
 }
 
 func TestTheLogNamesThePortOfARejectedConnection(t *testing.T) {
+	t.Parallel()
 	g := guardWithTLS(t, 1)
 	member := g.Member(0)
 	for port, url := range map[string]string{"client": member.ClientURL, "peer": member.PeerURL} {
@@ -66,6 +68,7 @@ func TestTheLogNamesThePortOfARejectedConnection(t *testing.T) {
 
 // The kernel chooses 127.0.0.1 as the source, so the moved member must choose its own address.
 func TestAMemberMustCallFromAnAddressOfItsCertificate(t *testing.T) {
+	t.Parallel()
 	g := guardWithTLS(t, 3)
 	moved := g.Member(2)
 	status, err := g.root.Status(g.ctx, moved.Endpoint())
@@ -88,6 +91,7 @@ func TestAMemberMustCallFromAnAddressOfItsCertificate(t *testing.T) {
 // CVE-2020-15136: etcd's gateway did not check the certificates of endpoints from its flags. Datum
 // has no such proxy. Its members and datumctl connect to such endpoints, and must check each one.
 func TestTheCertificateOfEachEndpointIsChecked(t *testing.T) {
+	t.Parallel()
 	g := guardWithTLS(t, 3)
 	foreign, err := launcher.NewCertificates(t.TempDir())
 	g.must(err)

@@ -179,6 +179,7 @@ func (g *guarded) putDespiteKills(client *clientv3.Client, key string) int64 {
 
 // The token is older than its TTL, and one member has missed all its uses.
 func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
+	t.Parallel()
 	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=15"))
 	token := g.token(g.Member(0).Endpoint(), "limited")
 	read := func(member int) {
@@ -200,6 +201,7 @@ func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
 // The client's tokens expire all the time, and one member after the other is killed. It must get all
 // events, until its right is taken away.
 func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
+	t.Parallel()
 	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=1"))
 	client := g.as("limited", g.Endpoints()...)
 	watch := client.Watch(g.ctx, "both/", clientv3.WithPrefix(), clientv3.WithRev(1))

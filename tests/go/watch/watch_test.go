@@ -411,6 +411,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		"watch-previous-left-out",
 	} {
 		t.Run(bug, func(t *testing.T) {
+			t.Parallel() // a watcher that misses an event waits for a minute
 			place := launcher.Place{Environment: []string{"DATUM_PLANTED=" + bug}}
 			// Some bugs show only if a watcher is far behind. A busy machine needs longer for that.
 			for length := 8 * time.Second; length <= 32*time.Second; length *= 2 {

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a Go test binary, and fails unless each test that was asked for has run and passed.
+
+`go test` itself passes if it runs no test, or if tests skip themselves. DATUM_ALLOW_SKIPS=1 allows
+skips, for example for a developer who is not root.
+"""
+
+import argparse
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import go_source
+
+
+def run(command: list[str], directory: Path) -> tuple[int, dict[str, str]]:
+    """Returns the exit code, and PASS, FAIL or SKIP for each test and subtest."""
+    results = {}
+    with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, text=True,
+                          errors="replace") as process:
+        for line in process.stdout or []:
+            print(line, end="", flush=True)
+            if result := re.search(r"--- (PASS|FAIL|SKIP): (\S+) \(", line):
+                results[result[2]] = result[1]
+    return process.returncode, results
+
+
+def matches(alternative: str, name: str) -> bool:
+    """As in go, each part between slashes must match one level of the name."""
+    parts, levels = alternative.split("/"), name.split("/")
+    return len(parts) <= len(levels) and all(map(re.search, parts, levels))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", help="made by `go test -c`")
+    parser.add_argument("package", type=Path, help="the folder with the source")
+    parser.add_argument("files", nargs="*", help="run the tests of these files (default: all)")
+    parser.add_argument("--run", help="run the tests that match this pattern instead")
+    parser.add_argument("--parallel", default="2")
+    parser.add_argument("--timeout", default="850s")
+    options = parser.parse_intermixed_args()
+
+    if options.run:
+        if re.search(r"\([^)]*\|", options.run):
+            parser.error("write each alternative of --run in full, so that it can be checked")
+        alternatives = options.run.split("|")
+    else:
+        files = [options.package / name for name in options.files]
+        alternatives = [f"^{test}$" for file in files or sorted(options.package.glob("*_test.go"))
+                        for test in go_source.tests_in(file.read_text())]
+    if not alternatives:
+        print("FAIL: there is no test to run")
+        return 1
+
+    code, results = run([options.binary, "-test.v", "-test.paniconexit0",
+                         f"-test.run={'|'.join(alternatives)}", f"-test.timeout={options.timeout}",
+                         f"-test.parallel={options.parallel}"], options.package)
+    problems = [f"exit code {code}"] if code else []
+    problems += [f"{name} has failed" for name, result in results.items() if result == "FAIL"]
+    problems += [f"no test that matches {alternative} has run" for alternative in alternatives
+                 if not any(matches(alternative, name) for name in results)]
+    if os.environ.get("DATUM_ALLOW_SKIPS") != "1":
+        problems += [f"{name} was skipped. DATUM_ALLOW_SKIPS=1 allows that (Bazel: --test_env)"
+                     for name, result in results.items() if result == "SKIP"]
+    for problem in problems:
+        print(f"FAIL: {problem}")
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
