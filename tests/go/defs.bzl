@@ -28,6 +28,7 @@ def go_test(
         data = [],
         setup = None,
         parallel = 4,
+        timeout = "long",
         tags = [],
         visibility = None):
     """Runs all tests of a Go package, or all tests of some of its files.
@@ -41,6 +42,7 @@ def go_test(
       data: other files that the tests read.
       setup: a script that is sourced before the tests.
       parallel: how many tests that call t.Parallel run at the same time.
+      timeout: as for any test. From a cold cache, each test may wait minutes for the compiler.
       tags: more tags.
       visibility: as for any rule.
     """
@@ -53,7 +55,8 @@ def go_test(
         env["GO_TEST_SETUP"] = "$(location %s)" % setup
     native.sh_test(
         name = name,
-        size = "large",  # from a cold cache, any of these tests may wait for Go's compiler
+        size = "large",
+        timeout = timeout,
         srcs = ["//tests/go:go_test.sh"],
         # //tests/lint:go_tests finds these targets by their tag, and reads these arguments.
         args = [package] + files,

@@ -24,5 +24,7 @@ copy_module "$module"
 directory=$go_module${package#"$module"}
 # //tests/lint:new_files runs go vet.
 go_in_turn -C "$directory" test -c -vet=off -o "$work/tests"
+# The tests end before Bazel would kill them, so that Go prints where they hang.
 TEST_TMPDIR=$work python3 -B tests/lint/run_go_tests.py --parallel "$GO_TEST_PARALLEL" \
-  --run "${TESTBRIDGE_TEST_ONLY:-}" "$work/tests" "$directory" "$@"
+  --timeout="$((TEST_TIMEOUT - SECONDS - 10))s" --run "${TESTBRIDGE_TEST_ONLY:-}" \
+  "$work/tests" "$directory" "$@"

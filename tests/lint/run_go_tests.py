@@ -40,7 +40,7 @@ def main() -> int:
     parser.add_argument("files", nargs="*", help="run the tests of these files (default: all)")
     parser.add_argument("--run", help="run the tests that match this pattern instead")
     parser.add_argument("--parallel", default="2")
-    parser.add_argument("--timeout", default="850s")
+    parser.add_argument("--timeout", default="10m")
     options = parser.parse_intermixed_args()
 
     if options.run:

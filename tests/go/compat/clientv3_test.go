@@ -69,7 +69,9 @@ func onEachMember(t *testing.T, check func(w world)) {
 					t.Fatal(err)
 				}
 				defer client.Close()
-				check(world{t, client, member.Endpoint(), t.Name() + "/", deadline})
+				patience, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+				defer cancel()
+				check(world{t, client, member.Endpoint(), t.Name() + "/", patience})
 			})
 		}
 	}

@@ -158,7 +158,6 @@ func (d *damaged) flip(path string, offset int) {
 }
 
 func TestAFlippedByteInTheMiddleOfTheLog(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(200)
 	member := d.follower()
@@ -186,7 +185,6 @@ func TestAFlippedByteInTheMiddleOfTheLog(t *testing.T) {
 }
 
 func TestAFlippedByteInTheLastBatch(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(200)
 	member := d.follower()
@@ -201,7 +199,6 @@ func TestAFlippedByteInTheLastBatch(t *testing.T) {
 // The log is truncated in the middle of a batch. After kill -9, the state is older than the end of
 // the log. After a clean stop, it is newer.
 func TestATruncatedLog(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	for _, end := range []func(*launcher.Member) error{
 		(*launcher.Member).Kill9, (*launcher.Member).Stop} {
@@ -216,7 +213,6 @@ func TestATruncatedLog(t *testing.T) {
 }
 
 func TestALostLogDirectory(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(200)
 	member := d.follower()
@@ -228,7 +224,6 @@ func TestALostLogDirectory(t *testing.T) {
 }
 
 func TestALostStateDirectory(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(200)
 	member := d.follower()
@@ -244,7 +239,6 @@ func TestALostStateDirectory(t *testing.T) {
 
 // Term and vote are stored twice, so the member reads them from the copy.
 func TestALostMetaIsTakenFromItsCopy(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(20)
 	member := d.follower()
@@ -254,7 +248,6 @@ func TestALostMetaIsTakenFromItsCopy(t *testing.T) {
 
 // Without its term and vote, the member could vote twice. So it joins as a new member.
 func TestALostMetaAndItsCopy(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(20)
 	member := d.follower()
@@ -267,7 +260,6 @@ func TestALostMetaAndItsCopy(t *testing.T) {
 // A single member has the only copy of the data, and it cannot have voted for another member. So it
 // continues.
 func TestASingleMemberContinuesWithoutItsMeta(t *testing.T) {
-	t.Parallel()
 	d := &damaged{Cluster: launcher.ForTest(t, 1), t: t, promised: map[string]string{}}
 	d.put(20)
 	member := d.Member(0)
@@ -280,7 +272,6 @@ func TestASingleMemberContinuesWithoutItsMeta(t *testing.T) {
 
 // A damaged value in the state is never returned to a client, and the state is replaced.
 func TestAFlippedByteInTheState(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(500)
 	member := d.follower()
@@ -316,7 +307,6 @@ func TestAFlippedByteInTheState(t *testing.T) {
 // are mapped or cached, and returns incomplete ranges without an error. The server finds the damage
 // when it checks the length of the file or reads from it. Then it replaces the state.
 func TestATruncatedFileOfTheState(t *testing.T) {
-	t.Parallel()
 	d := startDamaged(t)
 	d.put(500)
 	member := d.follower()
@@ -376,7 +366,6 @@ func (d *damaged) flipInState(member *launcher.Member) string {
 // The process ends at once when a write or fsync of the log fails. All acknowledged writes are
 // kept.
 func TestAFailingDiskEndsTheProcess(t *testing.T) {
-	t.Parallel()
 	for order, text := range map[string]string{
 		"sync-error":  `(?i)fdatasync.*(Input/output error|EIO)`,
 		"write-error": `(?i)write.*(Input/output error|EIO)`,

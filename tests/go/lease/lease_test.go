@@ -314,7 +314,6 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 // All members are killed before they have written the lease to their files. The lease then gets at
 // least its remaining TTL, so it does not expire early.
 func TestALeaseDoesNotExpireEarlyAfterAKillOfAllMembers(t *testing.T) {
-	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 60*time.Second)
 	grant := must[*clientv3.LeaseGrantResponse](t)(

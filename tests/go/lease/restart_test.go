@@ -43,7 +43,6 @@ func restart(t *testing.T, cluster *launcher.Cluster, end func(*launcher.Member)
 
 // A lease expires although its only member is always restarted before the TTL has passed.
 func TestALeaseExpiresAlthoughItsMemberRestartsRepeatedly(t *testing.T) {
-	t.Parallel()
 	const ttl, life = 8 * time.Second, 3 * time.Second
 	for name, how := range ends {
 		t.Run(name, func(t *testing.T) {
@@ -77,7 +76,6 @@ func TestALeaseExpiresAlthoughItsMemberRestartsRepeatedly(t *testing.T) {
 
 // All members restart at the same time, so no other member knows the renewals.
 func TestTheRemainingTimeSurvivesARestartOfAll(t *testing.T) {
-	t.Parallel()
 	for name, how := range ends {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -275,9 +275,28 @@ func someRequest(random *rand.Rand) *etcdserverpb.WatchCreateRequest {
 	return request
 }
 
+// writeBacklog writes more than the server reads in one step. So the watchers that start at the first
+// revision catch up in several steps, however slow the writers are on a busy machine.
+func writeBacklog(t *testing.T, cluster *launcher.Cluster) {
+	t.Helper()
+	client, err := launcher.Connect(cluster.Endpoints()...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for i := range 2 * keys {
+		if _, err := client.Put(ctx, keyOf(i%keys), fmt.Sprintf("%0*d", 32<<10, i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // check runs everything, and returns the offences.
 func check(t *testing.T, cluster *launcher.Cluster, duration time.Duration, faults bool) *run {
 	t.Helper()
+	writeBacklog(t, cluster)
 	waiting, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
 	r := &run{t: t, cluster: cluster, history: newHistory(), written: make(chan struct{}), waiting: waiting}
