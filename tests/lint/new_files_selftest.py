@@ -67,6 +67,15 @@ class NewFilesTest(unittest.TestCase):
         self.assertNotIn("fresh_test.py", outputs["mypy"])
         self.assertNotIn("no-untyped-call", outputs["mypy"])
 
+    def test_clang_tidy_finds_one_offence_among_good_files(self):
+        paths = [f"base/{name}.cc" for name in "abc"]
+        for path in paths:
+            (self.root / path).write_text("static const int kSameName = 1;\n")
+        self.assertEqual(new_files.clang_tidy(self.root, paths), "")
+        (self.root / paths[1]).write_text(CPP)
+        (self.root / paths[2]).write_text("int Good() { return 1; }\n")
+        self.assertRegex(new_files.clang_tidy(self.root, paths), r"base/b\.cc:1:.*nullptr")
+
     def test_go_vet_fails_if_an_old_file_does_not_compile(self):
         (self.root / "stale.go").write_text("package p\n\nvar _ = undefined\n")
         self.assertIn("exit code", new_files.go_vet(self.root, ["fresh.go"]))

@@ -2,6 +2,7 @@
 """Runs clang-tidy on some files, and reports nothing about the other headers that they include.
 
 A file takes many seconds. So a pass is remembered, until the file or anything it includes changes.
+Most of that time goes to library headers, so related files are first checked together.
 """
 
 import hashlib
@@ -11,9 +12,11 @@ import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 FLAGS = ["-xc++", "-std=c++20", "-I."]
+BATCH_FILES_MAX = 8
 
 
 def generate_headers(root: Path, directory: str) -> None:
@@ -24,25 +27,61 @@ def generate_headers(root: Path, directory: str) -> None:
                         f"--grpc_out={directory}", *protos], cwd=root, check=True)
 
 
-def check_unit(root: Path, path: str, headers: list[str], generated: str, cache: Path) -> str:
-    flags = [*FLAGS, "-isystem", generated]
-    # -C keeps the comments, because they may say NOLINT.
-    source = subprocess.run(["g++", "-E", "-P", "-C", "-w", *flags, path], cwd=root,
-                            capture_output=True, check=False)
-    if source.returncode:
-        return f"{source.stderr.decode()}{path}: g++ -E: exit code {source.returncode}\n"
-    settings = [(root / ".clang-tidy").read_bytes(), (root / path).read_bytes(), path.encode()]
-    passed = cache / hashlib.sha256(b"\0".join([*settings, source.stdout])).hexdigest()
-    if passed.exists():
+@dataclass
+class Tidy:
+    root: Path
+    flags: list[str]
+    header_filter: str
+    cache: Path
+
+    def mark_of(self, path: str) -> Path:
+        """The file that exists if `path` has passed as it is now."""
+        # -C keeps the comments, because they may say NOLINT. If g++ fails, clang-tidy will too.
+        source = subprocess.run(["g++", "-E", "-P", "-C", *self.flags, path], cwd=self.root,
+                                capture_output=True, check=False)
+        parts = [(self.root / ".clang-tidy").read_bytes(), (self.root / path).read_bytes(),
+                 path.encode(), source.stdout, source.stderr]
+        return self.cache / hashlib.sha256(b"\0".join(parts)).hexdigest()
+
+    def findings(self, path: str) -> str:
+        done = subprocess.run(["clang-tidy-14", "--quiet", "--config-file=.clang-tidy",
+                               f"--header-filter={self.header_filter}", path, "--", *self.flags],
+                              cwd=self.root, capture_output=True, text=True, check=False)
+        if done.returncode:
+            return f"{done.stdout}{done.stderr}{path}: exit code {done.returncode}\n"
         return ""
-    header_filter = r"^(\./)?(" + "|".join(map(re.escape, headers or [path])) + ")$"
-    done = subprocess.run(["clang-tidy-14", "--quiet", f"--header-filter={header_filter}", path,
-                           "--", *flags, "-w"], cwd=root, capture_output=True, text=True,
-                          check=False)
-    if done.returncode:
-        return f"{done.stdout}{done.stderr}{path}: exit code {done.returncode}\n"
-    passed.touch()
-    return ""
+
+    def pass_together(self, paths: list[str]) -> bool:
+        with tempfile.NamedTemporaryFile(suffix=".cc") as joined:
+            joined.write(b"\n".join((self.root / path).read_bytes() for path in paths))
+            joined.flush()
+            return not self.findings(joined.name)
+
+    def check_marked(self, marks: list[tuple[str, Path]]) -> str:
+        paths = [path for path, _ in marks]
+        if len(paths) == 1 and (found := self.findings(paths[0])):
+            return found
+        if len(paths) > 1 and not self.pass_together(paths):
+            # The cause may also be that two files use the same private name.
+            half = len(marks) // 2
+            return self.check_marked(marks[:half]) + self.check_marked(marks[half:])
+        for _, mark in marks:
+            mark.touch()
+        return ""
+
+    def check_batch(self, paths: list[str]) -> str:
+        marks = [(path, self.mark_of(path)) for path in paths]
+        return self.check_marked([(path, mark) for path, mark in marks if not mark.exists()])
+
+
+def batches_of(paths: list[str]) -> list[list[str]]:
+    groups: dict[str, list[str]] = {}
+    for path in paths:
+        # The files of a top-level folder share their headers. So do their unit tests.
+        group = re.match(r"(tests/unit/|tests/)?[^/]*", path)
+        groups.setdefault(group[0] if group and path.endswith(".cc") else path, []).append(path)
+    return [group[first:first + BATCH_FILES_MAX] for group in groups.values()
+            for first in range(0, len(group), BATCH_FILES_MAX)]
 
 
 def check(root: Path, paths: list[str], cache: Path) -> str:
@@ -55,5 +94,6 @@ def check(root: Path, paths: list[str], cache: Path) -> str:
     cache.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as generated, ThreadPoolExecutor(os.cpu_count()) as pool:
         generate_headers(root, generated)
-        return "".join(pool.map(lambda path: check_unit(root, path, headers, generated, cache),
-                                units))
+        header_filter = r"^(\./)?(" + "|".join(map(re.escape, paths)) + ")$"
+        tidy = Tidy(root, [*FLAGS, "-w", "-isystem", generated], header_filter, cache)
+        return "".join(pool.map(tidy.check_batch, batches_of(units)))
