@@ -52,7 +52,9 @@ def targets_of(package: str, text: str, paths: Sequence[str]) -> list[Target]:
         return record
 
     called = set(re.findall(r"(\w+)\(", text)) - set(dir(builtins))
-    exec(text, {**{rule: recorder(rule) for rule in called}, "glob": glob})  # noqa: S102
+    constants = dict.fromkeys(re.findall(r'"([A-Z_]+)"', text), ())  # those that are loaded
+    functions = {rule: recorder(rule) for rule in called}
+    exec(text, {**constants, **functions, "glob": glob})  # noqa: S102
     return targets
 
 
