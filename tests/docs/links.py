@@ -5,6 +5,7 @@
 * A relative link must name a file or folder, and its anchor a heading of that file.
 * A path in backticks that begins with a top folder of the checkout must exist. It may have
   wildcards, and may leave out the suffix: `store/log/raft_log` stands for the .h and the .cc file.
+* A Go or C++ test that a page cites as proof must exist.
 
 Fenced code blocks are not checked.
 """
@@ -28,6 +29,10 @@ HEADING = re.compile(r"^#{1,6} +(.+)$", re.MULTILINE)
 URL = re.compile(r"[a-z][a-z0-9+.-]*:")
 # The first word of a command, a path, or the package of a Bazel label.
 PATH = re.compile(r"(?://)?([\w.-]+/[\w./*-]*)")
+CITED_TEST = re.compile(r"\bTest[A-Z][\w*]+|\b([A-Z]\w+)\.[A-Z][\w*]+")
+DEFINED_TEST = re.compile(r"^(?:func (Test\w+)\(|TEST(?:_[FP])?\((\w+),\s*(\w+)\))", re.MULTILINE)
+# These list the tests of etcd.
+FOREIGN_TESTS = ("docs/api/etcd-e2e.md", "docs/api/etcd-suite.md")
 
 
 def blank(pattern: re.Pattern[str], text: str) -> str:
@@ -48,9 +53,10 @@ def anchors_of(text: str) -> set[str]:
 
 
 class Checkout:
-    def __init__(self, files: Iterable[str], pages: dict[str, str]) -> None:
+    def __init__(self, files: Iterable[str], pages: dict[str, str], test_source: str) -> None:
         paths = [PurePosixPath(file) for file in files]
         self.pages = pages
+        self.tests = {".".join(filter(None, name)) for name in DEFINED_TEST.findall(test_source)}
         self.folders = {str(folder) for path in paths for folder in path.parents}
         self.paths = self.folders | {str(path) for path in paths}
         self.names = self.paths | {str(path.with_suffix("")) for path in paths}
@@ -73,6 +79,12 @@ class Checkout:
         path = found[1].removesuffix("...").rstrip("/")
         return None if fnmatch.filter(self.names, path) else f"there is no {path}"
 
+    def test_problem(self, cited: re.Match[str]) -> str | None:
+        suite = cited[1]
+        if suite and not suite.endswith("Test") and not fnmatch.filter(self.tests, f"{suite}.*"):
+            return None  # a method, such as Maintenance.Snapshot
+        return None if fnmatch.filter(self.tests, cited[0]) else f"there is no test {cited[0]}"
+
     def problems(self) -> Iterator[str]:
         for page, whole in sorted(self.pages.items()):
             text = blank(FENCED, whole)
@@ -80,6 +92,9 @@ class Checkout:
             links = [*INLINE_LINK.finditer(prose), *LINK_DEFINITION.finditer(prose)]
             found = [(link.start(), self.link_problem(page, link[1])) for link in links]
             found += [(code.start(), self.path_problem(code[1])) for code in CODE.finditer(text)]
+            if page not in FOREIGN_TESTS:
+                found += [(test.start(), self.test_problem(test))
+                          for test in CITED_TEST.finditer(text)]
             for position, problem in found:
                 if problem:
                     line = text.count("\n", 0, position) + 1
@@ -102,7 +117,10 @@ def read_checkout(root: Path) -> Checkout:
         ]
     files = [file for file in listed if (root / file).is_file()]
     pages = [file for file in files if file.endswith(".md") and not file.startswith("third_party/")]
-    return Checkout(files, {page: (root / page).read_text(encoding="utf-8") for page in pages})
+    texts = {file: (root / file).read_text(encoding="utf-8")
+             for file in files if file in pages or file.endswith(("_test.go", "_test.cc"))}
+    test_source = "\n".join(text for file, text in texts.items() if file not in pages)
+    return Checkout(files, {page: texts[page] for page in pages}, test_source)
 
 
 def main() -> int:

@@ -7,11 +7,12 @@ import unittest
 from links import Checkout
 
 OTHER_PAGE = "# The `log`, and more\n\n## Twice\n\n## Twice\n\n```\n# a comment\n```\n"
+TESTS = "func TestKill(t *testing.T) {}\nTEST_F(CoreTest,\n       Votes) {}\n"
 
 
 def problems_of(text: str) -> list[str]:
     pages = {"docs/page.md": text, "README.md": OTHER_PAGE}
-    return list(Checkout([*pages, "store/keys.h", "tools/dev"], pages).problems())
+    return list(Checkout([*pages, "store/keys.h", "tools/dev"], pages, TESTS).problems())
 
 
 class LinksTest(unittest.TestCase):
@@ -22,6 +23,7 @@ class LinksTest(unittest.TestCase):
             "# Here\n[a](#here)",
             "`store/keys.h` `store/keys` `store/k*` `store/` `tools/dev lint` `//store/...`",
             "`jobs/none` `/store/none` `[a](none.md)`",
+            "TestKill, TestK*, `KV.Put` and `CoreTest.Votes`",
             "```\n[a](none.md) `store/none.h`\n```",
         ]:
             with self.subTest(text):
@@ -41,6 +43,8 @@ class LinksTest(unittest.TestCase):
             "`store/none_*`",
             "`./tools/none --flag`",
             "`//store/none:target`",
+            "TestKilled",
+            "`CoreTest.Vote`",
         ]:
             with self.subTest(text):
                 self.assertEqual(len(problems_of(text)), 1)
