@@ -13,8 +13,9 @@ namespace base {
 inline void Prefetch(const void* begin, size_t bytes = 1) {
   constexpr size_t kLineBytes = 64;
   for (size_t at = 0; at < bytes; at += kLineBytes) {
+    __builtin_prefetch(reinterpret_cast<const void*>(reinterpret_cast<uintptr_t>(begin) + at));
     // g++ may remove a loop that contains only __builtin_prefetch.
-    asm volatile("prefetcht0 (%0)" : : "r"(reinterpret_cast<uintptr_t>(begin) + at));
+    asm volatile("");
   }
 }
 
