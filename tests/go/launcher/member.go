@@ -210,8 +210,33 @@ func endedBy(outcome *os.ProcessState, signal syscall.Signal) bool {
 	return ok && status.Signaled() && status.Signal() == signal
 }
 
-// Pause stops the process with SIGSTOP. Resume continues it.
-func (m *Member) Pause() error { return m.signal(syscall.SIGSTOP) }
+// Pause stops the process with SIGSTOP. Resume continues it. The threads stop only when they next
+// run, and on a busy machine they could still answer a request before that. So Pause waits for them.
+func (m *Member) Pause() error {
+	if err := m.signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
+		if allThreadsStopped(m.Pid()) {
+			return nil
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return fmt.Errorf("%s did not pause", m.Name)
+}
+
+func allThreadsStopped(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	for _, thread := range threads {
+		// A thread that waits for the disk stops before it runs again. One that has ended has no file.
+		status, _ := os.ReadFile(thread)
+		if bytes.Contains(status, []byte("R (running)")) ||
+			bytes.Contains(status, []byte("S (sleeping)")) {
+			return false
+		}
+	}
+	return true
+}
 
 // Resume continues a paused process.
 func (m *Member) Resume() error { return m.signal(syscall.SIGCONT) }

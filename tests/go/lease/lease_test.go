@@ -373,6 +373,9 @@ func TestAPausedLeaderAcknowledgesNothing(t *testing.T) {
 	for must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, grant.ID)).TTL != -1 {
 		time.Sleep(20 * time.Millisecond)
 	}
+	if len(answered) > 0 {
+		t.Fatal("the leader answered before it was resumed, so it was not paused")
+	}
 	if err := leader.Resume(); err != nil {
 		t.Fatal(err)
 	}
