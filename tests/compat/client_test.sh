@@ -48,7 +48,7 @@ case "$client" in
     ;;
   *.sh)
     for program in $(needs go); do
-      GOBIN="$work/bin" go install "$program"
+      GOBIN="$work/bin" go_in_turn install "$program"
     done
     export PATH="$work/bin:$PATH"
     command=(bash "$client")

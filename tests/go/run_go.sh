@@ -15,7 +15,8 @@ export CGO_ENABLED=0
 # would each compile the same packages.
 go_in_turn() {
   mkdir -p "$GOCACHE"
-  flock --close "$GOCACHE/datum.lock" go "$@"
+  # The compiler is faster if it collects its garbage less often.
+  GOGC=400 flock --close "$GOCACHE/datum.lock" go "$@"
 }
 
 # copy_module DIRECTORY: copies a module to $go_module. Runfiles are links, and Go does not follow

@@ -2,7 +2,7 @@
 """Runs clang-tidy on some files, and reports nothing about the other headers that they include.
 
 A file takes many seconds. So a pass is remembered, until the file or anything it includes changes.
-Most of that time goes to library headers, so related files are first checked together.
+Most of that time goes to library headers, so files are first checked together.
 """
 
 import hashlib
@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 FLAGS = ["-xc++", "-std=c++20", "-I."]
-BATCH_FILES_MAX = 8
+BATCH_FILES_MAX = 12
 
 
 def generate_headers(root: Path, directory: str) -> None:
@@ -53,7 +53,10 @@ class Tidy:
 
     def pass_together(self, paths: list[str]) -> bool:
         with tempfile.NamedTemporaryFile(suffix=".cc") as joined:
-            joined.write(b"\n".join((self.root / path).read_bytes() for path in paths))
+            for path in paths:
+                # Some checks look only at the main file, so sources are copied into it.
+                joined.write(f'#include "{path}"\n'.encode() if path.endswith(".h")
+                             else (self.root / path).read_bytes() + b"\n")
             joined.flush()
             return not self.findings(joined.name)
 
@@ -75,12 +78,10 @@ class Tidy:
 
 
 def batches_of(paths: list[str]) -> list[list[str]]:
-    groups: dict[str, list[str]] = {}
-    for path in paths:
-        # The files of a top-level folder share their headers. So do their unit tests.
-        group = re.match(r"(tests/unit/|tests/)?[^/]*", path)
-        groups.setdefault(group[0] if group and path.endswith(".cc") else path, []).append(path)
-    return [group[first:first + BATCH_FILES_MAX] for group in groups.values()
+    # Only tests include GoogleTest.
+    groups = [[path for path in paths if path.startswith("tests/") == tests]
+              for tests in (True, False)]
+    return [group[first:first + BATCH_FILES_MAX] for group in groups
             for first in range(0, len(group), BATCH_FILES_MAX)]
 
 

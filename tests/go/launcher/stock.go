@@ -49,6 +49,7 @@ func Stock(program string) (string, error) {
 	}
 	build := exec.Command("go", "build", "-mod=mod", "-o", binary+".part", pkg)
 	build.Dir = directory
+	build.Env = append(os.Environ(), "GOGC=400") // as in run_go.sh
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", pkg, err, output)
 	}

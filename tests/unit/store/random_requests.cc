@@ -12,7 +12,7 @@ using etcdserverpb::InternalRaftRequest;
 using etcdserverpb::TxnRequest;
 
 constexpr int kLetters = 12;
-const std::string kZero(1, '\0');
+const std::string kZeroByte(1, '\0');
 
 }  // namespace
 
@@ -60,7 +60,7 @@ etcdserverpb::PutRequest RandomRequests::Put(const std::string& key) {
 
 void RandomRequests::FillDelete(etcdserverpb::DeleteRangeRequest* request, bool wide) {
   request->set_key(Key());
-  if (wide) request->set_range_end(random_->Chance(0.1) ? kZero : Key());
+  if (wide) request->set_range_end(random_->Chance(0.1) ? kZeroByte : Key());
   request->set_prev_kv(random_->Chance(0.3));
 }
 
@@ -77,7 +77,7 @@ TxnRequest RandomRequests::Txn(int depth, std::set<std::string>* written) {
 Compare RandomRequests::Comparison() {
   Compare compare;
   compare.set_key(Key());
-  if (random_->Chance(0.3)) compare.set_range_end(random_->Chance(0.3) ? kZero : Key());
+  if (random_->Chance(0.3)) compare.set_range_end(random_->Chance(0.3) ? kZeroByte : Key());
   compare.set_result(static_cast<Compare::CompareResult>(random_->Below(4)));
   compare.set_target(static_cast<Compare::CompareTarget>(random_->Below(5)));
   const auto near = static_cast<int64_t>(random_->Below(4));
@@ -110,7 +110,7 @@ void RandomRequests::FillBranch(
     if (what < 3) {
       auto* range = operations->Add()->mutable_request_range();
       range->set_key(Key());
-      if (random_->Chance(0.6)) range->set_range_end(kZero);
+      if (random_->Chance(0.6)) range->set_range_end(kZeroByte);
       if (random_->Chance(0.4)) {
         range->set_revision(model_->revision() + 1 -
                             static_cast<int64_t>(random_->Below(sizes_.read_lag)));
@@ -122,7 +122,7 @@ void RandomRequests::FillBranch(
         request->set_key(key);
         request->set_prev_kv(random_->Chance(0.3));
         if (random_->Chance(0.3)) {
-          request->set_range_end(kZero);
+          request->set_range_end(kZeroByte);
         } else {
           written->insert(key);
         }
