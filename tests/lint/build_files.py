@@ -23,6 +23,7 @@ class Target:
     srcs: list[str]
     hdrs: list[str]
     deps: list[str]
+    manual: bool
 
 
 def full_label(package: str, label: str) -> str:
@@ -48,7 +49,8 @@ def targets_of(package: str, text: str, paths: Sequence[str]) -> list[Target]:
             srcs, hdrs = ([f"{package}/{name}" for name in given.get(key, [])]
                           for key in ("srcs", "hdrs"))
             deps = [full_label(package, label) for label in given.get("deps", [])]
-            targets.append(Target(rule, f"//{package}:{given.get('name')}", srcs, hdrs, deps))
+            targets.append(Target(rule, f"//{package}:{given.get('name')}", srcs, hdrs, deps,
+                                  manual="manual" in given.get("tags", [])))
         return record
 
     called = set(re.findall(r"(\w+)\(", text)) - set(dir(builtins))
@@ -74,12 +76,12 @@ def check_includes(path: str, text: str, target: Target,
 def check_file(path: str, text: str, targets: Sequence[Target],
                owners: dict[str, Target]) -> Iterator[Finding]:
     homes = [target for target in targets if path in target.srcs + target.hdrs]
-    rules = {target.rule for target in homes}
+    rules = {target.rule for target in homes if not target.manual}
     if not homes:
         yield path, 1, "build", "name it in a target, or delete it"
-    elif re.search(r"^(TYPED_)?TEST(_[FP])?\(", text, re.MULTILINE) and not (
+    elif re.search(r"^\s*(TYPED_)?TEST(_[FP])?\(", text, re.MULTILINE) and not (
             rules & {"cc_test", "unit_test"}):
-        yield path, 1, "build", "no test target runs its tests; name the file *_test.cc"
+        yield path, 1, "build", "`bazel test //...` runs none of its tests; name it *_test.cc"
     elif (path.endswith(".cc") and "base::Planted(" in text and "planted_library" not in rules
           and not path.endswith("_test.cc")):
         yield path, 1, "build", "add it to the planted_library of its folder"
@@ -90,13 +92,18 @@ def check_file(path: str, text: str, targets: Sequence[Target],
 
 
 def check(files: dict[str, str]) -> Iterator[Finding]:
-    """`files` has the text of each BUILD file and C++ file, by its path."""
+    """`files` has the text of each file, by its path."""
     code = [path for path in files if path.endswith((".cc", ".h"))]
     targets = [target for package in sorted({os.path.dirname(path) for path in code})
                for target in targets_of(*nearest_build(package, files), code)]
     owners = {path: target for target in targets for path in target.srcs + target.hdrs}
     for path in code:
         yield from sorted(set(check_file(path, files[path], targets, owners)))
+    for path in files:
+        name = os.path.basename(path)
+        if (re.search(r"(_test|selftest)\.(py|sh)$", name)
+                and name not in nearest_build(os.path.dirname(path), files)[1]):
+            yield path, 1, "build", "name this test in a target, or delete it"
 
 
 def nearest_build(folder: str, files: dict[str, str]) -> tuple[str, str]:

@@ -38,6 +38,11 @@ class GoTestsTest(unittest.TestCase):
         self.assertIn("testFoo", offences("whole/a_test.go", "testFoo", "// testFoo\n"))
         self.assertIn("testFoo", offences("whole/a_test.go", "testFoo", 'var _ = "testFoo"\n'))
 
+    def test_a_renamed_test_fails_although_a_variable_has_its_name(self):
+        other = "func TestBar(t *testing.T) { cluster, _ := start(); use(t, cluster) }\n"
+        for name in ("cluster", "_"):
+            self.assertIn(f"nothing calls {name}", offences("whole/a_test.go", name, other))
+
     def test_a_renamed_file_fails(self):
         self.assertIn("must end in _test.go", offences("whole/a_tests.go", "TestFoo"))
 

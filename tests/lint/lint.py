@@ -22,6 +22,10 @@ OUR_FOLDERS = ("base", "raft", "store", "rpc", "server", "client")
 
 # (rule, prefixes of the include, allowed files, what to do instead)
 HOMES_OF_LIBRARIES = [
+    # Programs of users depend on these two, so visibility cannot restrict them.
+    ("layering", ("client/",), r"^(client|tests)/", "the server does not use the client library"),
+    ("layering", ("proto/etcd/",), r"^(?!base/|raft/|rpc/)", "this folder knows nothing of keys"),
+    ("layering", ("./", "../"), r"$^", "write the path from the root of the checkout"),
     ("rocksdb", ("rocksdb/",), r"^store/(engine|log)/rocks_",
      "RocksDB headers stand in rocks_* of store/engine and store/log; use store/engine/engine.h"),
     ("grpc", ("grpc/", "grpcpp/"), r"^(client/|tests/)",

@@ -61,6 +61,8 @@ def go_vet(root: Path, paths: list[str]) -> str:
         # With -json, the exit code tells only whether go vet could do its work.
         done = run(module, "go", "vet", "-json", *sorted({file.parent for file in files}))
         output += complaint(done)
+        output += "".join(f"{file}:1: go vet may leave out a file with a build constraint\n"
+                          for file in files if re.search("(?m)^//go:build", file.read_text()))
         for report in re.findall(r"^\{$.*?^\}$", done.stdout, re.MULTILINE | re.DOTALL):
             for analyzers in json.loads(report).values():
                 for findings in analyzers.values():
@@ -106,6 +108,11 @@ def typescript(root: Path, paths: list[str]) -> str:
                    "are not tests, to tests/lint/new_files.py\n" for path in paths)
 
 
+def suffixes(root: Path, paths: list[str]) -> str:
+    return "".join(f"{path}:1: no linter knows this suffix; use one of .cc, .h, .sh, .py and .ts\n"
+                   for path in paths)
+
+
 LINTERS: dict[str, list[Linter]] = {
     ".go": [gofmt, go_vet],
     ".sh": [shellcheck],
@@ -114,6 +121,7 @@ LINTERS: dict[str, list[Linter]] = {
     ".py": [ruff, mypy],
     ".ts": [typescript],
     ".tsx": [typescript],
+    **{kind: [suffixes] for kind in (".cpp", ".cxx", ".hh", ".hpp", ".bash", ".cts", ".mts")},
 }
 
 
@@ -145,7 +153,12 @@ def check(root: Path, old: set[str]) -> dict[str, str]:
 
 def main() -> int:
     root = Path(sys.argv[1]).resolve()
-    outputs = check(root, set((root / "tests/lint/old_files.txt").read_text().splitlines()))
+    lines = (root / "tests/lint/old_files.txt").read_text().splitlines()
+    old = {line for line in lines if not line.startswith("#")}
+    outputs = check(root, old)
+    # A new file could hide behind such a line.
+    outputs["old_files.txt"] = "".join(f"{path} is gone; delete its line\n"
+                                       for path in sorted(old) if not (root / path).exists())
     for name, output in outputs.items():
         print(f"{name}: {'failed' if output else 'passed'}\n{output}".strip())
     return 1 if not outputs or any(outputs.values()) else 0

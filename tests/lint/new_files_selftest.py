@@ -25,6 +25,7 @@ PLANTED = {
     "mypy": ["{}.py"],
     "ruff": ["{}.py"],
     "shellcheck": ["{}.sh", "{}_script"],
+    "suffixes": ["{}.cpp"],
     "typescript": ["{}.ts", "{}.tsx"],
 }
 
@@ -37,6 +38,7 @@ def plant(root, name):
         f"{name}.go": GO,
         f"{name}.py": PYTHON,
         f"{name}_test.py": "def test(): pass\n",
+        f"{name}.cpp": "",
         f"{name}.ts": "",
         f"{name}.tsx": "",
         f"{name}.sh": SHELL,
@@ -76,6 +78,10 @@ class NewFilesTest(unittest.TestCase):
         (self.root / paths[2]).write_text("int Good() { return 1; }\n")
         self.assertRegex(new_files.clang_tidy(self.root, paths), r"base/b\.cc:1:.*nullptr")
 
+    def test_go_vet_fails_for_a_file_that_it_might_leave_out(self):
+        (self.root / "hidden.go").write_text("//go:build never\n\npackage p\n")
+        self.assertIn("build constraint", new_files.go_vet(self.root, ["hidden.go"]))
+
     def test_go_vet_fails_if_an_old_file_does_not_compile(self):
         (self.root / "stale.go").write_text("package p\n\nvar _ = undefined\n")
         self.assertIn("exit code", new_files.go_vet(self.root, ["fresh.go"]))
@@ -93,7 +99,7 @@ class NewFilesTest(unittest.TestCase):
             (tools / "bin" / name).chmod(0o755)
         (tools / "mypy.py").write_text("raise SystemExit(3)\n")
         crashed = new_files.check(self.root, self.old)
-        for linter in PLANTED.keys() - {"typescript"}:
+        for linter in PLANTED.keys() - {"suffixes", "typescript"}:
             self.assertTrue(missing[linter], linter)
             self.assertIn("exit code 3", crashed[linter], linter)
 

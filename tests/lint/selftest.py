@@ -8,6 +8,9 @@ SPDX = "// SPDX-License-Identifier: Apache-2.0\n"
 
 # (expected rule, path, text after the licence line)
 PLANTED = [
+    ("layering", "store/a.cc", '#include "client/client.h"\n'),
+    ("layering", "raft/node/a.cc", '#include "proto/etcd/rpc.pb.h"\n'),
+    ("layering", "store/a.cc", '#include "../server/app.h"\n'),
     ("rocksdb", "store/kv_machine.cc", '#include "rocksdb/db.h"\n'),
     ("rocksdb", "server/app.cc", "#include <rocksdb/options.h>\n"),
     ("grpc", "server/api/kv_service.cc", "#include <grpcpp/server.h>\n"),
@@ -61,7 +64,9 @@ PLANTED_IN_TREE = [
     ("layering", "mid/a.cc", '#include "low/own.h"'),
     ("build", "low/a.cc", ""),
     ("build", "mid/deep/a.cc", ""),
-    ("build", "mid/a_tests.cc", "TEST_F(A, B) {}"),
+    ("build", "mid/a_tests.cc", "  TEST_F(A, B) {}"),
+    ("build", "mid/BUILD.bazel", TREE["mid/BUILD.bazel"][:-1] + ', tags = ["manual"])'),
+    ("build", "mid/a_test.sh", ""),
     ("build", "mid/a.cc", 'bool wrong = base::Planted("a");'),
 ]
 
