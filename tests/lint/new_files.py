@@ -63,11 +63,13 @@ def go_vet(root: Path, paths: list[str]) -> str:
         output += complaint(done)
         output += "".join(f"{file}:1: go vet may leave out a file with a build constraint\n"
                           for file in files if re.search("(?m)^//go:build", file.read_text()))
+        # Go's cache may return a finding with the path that it had in another checkout.
+        endings = tuple(f"/{file.relative_to(module)}" for file in files)
         for report in re.findall(r"^\{$.*?^\}$", done.stdout, re.MULTILINE | re.DOTALL):
             for analyzers in json.loads(report).values():
                 for findings in analyzers.values():
                     output += "".join(f"{one['posn']}: {one['message']}\n" for one in findings
-                                      if module / one["posn"].rsplit(":", 2)[0] in files)
+                                      if one["posn"].rsplit(":", 2)[0].endswith(endings))
     return output
 
 
@@ -161,7 +163,7 @@ def main() -> int:
                                        for path in sorted(old) if not (root / path).exists())
     for name, output in outputs.items():
         print(f"{name}: {'failed' if output else 'passed'}\n{output}".strip())
-    return 1 if not outputs or any(outputs.values()) else 0
+    return 1 if len(outputs) == 1 or any(outputs.values()) else 0
 
 
 if __name__ == "__main__":

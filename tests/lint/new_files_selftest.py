@@ -82,6 +82,12 @@ class NewFilesTest(unittest.TestCase):
         (self.root / "hidden.go").write_text("//go:build never\n\npackage p\n")
         self.assertIn("build constraint", new_files.go_vet(self.root, ["hidden.go"]))
 
+    def test_go_vet_fails_also_in_a_second_checkout(self):
+        second = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        shutil.copytree(self.root, second, dirs_exist_ok=True)
+        for root in (self.root, second):
+            self.assertIn("fresh.go:5", new_files.go_vet(root, ["fresh.go"]))
+
     def test_go_vet_fails_if_an_old_file_does_not_compile(self):
         (self.root / "stale.go").write_text("package p\n\nvar _ = undefined\n")
         self.assertIn("exit code", new_files.go_vet(self.root, ["fresh.go"]))
