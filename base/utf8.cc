@@ -24,6 +24,9 @@ size_t SumOverCharacters(std::string_view text, Measure measure) {
 }  // namespace
 
 Character FirstCharacter(std::string_view text) {
+  // The audit log checks keys on the event loop, and most of their characters need no library call.
+  if (!text.empty() && static_cast<uint8_t>(text[0]) < 0x80)
+    return {static_cast<uint8_t>(text[0]), 1};
   utf8proc_int32_t code_point = 0;
   const utf8proc_ssize_t length =
       utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()),
