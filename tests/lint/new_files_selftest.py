@@ -12,6 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 import new_files
+import tidy
 
 CPP = "int*  Nothing() { return 0; }\n"
 GO = 'package p\n\nimport "fmt"\n\nfunc  init() { fmt.Printf("%d", "text") }\n'
@@ -77,6 +78,15 @@ class NewFilesTest(unittest.TestCase):
         (self.root / paths[1]).write_text(CPP)
         (self.root / paths[2]).write_text("int Good() { return 1; }\n")
         self.assertRegex(new_files.clang_tidy(self.root, paths), r"base/b\.cc:1:.*nullptr")
+
+    def test_clang_tidy_remembers_a_file_that_includes_a_generated_header(self):
+        (self.root / "proto").mkdir()
+        (self.root / "proto/a.proto").write_text('syntax = "proto3"; message A { int32 b = 1; }')
+        (self.root / "base/a.cc").write_text('#include "proto/a.pb.h"\n')
+        with mock.patch.object(tidy.Tidy, "findings", return_value="") as findings:
+            for _ in range(2):
+                tidy.check(self.root, ["base/a.cc"], self.root / "cache")
+        self.assertEqual(findings.call_count, 1)
 
     def test_go_vet_fails_for_a_file_that_it_might_leave_out(self):
         (self.root / "hidden.go").write_text("//go:build never\n\npackage p\n")

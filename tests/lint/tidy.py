@@ -96,5 +96,7 @@ def check(root: Path, paths: list[str], cache: Path) -> str:
     with tempfile.TemporaryDirectory() as generated, ThreadPoolExecutor(os.cpu_count()) as pool:
         generate_headers(root, generated)
         header_filter = r"^(\./)?(" + "|".join(map(re.escape, paths)) + ")$"
-        tidy = Tidy(root, [*FLAGS, "-w", "-isystem", generated], header_filter, cache)
+        # Generated headers use __FILE__, so the random directory would change each mark.
+        flags = [*FLAGS, "-w", "-isystem", generated, f"-fmacro-prefix-map={generated}=."]
+        tidy = Tidy(root, flags, header_filter, cache)
         return "".join(pool.map(tidy.check_batch, batches_of(units)))
