@@ -19,12 +19,18 @@ const credentials = SCHEME === 'https' ? {
 const auth = PASSWORD ? { username: 'app', password: PASSWORD } : undefined;
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
+// No circuit breaker: if its trial call has an expired token, the repeated call waits for the
+// trial, and so for ever.
+const faultHandling = { host: () => ({ execute: async (call) => call() }) };
+const connect = () => new Etcd3({ hosts, credentials, auth, dialTimeout: 3000, faultHandling });
+
 // Repeats a call until it succeeds, because members are killed. Only for calls that may run twice.
 async function insist(what, call) {
   for (const end = Date.now() + 20000; ;) {
     try {
       return await call();
     } catch (error) {
+      if (error instanceof assert.AssertionError) throw error;
       if (Date.now() > end) throw new Error(`${what}: ${error.message}`);
       await sleep(100);
     }
@@ -44,9 +50,24 @@ async function keyValue(client) {
 
 // Every change must be reported in order, although members are killed.
 async function watch(client) {
-  const watcher = await client.watch().prefix('npm/w/').create();
   const told = [];
-  watcher.on('put', (datum) => told.push(Number(datum.value.toString())));
+  let next = Number((await insist('get', () => client.get('npm/w/key').exec())).header.revision) + 1;
+  let failure;
+  const start = () => {
+    // It is not cancelled, because the client never ends a cancel whose member is killed.
+    const watcher = connect().watch().prefix('npm/w/').startRevision(next).watcher();
+    watcher.on('put', (datum) => {
+      told.push(Number(datum.value.toString()));
+      next = Number(datum.mod_revision) + 1;
+    });
+    // A client reconnects its watch with the old token. If that has expired, the client can never
+    // watch again.
+    watcher.on('error', (error) => {
+      if (/invalid auth token/.test(error.message)) start();
+      else failure = error;
+    });
+  };
+  start();
   const wrote = [];
   for (let i = 0; i < 100; i++) {
     // A repeated put may be applied twice, so its number may come twice.
@@ -57,13 +78,17 @@ async function watch(client) {
   for (const end = Date.now() + 20000; told[told.length - 1] !== 99 && Date.now() < end;) {
     await sleep(50);
   }
+  assert.ifError(failure);
   assert.deepStrictEqual([...new Set(told)], wrote, 'what the watcher was told');
   assert.ok(told.every((value, i) => i === 0 || value >= told[i - 1]), 'in order');
-  await watcher.cancel();
 }
 
 async function lease(client) {
-  const kept = client.lease(5);
+  const kept = await insist('grant', async () => {
+    const granted = client.lease(5);
+    await granted.grant();
+    return granted;
+  });
   await insist('put with a lease', () => kept.put('npm/lease').value('kept'));
   for (const end = Date.now() + 9000; Date.now() < end; await sleep(200)) {
     // The client gets a new token only after a call that is not a stream was refused.
@@ -102,14 +127,14 @@ async function lock(client) {
 }
 
 async function election(client) {
-  const race = client.election('npm/election', 5);
-  const first = race.campaign('first');
-  await new Promise((resolve, reject) => {
-    first.on('elected', resolve);
-    first.on('error', reject);
+  await insist('election', async () => {
+    // A new name, because an attempt that has failed may still lead.
+    const race = client.election(`npm/election/${Date.now()}`, 5);
+    const first = race.campaign('first');
+    await once(first, 'elected');
+    assert.strictEqual(await race.leader(), 'first');
+    await first.resign();
   });
-  assert.strictEqual(await insist('leader', () => race.leader()), 'first');
-  await first.resign();
 }
 
 // Tokens must last 5 seconds. The client logs in again, and its watch continues.
@@ -136,7 +161,7 @@ async function changedRights(client) {
 }
 
 async function main() {
-  const client = new Etcd3({ hosts, credentials, auth, dialTimeout: 3000 });
+  const client = connect();
   let steps = { keyValue, watch, lease, lock, election };
   if (process.env.CHANGE_RIGHTS) steps = { changedRights };
   if (process.env.EXPIRE_TOKEN) steps = { expiredToken };
@@ -147,6 +172,11 @@ async function main() {
   client.close();
 }
 
+// Node ends by itself if it waits for a promise that nothing can resolve any more.
+process.on('beforeExit', () => {
+  console.error('a step has not ended');
+  process.exit(1);
+});
 main().then(() => process.exit(0), (error) => {
   console.error(error);
   process.exit(1);
