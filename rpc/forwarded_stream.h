@@ -33,6 +33,7 @@ class ForwardedStream : public Stream {
   void WhenCancelled(std::function<void()> on_cancel) const override {
     stream_->WhenCancelled(std::move(on_cancel));
   }
+  std::shared_ptr<MemoryAccount> account() const override { return stream_->account(); }
   size_t Write(std::string message) override { return stream_->Write(std::move(message)); }
   void Finish(absl::Status status) override { stream_->Finish(std::move(status)); }
   void Abort(absl::Status status) override { stream_->Abort(std::move(status)); }

@@ -30,6 +30,7 @@
 namespace rpc {
 
 class Certificate;
+class MemoryAccount;
 
 // The properties of a call, without its messages.
 class Call {
@@ -49,9 +50,13 @@ class Call {
   // True if the client has cancelled the call, or if its deadline has passed. The client does not
   // receive an answer any more.
   virtual bool cancelled() const = 0;
-  // For unary calls that take long: calls `on_cancel` when the call is cancelled, or at once if it
-  // is cancelled already. `on_cancel` runs at most once, on any thread, and may end the call.
+  // For unary calls that take long: calls `on_cancel` when the call is cancelled or its deadline
+  // passes, or at once if it is cancelled already. `on_cancel` runs at most once, on any thread,
+  // and may end the call.
   virtual void WhenCancelled(std::function<void()> on_cancel) const {}
+  // The transport counts the request and the responses of a call. A service that keeps more for
+  // its client claims it on this account (client_memory.h). May be null.
+  virtual std::shared_ptr<MemoryAccount> account() const { return nullptr; }
 
   // The verified sender of a unary call, if the server has noted it here (server/auth/guard.h). The
   // sender of a stream is verified again for each message.
@@ -71,9 +76,10 @@ class Call {
 };
 
 // The bytes of an answer: one string, or several pieces that are sent in order. `held` is released
-// when the transport no longer needs the bytes. The transport cancels a call if its client does not
-// read the answer in time. An answer counts as read when all its bytes are in the
-// connection's output.
+// when the transport no longer needs the bytes. It stands for another memory limit, so such an
+// answer does not count towards client_memory.h. The transport cancels a call if its client does
+// not read the answer in time. An answer counts as read when all its bytes are in the connection's
+// output.
 class Answer {
  public:
   Answer() = default;
@@ -114,9 +120,9 @@ using UnaryHandler = std::function<void(const Call& call, std::string request, U
 // the call has ended; its functions then do nothing. Threads: any.
 class Stream : public Call {
  public:
-  // Queues one message and returns the number of bytes in the queue. The queue has no limit. So a
-  // service that may send faster than its client reads must have its own limit. When the queue
-  // reaches it, the service must wait for OnDrained.
+  // Queues one message and returns the number of bytes in the queue. If the queues use up the
+  // memory for clients, connections are closed. So a service that may send faster than its client
+  // reads must have its own limit. When the queue reaches it, the service must wait for OnDrained.
   virtual size_t Write(std::string message) = 0;
   // Ends the call after all queued messages are sent. Only the first Finish has an effect.
   virtual void Finish(absl::Status status) = 0;
@@ -174,6 +180,8 @@ class Registry {
   // Unimplemented, with the text of grpc-go for an unknown service or method.
   absl::Status UnknownMethod(std::string_view path) const;
 
+  // The paths of all methods, sorted.
+  std::vector<std::string> paths() const;
   // The names of all services ("package.Service"), sorted.
   std::vector<std::string> services() const;
 

@@ -35,8 +35,8 @@ struct HttpRequest {
   bool secure = false;
   // See Call::certificate.
   std::shared_ptr<const Certificate> certificate;
-  // The request has opened a WebSocket. Each message of the exchange is one message of the
-  // WebSocket.
+  // The request has opened a WebSocket. The client's messages are joined to a body. Each Write is
+  // one message.
   bool websocket = false;
 
   // The first field with this name.
@@ -57,6 +57,8 @@ class HttpExchange : public Stream {
   // A WebSocket is open when the handler returns, unless the handler has finished the exchange.
   // Then it is too late for a status and fields.
   virtual void Begin(int status, HttpFields fields, std::optional<size_t> length) = 0;
+  // Like Answer::held, for what is written next. Keeps `held` until all of that has been sent.
+  virtual void Hold(std::shared_ptr<const void> held) = 0;
 };
 
 // Called once for each request, before its body comes.

@@ -81,6 +81,12 @@ absl::Status Registry::UnknownMethod(std::string_view path) const {
   return absl::UnimplementedError(absl::StrCat("unknown service ", service));
 }
 
+std::vector<std::string> Registry::paths() const {
+  std::vector<std::string> all;
+  for (const auto& [path, method] : methods_) all.push_back(path);
+  return all;
+}
+
 std::vector<std::string> Registry::services() const {
   std::vector<std::string> names;
   for (const auto& [path, method] : methods_) {

@@ -53,7 +53,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       calls_(&member_, std::move(tokens), std::move(audit_log)),
       services_(&member_, &calls_),
       probes_(HealthOf(&member_.replica, &member_.state, &member_.clock)),
-      gateway_(GatewayOptionsOf(config, &member_.state), &calls_.registry, &member_.clock),
+      gateway_(GatewayOptionsOf(config, &member_.state, &calls_.long_work), &calls_.registry,
+               &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
               config.enable_grpc_gateway ? &gateway_ : nullptr),
       announcer_(&member_, &calls_, &services_, std::move(signals.ready)) {

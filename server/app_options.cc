@@ -66,12 +66,16 @@ PeerIdentity IdentityOf(const Storage& storage) {
           storage.identity().data_dir_uuid(), storage.peer_urls, storage.began_cluster};
 }
 
-GatewayOptions GatewayOptionsOf(const Config& config, const State* state) {
+GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work) {
   return {.request_bytes_max = config.max_request_bytes + kRequestOverheadBytes,
-          .incomplete_bytes_max = config.rpc_memory_bytes,
-          .names_are_users = [state, certificates = config.client_tls.client_cert_auth] {
-            return certificates && state->auth_enabled();
-          }};
+          .names_are_users =
+              [state, certificates = config.client_tls.client_cert_auth] {
+                return certificates && state->auth_enabled();
+              },
+          .run_long =
+              [long_work](const std::string& connection, std::function<void()> job) {
+                long_work->Post(connection, std::move(job));
+              }};
 }
 
 int BcryptCostOf(const Config& config) {

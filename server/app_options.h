@@ -15,6 +15,7 @@
 #include "server/disk/storage.h"
 #include "server/http/gateway.h"
 #include "server/log/logger.h"
+#include "server/long_work.h"
 #include "server/members/peer_transport.h"
 #include "server/replica/gate.h"
 #include "store/watch/watch_hub.h"
@@ -30,7 +31,7 @@ store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& st
 SpaceWatch WatchedSpace(const Config& config, const Storage& storage);
 PeerIdentity IdentityOf(const Storage& storage);
 // `state` must outlive the gateway.
-GatewayOptions GatewayOptionsOf(const Config& config, const State* state);
+GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work);
 // As in etcd, 10 replaces a cost that bcrypt does not allow.
 int BcryptCostOf(const Config& config);
 // Null if there is none. Errors: InvalidArgument if the file cannot be opened.

@@ -7,6 +7,7 @@
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
 #include "server/auth/guard.h"
+#include "server/decoded_memory.h"
 
 namespace server {
 
@@ -39,6 +40,8 @@ void ClientCalls::Seal() {
   request_limits.Guard(&registry);
   GuardMethods(&gate, &authenticator, &member_->state, &registry);
   if (audit_log_ != nullptr) audit_.Follow(&registry);
+  ClaimDecodedRequests(&registry);
+  long_work.TakeLargeRequests(&registry);
   member_->metrics.calls().Measure(&registry);
 }
 
@@ -56,6 +59,7 @@ void ClientCalls::BeginStop() {
 }
 
 void ClientCalls::FinishStop() {
+  long_work.Stop();
   checker_.Stop();
   checker_.Join();
   password_thread_.Stop();

@@ -23,6 +23,7 @@
 #include "server/limits/request_limits.h"
 #include "server/local_member.h"
 #include "server/log/logger.h"
+#include "server/long_work.h"
 #include "server/replica/gate.h"
 #include "server/replica/space_gate.h"
 
@@ -56,6 +57,7 @@ class ClientCalls {
   SpaceGate space_gate;
   AnswerMemory answer_memory;
   RequestLimits request_limits;
+  LongWork long_work;
 
  private:
   LocalMember* const member_;

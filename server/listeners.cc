@@ -9,7 +9,10 @@
 #include <vector>
 
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/app_options.h"
+#include "server/decoded_memory.h"
+#include "server/http/api_paths.h"
 
 namespace server {
 namespace {
@@ -50,7 +53,7 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
       AddressesOf(config.listen_peer_urls, tls.for_peers, router.HandlerOf(Port::kPeer));
   options.receive_bytes_max = kPeerMessageBytesMax;
   options.concurrent_streams_max = kPeerStreamsMax;
-  options.request_bytes_max = config.rpc_memory_bytes;
+  options.memory_bytes_max = config.rpc_memory_bytes;
   // Members ping each other on silent connections, to notice when the network is interrupted.
   options.ping_interval_min = std::chrono::milliseconds(100);
   options.pings_without_calls = true;
@@ -58,6 +61,7 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
   options.descriptors_percent = 75;
   options.keepalive_time = std::chrono::seconds(2);
   options.keepalive_timeout = std::chrono::seconds(3);
+  options.unacknowledged_max = options.keepalive_timeout;
   return options;
 }
 
@@ -68,14 +72,32 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
   options.descriptors_percent = 60;
   options.addresses = ClientAddresses(config, tls, router);
   options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;
+  options.http_body_bytes_max = kJsonGrowthMax * options.receive_bytes_max;
   options.concurrent_streams_max =
       static_cast<uint32_t>(std::min<uint64_t>(config.max_concurrent_streams, kClientStreamsMax));
   options.ping_interval_min = config.grpc_keepalive_min_time;
   options.keepalive_time = config.grpc_keepalive_interval;
   options.keepalive_timeout = config.grpc_keepalive_timeout;
-  options.request_bytes_max = config.rpc_memory_bytes;
+  options.memory_bytes_max = config.rpc_memory_bytes;
   options.unread_max = config.unread_timeout;
   return options;
+}
+
+void LogRoutes(const char* name, Port port, const Router& router) {
+  for (const std::string& path : router.PathsOf(port)) {
+    VLOG(1) << "serves route port=" << name << " path=" << path;
+    for (const ApiMethod& method : ApiMethods()) {
+      if (!method.http_path.starts_with(path)) continue;
+      VLOG(1) << "serves route port=" << name << " path=" << method.http_path
+              << " method=" << method.rpc_path;
+    }
+  }
+}
+
+void LogMethods(const char* name, const rpc::Registry& registry) {
+  for (const std::string& path : registry.paths()) {
+    VLOG(1) << "serves method port=" << name << " path=" << path;
+  }
 }
 
 }  // namespace
@@ -83,12 +105,18 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
 absl::Status Listeners::Open(LocalMember* member, const rpc::Registry* client_methods,
                              const Router& router) {
   const Config& config = member->config;
+  ClaimDecodedRequests(&member->peer_registry);
   ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
                                    PeerOptions(config, member->tls, router, &member->dialer.loop()),
                                    &member->peer_registry, &member->clock));
   ASSIGN_OR_RETURN(for_clients_, rpc::Server::Start(ClientOptions(config, member->tls, router),
                                                     client_methods, &member->clock));
   open_ = true;
+  LogMethods("client", *client_methods);
+  LogMethods("peer", member->peer_registry);
+  LogRoutes("client", Port::kClient, router);
+  LogRoutes("peer", Port::kPeer, router);
+  if (!config.listen_metrics_urls.empty()) LogRoutes("metrics", Port::kMetrics, router);
   return absl::OkStatus();
 }
 

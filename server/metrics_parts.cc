@@ -22,7 +22,7 @@ ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls
                     {"watches", member->watch_hub.usage().unread_bytes,
                      member->config.watch_memory_bytes}};
                 if (listeners->for_clients() != nullptr) {
-                  memories.push_back({"requests", listeners->for_clients()->usage().request_bytes,
+                  memories.push_back({"requests", listeners->for_clients()->usage().memory_bytes,
                                       member->config.rpc_memory_bytes});
                 }
                 return memories;

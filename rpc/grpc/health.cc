@@ -26,6 +26,28 @@ std::string Encoded(std::optional<bool> serving) {
 
 }  // namespace
 
+class HealthService::Watcher final : public StreamHandler {
+ public:
+  Watcher(HealthService* service, std::shared_ptr<Stream> stream)
+      : service_(*service), stream_(std::move(stream)) {}
+
+  void OnMessage(std::string request) override {
+    if (!std::exchange(started_, true)) service_.Watch(stream_, std::move(request));
+  }
+  void OnHalfClose() override {
+    if (!started_) stream_->Finish(absl::InternalError("the call has no request"));
+  }
+  void OnDone() override {
+    std::lock_guard lock(service_.mutex_);
+    service_.watchers_.erase(stream_);
+  }
+
+ private:
+  HealthService& service_;
+  const std::shared_ptr<Stream> stream_;
+  bool started_ = false;
+};
+
 HealthService::HealthService() { serving_[""] = false; }
 
 void HealthService::Register(Registry* registry) {
@@ -33,10 +55,9 @@ void HealthService::Register(Registry* registry) {
                      [this](const Call&, std::string request, const UnaryDone& done) {
                        Check(std::move(request), done);
                      });
-  registry->AddServerStream("/grpc.health.v1.Health/Watch",
-                            [this](std::shared_ptr<Stream> stream, std::string request) {
-                              Watch(std::move(stream), std::move(request));
-                            });
+  registry->AddStream("/grpc.health.v1.Health/Watch", [this](std::shared_ptr<Stream> stream) {
+    return std::make_unique<Watcher>(this, std::move(stream));
+  });
 }
 
 void HealthService::Check(std::string request, const UnaryDone& done) {
@@ -60,10 +81,8 @@ void HealthService::Watch(std::shared_ptr<Stream> stream, std::string request) {
   std::optional<bool> serving;
   const auto found = serving_.find(decoded->service());
   if (found != serving_.end()) serving = found->second;
-  // Cancelled watchers are removed here too, because the state may never change again.
-  std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.stream->cancelled(); });
   stream->Write(Encoded(serving));
-  watchers_.push_back({std::move(stream), decoded->service()});
+  watchers_.emplace(std::move(stream), decoded->service());
 }
 
 void HealthService::SetServing(const std::string& service, bool serving) {
@@ -71,17 +90,16 @@ void HealthService::SetServing(const std::string& service, bool serving) {
   const auto [entry, added] = serving_.emplace(service, serving);
   if (!added && entry->second == serving) return;
   entry->second = serving;
-  std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.stream->cancelled(); });
-  for (const Watcher& watcher : watchers_) {
-    if (watcher.service == service) watcher.stream->Write(Encoded(serving));
+  for (const auto& [stream, watched] : watchers_) {
+    if (watched == service) stream->Write(Encoded(serving));
   }
 }
 
 void HealthService::Stop() {
   std::lock_guard lock(mutex_);
   stopped_ = true;
-  for (const Watcher& watcher : watchers_) {
-    watcher.stream->Finish(absl::UnavailableError("the server stops"));
+  for (const auto& [stream, watched] : watchers_) {
+    stream->Finish(absl::UnavailableError("the server stops"));
   }
   watchers_.clear();
 }

@@ -12,7 +12,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <vector>
 
 #include "rpc/handler.h"
 
@@ -33,17 +32,15 @@ class HealthService {
   void Stop();
 
  private:
-  struct Watcher {
-    std::shared_ptr<Stream> stream;
-    std::string service;
-  };
+  class Watcher;
 
   void Check(std::string request, const UnaryDone& done);
   void Watch(std::shared_ptr<Stream> stream, std::string request);
 
   std::mutex mutex_;
   std::map<std::string, bool> serving_;
-  std::vector<Watcher> watchers_;
+  // The streams of Watch, each with the service that it watches.
+  std::map<std::shared_ptr<Stream>, std::string> watchers_;
   bool stopped_ = false;
 };
 

@@ -18,12 +18,16 @@ void MessageQueue::Add(Answer message) {
   added.held = message.held();
   added.pieces = message.TakePieces();
   bytes_ += added.bytes;
+  added.memory_bytes = sizeof(Message) + added.pieces.size() * sizeof(std::string) +
+                       (added.held == nullptr ? added.bytes : 0);
+  memory_bytes_ += added.memory_bytes;
 }
 
 void MessageQueue::Clear() {
   std::string promised;
   if (promised_ > 0) Take(&promised);
   messages_.clear();
+  memory_bytes_ = 0;
   bytes_ = promised_ = promised.size();
   if (promised.empty()) return;
   messages_.emplace_back().prefix = std::move(promised);
@@ -63,13 +67,15 @@ size_t MessageQueue::Advance(size_t bytes) {
     message.offset = 0;
     if (message.prefix_sent) {
       // Each piece is freed as soon as it is sent, not when the whole message is sent.
-      message.pieces[message.piece] = std::string();
+      // Assigning an empty string would keep the buffer.
+      std::string().swap(message.pieces[message.piece]);
       ++message.piece;
     }
     message.prefix_sent = true;
     if (message.piece == message.pieces.size()) break;
   }
   const size_t completed = message.bytes;
+  memory_bytes_ -= message.memory_bytes;
   messages_.pop_front();
   return completed;
 }

@@ -25,6 +25,8 @@ class MessageQueue {
 
   // The bytes that wait, with their prefixes.
   size_t bytes() const { return bytes_; }
+  // The memory of the messages, without the bytes of those that have `held`.
+  size_t memory_bytes() const { return memory_bytes_; }
   // The size, with its prefix, of the message that is being sent or is the next one. 0 if there is
   // none.
   size_t front_bytes() const { return messages_.empty() ? 0 : messages_.front().bytes; }
@@ -42,6 +44,7 @@ class MessageQueue {
     std::vector<std::string> pieces;
     std::shared_ptr<const void> held;
     size_t bytes = 0;
+    size_t memory_bytes = 0;
     // The place of the next byte. The prefix comes before piece 0.
     bool prefix_sent = false;
     size_t piece = 0;
@@ -56,6 +59,7 @@ class MessageQueue {
   // A list, because most streams have one message, and an empty std::deque allocates memory.
   std::list<Message> messages_;
   size_t bytes_ = 0;
+  size_t memory_bytes_ = 0;
   size_t promised_ = 0;
 };
 

@@ -73,6 +73,7 @@ absl::Status MessageReader::Add(std::string_view piece,
   while (!piece.empty()) {
     const size_t wanted = in_message_ ? length_ : kMessagePrefixBytes;
     const size_t taken = std::min(wanted - pending_.size(), piece.size());
+    Reserve(taken);
     pending_.append(piece.data(), taken);
     piece.remove_prefix(taken);
     if (pending_.size() < wanted) return absl::OkStatus();
@@ -80,6 +81,16 @@ absl::Status MessageReader::Add(std::string_view piece,
     if (in_message_ && pending_.size() == length_) RETURN_IF_ERROR(Finish(take));
   }
   return absl::OkStatus();
+}
+
+void MessageReader::Reserve(size_t more) {
+  const size_t needed = pending_.size() + more;
+  if (needed <= pending_.capacity()) return;
+  // A new string, because reserve always doubles an old one.
+  std::string larger;
+  larger.reserve(std::min(length_, 2 * needed));
+  larger += pending_;
+  pending_.swap(larger);
 }
 
 absl::Status MessageReader::Begin() {

@@ -44,8 +44,13 @@ class MessageReader {
   size_t expected_bytes() const { return in_message_ ? length_ : 0; }
   // How many bytes of an incomplete message have come.
   size_t pending_bytes() const { return pending_.size(); }
+  size_t memory_bytes() const { return pending_.capacity(); }
+  // Frees an incomplete message. The reader must not get more pieces.
+  void Drop() { std::string().swap(pending_); }
 
  private:
+  // Makes room for `more` bytes, but not for more than the message has.
+  void Reserve(size_t more);
   // Reads the prefix, of which all bytes are in pending_.
   absl::Status Begin();
   absl::Status Finish(const std::function<void(std::string)>& take);

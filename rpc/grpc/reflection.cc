@@ -2,11 +2,13 @@
 
 #include "rpc/grpc/reflection.h"
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/descriptor.pb.h"
 #include "proto/grpc/reflection.pb.h"
@@ -24,13 +26,27 @@ using grpc::reflection::v1alpha::ServerReflectionRequest;
 using grpc::reflection::v1alpha::ServerReflectionResponse;
 
 constexpr char kMethod[] = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
+// A request of 20 bytes can have a response of 50 KB.
+constexpr size_t kUnreadBytesMax = 4 << 20;
+// Protobuf looks up each prefix of a name that ends at a dot, which takes quadratic time.
+constexpr size_t kRequestBytesMax = 1024;
+
+// Each file is encoded only once, because that takes far longer than a copy.
+const std::string& Encoded(const FileDescriptor* file) {
+  thread_local std::map<const FileDescriptor*, std::string> known;
+  std::string& bytes = known[file];
+  if (bytes.empty()) {
+    google::protobuf::FileDescriptorProto encoded;
+    file->CopyTo(&encoded);
+    bytes = encoded.SerializeAsString();
+  }
+  return bytes;
+}
 
 void AddWithImports(const FileDescriptor* file, std::set<const FileDescriptor*>* added,
                     FileDescriptorResponse* response) {
   if (!added->insert(file).second) return;
-  google::protobuf::FileDescriptorProto encoded;
-  file->CopyTo(&encoded);
-  response->add_file_descriptor_proto(encoded.SerializeAsString());
+  response->add_file_descriptor_proto(Encoded(file));
   for (int i = 0; i < file->dependency_count(); ++i) {
     AddWithImports(file->dependency(i), added, response);
   }
@@ -83,15 +99,26 @@ ServerReflectionResponse Answer(const Registry& registry, const ServerReflection
 class ReflectionStream final : public StreamHandler {
  public:
   ReflectionStream(const Registry* registry, std::shared_ptr<Stream> stream)
-      : registry_(registry), stream_(std::move(stream)) {}
+      : registry_(registry), stream_(std::move(stream)) {
+    stream_->EndIfUnread();
+  }
 
   void OnMessage(std::string message) override {
+    if (message.size() > kRequestBytesMax) {
+      return stream_->Finish(absl::ResourceExhaustedError(
+          absl::StrCat("grpc: received message larger than max (", message.size(), " vs. ",
+                       kRequestBytesMax, ")")));
+    }
     const auto request = Decode<ServerReflectionRequest>(message);
     if (!request.ok()) return stream_->Finish(request.status());
-    stream_->Write(Answer(*registry_, *request).SerializeAsString());
+    if (stream_->Write(Answer(*registry_, *request).SerializeAsString()) <= kUnreadBytesMax) return;
+    stream_->Abort(absl::ResourceExhaustedError(
+        absl::StrCat("datum: more than ", kUnreadBytesMax, " bytes of responses are unread")));
   }
 
   void OnHalfClose() override { stream_->Finish(absl::OkStatus()); }
+  // A client that has read everything gets its whole time again.
+  void OnDrained() override { stream_->EndIfUnread(); }
 
  private:
   const Registry* registry_;

@@ -28,6 +28,9 @@ std::string Shown(std::string_view text) {
 }  // namespace
 
 void RequestHeaders::Add(std::string_view name, std::string_view value, base::TimePoint now) {
+  constexpr size_t kFieldOverheadBytes = 32;
+  bytes_ += name.size() + value.size() + kFieldOverheadBytes;
+  if (too_large()) return;
   if (name == ":method") {
     http_method_ = Keep(value);
   } else if (name == ":path") {
@@ -54,6 +57,7 @@ RequestHeaders::Part RequestHeaders::Keep(std::string_view text) {
 }
 
 void RequestHeaders::AddTimeout(std::string_view value, base::TimePoint now) {
+  timeout_ = Keep(value);
   const std::optional<base::Duration> timeout = ParseGrpcTimeout(value);
   if (timeout) {
     deadline_ = now + *timeout;
@@ -93,7 +97,13 @@ HttpRequest RequestHeaders::ToHttpRequest() const {
   const size_t question = path.find('?');
   if (question != std::string_view::npos) request.query = path.substr(question + 1);
   request.path = path.substr(0, question);
-  for (const auto& [name, value] : metadata_) request.fields.emplace_back(At(name), At(value));
+  for (const auto& [name, value] : metadata_) {
+    // Handlers of plain HTTP get binary metadata encoded, as over HTTP/1.1.
+    std::string text(At(value));
+    if (At(name).ends_with("-bin")) text = absl::Base64Escape(text);
+    request.fields.emplace_back(At(name), std::move(text));
+  }
+  if (timeout_.size > 0) request.fields.emplace_back("grpc-timeout", At(timeout_));
   if (authority_.size > 0) request.fields.emplace_back("host", At(authority_));
   if (content_type_.size > 0) request.fields.emplace_back("content-type", At(content_type_));
   return request;
@@ -101,6 +111,10 @@ HttpRequest RequestHeaders::ToHttpRequest() const {
 
 // The checks have the same order as in grpc-go.
 std::optional<RequestHeaders::Refusal> RequestHeaders::Check(base::TimePoint now) const {
+  if (too_large()) {
+    return Refusal{"431", absl::ResourceExhaustedError(absl::StrCat(
+                              "datum: the header fields are larger than ", kBytesMax, " bytes"))};
+  }
   if (!is_grpc()) {
     return Refusal{"415",
                    absl::InvalidArgumentError(absl::StrCat("invalid gRPC request content-type \"",

@@ -24,6 +24,9 @@ namespace rpc {
 
 class RequestHeaders {
  public:
+  // The limit on all names and values, plus 32 bytes for each field, as in HTTP/2's settings.
+  static constexpr size_t kBytesMax = 64 << 10;
+
   // Why a request is refused.
   struct Refusal {
     std::string_view http_status;
@@ -35,6 +38,8 @@ class RequestHeaders {
   // Call it after all headers. Empty if the request is valid.
   std::optional<Refusal> Check(base::TimePoint now) const;
 
+  bool too_large() const { return bytes_ > kBytesMax; }
+  size_t memory_bytes() const { return text_.capacity() + metadata_.size() * 2 * sizeof(Part); }
   // The content type is one of gRPC.
   bool is_grpc() const;
   // For requests that are not of gRPC. Leaves out some fields that no handler needs, such as
@@ -72,6 +77,8 @@ class RequestHeaders {
   Part authority_;
   Part content_type_;
   Part encoding_;
+  Part timeout_;
+  size_t bytes_ = 0;
   base::TimePoint deadline_ = base::kForever;
   absl::InlinedVector<std::pair<Part, Part>, 4> metadata_;
   // The first malformed header.

@@ -11,9 +11,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
+#include "rpc/http/byte_queue.h"
 #include "rpc/http/http1_parser.h"
 #include "rpc/http/http_exchange.h"
 #include "rpc/http/websocket.h"
+#include "rpc/http_status.h"
 
 namespace rpc {
 namespace {
@@ -22,46 +24,13 @@ namespace {
 // they wait in the kernel.
 constexpr size_t kWaitingBytesMax = 64 << 10;
 constexpr base::Duration kEndingMax = std::chrono::seconds(1);
+// After a client has closed its sending side, its response may take this long. A stream ends
+// sooner, because it holds resources, and most such clients have gone.
+constexpr base::Duration kHalfClosedMax = std::chrono::seconds(10);
+constexpr base::Duration kHalfClosedStreamMax = std::chrono::milliseconds(200);
 
-std::string_view ReasonOf(int status) {
-  switch (status) {
-    case 101:
-      return "Switching Protocols";
-    case 200:
-      return "OK";
-    case 307:
-      return "Temporary Redirect";
-    case 400:
-      return "Bad Request";
-    case 401:
-      return "Unauthorized";
-    case 403:
-      return "Forbidden";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 409:
-      return "Conflict";
-    case 413:
-      return "Request Entity Too Large";
-    case 421:
-      return "Misdirected Request";
-    case 429:
-      return "Too Many Requests";
-    case 431:
-      return "Request Header Fields Too Large";
-    case 500:
-      return "Internal Server Error";
-    case 501:
-      return "Not Implemented";
-    case 503:
-      return "Service Unavailable";
-    case 504:
-      return "Gateway Timeout";
-    default:
-      return "Status";
-  }
+std::string StatusLine(int status) {
+  return absl::StrCat("HTTP/1.1 ", status, " ", std::string(HttpReason(status)), "\r\n");
 }
 
 bool Has(const HttpRequest& request, std::string_view name, std::string_view word) {
@@ -83,7 +52,8 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
         ended_(std::move(ended)),
         input_(std::move(first_bytes)),
         input_timer_(loop, [this] { End(); }),
-        output_timer_(loop, [this] { End(); }) {
+        output_timer_(loop, [this] { End(); }),
+        memory_(options.account) {
     loop_.Watch(socket_->descriptor(), events_, this);
     input_timer_.Set(loop_.now() + options_.request_timeout);
     // The caller does not have this object yet, so the connection must not end here.
@@ -105,6 +75,9 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
     ended_(this);
   }
 
+  const std::string& peer() const override { return peer_; }
+  const std::shared_ptr<MemoryAccount>& account() const override { return options_.account; }
+
  private:
   enum class State { kOpen, kEnding, kEnded };
 
@@ -114,32 +87,61 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
     if ((events & ~EPOLLOUT) == 0) return;
     std::array<char, Socket::kReadBytesMin> buffer;
     const Socket::Result result = socket_->Read(buffer.data(), buffer.size());
-    if (result.outcome == Socket::Outcome::kClosed) return End();
     if (state_ == State::kOpen) input_.append(buffer.data(), result.bytes);
     loop_.AtTurnEnd(this);
+    if (result.outcome == Socket::Outcome::kClosed) OnInputEnd(events);
+  }
+
+  // A client such as nc closes its sending side and still reads. It looks like a client that has
+  // gone. So, as in Go, its request is cancelled, but gets the handler's response.
+  void OnInputEnd(uint32_t events) {
+    const bool failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
+    const bool awaits = exchange_ != nullptr ? request_read_ : !input_.empty() || out_.bytes() > 0;
+    if (failed || half_closed_ || state_ != State::kOpen || upgrade_ || !awaits) return End();
+    half_closed_ = true;
+    if (exchange_ != nullptr) CancelExchange();
+  }
+
+  void CancelExchange() {
+    if (response_ended_) return;
+    exchange_->Cancel();
+    input_timer_.Set(loop_.now() + (streams_ ? kHalfClosedStreamMax : kHalfClosedMax));
   }
 
   void OnTurnEnd() override {
     if (state_ == State::kOpen) Process();
+    if (state_ == State::kOpen) CountInput();
     if (state_ != State::kEnded) Write();
+  }
+
+  void CountInput() {
+    // An idle connection has no buffer.
+    if (input_.empty()) std::string().swap(input_);
+    const absl::Status claimed = memory_.TrySet(input_.empty() ? 0 : input_.capacity());
+    if (!claimed.ok()) Refuse({429, absl::StrCat(claimed.message(), "\n")});
   }
 
   // Reads requests until one is in progress or more bytes are needed.
   void Process() {
     while (state_ == State::kOpen && !input_.empty() && !last_response_) {
-      if (websocket_ != nullptr) {
-        const std::string input = std::exchange(input_, std::string());
-        if (!websocket_->Receive(input, &out_)) last_response_ = true;
-        return;
-      }
+      if (websocket_ != nullptr) return ProcessFrames();
       if (request_read_) return;
       if (parser_ == nullptr) NewParser();
-      int error_status = 0;
-      const size_t used = parser_->Put(input_, &error_status);
+      Http1Parser::Refusal refusal;
+      const size_t used = parser_->Put(input_, &refusal);
       input_.erase(0, used);
-      if (error_status != 0) return Refuse(error_status);
+      if (refusal.status != 0) return Refuse(refusal);
       if (used == 0) return;
     }
+  }
+
+  void ProcessFrames() {
+    std::string content;
+    std::string answers;
+    if (!websocket_->Receive(input_, &content, &answers)) last_response_ = true;
+    input_.clear();
+    out_.Add(std::move(answers));
+    if (exchange_ != nullptr && !content.empty()) exchange_->OnBody(std::move(content));
   }
 
   void NewParser() {
@@ -154,6 +156,7 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
                                  request_read_ = true;
                                  input_timer_.Clear();
                                  if (exchange_ != nullptr && !upgrade_) exchange_->OnBodyEnd();
+                                 if (exchange_ != nullptr && half_closed_) CancelExchange();
                                }});
   }
 
@@ -163,7 +166,7 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
     has_body_ = head.request.method != "HEAD";
     head.request.secure = socket_->secure();
     head.request.certificate = socket_->certificate();
-    if (Has(head.request, "expect", "100-continue")) out_ += "HTTP/1.1 100 Continue\r\n\r\n";
+    if (Has(head.request, "expect", "100-continue")) out_.Add("HTTP/1.1 100 Continue\r\n\r\n");
     const std::optional<std::string_view> key = head.request.Find("sec-websocket-key");
     upgrade_ = key && Has(head.request, "upgrade", "websocket");
     head.request.websocket = upgrade_;
@@ -177,28 +180,29 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
                                       offered->substr(0, offered->find(',')));
       }
     }
-    exchange_ = ServedExchange::Start(&loop_, std::move(head.request), peer_, this, handler_);
+    exchange_ = ServedExchange::Start(&loop_, std::move(head.request), peer_, options_.account,
+                                      this, handler_);
     // The client sends its first message after this.
     if (upgrade_ && !exchange_->Ends()) OpenWebSocket();
   }
 
   void OpenWebSocket() {
     head_sent_ = true;
-    out_ += "HTTP/1.1 101 Switching Protocols\r\n";
+    out_.Add(StatusLine(101));
     AppendFields(accepted_fields_);
-    websocket_ = std::make_unique<WebSocket>(options_.body_bytes_max, [this](std::string text) {
-      if (exchange_ != nullptr) exchange_->OnBody(std::move(text));
-    });
+    websocket_ = std::make_unique<WebSocket>(options_.body_bytes_max);
     loop_.AtTurnEnd(this);
   }
 
-  void Refuse(int status) {
+  void Refuse(const Http1Parser::Refusal& refusal) {
     last_response_ = true;
+    std::string().swap(input_);
     CloseExchange();
-    if (head_sent_ || status == Http1Parser::kNotHttp) return;
-    absl::StrAppend(&out_, "HTTP/1.1 ", status, " ", std::string(ReasonOf(status)),
-                    "\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n"
-                    "Content-Length: 0\r\n\r\n");
+    if (std::exchange(head_sent_, true) || refusal.status == Http1Parser::kNotHttp) return;
+    out_.Add(absl::StrCat(StatusLine(refusal.status),
+                          "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n"
+                          "Content-Length: ",
+                          refusal.text.size(), "\r\n\r\n", refusal.text));
   }
 
   // The functions of ServedExchange::Output.
@@ -208,42 +212,51 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
     head_sent_ = true;
     if (upgrade_ || draining_ || (!length && !chunks_allowed_)) keep_alive_ = false;
     chunked_ = !length && chunks_allowed_ && has_body_;
-    absl::StrAppend(&out_, "HTTP/1.1 ", status, " ", std::string(ReasonOf(status)), "\r\n");
-    if (length) absl::StrAppend(&out_, "Content-Length: ", *length, "\r\n");
-    if (chunked_) out_ += "Transfer-Encoding: chunked\r\n";
-    if (!keep_alive_) out_ += "Connection: close\r\n";
+    if (half_closed_ && !length) input_timer_.Set(loop_.now() + kHalfClosedStreamMax);
+    streams_ = !length;
+    out_.Add(StatusLine(status));
+    if (length) out_.Add(absl::StrCat("Content-Length: ", *length, "\r\n"));
+    if (chunked_) out_.Add("Transfer-Encoding: chunked\r\n");
+    if (!keep_alive_) out_.Add("Connection: close\r\n");
     AppendFields(fields);
     loop_.AtTurnEnd(this);
   }
 
   void AppendFields(const HttpFields& fields) {
-    for (const auto& [name, value] : fields) absl::StrAppend(&out_, name, ": ", value, "\r\n");
-    out_ += "\r\n";
+    for (const auto& [name, value] : fields) out_.Add(absl::StrCat(name, ": ", value, "\r\n"));
+    out_.Add("\r\n");
   }
 
   void SendBody(std::string piece) override {
     body_bytes_ += piece.size();
     if (!has_body_) return loop_.AtTurnEnd(this);
     if (websocket_ != nullptr) {
-      websocket_->Send(piece, &out_);
-    } else if (chunked_) {
-      // An empty chunk would end the body.
-      if (!piece.empty()) absl::StrAppend(&out_, absl::Hex(piece.size()), "\r\n", piece, "\r\n");
-    } else {
-      out_ += piece;
+      std::string frame;
+      websocket_->Send(piece, &frame);
+      out_.Add(std::move(frame));
+    } else if (!chunked_) {
+      out_.Add(std::move(piece));
+    } else if (!piece.empty()) {  // An empty chunk would end the body.
+      out_.Add(absl::StrCat(absl::Hex(piece.size()), "\r\n"));
+      out_.Add(std::move(piece));
+      out_.Add("\r\n");
     }
     loop_.AtTurnEnd(this);
   }
 
   void EndResponse(bool complete) override {
     if (websocket_ != nullptr) {
-      websocket_->Close(&out_);
+      std::string frame;
+      websocket_->Close(&frame);
+      out_.Add(std::move(frame));
       last_response_ = true;
     } else if (!complete) {
       last_response_ = true;
     } else if (chunked_) {
-      out_ += "0\r\n\r\n";
+      out_.Add("0\r\n\r\n");
     }
+    // Only the time for reading is limited now.
+    if (half_closed_) input_timer_.Clear();
     // If the handler has not read the whole request, the rest of it would be taken for the next
     // request.
     if (!keep_alive_ || !request_read_) last_response_ = true;
@@ -252,36 +265,29 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   }
 
   void Write() {
-    if (!out_.empty()) {
-      const Socket::Result result = socket_->Write(std::string_view(out_).substr(written_));
+    while (out_.bytes() > 0) {
+      const std::string_view next = out_.front();
+      const Socket::Result result = socket_->Write(next);
       if (result.outcome == Socket::Outcome::kClosed) return End();
-      written_ += result.bytes;
-      if (written_ < out_.size()) {
-        if (result.bytes > 0 || !output_timer_.set()) {
-          output_timer_.Set(loop_.now() + options_.unread_max);
-        }
-        // If a client is always a little behind, the part that was already sent is removed from
-        // memory.
-        if (2 * written_ >= out_.size()) out_.erase(0, std::exchange(written_, 0));
-        return ListenFor(EPOLLOUT);
-      }
-      // An idle connection has no buffer.
-      out_ = std::string();
-      written_ = 0;
-      output_timer_.Clear();
+      if (result.bytes > 0) output_timer_.Clear();
+      out_.Remove(result.bytes);
+      if (result.bytes == next.size()) continue;
+      if (!output_timer_.set()) output_timer_.Set(loop_.now() + options_.unread_max);
+      return ListenFor(EPOLLOUT);
     }
     if (state_ != State::kOpen) return;
     if (exchange_ != nullptr && body_bytes_ > 0) exchange_->OnSent(std::exchange(body_bytes_, 0));
     if (response_ended_) FinishRequest();
     if (last_response_ || (draining_ && exchange_ == nullptr)) return WaitForEnd();
-    const bool reads = !request_read_ || input_.size() < kWaitingBytesMax;
+    // A half-closed connection is always readable. It ends there if no request is in progress.
+    const bool reads = !request_read_ || (!half_closed_ && input_.size() < kWaitingBytesMax);
     ListenFor(reads ? uint32_t{EPOLLIN} : 0);
   }
 
   // The response has been sent.
   void FinishRequest() {
     CloseExchange();
-    response_ended_ = request_read_ = upgrade_ = chunked_ = head_sent_ = false;
+    response_ended_ = request_read_ = upgrade_ = chunked_ = streams_ = head_sent_ = false;
     parser_.reset();
     input_timer_.Set(loop_.now() + options_.idle_timeout);
     // The next request may be here already.
@@ -318,9 +324,9 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   uint32_t events_ = EPOLLIN;
   bool draining_ = false;
   std::string input_;
-  // The socket has taken the first `written_` bytes of out_.
-  std::string out_;
-  size_t written_ = 0;
+  // The client has closed its sending side.
+  bool half_closed_ = false;
+  ByteQueue out_;
 
   // The current request.
   std::unique_ptr<Http1Parser> parser_;
@@ -335,6 +341,8 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   bool keep_alive_ = true;
   bool chunks_allowed_ = true;
   bool chunked_ = false;
+  // The response has no length.
+  bool streams_ = false;
   // False if the request is HEAD.
   bool has_body_ = true;
   // How many bytes of out_ belong to the body.
@@ -344,6 +352,8 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   // These timers end the connection if its client sends or reads too slowly.
   Loop::Timer input_timer_;
   Loop::Timer output_timer_;
+  // For input_. The exchange counts the request and the response.
+  MemoryClaim memory_;
 };
 
 }  // namespace

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "base/time.h"
-#include "rpc/http/http_exchange.h"
+#include "rpc/client_memory.h"
 #include "rpc/http_handler.h"
 #include "rpc/net/loop.h"
 #include "rpc/net/socket.h"
@@ -23,12 +23,14 @@ namespace rpc {
 struct Http1Options {
   size_t header_bytes_max = 1 << 20;
   // A longer body ends with 413.
-  size_t body_bytes_max = kHttpBodyBytesMax;
+  size_t body_bytes_max = 4 << 20;
   // The time limit for receiving a request, and for the pause between two requests.
   base::Duration request_timeout = std::chrono::minutes(5);
   base::Duration idle_timeout = std::chrono::minutes(5);
   // A client must take each part of a response within this time.
   base::Duration unread_max = std::chrono::minutes(1);
+  // May be null.
+  std::shared_ptr<MemoryAccount> account;
 };
 
 class Http1Connection : public Loop::Participant {
@@ -43,6 +45,9 @@ class Http1Connection : public Loop::Participant {
   // Ends after the current response.
   virtual void Drain() = 0;
   virtual void End() = 0;
+
+  virtual const std::string& peer() const = 0;
+  virtual const std::shared_ptr<MemoryAccount>& account() const = 0;
 };
 
 }  // namespace rpc

@@ -33,14 +33,23 @@ class Http1Parser {
 
   // The status of a text that is not a request of HTTP/1. As in etcd, it gets no response.
   static constexpr int kNotHttp = -1;
+  static constexpr size_t kFieldsMax = 1000;
+  // The limit on the header of a chunk, and on the trailers after the last one.
+  static constexpr size_t kChunkHeaderBytesMax = 16 << 10;
+
+  struct Refusal {
+    // An HTTP status or kNotHttp. 0 if nothing is refused.
+    int status = 0;
+    std::string text;
+  };
 
   Http1Parser(size_t header_bytes_max, size_t body_bytes_max, Callbacks callbacks);
   ~Http1Parser();
 
   // Returns how many of the bytes were used. The caller must pass the others again, followed by
-  // newer ones. If the request is invalid, *error_status is set to an HTTP status or to kNotHttp,
-  // and the connection must be closed after the response.
-  size_t Put(std::string_view bytes, int* error_status);
+  // newer ones. If the request is invalid, *refusal is set, and the connection must be closed
+  // after the response.
+  size_t Put(std::string_view bytes, Refusal* refusal);
   bool done() const;
 
  private:

@@ -4,6 +4,7 @@
 
 #include <sys/epoll.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -16,7 +17,8 @@ constexpr size_t kReadBytes = 64 << 10;
 static_assert(kReadBytes >= Socket::kReadBytesMin);
 // The maximum size of one write in a turn, so that other connections are served too.
 constexpr size_t kWriteBytes = 256 << 10;
-constexpr base::Duration kStuckMax = std::chrono::minutes(1);
+// The time in each turn for the input of one connection. Usual requests need a fifth of it.
+constexpr base::Duration kInputTimeMax = std::chrono::milliseconds(5);
 constexpr base::Duration kEndingMax = std::chrono::seconds(1);
 
 // Connections have no buffers of their own while they are idle.
@@ -34,7 +36,10 @@ Http2Connection::Http2Connection(Loop* loop, std::unique_ptr<Socket> socket, con
       newcomers_(options.newcomers),
       received_at_(loop->now()),
       silence_(loop, [this] { OnSilence(); }),
-      stuck_(loop, [this] { End(); }) {
+      stuck_(loop, [this] { End(); }),
+      resume_(loop, [this] { Resume(); }),
+      idle_session_bytes_(session_->memory_bytes()),
+      memory_(options.account) {
   if (newcomers_ != nullptr) {
     newcomers_->Watch(socket_->descriptor(), events_, this);
   } else {
@@ -51,6 +56,7 @@ void Http2Connection::End() {
   state_ = State::kEnded;
   silence_.Clear();
   stuck_.Clear();
+  resume_.Clear();
   if (newcomers_ != nullptr) {
     newcomers_->Forget(socket_->descriptor());
   } else {
@@ -78,6 +84,7 @@ void Http2Connection::EndInOrder() {
 
 void Http2Connection::WaitForEnd() {
   state_ = State::kEnding;
+  resume_.Clear();
   session_.reset();
   socket_->EndWrite();
   ListenFor(EPOLLIN);
@@ -86,7 +93,7 @@ void Http2Connection::WaitForEnd() {
 
 void Http2Connection::OnReady(uint32_t events) {
   if (state_ == State::kEnded) return;
-  if ((events & ~EPOLLOUT) != 0) Receive();
+  if ((events & ~EPOLLOUT) != 0 && !resume_.set()) Receive();
   if ((events & EPOLLOUT) != 0 && open()) SendSoon();
 }
 
@@ -106,13 +113,33 @@ void Http2Connection::Begin(std::string_view bytes) {
 void Http2Connection::Take(std::string_view bytes) {
   received_at_ = loop_.now();
   pinged_ = false;
-  if (!session_->Receive(bytes)) broken_ = true;
-  OnReceived(bytes.size());
+  pause_at_ = loop_.TurnTime() + kInputTimeMax;
+  std::string_view rest = bytes;
+  const Http2Session::Received received = session_->Receive(&rest);
+  if (received == Http2Session::Received::kBroken) broken_ = true;
+  if (received == Http2Session::Received::kPaused) {
+    paused_input_ = rest;
+    // The earliest time that is not due in this turn.
+    resume_.Set(loop_.now() + base::Duration(1));
+  }
+  OnReceived(bytes.size() - rest.size());
   SendSoon();
 }
 
+bool Http2Connection::MustPause() {
+  return options_.side == Http2Session::Side::kServer && loop_.TurnTime() >= pause_at_;
+}
+
+void Http2Connection::Resume() { Take(std::exchange(paused_input_, std::string())); }
+
 void Http2Connection::OnTurnEnd() {
-  if (!open()) return;
+  if (open()) Send();
+  const size_t of_session = session_ == nullptr ? 0 : session_->memory_bytes();
+  memory_.Set(of_session - std::min(of_session, idle_session_bytes_) + paused_input_.size() +
+              unsent_.size());
+}
+
+void Http2Connection::Send() {
   if (!unsent_.empty()) {
     const std::string rest = std::exchange(unsent_, std::string());
     if (!Write(rest)) return;
@@ -138,7 +165,7 @@ bool Http2Connection::Write(std::string_view bytes) {
     return true;
   }
   // TCP_USER_TIMEOUT does the same for TCP, but not for unix sockets.
-  if (result.bytes > 0 || !stuck_.set()) stuck_.Set(loop_.now() + kStuckMax);
+  if (result.bytes > 0 || !stuck_.set()) stuck_.Set(loop_.now() + options_.unread_max);
   unsent_ = bytes.substr(result.bytes);
   if (result.outcome == Socket::Outcome::kWaitForInput) {
     ListenFor(EPOLLIN);

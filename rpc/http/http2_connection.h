@@ -4,7 +4,8 @@
 //
 // In each turn of the loop, a connection reads once and writes once. A server stops reading while
 // its socket accepts no more output. A client always reads, because otherwise both sides could wait
-// for each other for ever.
+// for each other for ever. If the input of one read takes long, the rest of it waits for the next
+// turn, so that other connections are served in between.
 //
 // Threads: the loop's.
 
@@ -14,6 +15,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "rpc/client_memory.h"
 #include "rpc/http/http2_session.h"
 #include "rpc/net/loop.h"
 #include "rpc/net/newcomers.h"
@@ -34,6 +36,10 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
     base::Duration handshake_timeout = std::chrono::seconds(10);
     // Watches the connection until JoinOthers. May be null.
     Newcomers* newcomers = nullptr;
+    // The connection ends if the other side takes nothing for this time.
+    base::Duration unread_max = std::chrono::minutes(1);
+    // May be null.
+    std::shared_ptr<MemoryAccount> account;
   };
   // `loop` must outlive the connection.
   Http2Connection(Loop* loop, std::unique_ptr<Socket> socket, const Options& options);
@@ -46,6 +52,8 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
   void End();
   // Ends the connection after all pending output has been sent. Its streams close.
   void EndInOrder();
+
+  const std::shared_ptr<MemoryAccount>& account() const { return options_.account; }
 
  protected:
   Loop& loop() { return loop_; }
@@ -78,8 +86,11 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
 
   void OnReady(uint32_t events) override;
   void OnTurnEnd() override;
+  bool MustPause() override;
   void Receive();
   void Take(std::string_view bytes);
+  void Resume();
+  void Send();
   // Returns false if the socket takes no more.
   bool Write(std::string_view bytes);
   void WaitForEnd();
@@ -94,6 +105,10 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
   uint32_t events_;
   // Null if the loop watches the socket itself.
   Newcomers* newcomers_;
+  // Input that waits for the next turn, while resume_ is set.
+  std::string paused_input_;
+  // The Loop::TurnTime at which this connection must let others go on.
+  base::Duration pause_at_{};
   // Output that the socket has not accepted yet.
   std::string unsent_;
   // The other side has broken the protocol.
@@ -103,8 +118,11 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
   base::TimePoint pinged_at_;
   base::TimePoint received_at_;
   Loop::Timer silence_;
-  // Ends the connection if the other side takes nothing for a minute.
   Loop::Timer stuck_;
+  Loop::Timer resume_;
+  // The account has counted this much of the session from the start.
+  const size_t idle_session_bytes_;
+  MemoryClaim memory_;
 };
 
 }  // namespace rpc

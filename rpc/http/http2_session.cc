@@ -2,9 +2,11 @@
 
 #include "rpc/http/http2_session.h"
 
+#include <malloc.h>
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
@@ -48,6 +50,28 @@ struct Http2Session::Callbacks {
     return static_cast<Http2Stream*>(nghttp2_session_get_stream_user_data(session, id));
   }
 
+  static void* Counted(void* block, void* user) {
+    Of(user).allocated_bytes_ += malloc_usable_size(block);
+    return block;
+  }
+  static void* Malloc(size_t size, void* user) { return Counted(std::malloc(size), user); }
+  static void* Calloc(size_t count, size_t size, void* user) {
+    return Counted(std::calloc(count, size), user);
+  }
+  static void Free(void* block, void* user) {
+    Of(user).allocated_bytes_ -= malloc_usable_size(block);
+    std::free(block);
+  }
+  static void* Realloc(void* block, size_t size, void* user) {
+    Of(user).allocated_bytes_ -= malloc_usable_size(block);
+    return Counted(std::realloc(block, size), user);
+  }
+
+  static int PauseIfAsked(Http2Session* self) {
+    self->paused_ = self->owner_->MustPause();
+    return self->paused_ ? NGHTTP2_ERR_PAUSE : 0;
+  }
+
   static int OnBeginHeaders(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     Http2Session& self = Of(user);
     self.header_bytes_ = 0;
@@ -66,15 +90,16 @@ struct Http2Session::Callbacks {
                       size_t name_bytes, const uint8_t* value, size_t value_bytes, uint8_t,
                       void* user) {
     Http2Session& self = Of(user);
+    const bool is_first = self.header_bytes_ == 0;
     self.header_bytes_ += name_bytes + value_bytes + kFieldOverheadBytes;
     self.content_bytes_ += name_bytes + value_bytes;
     // With this error, nghttp2 resets the stream and does not report the other fields.
-    if (self.header_bytes_ > self.settings_.header_bytes_max) {
+    if (self.header_bytes_ > size_t{2} * self.settings_.header_bytes_max) {
       return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     Http2Stream* const stream = Find(session, frame->hd.stream_id);
     if (stream != nullptr) stream->OnHeader(View(name, name_bytes), View(value, value_bytes));
-    return 0;
+    return is_first ? PauseIfAsked(&self) : 0;
   }
 
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
@@ -82,6 +107,7 @@ struct Http2Session::Callbacks {
     const bool ended = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
     switch (frame->hd.type) {
       case NGHTTP2_HEADERS: {
+        self.header_bytes_ = 0;
         Http2Stream* const stream = Find(session, frame->hd.stream_id);
         if (stream != nullptr) stream->OnHeadersEnd(ended);
         break;
@@ -120,7 +146,7 @@ struct Http2Session::Callbacks {
     nghttp2_session_consume_stream(session, id, size);
     Http2Stream* const stream = Find(session, id);
     if (stream != nullptr) stream->OnData(View(bytes, size));
-    return 0;
+    return PauseIfAsked(&Of(user));
   }
 
   static int OnClose(nghttp2_session* session, int32_t id, uint32_t error_code, void* user) {
@@ -224,9 +250,11 @@ Http2Session::Http2Session(Side side, const Http2Settings& settings, Owner* owne
   // priorities.
   nghttp2_option_set_no_closed_streams(option, 1);
   const nghttp2_session_callbacks* const callbacks = Callbacks::All();
+  nghttp2_mem memory = {this, Callbacks::Malloc, Callbacks::Free, Callbacks::Calloc,
+                        Callbacks::Realloc};
   const int result = side == Side::kServer
-                         ? nghttp2_session_server_new2(&session_, callbacks, this, option)
-                         : nghttp2_session_client_new2(&session_, callbacks, this, option);
+                         ? nghttp2_session_server_new3(&session_, callbacks, this, option, &memory)
+                         : nghttp2_session_client_new3(&session_, callbacks, this, option, &memory);
   CHECK_EQ(result, 0);
   nghttp2_option_del(option);
   std::vector<nghttp2_settings_entry> entries = {
@@ -265,9 +293,13 @@ void Http2Session::Remove(Http2Stream* stream) {
   --open_streams_;
 }
 
-bool Http2Session::Receive(std::string_view bytes) {
-  return nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(bytes.data()),
-                                  bytes.size()) >= 0;
+Http2Session::Received Http2Session::Receive(std::string_view* bytes) {
+  paused_ = false;
+  const ssize_t used = nghttp2_session_mem_recv(
+      session_, reinterpret_cast<const uint8_t*>(bytes->data()), bytes->size());
+  if (used < 0) return Received::kBroken;
+  bytes->remove_prefix(static_cast<size_t>(used));
+  return paused_ ? Received::kPaused : Received::kAll;
 }
 
 bool Http2Session::Send(size_t enough, std::string* out) {

@@ -45,6 +45,7 @@ struct Http2Settings {
   uint32_t stream_window_bytes = 64 << 10;
   uint32_t connection_window_bytes = 1 << 20;
   // The limit on one header block: the size of all names and values, plus 32 bytes for each field.
+  // Up to twice as much is still passed on, so that the stream can name the limit in its refusal.
   uint32_t header_bytes_max = 64 << 10;
 };
 
@@ -97,6 +98,8 @@ class Http2Session {
     virtual void OnMessageSent() {}
     // The session has sent RST_STREAM.
     virtual void OnResetSent(uint32_t error_code) {}
+    // Asked at each request and each piece of data. If it returns true, Receive stops there.
+    virtual bool MustPause() { return false; }
 
    protected:
     ~Owner() = default;
@@ -110,11 +113,18 @@ class Http2Session {
   Http2Session(const Http2Session&) = delete;
   Http2Session& operator=(const Http2Session&) = delete;
 
-  // Returns false if the other side has broken the protocol so that the connection must be closed.
-  // What Send still returns must be sent first.
-  bool Receive(std::string_view bytes);
-  // Appends what is to be sent to *out, until it has at least `enough` bytes. Returns false like
-  // Receive.
+  enum class Received {
+    kAll,
+    // Receive must be called again with the rest, even if that is empty.
+    kPaused,
+    // The other side has broken the protocol so that the connection must be closed. What Send still
+    // returns must be sent first.
+    kBroken,
+  };
+  // Removes what it has used from *bytes.
+  Received Receive(std::string_view* bytes);
+  // Appends what is to be sent to *out, until it has at least `enough` bytes. Returns false if
+  // the connection is broken.
   bool Send(size_t enough, std::string* out);
   // True if the session neither sends nor expects anything any more.
   bool ended() const;
@@ -149,6 +159,8 @@ class Http2Session {
   size_t open_streams() const { return open_streams_; }
   // The size of all header fields that were received, and of all bodies in both directions.
   uint64_t content_bytes() const { return content_bytes_; }
+  // The memory of nghttp2, and of the header block that is being received.
+  size_t memory_bytes() const { return allocated_bytes_ + header_bytes_; }
   // Null if the stream has closed.
   Http2Stream* Find(int32_t id) const;
   // `visit` must not open or close streams.
@@ -168,7 +180,9 @@ class Http2Session {
   Http2Stream* streams_ = nullptr;
   size_t open_streams_ = 0;
   uint64_t content_bytes_ = 0;
+  size_t allocated_bytes_ = 0;
   bool terminated_ = false;
+  bool paused_ = false;
   // The bytes of the current header block.
   size_t header_bytes_ = 0;
   // The string to which Send appends.

@@ -4,16 +4,69 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+
 namespace rpc {
 
+namespace {
+
+// The exchange, its handler, and the fields of its response.
+constexpr size_t kExchangeBytes = 3 << 10;
+
+// The fields count twice, because the gateway keeps a copy of them.
+size_t MemoryOf(const HttpRequest& request) {
+  size_t bytes = request.path.size() + request.query.size() + request.method.size();
+  for (const auto& field : request.fields) {
+    bytes += 2 * (sizeof(field) + field.first.size() + field.second.size());
+  }
+  return kExchangeBytes + bytes;
+}
+
+// A value must not end its line, whatever text a handler has put into it.
+void ReplaceControls(HttpFields* fields) {
+  for (auto& [name, value] : *fields) {
+    std::replace_if(value.begin(), value.end(), absl::ascii_iscntrl, ' ');
+  }
+}
+
+}  // namespace
+
+std::string BodyTooLarge(size_t bytes_max) {
+  return absl::StrCat("datum: the body of the request is larger than ", bytes_max, " bytes\n");
+}
+
+ServedExchange::ServedExchange(Loop* loop, HttpRequest request, std::string peer,
+                               std::shared_ptr<MemoryAccount> account, Output* output)
+    : loop_(*loop),
+      request_(std::move(request)),
+      peer_(std::move(peer)),
+      request_bytes_(MemoryOf(request_)),
+      output_(output),
+      memory_(std::move(account)) {}
+
 std::shared_ptr<ServedExchange> ServedExchange::Start(Loop* loop, HttpRequest request,
-                                                      std::string peer, Output* output,
-                                                      const HttpHandler& handler) {
+                                                      std::string peer,
+                                                      std::shared_ptr<MemoryAccount> account,
+                                                      Output* output, const HttpHandler& handler) {
   std::shared_ptr<ServedExchange> exchange(
-      new ServedExchange(loop, std::move(request), std::move(peer), output));
+      new ServedExchange(loop, std::move(request), std::move(peer), std::move(account), output));
   exchange->self_ = exchange;
-  exchange->handler_ = handler(exchange);
+  const absl::Status claimed = exchange->memory_.TrySet(exchange->request_bytes_);
+  if (claimed.ok()) {
+    exchange->handler_ = handler(exchange);
+    return exchange;
+  }
+  std::string text = absl::StrCat(claimed.message(), "\n");
+  if (exchange->request_.method == "HEAD") text.clear();
+  exchange->Begin(429, {{"content-type", "text/plain; charset=utf-8"}}, text.size());
+  exchange->Write(std::move(text));
+  exchange->Finish(absl::OkStatus());
   return exchange;
+}
+
+void ServedExchange::CountMemory() {
+  memory_.Set(request_bytes_ + (held_ == nullptr ? queued_bytes_ : 0));
 }
 
 void ServedExchange::OnBody(std::string piece) {
@@ -26,20 +79,28 @@ void ServedExchange::OnBodyEnd() {
 
 void ServedExchange::OnSent(size_t bytes) {
   bool drained;
+  // Destroyed after the lock, because that may let other calls continue.
+  std::shared_ptr<const void> released;
   {
     std::lock_guard lock(mutex_);
     queued_bytes_ -= std::min(queued_bytes_, bytes);
     drained = queued_bytes_ == 0;
+    if (drained) released.swap(held_);
+    CountMemory();
   }
   if (drained && handler_ != nullptr) handler_->OnDrained();
 }
 
 void ServedExchange::Close() {
   output_ = nullptr;
+  std::shared_ptr<const void> released;
   {
     std::lock_guard lock(mutex_);
     closed_ = true;
     written_.clear();
+    queued_bytes_ = 0;
+    released.swap(held_);
+    CountMemory();
   }
   cancel_hook_.Close(/*cancelled=*/!ended_);
   if (handler_ != nullptr) handler_->OnDone();
@@ -90,11 +151,17 @@ void ServedExchange::HandOver(const Change& change) {
 }
 
 void ServedExchange::Begin(int status, HttpFields fields, std::optional<size_t> length) {
+  ReplaceControls(&fields);
   HandOver([&] {
     if (!status_) head_ = Head{status, std::move(fields), length};
     // The status and the fields are sent together with the body.
     return false;
   });
+}
+
+void ServedExchange::Hold(std::shared_ptr<const void> held) {
+  std::lock_guard lock(mutex_);
+  if (!closed_) held_.swap(held);
 }
 
 size_t ServedExchange::Write(std::string message) {
@@ -103,6 +170,7 @@ size_t ServedExchange::Write(std::string message) {
     if (status_) return false;
     waiting = queued_bytes_ += message.size();
     written_.push_back(std::move(message));
+    CountMemory();
     return true;
   });
   return waiting;

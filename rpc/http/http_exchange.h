@@ -18,13 +18,14 @@
 #include <vector>
 
 #include "rpc/cancel_hook.h"
+#include "rpc/client_memory.h"
 #include "rpc/http_handler.h"
 #include "rpc/net/loop.h"
 
 namespace rpc {
 
-// A request with a larger body is refused (413).
-inline constexpr size_t kHttpBodyBytesMax = 4 << 20;
+// The text of the response to a request whose body is too large (413).
+std::string BodyTooLarge(size_t bytes_max);
 
 class ServedExchange final : public HttpExchange,
                              public Loop::Arrival,
@@ -43,8 +44,10 @@ class ServedExchange final : public HttpExchange,
     ~Output() = default;
   };
 
-  // Calls `handler`. The exchange exists until Close, and as long as a service keeps it.
+  // Calls `handler`, or refuses the request if `account` has no memory for it. The exchange exists
+  // until Close, and as long as a service keeps it.
   static std::shared_ptr<ServedExchange> Start(Loop* loop, HttpRequest request, std::string peer,
+                                               std::shared_ptr<MemoryAccount> account,
                                                Output* output, const HttpHandler& handler);
 
   // True if the handler has called Finish or Abort.
@@ -54,6 +57,8 @@ class ServedExchange final : public HttpExchange,
   void OnBodyEnd();
   // Must be called when the socket has taken this many bytes of the body.
   void OnSent(size_t bytes);
+  // The client may have gone. The handler can still respond.
+  void Cancel() { cancel_hook_.Close(/*cancelled=*/true); }
   // Must be called when the response has been sent, or when the connection has ended. `output` is
   // not used any more.
   void Close();
@@ -69,6 +74,8 @@ class ServedExchange final : public HttpExchange,
   void WhenCancelled(std::function<void()> on_cancel) const override {
     cancel_hook_.Set(std::move(on_cancel));
   }
+  std::shared_ptr<MemoryAccount> account() const override { return memory_.account(); }
+  void Hold(std::shared_ptr<const void> held) override;
   size_t Write(std::string message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
@@ -82,18 +89,21 @@ class ServedExchange final : public HttpExchange,
     std::optional<size_t> length;
   };
 
-  ServedExchange(Loop* loop, HttpRequest request, std::string peer, Output* output)
-      : loop_(*loop), request_(std::move(request)), peer_(std::move(peer)), output_(output) {}
+  ServedExchange(Loop* loop, HttpRequest request, std::string peer,
+                 std::shared_ptr<MemoryAccount> account, Output* output);
 
   void Arrive() override;
   // Calls `change` with the lock. If it returns true, Arrive runs soon.
   template <typename Change>
   void HandOver(const Change& change);
   void ReleaseIfDone();
+  // Requires: mutex_ is held.
+  void CountMemory();
 
   Loop& loop_;
   const HttpRequest request_;
   const std::string peer_;
+  const size_t request_bytes_;
 
   // These belong to the loop's thread.
   std::shared_ptr<ServedExchange> self_;
@@ -111,6 +121,8 @@ class ServedExchange final : public HttpExchange,
   bool closed_ = false;
   bool arriving_ = false;
   size_t queued_bytes_ = 0;
+  std::shared_ptr<const void> held_;
+  MemoryClaim memory_;
 };
 
 }  // namespace rpc

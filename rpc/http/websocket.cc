@@ -42,28 +42,35 @@ struct WebSocket::Callbacks {
     static_cast<WebSocket*>(user)->out_->append(reinterpret_cast<const char*>(bytes), size);
     return static_cast<ssize_t>(size);
   }
-  static void OnMessage(wslay_event_context_ptr, const wslay_event_on_msg_recv_arg* message,
-                        void* user) {
-    if (wslay_is_ctrl_frame(message->opcode)) return;
-    static_cast<WebSocket*>(user)->on_message_(
-        std::string(reinterpret_cast<const char*>(message->msg), message->msg_length));
+  static void OnFrame(wslay_event_context_ptr, const wslay_event_on_frame_recv_start_arg* frame,
+                      void* user) {
+    static_cast<WebSocket*>(user)->in_control_frame_ = wslay_is_ctrl_frame(frame->opcode);
+  }
+  static void OnChunk(wslay_event_context_ptr, const wslay_event_on_frame_recv_chunk_arg* chunk,
+                      void* user) {
+    const WebSocket& self = *static_cast<WebSocket*>(user);
+    if (self.in_control_frame_) return;
+    self.content_->append(reinterpret_cast<const char*>(chunk->data), chunk->data_length);
   }
 };
 
-WebSocket::WebSocket(size_t message_bytes_max, std::function<void(std::string)> on_message)
-    : on_message_(std::move(on_message)) {
+WebSocket::WebSocket(size_t frame_bytes_max) {
   wslay_event_callbacks callbacks = {};
   callbacks.recv_callback = Callbacks::Read;
   callbacks.send_callback = Callbacks::Write;
-  callbacks.on_msg_recv_callback = Callbacks::OnMessage;
+  callbacks.on_frame_recv_start_callback = Callbacks::OnFrame;
+  callbacks.on_frame_recv_chunk_callback = Callbacks::OnChunk;
   CHECK_EQ(wslay_event_context_server_init(&context_, &callbacks, this), 0);
-  wslay_event_config_set_max_recv_msg_length(context_, message_bytes_max);
+  // The handler keeps incomplete messages, and counts their memory.
+  wslay_event_config_set_no_buffering(context_, 1);
+  wslay_event_config_set_max_recv_msg_length(context_, frame_bytes_max);
 }
 
 WebSocket::~WebSocket() { wslay_event_context_free(context_); }
 
-bool WebSocket::Receive(std::string_view bytes, std::string* out) {
+bool WebSocket::Receive(std::string_view bytes, std::string* content, std::string* out) {
   input_ = bytes;
+  content_ = content;
   const int result = wslay_event_recv(context_);
   Flush(out);
   return result == 0 &&

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <string>
 #include <string_view>
 
@@ -20,15 +19,16 @@ std::string WebSocketAccept(std::string_view key);
 
 class WebSocket {
  public:
-  // `message_bytes_max`: a client that sends a larger message is disconnected.
-  WebSocket(size_t message_bytes_max, std::function<void(std::string)> on_message);
+  // A client that sends a larger frame is disconnected.
+  explicit WebSocket(size_t frame_bytes_max);
   ~WebSocket();
   WebSocket(const WebSocket&) = delete;
   WebSocket& operator=(const WebSocket&) = delete;
 
-  // Takes all bytes, and appends the answers to pings and to a close to *out. Returns false if the
-  // connection must end once *out has been sent.
-  bool Receive(std::string_view bytes, std::string* out);
+  // Takes all bytes. Appends the content of messages to *content, also if they are not complete,
+  // and the answers to pings and to a close to *out. Returns false if the connection must end once
+  // *out has been sent.
+  bool Receive(std::string_view bytes, std::string* content, std::string* out);
   // Appends a text message to *out.
   void Send(std::string_view message, std::string* out);
   // Appends the end of the WebSocket to *out.
@@ -38,10 +38,11 @@ class WebSocket {
   struct Callbacks;
   void Flush(std::string* out);
 
-  const std::function<void(std::string)> on_message_;
   wslay_event_context* context_ = nullptr;
   // The part of Receive's input that wslay has not taken yet.
   std::string_view input_;
+  std::string* content_ = nullptr;
+  bool in_control_frame_ = false;
   std::string* out_ = nullptr;
 };
 

@@ -90,8 +90,9 @@ int ListenOn(const addrinfo& place, const AcceptorOptions& options) {
   const int fd = socket(place.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -1;
   const int yes = 1;
-  const int unacknowledged = static_cast<int>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(options.unacknowledged_max).count());
+  const int unacknowledged = static_cast<int>(std::min<int64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(options.unacknowledged_max).count(),
+      INT32_MAX));
   // Without this, bind fails while connections of an earlier server are in TIME_WAIT.
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
   // This socket must not accept IPv4, because IPv4 has its own socket.

@@ -98,6 +98,8 @@ class Loop {
   void DestroyLater(std::unique_ptr<Participant> participant);
   // The time at which the turn began.
   base::TimePoint now() const { return now_; }
+  // How long the turn has taken so far.
+  base::Duration TurnTime() const { return clock_.Now() - now_; }
   bool IsCurrentThread() const { return std::this_thread::get_id() == thread_.get_id(); }
 
  private:

@@ -22,8 +22,9 @@ void Http2Exchange::Start(const ServerState& server, StreamConnection* connectio
                           HttpRequest request, bool ended, const HttpHandler& handler) {
   auto* const stream = new Http2Exchange(server, connection, id);
   connection->session().Replace(id, stream);
-  stream->exchange_ = ServedExchange::Start(&connection->loop(), std::move(request),
-                                            connection->peer(), stream, handler);
+  stream->exchange_ =
+      ServedExchange::Start(&connection->loop(), std::move(request), connection->peer(),
+                            connection->account(), stream, handler);
   if (ended) stream->OnEnd();
 }
 
@@ -48,7 +49,7 @@ void Http2Exchange::OnHeadersEnd(bool ended) {
 void Http2Exchange::OnData(std::string_view bytes) {
   if (exchange_ == nullptr) return;
   received_bytes_ += bytes.size();
-  if (received_bytes_ > kHttpBodyBytesMax) return RefuseBody();
+  if (received_bytes_ > server_.options.http_body_bytes_max) return RefuseBody();
   exchange_->OnBody(std::string(bytes));
 }
 
@@ -59,12 +60,11 @@ void Http2Exchange::OnEnd() {
 
 void Http2Exchange::RefuseBody() {
   std::exchange(exchange_, nullptr)->Close();
-  if (head_sent_) {
-    connection_.session().Reset(id_, Http2Error::kCancel);
-  } else {
-    connection_.session().SubmitResponse(id_, {{":status", "413"}}, /*has_body=*/false);
-  }
-  connection_.SendSoon(id_);
+  if (head_sent_) return Cancel();
+  std::string text = BodyTooLarge(server_.options.http_body_bytes_max);
+  SendHead(413, {{"content-type", "text/plain; charset=utf-8"}}, text.size());
+  SendBody(std::move(text));
+  EndResponse(/*complete=*/true);
 }
 
 void Http2Exchange::OnClose(uint32_t) {
@@ -95,12 +95,7 @@ void Http2Exchange::SendHead(int status, const HttpFields& fields, std::optional
 }
 
 void Http2Exchange::SendBody(std::string piece) {
-  // If a client is always a little behind, the part that was already sent is removed from memory.
-  if (2 * taken_ >= body_.size()) {
-    body_.erase(0, taken_);
-    taken_ = 0;
-  }
-  body_ += piece;
+  body_.Add(std::move(piece));
   connection_.session().ResumeBody(id_);
   connection_.SendSoon(id_);
 }
@@ -116,21 +111,25 @@ void Http2Exchange::EndResponse(bool complete) {
 }
 
 Http2Stream::Body Http2Exchange::NextBody(size_t bytes_max) {
-  const size_t left = body_.size() - taken_;
+  const size_t left = body_.bytes();
   const size_t bytes = std::min(left, bytes_max);
   return {bytes, complete_ && bytes == left};
 }
 
 void Http2Exchange::TakeBody(size_t bytes, std::string* out) {
-  out->append(body_, taken_, bytes);
-  taken_ += bytes;
+  for (size_t left = bytes; left > 0;) {
+    const std::string_view next = body_.front().substr(0, left);
+    out->append(next);
+    left -= next.size();
+    body_.Remove(next.size());
+  }
   unread_timer_.Clear();
   OnUnsent();
   if (exchange_ != nullptr) exchange_->OnSent(bytes);
 }
 
 void Http2Exchange::OnUnsent() {
-  const size_t left = body_.size() - taken_;
+  const size_t left = body_.bytes();
   if (left == 0 || unread_timer_.set()) return;
   unread_timer_.Set(connection_.loop().now() + server_.options.unread_max + TimeOf(left));
 }

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rpc/http/byte_queue.h"
 #include "rpc/http/http_exchange.h"
 #include "rpc/server/server_stream.h"
 
@@ -62,9 +63,8 @@ class Http2Exchange final : public ServerStream, private ServedExchange::Output 
   size_t received_bytes_ = 0;
   bool head_sent_ = false;
   bool complete_ = false;
-  // The part of the body that the session has not taken yet begins at `taken_`.
-  std::string body_;
-  size_t taken_ = 0;
+  // The part of the body that the session has not taken yet.
+  ByteQueue body_;
   // Ends the stream if the client does not read.
   Loop::Timer unread_timer_;
   // Ends the stream if after some time the request is not complete and the response has not begun.

@@ -2,6 +2,8 @@
 
 #include "rpc/server/server.h"
 
+#include <unistd.h>
+
 #include <atomic>
 #include <condition_variable>
 #include <map>
@@ -10,11 +12,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "glog/logging.h"
+#include "rpc/client_memory.h"
 #include "rpc/http/http1_connection.h"
 #include "rpc/net/acceptor.h"
 #include "rpc/net/greeting.h"
 #include "rpc/net/newcomers.h"
 #include "rpc/server/server_connection.h"
+#include "rpc/server/shedding.h"
 #include "rpc/tls/either_socket.h"
 
 namespace rpc {
@@ -23,6 +28,16 @@ namespace {
 // When the server stops, clients have this time to read the last answers.
 constexpr base::Duration kLastAnswers = std::chrono::seconds(1);
 constexpr int kArrivingMax = 16;
+// The memory of an idle connection, most of it for nghttp2 and OpenSSL.
+constexpr size_t kConnectionBytes = 16 << 10;
+constexpr size_t kTlsConnectionBytes = 40 << 10;
+// Shedding looks at all connections, so it pauses for this time.
+constexpr base::Duration kSheddingPause = std::chrono::milliseconds(10);
+
+base::Duration UnacknowledgedMax(const ServerOptions& options) {
+  // The margin lets the connection's own timer come first.
+  return options.unacknowledged_max.value_or(options.unread_max + options.keepalive_timeout);
+}
 
 // Objects of one loop, which it owns until they have ended.
 template <typename Participant>
@@ -49,12 +64,17 @@ class ServerImpl final : public Server {
  public:
   ServerImpl(const ServerOptions& options, const Registry* registry, const base::Clock* clock)
       : state_{options, *registry},
+        memory_(std::make_shared<ClientMemory>(options.memory_bytes_max)),
         acceptor_(AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
-                                  .unacknowledged_max = options.keepalive_timeout}) {
+                                  .unacknowledged_max = UnacknowledgedMax(options)}) {
     for (int i = 0; i < options.loops; ++i) {
       loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock,
                                                     options.shared_loop));
+      ServerLoop* const added = loops_.back().get();
+      added->shedding =
+          std::make_unique<Loop::Timer>(&added->loop, [this, added] { ShedOn(added); });
     }
+    ShedWhenTight();
   }
   ~ServerImpl() override { Stop(base::Duration::zero()); }
 
@@ -85,11 +105,13 @@ class ServerImpl final : public Server {
 
   Usage usage() const override {
     std::lock_guard lock(mutex_);
-    return {connections_, state_.request_bytes};
+    return {connections_, memory_->bytes()};
   }
 
   void Stop(base::Duration grace) override {
     acceptor_.Stop();
+    ForEachLoop([](ServerLoop* loop) { loop->shedding.reset(); });
+    memory_->WhenTight(nullptr);
     ForEachLoop([](ServerLoop* loop) {
       loop->greetings.ForEach([](Greeting* greeting) { greeting->End(); });
       loop->http1.ForEach([](Http1Connection* connection) { connection->Drain(); });
@@ -126,6 +148,9 @@ class ServerImpl final : public Server {
     Owned<Http1Connection> http1;
     Owned<ServerConnection> http2;
     std::unique_ptr<Newcomers> newcomers;
+    // Null when the server stops.
+    std::unique_ptr<Loop::Timer> shedding;
+    base::TimePoint next_shedding;
     // Declared last, because its thread uses the others.
     const std::unique_ptr<Loop> own_loop;
     Loop& loop;
@@ -139,42 +164,78 @@ class ServerImpl final : public Server {
 
   void Greet(ServerLoop* on, size_t address, int fd) {
     const ServerAddress& from = state_.options.addresses[address];
+    std::shared_ptr<MemoryAccount> account =
+        memory_->OpenAccount(from.tls == nullptr ? kConnectionBytes : kTlsConnectionBytes);
+    if (account == nullptr) {
+      LOG_EVERY_T(WARNING, 1) << "too many connections endpoint=" << state_.options.endpoint
+                              << " help=\"--rpc-memory-bytes\"";
+      close(fd);
+      return;
+    }
     Count(1);
     on->greetings.Add(std::make_unique<Greeting>(
         &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
         state_.options.handshake_timeout,
-        [this, on, &from](Greeting* greeting, std::unique_ptr<Socket> socket, std::string bytes,
-                          Protocol protocol) {
+        [this, on, &from, account](Greeting* greeting, std::unique_ptr<Socket> socket,
+                                   std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);
           if (protocol == Protocol::kHttp2) {
-            return AddHttp2(on, &from, std::move(socket), bytes);
+            return AddHttp2(on, &from, std::move(socket), account, bytes);
           }
           if (protocol == Protocol::kHttp1 && from.http) {
-            return AddHttp1(on, std::move(socket), std::move(bytes), &from.http);
+            return AddHttp1(on, std::move(socket), account, std::move(bytes), &from.http);
           }
           Count(-1);
         }));
   }
 
   void AddHttp2(ServerLoop* to, const ServerAddress* from, std::unique_ptr<Socket> socket,
-                const std::string& bytes) {
+                std::shared_ptr<MemoryAccount> account, const std::string& bytes) {
     const auto ended = [this, to](ServerConnection* connection) {
       to->http2.Remove(connection, &to->loop);
       Count(-1);
     };
     to->http2
-        .Add(std::make_unique<ServerConnection>(&state_, from, &to->loop, std::move(socket), ended,
-                                                to->newcomers.get()))
+        .Add(std::make_unique<ServerConnection>(&state_, from, &to->loop, std::move(socket),
+                                                std::move(account), ended, to->newcomers.get()))
         ->Begin(bytes);
   }
 
-  void AddHttp1(ServerLoop* to, std::unique_ptr<Socket> socket, std::string bytes,
+  void AddHttp1(ServerLoop* to, std::unique_ptr<Socket> socket,
+                std::shared_ptr<MemoryAccount> account, std::string bytes,
                 const HttpHandler* handler) {
-    to->http1.Add(Http1Connection::New(&to->loop, std::move(socket), std::move(bytes),
-                                       Http1Options(), handler, [this, to](Http1Connection* ended) {
+    const Http1Options options = {.body_bytes_max = state_.options.http_body_bytes_max,
+                                  .unread_max = state_.options.unread_max,
+                                  .account = std::move(account)};
+    to->http1.Add(Http1Connection::New(&to->loop, std::move(socket), std::move(bytes), options,
+                                       handler, [this, to](Http1Connection* ended) {
                                          to->http1.Remove(ended, &to->loop);
                                          Count(-1);
                                        }));
+  }
+
+  void ShedWhenTight() {
+    memory_->WhenTight([this] {
+      for (const auto& each : loops_) {
+        each->loop.Run([on = each.get()] {
+          if (on->shedding != nullptr) on->shedding->Set(on->next_shedding);
+        });
+      }
+    });
+  }
+
+  void ShedOn(ServerLoop* on) {
+    on->next_shedding = on->loop.now() + kSheddingPause;
+    ShedWhenTight();
+    std::vector<MemoryHolder> holders;
+    const auto add = [&holders](auto* connection) {
+      const MemoryAccount& account = *connection->account();
+      holders.push_back({account.connection_bytes(), account.claimed_bytes(), connection->peer(),
+                         [connection] { connection->End(); }});
+    };
+    on->http1.ForEach(add);
+    on->http2.ForEach(add);
+    Shed(std::move(holders), memory_->comfortable_bytes() / loops_.size());
   }
 
   void ForEachLoop(const std::function<void(ServerLoop*)>& visit) {
@@ -193,6 +254,7 @@ class ServerImpl final : public Server {
   }
 
   ServerState state_;
+  const std::shared_ptr<ClientMemory> memory_;
   std::vector<int> ports_;
   size_t accepted_ = 0;
   mutable std::mutex mutex_;

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +54,8 @@ struct ServerOptions {
   Loop* shared_loop = nullptr;
   // A larger message ends its call with ResourceExhausted.
   size_t receive_bytes_max = 2 << 20;
+  // A plain HTTP request with a larger body is refused (413).
+  size_t http_body_bytes_max = 4 << 20;
   uint32_t concurrent_streams_max = 10'000;
   // A client that pings more often is disconnected (GOAWAY too_many_pings).
   base::Duration ping_interval_min = std::chrono::seconds(5);
@@ -69,8 +72,11 @@ struct ServerOptions {
   // A call ends if its client does not receive an answer within this time, plus one second for each
   // 256 KiB. The same limit applies to the time that a client takes to send a request.
   base::Duration unread_max = std::chrono::minutes(1);
-  // The memory limit for large requests that are not complete yet, for all connections together.
-  size_t request_bytes_max = size_t{256} << 20;
+  // The kernel ends a connection if what was sent is not acknowledged for this time. It does the
+  // same if the client does not read. So if this is empty, clients get all of `unread_max`.
+  std::optional<base::Duration> unacknowledged_max;
+  // The memory limit for all connections together (rpc/client_memory.h).
+  size_t memory_bytes_max = size_t{256} << 20;
 };
 
 class Server {
@@ -90,8 +96,8 @@ class Server {
   // For metrics: what is in use now. Threads: any.
   struct Usage {
     int connections = 0;
-    // The memory that counts towards ServerOptions::request_bytes_max.
-    size_t request_bytes = 0;
+    // The memory that counts towards ServerOptions::memory_bytes_max.
+    size_t memory_bytes = 0;
   };
   virtual Usage usage() const = 0;
 

@@ -11,8 +11,11 @@
 namespace rpc {
 namespace {
 
-// Larger requests are refused while the memory for incomplete requests is used up.
-constexpr size_t kSmallRequestBytes = 64 << 10;
+// The call itself, and what a service keeps for a small request.
+constexpr size_t kCallBytes = 1 << 10;
+constexpr size_t kStreamBytes = 3 << 10;
+// An error may repeat a text of the client, but gRPC's clients accept only 8 KiB of trailers.
+constexpr size_t kStatusBytesMax = 2 << 10;
 constexpr std::string_view kContentType = "application/grpc";
 
 }  // namespace
@@ -31,14 +34,19 @@ ServerCall::ServerCall(ServerState* server, StreamConnection* connection, int32_
       certificate_(connection->certificate()),
       connection_(connection),
       reader_(server->options.receive_bytes_max),
+      memory_(connection->account()),
       request_timer_(
           &loop_,
           [this] {
             Abort(absl::DeadlineExceededError("datum: the client does not send its request"));
           }),
-      unread_timer_(&loop_, [this] {
-        Abort(absl::DeadlineExceededError("datum: the client does not read its answer"));
-      }) {
+      unread_timer_(
+          &loop_,
+          [this] {
+            Abort(absl::DeadlineExceededError("datum: the client does not read its answer"));
+          }),
+      deadline_timer_(&loop_,
+                      [this] { Abort(absl::DeadlineExceededError("context deadline exceeded")); }) {
   ++server_.calls;
 }
 
@@ -52,7 +60,8 @@ void ServerCall::OnHeader(std::string_view name, std::string_view value) {
 void ServerCall::OnHeadersEnd(bool ended) {
   if (!std::exchange(has_headers_, true)) {
     const ServerAddress& address = connection_->address();
-    if ((!headers_.is_grpc() || !address.grpc) && address.http) return HandToHttp(ended);
+    const bool is_http = (!headers_.is_grpc() || !address.grpc) && address.http;
+    if (is_http && !headers_.too_large()) return HandToHttp(ended);
     std::optional<RequestHeaders::Refusal> refusal = headers_.Check(loop_.now());
     const Registry::Method* const method = server_.registry.Find(headers_.path());
     if (!refusal && method == nullptr) {
@@ -62,14 +71,20 @@ void ServerCall::OnHeadersEnd(bool ended) {
       const absl::Status known = reader_.SetEncoding(headers_.encoding());
       if (!known.ok()) refusal = {"200", known};
     }
+    if (!refusal) {
+      unary_ = std::get_if<UnaryHandler>(method);
+      const absl::Status claimed = memory_.TrySet(MemoryBytes());
+      if (!claimed.ok()) refusal = {"200", claimed};
+    }
     if (refusal) {
+      memory_.Set(MemoryBytes());
       SetStatus(refusal->status);
       return SendStatusOnly(refusal->http_status);
     }
     Open(*method);
   }
   if (ended) return OnEnd();
-  // If the request is not complete at the end of this turn, OnUnsent begins to count it.
+  // If the request is not complete at the end of this turn, OnUnsent limits its time.
   if (unary_ != nullptr) connection_->SendSoon(id_);
 }
 
@@ -80,11 +95,11 @@ void ServerCall::HandToHttp(bool ended) {
 }
 
 void ServerCall::Open(const Registry::Method& method) {
-  unary_ = std::get_if<UnaryHandler>(&method);
   if (unary_ != nullptr) {
     allowance_ = server_.options.unread_max;
     return;
   }
+  deadline_timer_.Set(deadline());
   handler_ = std::get<StreamOpener>(method)(shared_from_this());
   // The client gets the headers as soon as the stream is accepted. If the stream is refused at
   // once, it gets only the status.
@@ -105,34 +120,39 @@ void ServerCall::OnData(std::string_view bytes) {
       request_timer_.Clear();
     }
   }
-  // Most requests come in one piece. These are never counted.
-  if (counted_bytes_ == 0 && ReceivedBytes() <= kSmallRequestBytes) return;
-  if (CountRequest()) return;
-  Abort(absl::ResourceExhaustedError("datum: too many requests are being received; try again"));
+  ClaimMemory();
 }
 
-size_t ServerCall::ReceivedBytes() const {
-  return reader_.pending_bytes() + (request_ ? request_->size() : 0);
+size_t ServerCall::MemoryBytes() const {
+  return (unary_ != nullptr ? kCallBytes : kStreamBytes) + headers_.memory_bytes() +
+         reader_.memory_bytes() + kCopiesOfRequest * handled_bytes_ + queue_.memory_bytes();
 }
 
-bool ServerCall::CountRequest() {
-  const size_t received = ReceivedBytes();
-  // This is at least 1, so that OnData continues to count.
-  const size_t count = std::max<size_t>(received, 1);
-  const size_t all = server_.request_bytes += count - counted_bytes_;
-  counted_bytes_ = count;
-  // Small requests are served even if others use up the memory.
-  return received <= kSmallRequestBytes || all <= server_.options.request_bytes_max;
+bool ServerCall::ClaimMemory() {
+  const absl::Status claimed = memory_.TrySet(MemoryBytes());
+  if (claimed.ok()) return true;
+  Abort(claimed);
+  return false;
 }
 
 void ServerCall::EndRequest() {
   request_ended_ = true;
   request_timer_.Clear();
-  if (counted_bytes_ > 0) server_.request_bytes -= std::exchange(counted_bytes_, 0);
+}
+
+void ServerCall::DropRequest() {
+  reader_.Drop();
+  request_.reset();
+  if (unary_ != nullptr && !unary_runs_) handled_bytes_ = 0;
 }
 
 void ServerCall::TakeMessage(std::string message) {
   if (Ends()) return;
+  // A service that takes more messages claims what it keeps of them.
+  if (!std::exchange(has_message_, true)) {
+    handled_bytes_ = message.size();
+    if (!ClaimMemory()) return;
+  }
   if (unary_ == nullptr) return handler_->OnMessage(std::move(message));
   if (request_) {
     return Abort(absl::InternalError(
@@ -218,6 +238,15 @@ void ServerCall::Abort(absl::Status status) {
   });
 }
 
+void ServerCall::WhenCancelled(std::function<void()> on_cancel) const {
+  // First, because the call may end as soon as the hook is set. Handlers see the call as const.
+  auto* const self = const_cast<ServerCall*>(this);
+  if (deadline() != base::kForever) {
+    self->HandOver([self] { return self->handover_.end_at_deadline = !self->closed_; });
+  }
+  cancel_hook_.Set(std::move(on_cancel));
+}
+
 void ServerCall::EndIfUnread() {
   HandOver([&] { return handover_.end_if_unread = !closed_; });
 }
@@ -246,16 +275,20 @@ void ServerCall::Arrive() {
     allowance_ = server_.options.unread_max;
     unread_timer_.Clear();
   }
+  if (taken.end_at_deadline) deadline_timer_.Set(deadline());
   if (aborted) queue_.Clear();
   for (Answer& message : taken.messages) queue_.Add(std::move(message));
   if (taken.status) SetStatus(*taken.status);
+  if (finished_) DropRequest();
+  memory_.Set(MemoryBytes());
   Respond(aborted);
 }
 
 void ServerCall::SetStatus(const absl::Status& status) {
   finished_ = true;
   status_code_ = std::to_string(status.raw_code());
-  status_message_ = EncodeGrpcMessage({status.message().data(), status.message().size()});
+  status_message_ = EncodeGrpcMessage(
+      {status.message().data(), std::min(status.message().size(), kStatusBytesMax)});
 }
 
 void ServerCall::Respond(bool aborted) {
@@ -303,6 +336,7 @@ Http2Stream::Body ServerCall::NextBody(size_t bytes_max) {
 void ServerCall::TakeBody(size_t, std::string* out) {
   const size_t completed = queue_.Take(out);
   if (completed == 0) return;
+  if (unary_ == nullptr) memory_.Set(MemoryBytes());
   bool drained;
   {
     std::lock_guard lock(mutex_);
@@ -319,9 +353,8 @@ void ServerCall::TakeBody(size_t, std::string* out) {
 }
 
 void ServerCall::OnUnsent() {
-  if (unary_ != nullptr && !request_ended_ && counted_bytes_ == 0) {
-    CountRequest();
-    if (!request_timer_.set()) request_timer_.Set(loop_.now() + server_.options.unread_max);
+  if (unary_ != nullptr && !request_ended_ && !request_timer_.set()) {
+    request_timer_.Set(loop_.now() + server_.options.unread_max);
   }
   if (!allowance_ || queue_.bytes() == 0 || unread_timer_.set()) return;
   unread_timer_.Set(loop_.now() + *allowance_ + TimeOf(queue_.front_bytes()));
@@ -333,6 +366,11 @@ void ServerCall::OnClose(uint32_t) {
   connection_ = nullptr;
   EndRequest();
   unread_timer_.Clear();
+  deadline_timer_.Clear();
+  // A service may keep the call for a while.
+  DropRequest();
+  queue_ = MessageQueue();
+  memory_.Set(MemoryBytes());
   {
     std::lock_guard lock(mutex_);
     closed_ = true;

@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "rpc/cancel_hook.h"
+#include "rpc/client_memory.h"
 #include "rpc/grpc/message_queue.h"
 #include "rpc/grpc/message_reader.h"
 #include "rpc/grpc/request_headers.h"
@@ -45,9 +46,8 @@ class ServerCall final : public ServerStream,
   std::string peer() const override { return peer_; }
   std::shared_ptr<const Certificate> certificate() const override { return certificate_; }
   bool cancelled() const override { return cancel_hook_.cancelled(); }
-  void WhenCancelled(std::function<void()> on_cancel) const override {
-    cancel_hook_.Set(std::move(on_cancel));
-  }
+  void WhenCancelled(std::function<void()> on_cancel) const override;
+  std::shared_ptr<MemoryAccount> account() const override { return memory_.account(); }
   size_t Write(std::string message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
@@ -59,6 +59,7 @@ class ServerCall final : public ServerStream,
     std::vector<Answer> messages;
     std::optional<absl::Status> status;
     bool end_if_unread = false;
+    bool end_at_deadline = false;
     // The handler of a unary call has ended.
     bool answered = false;
   };
@@ -84,12 +85,14 @@ class ServerCall final : public ServerStream,
   void Open(const Registry::Method& method);
   void TakeMessage(std::string message);
   void RunUnary();
-  // The size of the received part of an incomplete request.
-  size_t ReceivedBytes() const;
-  // Counts these bytes for all calls together. Returns false if there is no memory for them.
-  bool CountRequest();
+  // Everything that this call keeps.
+  size_t MemoryBytes() const;
+  // Claims that memory. If there is none, ends the call and returns false.
+  bool ClaimMemory();
   // Must be called when the request is complete or no longer needed.
   void EndRequest();
+  // Frees the part of the request that no handler has got.
+  void DropRequest();
 
   // The response.
   void StartResponse();
@@ -123,8 +126,10 @@ class ServerCall final : public ServerStream,
   MessageReader reader_;
   // The size of the message that is being received.
   size_t expected_bytes_ = 0;
-  // The part of ServerState::request_bytes that this call has added.
-  size_t counted_bytes_ = 0;
+  // The size of the first message. Most handlers keep it while they run.
+  size_t handled_bytes_ = 0;
+  bool has_message_ = false;
+  MemoryClaim memory_;
   bool request_ended_ = false;
   // Ends the call if the client does not send the rest of its request in time.
   Loop::Timer request_timer_;
@@ -145,6 +150,8 @@ class ServerCall final : public ServerStream,
   std::optional<base::Duration> allowance_;
   // Ends the call if the client does not read a message in time.
   Loop::Timer unread_timer_;
+  // Only for streams and waiting calls. Other services report their own timeout.
+  Loop::Timer deadline_timer_;
 
   mutable CancelHook cancel_hook_;
   mutable std::mutex mutex_;

@@ -13,13 +13,17 @@ namespace {
 
 constexpr base::Duration kDrainMax = std::chrono::seconds(5);
 
-Http2Connection::Options OptionsOf(const ServerOptions& server, Newcomers* newcomers) {
+Http2Connection::Options OptionsOf(const ServerOptions& server,
+                                   std::shared_ptr<MemoryAccount> account, Newcomers* newcomers) {
   Http2Connection::Options options;
   options.settings.concurrent_streams_max = server.concurrent_streams_max;
   options.keepalive_time = server.keepalive_time;
   options.keepalive_timeout = server.keepalive_timeout;
   options.handshake_timeout = server.handshake_timeout;
+  options.settings.header_bytes_max = RequestHeaders::kBytesMax;
   options.newcomers = newcomers;
+  options.unread_max = server.unread_max;
+  options.account = std::move(account);
   return options;
 }
 
@@ -27,9 +31,11 @@ Http2Connection::Options OptionsOf(const ServerOptions& server, Newcomers* newco
 
 ServerConnection::ServerConnection(ServerState* server, const ServerAddress* address, Loop* loop,
                                    std::unique_ptr<Socket> socket,
+                                   std::shared_ptr<MemoryAccount> account,
                                    std::function<void(ServerConnection*)> ended,
                                    Newcomers* newcomers)
-    : Http2Connection(loop, std::move(socket), OptionsOf(server->options, newcomers)),
+    : Http2Connection(loop, std::move(socket),
+                      OptionsOf(server->options, std::move(account), newcomers)),
       server_(*server),
       address_(*address),
       peer_(PeerOf(Http2Connection::socket().descriptor())),

@@ -19,22 +19,26 @@ namespace rpc {
 
 class ServerConnection final : public Http2Connection, private StreamConnection {
  public:
-  // `server` and `address` must outlive the connection. `ended` is called once. `newcomers` may be
-  // null.
+  // `server` and `address` must outlive the connection. `ended` is called once. `account` and
+  // `newcomers` may be null.
   ServerConnection(ServerState* server, const ServerAddress* address, Loop* loop,
-                   std::unique_ptr<Socket> socket, std::function<void(ServerConnection*)> ended,
-                   Newcomers* newcomers = nullptr);
+                   std::unique_ptr<Socket> socket, std::shared_ptr<MemoryAccount> account,
+                   std::function<void(ServerConnection*)> ended, Newcomers* newcomers = nullptr);
 
   // Accepts no more calls, and ends the connection when the open ones have ended.
   void Drain();
   // Ends all calls with Unavailable.
   void EndCalls();
 
+  const std::string& peer() const override { return peer_; }
+  const std::shared_ptr<MemoryAccount>& account() const override {
+    return Http2Connection::account();
+  }
+
  private:
   // The functions of StreamConnection.
   Http2Session& session() override { return Http2Connection::session(); }
   Loop& loop() override { return Http2Connection::loop(); }
-  const std::string& peer() const override { return peer_; }
   std::shared_ptr<const Certificate> certificate() const override { return socket().certificate(); }
   void SendSoon(int32_t stream) override;
   const ServerAddress& address() const override { return address_; }

@@ -28,8 +28,6 @@ struct ServerState {
   const Registry& registry;
   // Calls that exist, because their stream is open or their handler has not ended.
   std::atomic<size_t> calls = 0;
-  // The bytes of requests that are not complete.
-  std::atomic<size_t> request_bytes = 0;
 };
 
 class ServerStream : public Http2Stream {
@@ -50,6 +48,8 @@ class StreamConnection {
   virtual Loop& loop() = 0;
   virtual const std::string& peer() const = 0;
   virtual std::shared_ptr<const Certificate> certificate() const = 0;
+  // May be null.
+  virtual const std::shared_ptr<MemoryAccount>& account() const = 0;
   // Must be called when the stream has something to send. ServerStream::OnUnsent is called at the
   // end of the turn.
   virtual void SendSoon(int32_t stream) = 0;

@@ -7,7 +7,9 @@ namespace server {
 KeyWaiters::Ticket KeyWaiters::Wait(const std::string& key, OnChange on_change) {
   std::lock_guard lock(mutex_);
   const Ticket ticket = ++last_ticket_;
-  waiting_[key].emplace(ticket, std::move(on_change));
+  Waiting& waiting = waiting_[key];
+  if (waiting.empty()) ++sizes_[key.size()];
+  waiting.emplace(ticket, std::move(on_change));
   ++size_;
   return ticket;
 }
@@ -16,7 +18,10 @@ bool KeyWaiters::Cancel(const std::string& key, Ticket ticket) {
   std::lock_guard lock(mutex_);
   const auto found = waiting_.find(key);
   if (found == waiting_.end() || found->second.erase(ticket) == 0) return false;
-  if (found->second.empty()) waiting_.erase(found);
+  if (found->second.empty()) {
+    ForgetSize(key.size());
+    waiting_.erase(found);
+  }
   --size_;
   return true;
 }
@@ -27,6 +32,11 @@ void KeyWaiters::Take(std::string_view key, std::vector<OnChange>* woken) {
   for (auto& [ticket, on_change] : found->second) woken->push_back(std::move(on_change));
   size_ -= found->second.size();
   waiting_.erase(found);
+  ForgetSize(key.size());
+}
+
+void KeyWaiters::ForgetSize(size_t size) {
+  if (--sizes_[size] == 0) sizes_.erase(size);
 }
 
 void KeyWaiters::OnCommit(std::span<const store::WriteOperation> batch) {
@@ -40,7 +50,8 @@ void KeyWaiters::OnCommit(std::span<const store::WriteOperation> batch) {
       if (write.family != store::Family::kDatum) continue;
       Take(write.key, &woken);
       for (size_t i = 0; i < write.key.size(); ++i) {
-        if (write.key[i] == '/') Take(write.key.substr(0, i + 1), &woken);
+        // Hashing every prefix of a key with many slashes would take quadratic time.
+        if (write.key[i] == '/' && sizes_.contains(i + 1)) Take(write.key.substr(0, i + 1), &woken);
       }
     }
   }
@@ -55,6 +66,7 @@ void KeyWaiters::WakeAll() {
       for (auto& [ticket, on_change] : waiting) woken.push_back(std::move(on_change));
     }
     waiting_.clear();
+    sizes_.clear();
     size_ = 0;
   }
   for (const OnChange& on_change : woken) on_change();

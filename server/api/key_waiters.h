@@ -46,11 +46,15 @@ class KeyWaiters {
 
   // Moves the callbacks for exactly `key` to *woken. Requires: mutex_ is held.
   void Take(std::string_view key, std::vector<OnChange>* woken);
+  // Must be called when a key has left waiting_. Requires: mutex_ is held.
+  void ForgetSize(size_t size);
 
   std::atomic<size_t> size_ = 0;
   std::mutex mutex_;
   // Guarded by mutex_.
   absl::flat_hash_map<std::string, Waiting> waiting_;
+  // How many keys of waiting_ have each size.
+  std::map<size_t, size_t> sizes_;
   Ticket last_ticket_ = 0;
 };
 

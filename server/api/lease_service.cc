@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "server/api/bounded_read.h"
 #include "server/replica/errors.h"
@@ -22,6 +23,8 @@ constexpr int64_t kEtcdsLeaseTtlMin = 2;
 // more leases uses several streams.
 constexpr size_t kUnansweredMax = 65'536;
 constexpr size_t kUnreadBytesMax = 8 << 20;
+// The memory of the callbacks that wait for one answer.
+constexpr size_t kUnansweredBytes = 256;
 // Unread answers above this size, per stream, count towards AnswerMemory.
 constexpr size_t kUnreadBytesFree = 64 << 10;
 
@@ -36,9 +39,7 @@ int64_t LeaseTtlMin(base::Duration election_timeout) {
 class LeaseService::KeepAlives final : public rpc::StreamHandler {
  public:
   KeepAlives(const LeaseService* service, std::shared_ptr<rpc::Stream> stream)
-      : service_(service), shared_(std::make_shared<Shared>()) {
-    shared_->stream = std::move(stream);
-  }
+      : service_(service), shared_(std::make_shared<Shared>(std::move(stream))) {}
 
   void OnMessage(std::string bytes) override {
     const auto request = rpc::Decode<etcdserverpb::LeaseKeepAliveRequest>(bytes);
@@ -47,7 +48,8 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
     absl::Status served = gate.CheckServed();
     if (served.ok()) served = gate.CheckLeaderWanted(*shared_->stream);
     if (!served.ok()) return shared_->stream->Finish(served);
-    if (!shared_->Began()) return shared_->stream->Abort(ErrorStatus(WireError::kTooManyRequests));
+    const absl::Status began = shared_->Began();
+    if (!began.ok()) return shared_->stream->Abort(began);
     service_->CheckKeys(
         *shared_->stream, request->id(), /*write=*/true,
         [service = service_, shared = shared_, lease = request->id()](const absl::Status& allowed) {
@@ -62,18 +64,23 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
 
  private:
   struct Shared {
-    // False if too many keep-alives have no answer.
-    bool Began() {
+    explicit Shared(std::shared_ptr<rpc::Stream> opened)
+        : stream(std::move(opened)), of_unanswered(stream->account()) {}
+
+    // Fails if too many keep-alives have no answer.
+    absl::Status Began() {
       std::lock_guard lock(mutex);
-      if (unanswered >= kUnansweredMax) return false;
+      if (unanswered >= kUnansweredMax) return ErrorStatus(WireError::kTooManyRequests);
+      RETURN_IF_ERROR(of_unanswered.TrySet((unanswered + 1) * kUnansweredBytes));
       ++unanswered;
-      return true;
+      return absl::OkStatus();
     }
     void Ended() {
       bool last;
       {
         std::lock_guard lock(mutex);
         last = --unanswered == 0 && half_closed;
+        of_unanswered.Set(unanswered * kUnansweredBytes);
       }
       if (last) stream->Finish(absl::OkStatus());
     }
@@ -121,6 +128,7 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
     // starts again whenever the client has read all of them.
     bool timed = false;
     size_t unanswered = 0;
+    rpc::MemoryClaim of_unanswered;
     bool half_closed = false;
   };
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "server/api/validate.h"
 #include "server/replica/errors.h"
@@ -176,10 +177,18 @@ void SessionQueue::Leave(const Place& place) const {
 // all.
 class SessionQueue::Waiter final : public std::enable_shared_from_this<Waiter> {
  public:
-  Waiter(const SessionQueue* queue, Place place, Awaited done)
-      : session_queue_(queue), place_(std::move(place)), done_(std::move(done)) {}
+  Waiter(const SessionQueue* queue, const rpc::Call& call, Place place, Awaited done)
+      : session_queue_(queue),
+        place_(std::move(place)),
+        done_(std::move(done)),
+        memory_(call.account()) {}
 
   void Begin(const rpc::Call& call) {
+    // The place is kept here and in the callbacks, with the name twice each time.
+    constexpr size_t kWaiterBytes = 2 << 10;
+    const absl::Status claimed =
+        memory_.TrySet(kWaiterBytes + 8 * place_.key.size() + 3 * place_.value.size());
+    if (!claimed.ok()) return End(claimed);
     auto self = shared_from_this();
     // Must come first, because the call may no longer exist after CheckTurn.
     call.WhenCancelled([self] { self->GiveUp(); });
@@ -271,6 +280,7 @@ class SessionQueue::Waiter final : public std::enable_shared_from_this<Waiter> {
   const SessionQueue* const session_queue_;
   const Place place_;
   const Awaited done_;
+  rpc::MemoryClaim memory_;
   std::mutex mutex_;
   // Guarded by mutex_.
   bool ended_ = false;
@@ -280,7 +290,7 @@ class SessionQueue::Waiter final : public std::enable_shared_from_this<Waiter> {
 
 void SessionQueue::Await(const rpc::Call& call, const Place& place, Awaited done) const {
   if (place.is_first) return done(absl::OkStatus());
-  std::make_shared<Waiter>(this, place, std::move(done))->Begin(call);
+  std::make_shared<Waiter>(this, call, place, std::move(done))->Begin(call);
 }
 
 }  // namespace server

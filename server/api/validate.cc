@@ -3,12 +3,9 @@
 #include "server/api/validate.h"
 
 #include <algorithm>
-#include <queue>
-#include <string_view>
-#include <unordered_map>
-#include <vector>
 
 #include "base/status.h"
+#include "server/api/duplicate_keys.h"
 #include "server/replica/errors.h"
 
 namespace server {
@@ -17,108 +14,6 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using Ops = google::protobuf::RepeatedPtrField<RequestOp>;
-
-// The keys that a list of operations writes. As in etcd, the writes are checked in turns: first the
-// list's own deletes, then its nested Txns in their order, then its own puts. A put is refused if
-// an earlier turn has put or deleted its key. A delete is never refused. So a nested Txn may delete
-// a key that an earlier one has put, and the key then changes twice in one revision. Writes of the
-// same turn are not compared here: they are in exclusive branches of one nested Txn, or were
-// compared when that Txn was checked.
-constexpr int kTurnOfDeletes = -1;
-
-struct PutKey {
-  std::string_view key;
-  int turn;
-};
-struct DeletedRange {
-  std::string_view begin;
-  std::string_view end;  // unused if `single`
-  bool single;           // the key `begin` alone
-  int turn;
-
-  // Requires: key >= begin.
-  bool EndsBefore(std::string_view key) const { return single ? begin < key : end <= key; }
-};
-struct Footprint {
-  std::vector<PutKey> puts;
-  std::vector<DeletedRange> deletes;
-};
-
-bool SameKeyTwice(const std::vector<PutKey>& puts) {
-  std::unordered_map<std::string_view, int> turn_of;
-  for (const PutKey& put : puts) {
-    const auto [found, added] = turn_of.emplace(put.key, put.turn);
-    if (!added && found->second != put.turn) return true;
-  }
-  return false;
-}
-
-// True if an earlier turn deletes the key of a put. Visits the puts in key order. `begun` has the
-// deletes whose range begins at or before the current key, the earliest turn first.
-bool PutInsideADelete(Footprint* footprint) {
-  auto& puts = footprint->puts;
-  auto& deletes = footprint->deletes;
-  std::sort(puts.begin(), puts.end(),
-            [](const PutKey& a, const PutKey& b) { return a.key < b.key; });
-  std::sort(deletes.begin(), deletes.end(),
-            [](const DeletedRange& a, const DeletedRange& b) { return a.begin < b.begin; });
-  const auto later = [](const DeletedRange* a, const DeletedRange* b) { return a->turn > b->turn; };
-  std::priority_queue<const DeletedRange*, std::vector<const DeletedRange*>, decltype(later)> begun(
-      later);
-  auto next = deletes.cbegin();
-  for (const PutKey& put : puts) {
-    for (; next != deletes.cend() && next->begin <= put.key; ++next) begun.push(&*next);
-    while (!begun.empty() && begun.top()->EndsBefore(put.key)) begun.pop();
-    if (!begun.empty() && begun.top()->turn < put.turn) return true;
-  }
-  return false;
-}
-
-absl::StatusOr<Footprint> CheckedFootprint(const Ops& ops);
-
-absl::Status AddNested(const TxnRequest& txn, int turn, Footprint* footprint) {
-  for (const Ops* branch : {&txn.success(), &txn.failure()}) {
-    ASSIGN_OR_RETURN(Footprint nested, CheckedFootprint(*branch));
-    for (PutKey put : nested.puts) {
-      put.turn = turn;
-      footprint->puts.push_back(put);
-    }
-    for (DeletedRange range : nested.deletes) {
-      range.turn = turn;
-      footprint->deletes.push_back(range);
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<Footprint> CheckedFootprint(const Ops& ops) {
-  Footprint footprint;
-  for (int op = 0; op < ops.size(); ++op) {
-    switch (ops[op].request_case()) {
-      case RequestOp::kRequestPut:
-        footprint.puts.push_back({ops[op].request_put().key(), ops.size() + op});
-        break;
-      case RequestOp::kRequestDeleteRange: {
-        const auto& request = ops[op].request_delete_range();
-        const std::string_view end = request.range_end();
-        // A range whose end is below its key is empty. Here this is also true for the end "\0",
-        // which otherwise means all keys from `key` on. etcd does the same.
-        if (!end.empty() && end <= request.key()) break;
-        footprint.deletes.push_back({request.key(), end, end.empty(), kTurnOfDeletes});
-        break;
-      }
-      case RequestOp::kRequestTxn:
-        RETURN_IF_ERROR(AddNested(ops[op].request_txn(), op, &footprint));
-        break;
-      default:
-        break;
-    }
-  }
-  if (SameKeyTwice(footprint.puts) || PutInsideADelete(&footprint)) {
-    return ErrorStatus(WireError::kDuplicateKey);
-  }
-  return footprint;
-}
 
 absl::Status CheckOps(const TxnRequest& request, int ops_max);
 
@@ -211,9 +106,7 @@ absl::Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request) {
 
 absl::Status CheckTxn(const TxnRequest& request, int ops_max) {
   RETURN_IF_ERROR(CheckOps(request, ops_max));
-  for (const Ops* branch : {&request.success(), &request.failure()}) {
-    RETURN_IF_ERROR(CheckedFootprint(*branch).status());
-  }
+  if (HasDuplicateKey(request)) return ErrorStatus(WireError::kDuplicateKey);
   return absl::OkStatus();
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/etcd/rpc.pb.h"
+#include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "server/replica/errors.h"
 
@@ -26,7 +27,8 @@ class StreamSink final : public store::WatchSink {
       : stream_(std::move(stream)),
         gate_(gate),
         state_(state),
-        ends_on_denial_(IgnoresCancellations(*stream_)) {}
+        ends_on_denial_(IgnoresCancellations(*stream_)),
+        memory_(stream_->account()) {}
   size_t Send(std::string response) override { return stream_->Write(std::move(response)); }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
@@ -47,6 +49,12 @@ class StreamSink final : public store::WatchSink {
     return absl::StrCat("rpc error: code = ", CodeNameOf(allowed.code()),
                         " desc = ", allowed.message());
   }
+  std::string Claim(size_t bytes) override {
+    const absl::Status claimed = memory_.TrySet(watcher_bytes_ + bytes);
+    if (claimed.ok()) watcher_bytes_ += bytes;
+    return std::string(claimed.message());
+  }
+  void Release(size_t bytes) override { memory_.Set(watcher_bytes_ -= bytes); }
 
  private:
   // As grpc-go writes it, without the underscore.
@@ -67,6 +75,8 @@ class StreamSink final : public store::WatchSink {
   const bool ends_on_denial_;
   // The client that opened the last watch. Used by the watch thread only.
   store::Caller caller_;
+  size_t watcher_bytes_ = 0;
+  rpc::MemoryClaim memory_;
 };
 
 class Session final : public rpc::StreamHandler {
@@ -80,7 +90,9 @@ class Session final : public rpc::StreamHandler {
   void OnMessage(std::string message) override {
     auto request = rpc::Decode<etcdserverpb::WatchRequest>(message);
     if (!request.ok()) return stream_->Abort(request.status());
-    const absl::Status taken = hub_->Request(watching_, *std::move(request));
+    auto claim = std::make_shared<rpc::MemoryClaim>(stream_->account());
+    absl::Status taken = claim->TrySet(request->SpaceUsedLong());
+    if (taken.ok()) taken = hub_->Request(watching_, *std::move(request), std::move(claim));
     if (!taken.ok()) stream_->Abort(taken);
   }
   // As in etcd, a client that closes its sending side keeps its watches until it ends the call.

@@ -39,6 +39,8 @@ class AddedFields final : public rpc::HttpExchange {
   void WhenCancelled(std::function<void()> on_cancel) const override {
     exchange_->WhenCancelled(std::move(on_cancel));
   }
+  std::shared_ptr<rpc::MemoryAccount> account() const override { return exchange_->account(); }
+  void Hold(std::shared_ptr<const void> held) override { exchange_->Hold(std::move(held)); }
   size_t Write(std::string message) override { return exchange_->Write(std::move(message)); }
   void Finish(absl::Status status) override { exchange_->Finish(std::move(status)); }
   void Abort(absl::Status status) override { exchange_->Abort(std::move(status)); }

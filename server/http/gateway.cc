@@ -8,6 +8,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "rpc/client_memory.h"
+#include "rpc/queued_handler.h"
 #include "rpc/tls/certificate.h"
 #include "server/http/api_paths.h"
 #include "server/http/json_messages.h"
@@ -17,8 +19,9 @@
 namespace server {
 namespace {
 
-// JSON is longer than the encoded message: bytes become base64, and fields have names.
-constexpr size_t kJsonGrowthMax = 4;
+// Protobuf needs a few milliseconds for the slowest requests and responses of these sizes.
+constexpr size_t kQuickJsonBytes = 2 << 10;
+constexpr size_t kQuickAnswerBytes = 64 << 10;
 
 std::unique_ptr<rpc::StreamHandler> Refuse(rpc::HttpExchange* exchange,
                                            const absl::Status& status) {
@@ -35,7 +38,7 @@ absl::Status TooLarge(size_t bytes, size_t bytes_max) {
 }  // namespace
 
 // Reads the body of one request, and passes its messages to the handler of the RPC.
-class Gateway::Request final : public rpc::StreamHandler {
+class Gateway::Request final : public rpc::QueueableHandler {
  public:
   Request(Gateway* gateway, const ApiMethod* method, const rpc::Registry::Method* handler,
           std::shared_ptr<GatewayCall> call, bool websocket)
@@ -44,25 +47,26 @@ class Gateway::Request final : public rpc::StreamHandler {
         unary_(std::get_if<rpc::UnaryHandler>(handler)),
         opener_(std::get_if<rpc::StreamOpener>(handler)),
         call_(std::move(call)),
-        websocket_(websocket) {}
-  ~Request() override { Reserve(0); }
+        websocket_(websocket),
+        memory_(call_->account()) {}
+
+  bool IsQuick(size_t piece_bytes) const override {
+    return values_.bytes() + piece_bytes <= kQuickJsonBytes;
+  }
+  void Refuse(const absl::Status& status) override { call_->Finish(status); }
 
   void OnMessage(std::string bytes) override {
     if (!Reads()) return;
-    const absl::Status status = values_.Add(bytes, [this](const std::string& json) {
+    absl::Status status = values_.Add(bytes, [this](const std::string& json) {
       if (Reads()) Take(json);
     });
-    Reserve(values_.bytes() + request_.size());
-    if (!Reads()) return;
-    if (!status.ok()) return call_->Finish(status);
     const size_t json_bytes_max = kJsonGrowthMax * gateway_.options_.request_bytes_max;
-    if (values_.bytes() > json_bytes_max) {
-      return call_->Finish(TooLarge(values_.bytes(), json_bytes_max));
+    if (status.ok() && values_.bytes() > json_bytes_max) {
+      status = TooLarge(values_.bytes(), json_bytes_max);
     }
-    if (gateway_.incomplete_bytes_ > gateway_.options_.incomplete_bytes_max) {
-      call_->Finish(
-          absl::ResourceExhaustedError("datum: too many requests are being received; try again"));
-    }
+    if (status.ok()) status = memory_.TrySet(values_.memory_bytes());
+    if (Reads() && !status.ok()) call_->Finish(status);
+    if (!Reads()) DropRest();
   }
 
   void OnHalfClose() override {
@@ -75,6 +79,7 @@ class Gateway::Request final : public rpc::StreamHandler {
     if (!has_request_ && !method_.client_streams) {
       if (websocket_) return call_->Finish(absl::OkStatus());
       Deliver("");
+      if (call_->ended()) return;
     }
     if (unary_ == nullptr) {
       OpenOnce();
@@ -90,7 +95,7 @@ class Gateway::Request final : public rpc::StreamHandler {
   }
 
   void OnDone() override {
-    Reserve(0);
+    DropRest();
     call_->OnDone();
     if (stream_ != nullptr) stream_->OnDone();
   }
@@ -108,7 +113,11 @@ class Gateway::Request final : public rpc::StreamHandler {
   }
 
   void Deliver(std::string message) {
-    has_request_ = true;
+    // As in rpc/server/server_call.cc, only the first message is counted here.
+    if (!std::exchange(has_request_, true)) {
+      const absl::Status claimed = call_->ClaimRequest(message.size());
+      if (!claimed.ok()) return call_->Finish(claimed);
+    }
     if (unary_ == nullptr) {
       OpenOnce();
       return stream_->OnMessage(std::move(message));
@@ -119,10 +128,15 @@ class Gateway::Request final : public rpc::StreamHandler {
   }
 
   void RunUnary() {
-    Reserve(0);
     (*unary_)(*call_, std::exchange(request_, std::string()),
-              [call = call_](const absl::Status& status, rpc::Answer answer) {
-                call->Reply(status, std::move(answer));
+              [&options = gateway_.options_, call = call_](const absl::Status& status,
+                                                           rpc::Answer answer) {
+                if (answer.bytes() <= kQuickAnswerBytes)
+                  return call->Reply(status, std::move(answer));
+                options.run_long(call->peer(),
+                                 [call, status, answer = std::move(answer)]() mutable {
+                                   call->Reply(status, std::move(answer));
+                                 });
               });
   }
 
@@ -133,9 +147,10 @@ class Gateway::Request final : public rpc::StreamHandler {
     drains_ = stream_.get();
   }
 
-  // Records how many bytes of its request this call now keeps in memory.
-  void Reserve(size_t bytes) {
-    gateway_.incomplete_bytes_ += bytes - std::exchange(reserved_bytes_, bytes);
+  // Frees the part of the body that will never be read.
+  void DropRest() {
+    values_.Clear();
+    memory_.Set(0);
   }
 
   Gateway& gateway_;
@@ -146,7 +161,8 @@ class Gateway::Request final : public rpc::StreamHandler {
   const std::shared_ptr<GatewayCall> call_;
   const bool websocket_;
   JsonValues values_;
-  size_t reserved_bytes_ = 0;
+  // For values_.
+  rpc::MemoryClaim memory_;
   bool has_request_ = false;
   // The request of a unary call, until the body ends.
   std::string request_;
@@ -182,13 +198,18 @@ std::unique_ptr<rpc::StreamHandler> Gateway::Open(std::shared_ptr<rpc::HttpExcha
   absl::StatusOr<CallFields> fields = CallFields::Read(request, clock_->Now());
   if (!fields.ok()) return Refuse(exchange.get(), fields.status());
   const bool websocket = request.websocket;
-  const auto call =
-      std::make_shared<GatewayCall>(std::move(exchange), method, *std::move(fields), clock_);
+  const auto call = std::make_shared<GatewayCall>(exchange, method, *std::move(fields), clock_);
+  exchange->WhenCancelled([weak = std::weak_ptr(call)] {
+    if (const auto cancelled = weak.lock()) cancelled->Cancel();
+  });
   if (call->deadline() != base::kForever) {
     std::lock_guard lock(mutex_);
     with_deadline_.push_back(call);
   }
-  return std::make_unique<Request>(this, method, handler, call, websocket);
+  return rpc::Queued(std::make_unique<Request>(this, method, handler, call, websocket),
+                     call->account(), [this, peer = call->peer()](std::function<void()> job) {
+                       options_.run_long(peer, std::move(job));
+                     });
 }
 
 void Gateway::EndOverdue() {

@@ -11,11 +11,11 @@
 
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "base/time.h"
@@ -25,14 +25,17 @@
 
 namespace server {
 
+// JSON is longer than the encoded message: bytes become base64, and fields have names.
+inline constexpr size_t kJsonGrowthMax = 4;
+
 struct GatewayOptions {
   // A request that is larger, when encoded for gRPC, is refused with ResourceExhausted.
   size_t request_bytes_max = 2 << 20;
-  // The memory limit for requests that are not complete yet, for all clients together.
-  size_t incomplete_bytes_max = size_t{256} << 20;
   // Returns true while the common name of a client's certificate is a user. As in etcd, clients
   // with such a name must then use gRPC.
   std::function<bool()> names_are_users;
+  // Runs the conversion of a large message on another thread. `connection` is Call::peer.
+  std::function<void(const std::string& connection, std::function<void()> job)> run_long;
 };
 
 class Gateway {
@@ -52,7 +55,6 @@ class Gateway {
   const GatewayOptions options_;
   const rpc::Registry& registry_;
   const base::Clock* const clock_;
-  std::atomic<size_t> incomplete_bytes_ = 0;
 
   std::mutex mutex_;
   // Calls with a deadline.

@@ -27,7 +27,8 @@ GatewayCall::GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const ApiM
       method_(*method),
       fields_(std::move(fields)),
       clock_(clock),
-      line_end_(exchange_->request().websocket ? "" : "\n") {}
+      line_end_(exchange_->request().websocket ? "" : "\n"),
+      memory_(exchange_->account()) {}
 
 base::TimePoint GatewayCall::deadline() const {
   return std::min(fields_.deadline(), exchange_->deadline());
@@ -124,11 +125,19 @@ void GatewayCall::Reply(const absl::Status& status, rpc::Answer answer) {
   absl::StatusOr<std::string> json = JsonOfMessage(method_.response_type, answer.pieces());
   if (!json.ok()) return Finish(json.status());
   if (!End()) return;
+  exchange_->Hold(answer.held());
+  Respond(exchange_.get(), 200, FieldsOfSuccess(), *std::move(json));
+}
+
+void GatewayCall::Cancel() {
+  std::function<void()> on_cancel;
   {
     std::lock_guard lock(mutex_);
-    held_ = answer.held();
+    if (ended_) return;
+    cancelled_ = true;
+    on_cancel.swap(on_cancel_);
   }
-  Respond(exchange_.get(), 200, FieldsOfSuccess(), *std::move(json));
+  if (on_cancel) on_cancel();
 }
 
 void GatewayCall::Expire() {
@@ -143,24 +152,17 @@ void GatewayCall::Expire() {
   if (on_cancel) on_cancel();
 }
 
-void GatewayCall::OnDrained() {
-  unsent_ = false;
-  std::shared_ptr<const void> released;
-  std::lock_guard lock(mutex_);
-  released.swap(held_);
-}
+void GatewayCall::OnDrained() { unsent_ = false; }
 
 void GatewayCall::OnDone() {
-  // Both may own objects whose destructors need the lock, so they are destroyed after it.
+  // It may own objects whose destructors need the lock, so it is destroyed after it.
   std::function<void()> on_cancel;
-  std::shared_ptr<const void> released;
   bool cancelled;
   {
     std::lock_guard lock(mutex_);
     if (!std::exchange(ended_, true)) cancelled_ = true;
     cancelled = cancelled_;
     on_cancel.swap(on_cancel_);
-    released.swap(held_);
   }
   if (cancelled && on_cancel) on_cancel();
 }

@@ -23,6 +23,7 @@
 
 #include "absl/status/status.h"
 #include "base/time.h"
+#include "rpc/client_memory.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
 #include "server/http/api_paths.h"
@@ -48,6 +49,7 @@ class GatewayCall final : public rpc::Stream {
   }
   bool cancelled() const override;
   void WhenCancelled(std::function<void()> on_cancel) const override;
+  std::shared_ptr<rpc::MemoryAccount> account() const override { return exchange_->account(); }
   size_t Write(std::string message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
@@ -55,8 +57,12 @@ class GatewayCall final : public rpc::Stream {
 
   // For the gateway.
 
+  // Claims the memory that a handler needs for a request of this size, while the call exists.
+  absl::Status ClaimRequest(size_t bytes) { return memory_.TrySet(rpc::kCopiesOfRequest * bytes); }
   // Ends a call that has one response.
   void Reply(const absl::Status& status, rpc::Answer answer);
+  // The client may have gone. Tells the handler, which can still respond.
+  void Cancel();
   // Ends the call with DeadlineExceeded, and cancels its handler.
   void Expire();
   // The client has received everything that was written.
@@ -82,6 +88,7 @@ class GatewayCall final : public rpc::Stream {
   const std::string_view line_end_;
   // Messages have been written that the client has not received yet.
   std::atomic<bool> unsent_ = false;
+  rpc::MemoryClaim memory_;
 
   mutable std::mutex mutex_;
   bool begun_ = false;
@@ -89,8 +96,6 @@ class GatewayCall final : public rpc::Stream {
   // The exchange ended before the handler did, or the deadline has passed.
   bool cancelled_ = false;
   mutable std::function<void()> on_cancel_;
-  // Keeps the memory of a large response reserved until the client has it.
-  std::shared_ptr<const void> held_;
 };
 
 }  // namespace server

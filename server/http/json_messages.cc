@@ -11,6 +11,7 @@
 #include "google/protobuf/util/json_util.h"
 #include "google/protobuf/util/type_resolver_util.h"
 #include "nlohmann/json.hpp"
+#include "rpc/http_status.h"
 
 namespace server {
 namespace {
@@ -31,33 +32,6 @@ std::string UrlOf(const std::string& type) { return absl::StrCat(kTypes, "/", ty
 
 std::string_view MessageOf(const absl::Status& status) {
   return {status.message().data(), status.message().size()};
-}
-
-std::string_view ReasonOf(int http_status) {
-  switch (http_status) {
-    case 400:
-      return "Bad Request";
-    case 401:
-      return "Unauthorized";
-    case 403:
-      return "Forbidden";
-    case 404:
-      return "Not Found";
-    case 409:
-      return "Conflict";
-    case 429:
-      return "Too Many Requests";
-    case 499:
-      return "Client Closed Request";
-    case 501:
-      return "Not Implemented";
-    case 503:
-      return "Service Unavailable";
-    case 504:
-      return "Gateway Timeout";
-    default:
-      return "Internal Server Error";
-  }
 }
 
 }  // namespace
@@ -142,7 +116,7 @@ std::string JsonOfError(const absl::Status& status) {
 
 std::string JsonOfStreamError(const absl::Status& status) {
   const int http_status = HttpStatusOf(status.code());
-  const std::string_view reason = ReasonOf(http_status);
+  const std::string_view reason = rpc::HttpReason(http_status);
   return absl::StrCat(
       "{\"error\":{\"grpc_code\":", status.raw_code(), ",\"http_code\":", http_status,
       ",\"message\":", JsonString(MessageOf(status)), ",\"http_status\":\"",

@@ -38,7 +38,8 @@ absl::Status JsonValues::Add(std::string_view bytes, const std::function<void(st
     object_.append(bytes.substr(0, size));
     bytes.remove_prefix(size);
     if (depth_ > kNestingMax) {
-      return absl::InvalidArgumentError("datum: the request is nested too deeply");
+      return absl::InvalidArgumentError(absl::StrCat(
+          "datum: the request is nested too deeply; the limit is ", kNestingMax, " levels"));
     }
     if (depth_ > 0) return absl::OkStatus();
     take(std::exchange(object_, std::string()));
@@ -55,20 +56,15 @@ size_t JsonValues::Scan(std::string_view bytes) {
       escaped_ = false;
       continue;
     }
-    if (in_string_) {
-      // Skips to the next quote or backslash, because strings can be long.
-      at = bytes.find_first_of("\"\\", at);
-      if (at == std::string_view::npos) break;
-      if (bytes[at] == '"') {
-        in_string_ = false;
-      } else {
-        escaped_ = true;
-      }
+    if (quote_ != 0) {
+      if (bytes[at] == quote_) quote_ = 0;
+      escaped_ = bytes[at] == '\\';
       continue;
     }
     switch (bytes[at]) {
       case '"':
-        in_string_ = true;
+      case '\'':
+        quote_ = bytes[at];
         break;
       case '{':
       case '[':

@@ -32,8 +32,15 @@ class JsonValues {
   // Errors: InvalidArgument if the last object is incomplete.
   absl::Status End() const;
 
+  // Forgets the incomplete object, and frees its memory.
+  void Clear() {
+    std::string().swap(object_);
+    *this = JsonValues();
+  }
+
   // The size of the incomplete object.
   size_t bytes() const { return object_.size(); }
+  size_t memory_bytes() const { return object_.capacity(); }
 
  private:
   // Returns how many of these bytes belong to the object that has begun.
@@ -43,7 +50,8 @@ class JsonValues {
   std::string object_;
   // Brackets that are open. 0 if no object has begun.
   int depth_ = 0;
-  bool in_string_ = false;
+  // The quote that has opened the current string, or 0. Protobuf also takes single quotes.
+  char quote_ = 0;
   // The last character was a backslash in a string.
   bool escaped_ = false;
 };

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "glog/logging.h"
@@ -35,9 +38,9 @@ std::string_view WithoutDefaultPort(std::string_view origin) {
 
 // The path without empty, "." and ".." segments. A "/" at the end stays.
 std::string Clean(const std::string& path) {
-  std::vector<std::string> kept;
-  const std::vector<std::string> segments = absl::StrSplit(path, '/');
-  for (const std::string& segment : segments) {
+  std::vector<absl::string_view> kept;
+  const std::vector<absl::string_view> segments = absl::StrSplit(path, '/');
+  for (const absl::string_view segment : segments) {
     if (segment == "..") {
       if (!kept.empty()) kept.pop_back();
     } else if (!segment.empty() && segment != ".") {
@@ -48,10 +51,25 @@ std::string Clean(const std::string& path) {
   return "/" + absl::StrJoin(kept, "/") + (ends_with_slash ? "/" : "");
 }
 
+// Escapes what a URL must not contain. Browsers read a backslash as a slash, and drop tabs. So
+// "/\x" would send them to the host x.
+std::string Escaped(std::string_view url) {
+  constexpr std::string_view kAllowed = "-._~!$&'()*+,;=:@/?%[]";
+  std::string escaped;
+  for (const char byte : url) {
+    if (absl::ascii_isalnum(byte) || kAllowed.find(byte) != kAllowed.npos) {
+      escaped += byte;
+    } else {
+      absl::StrAppendFormat(&escaped, "%%%02X", static_cast<unsigned char>(byte));
+    }
+  }
+  return escaped;
+}
+
 std::unique_ptr<rpc::StreamHandler> Redirect(rpc::HttpExchange* exchange, std::string path) {
   const std::string& query = exchange->request().query;
   if (!query.empty()) path += "?" + query;
-  RespondText(exchange, 307, "", {{"location", std::move(path)}});
+  RespondText(exchange, 307, "", {{"location", Escaped(path)}});
   return IgnoreBody();
 }
 
@@ -81,6 +99,12 @@ void Router::Add(const std::string& path, const std::vector<Port>& ports, Method
     const bool added = ports_[port].emplace(path, Route{methods, handler}).second;
     CHECK(added) << "two handlers for " << path;
   }
+}
+
+std::vector<std::string> Router::PathsOf(Port port) const {
+  std::vector<std::string> paths;
+  for (const auto& [path, route] : ports_.at(port)) paths.push_back(path);
+  return paths;
 }
 
 rpc::HttpHandler Router::HandlerOf(Port port) const {
@@ -119,6 +143,11 @@ std::unique_ptr<rpc::StreamHandler> Router::ServeClient(
 std::unique_ptr<rpc::StreamHandler> Router::Serve(
     const Routes& routes, std::shared_ptr<rpc::HttpExchange> exchange) const {
   const std::string& path = exchange->request().path;
+  if (path.size() + exchange->request().query.size() > kUrlBytesMax) {
+    RespondText(exchange.get(), 414,
+                absl::StrCat("datum: the URL is longer than ", kUrlBytesMax, " bytes\n"));
+    return IgnoreBody();
+  }
   if (std::string clean = Clean(path); clean != path) {
     return Redirect(exchange.get(), std::move(clean));
   }
@@ -126,10 +155,11 @@ std::unique_ptr<rpc::StreamHandler> Router::Serve(
   if (route == routes.end() && routes.contains(path + "/")) {
     return Redirect(exchange.get(), path + "/");
   }
-  // If no route has exactly this path, the longest route that includes it is used.
-  for (size_t end = path.rfind('/'); route == routes.end() && end != std::string::npos && end > 0;
-       end = path.rfind('/', end - 1)) {
-    route = routes.find(path.substr(0, end + 1));
+  if (route == routes.end()) {
+    // The longest route that includes the path comes last.
+    for (auto next = routes.begin(); next != routes.end(); ++next) {
+      if (next->first.ends_with('/') && path.starts_with(next->first)) route = next;
+    }
   }
   if (route == routes.end()) {
     RespondText(exchange.get(), 404, "404 page not found\n");

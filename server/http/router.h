@@ -40,6 +40,8 @@ struct RouterOptions {
 class Router {
  public:
   enum class Methods { kGet, kAny };
+  // The limit on the path and the query together (414).
+  static constexpr size_t kUrlBytesMax = 64 << 10;
 
   // `health` and `gateway` must outlive the router. Without a gateway, /v3/ is not found.
   Router(RouterOptions options, const HealthHandlers* health, Gateway* gateway);
@@ -49,6 +51,8 @@ class Router {
   void Add(const std::string& path, const std::vector<Port>& ports, Methods methods,
            const rpc::HttpHandler& handler);
 
+  // The paths that were added for a port, sorted.
+  std::vector<std::string> PathsOf(Port port) const;
   // The handler of all requests to a port. The router must outlive it.
   rpc::HttpHandler HandlerOf(Port port) const;
 

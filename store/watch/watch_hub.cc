@@ -28,6 +28,12 @@ std::string KeyOf(const WatchCreateRequest& request) {
   return request.key().empty() ? std::string(1, '\0') : request.key();
 }
 
+// The index has a second copy of the range.
+size_t MemoryOfWatcher(std::string_view key, std::string_view range_end) {
+  constexpr size_t kIndexBytes = 128;
+  return sizeof(Watcher) + kIndexBytes + 2 * (key.size() + range_end.size());
+}
+
 }  // namespace
 
 WatchHub::WatchHub(const WatchHubOptions& options, const ChangeReader* reader, RaftTerm raft_term)
@@ -63,7 +69,8 @@ std::shared_ptr<WatchStream> WatchHub::Open(std::shared_ptr<WatchSink> sink) {
   return std::make_shared<WatchStream>(std::move(sink));
 }
 
-absl::Status WatchHub::Request(const std::shared_ptr<WatchStream>& stream, WatchRequest request) {
+absl::Status WatchHub::Request(const std::shared_ptr<WatchStream>& stream, WatchRequest request,
+                               std::shared_ptr<const void> held) {
   const size_t bytes = request.ByteSizeLong() + kRequestOverhead;
   const size_t of_stream = stream->request_bytes.fetch_add(bytes) + bytes;
   const size_t of_all = request_bytes_.fetch_add(bytes) + bytes;
@@ -76,6 +83,7 @@ absl::Status WatchHub::Request(const std::shared_ptr<WatchStream>& stream, Watch
   item.kind = Item::Kind::kRequest;
   item.stream = stream;
   item.request = std::make_unique<WatchRequest>(std::move(request));
+  item.held = std::move(held);
   inbox_.Push(std::move(item));
   return absl::OkStatus();
 }
@@ -308,7 +316,9 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request, ba
   const int64_t newest = reader_->revision();
   if (watchers() == 0) live_revision_ = std::max(live_revision_, newest);
   FillHeader(newest, created.mutable_header());
-  const std::string refusal = Refusal(*stream, request);
+  std::string refusal = Refusal(*stream, request);
+  const size_t bytes = MemoryOfWatcher(KeyOf(request), request.range_end());
+  if (refusal.empty()) refusal = stream->sink->Claim(bytes);
   if (!refusal.empty()) {
     created.set_watch_id(kNoWatchId);
     created.set_canceled(true);
@@ -334,7 +344,7 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request, ba
   if (watcher->progress_notify && stream->progress_due == base::kForever) ArmProgress(stream, now);
   created.set_watch_id(id);
   SendControl(stream, std::move(created));
-  if (stream->ended) return;
+  if (stream->ended) return stream->sink->Release(bytes);
   Watcher* const added = watcher.get();
   stream->watchers.emplace(id, std::move(watcher));
   watchers_.fetch_add(1, std::memory_order_relaxed);
@@ -469,6 +479,7 @@ void WatchHub::Remove(Watcher* watcher) {
     if (!stream->full) catchup_.Remove(watcher);
   }
   watchers_.fetch_sub(1, std::memory_order_relaxed);
+  stream->sink->Release(MemoryOfWatcher(watcher->key, watcher->range_end));
   stream->watchers.erase(watcher->id);
 }
 

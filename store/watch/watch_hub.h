@@ -75,9 +75,10 @@ class WatchHub final : public ChangeObserver {
   // Opens a stream without watchers. Call Close when the client has disconnected.
   std::shared_ptr<WatchStream> Open(std::shared_ptr<WatchSink> sink);
   // Queues a request. Requests are answered through the sink, in order. Errors: ResourceExhausted
-  // if too many requests are pending; the request is then dropped.
+  // if too many requests are pending; the request is then dropped. `held` is kept while it waits.
   absl::Status Request(const std::shared_ptr<WatchStream>& stream,
-                       etcdserverpb::WatchRequest request);
+                       etcdserverpb::WatchRequest request,
+                       std::shared_ptr<const void> held = nullptr);
   // Call this when all responses on the stream have been sent.
   void Drained(const std::shared_ptr<WatchStream>& stream);
   void Close(const std::shared_ptr<WatchStream>& stream);
@@ -131,6 +132,7 @@ class WatchHub final : public ChangeObserver {
     ChangeBatch changes;
     std::shared_ptr<WatchStream> stream;
     std::unique_ptr<etcdserverpb::WatchRequest> request;
+    std::shared_ptr<const void> held;
     absl::Status why;
     // For kInstalled.
     int64_t revision = 0;

@@ -37,6 +37,9 @@ class WatchSink {
   virtual std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) {
     return "";
   }
+  // Claims memory for a new watcher. Returns the reason why there is none, or an empty text.
+  virtual std::string Claim(size_t bytes) { return ""; }
+  virtual void Release(size_t bytes) {}
 };
 
 struct WatchStream;

@@ -38,15 +38,25 @@ class HttpEcho final : public StreamHandler {
       exchange_->Begin(200, {}, 5);
       exchange_->Write("hello");
       exchange_->Finish(absl::OkStatus());
+    } else if (exchange_->request().path == "/gone") {
+      exchange_->WhenCancelled([exchange = exchange_] {
+        exchange->Begin(200, {{"Text", "a\r\nb"}}, 4);
+        exchange->Write("gone");
+        exchange->Finish(absl::OkStatus());
+      });
+      waits_ = true;
     } else {
       exchange_->Begin(200, {{"Content-Type", "text/plain"}}, std::nullopt);
     }
   }
   void OnMessage(std::string piece) override { exchange_->Write(std::move(piece)); }
-  void OnHalfClose() override { exchange_->Finish(absl::OkStatus()); }
+  void OnHalfClose() override {
+    if (!waits_) exchange_->Finish(absl::OkStatus());
+  }
 
  private:
   const std::shared_ptr<HttpExchange> exchange_;
+  bool waits_ = false;
 };
 
 }  // namespace
@@ -65,6 +75,13 @@ Served::Served(ServerOptions options, std::shared_ptr<TlsContext> tls, bool http
   });
   registry.AddUnary("/t.T/Later", [this](const Call&, std::string, const UnaryDone& done) {
     later.set_value(done);
+  });
+  registry.AddUnary("/t.T/Slow", [this](const Call& call, std::string, const UnaryDone& done) {
+    clock.ahead = clock.ahead.load() + std::chrono::seconds(1);
+    done(absl::OkStatus(), std::to_string(call.deadline().time_since_epoch().count()));
+  });
+  registry.AddUnary("/t.T/Large", [](const Call&, std::string, const UnaryDone& done) {
+    done(absl::OkStatus(), std::string(1 << 20, 'x'));
   });
   registry.AddStream("/t.T/Chat", [](std::shared_ptr<Stream> stream) {
     return std::make_unique<Chat>(std::move(stream));

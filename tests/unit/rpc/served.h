@@ -6,9 +6,12 @@
 //   /t.T/Method  unary; answers with the name of the method
 //   /t.T/Never   unary; ends when its client has gone
 //   /t.T/Later   unary; the test ends it with `later`
+//   /t.T/Slow    unary; moves the clock by a second, and answers with its deadline
+//   /t.T/Large   unary; answers with 1 MiB
 //   /t.T/Chat    stream; answers each message; "finish" and the half close end it; the answer to
 //                "method" is the name of the method
 //   GET /hello   "hello", with its length
+//   GET /gone    "gone", when the request is cancelled
 //   any other    the body of the request, in chunks
 
 #pragma once

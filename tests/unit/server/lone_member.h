@@ -115,6 +115,7 @@ class LoneCall final : public rpc::Call {
 
 class LoneStream final : public rpc::Stream {
  public:
+  std::shared_ptr<rpc::MemoryAccount> account() const override { return memory_account; }
   std::string_view method() const override { return "/test.Lone/Stream"; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     if (name == "hasleader" && hasleader) return "true";
@@ -146,6 +147,7 @@ class LoneStream final : public rpc::Stream {
   std::optional<absl::Status> finished;
   bool aborted = false;
   bool ends_if_unread = false;
+  std::shared_ptr<rpc::MemoryAccount> memory_account;
 };
 
 // Calls a unary method. `result` and `response` are set when `ended` is true.

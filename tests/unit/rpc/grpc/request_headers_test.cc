@@ -77,5 +77,12 @@ TEST(RequestHeadersTest, BecomesAnHttpRequest) {
   EXPECT_EQ(request.Find("origin"), "o");
 }
 
+TEST(RequestHeadersTest, PlainHttpGetsTheTimeoutAndBinaryFieldsAsSent) {
+  const HttpRequest request =
+      HeadersOf({{"grpc-timeout", "2S"}, {"grpc-metadata-x-bin", "YWI="}}).ToHttpRequest();
+  EXPECT_EQ(request.Find("grpc-timeout"), "2S");
+  EXPECT_EQ(request.Find("grpc-metadata-x-bin"), "YWI=");
+}
+
 }  // namespace
 }  // namespace rpc

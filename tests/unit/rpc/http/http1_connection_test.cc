@@ -4,6 +4,9 @@
 
 #include "rpc/http/http1_connection.h"
 
+#include <future>
+#include <thread>
+
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "tests/unit/rpc/raw_client.h"
@@ -100,7 +103,8 @@ TEST_F(Http1ConnectionTest, RefusesAmbiguousRequests) {
       << "a header field must be on one line";
   EXPECT_EQ(Refusal("GET / HTTP/1.1\r\n\r\n"), kBad) << "the field Host is missing";
   EXPECT_EQ(Refusal("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n"), kBad);
-  EXPECT_EQ(Refusal("GET / HTTP/1.1\nHost: a\n\r\n\r\n"), kBad);
+  EXPECT_EQ(Refusal("GET / HTTP/1.1\nHost: a\n b\n\n"), kBad);
+  EXPECT_EQ(Refusal("GET / HTTP/1.1\r\nHost: a\rX: b\r\n\r\n"), kBad);
   EXPECT_EQ(Refusal("GET HTTP/1.x: \r\n\r\n"), kBad) << "the first line is incomplete";
 }
 
@@ -127,6 +131,60 @@ TEST_F(Http1ConnectionTest, LimitsTheSizeOfRequests) {
             "HTTP/1.1 431 Request Header Fields Too Large");
   EXPECT_EQ(Refusal("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 5000000\r\n\r\n"),
             "HTTP/1.1 413 Request Entity Too Large");
+}
+
+TEST_F(Http1ConnectionTest, ARefusalNamesItsLimit) {
+  const std::string post = "POST /gone HTTP/1.1\r\nHost: a\r\n";
+  const std::string chunked = post + "Transfer-Encoding: chunked\r\n\r\n";
+  std::string fields;
+  for (int i = 0; i < 1000; ++i) fields += "a:\r\n";
+  const std::pair<std::string, std::string> refused[] = {
+      {post + "Content-Length: 5000000\r\n\r\n", "larger than 4194304 bytes"},
+      {chunked + "500000\r\n", "larger than 4194304 bytes"},
+      {post + "X: " + std::string(1 << 20, 'x'), "larger than 1048576 bytes"},
+      {post + fields + "\r\n", "more than 1000 header fields"},
+      {chunked + "1;" + std::string(20'000, 'x'), "larger than 16384 bytes"},
+      {chunked + "0\r\nX: " + std::string(20'000, 'x'), "larger than 16384 bytes"}};
+  for (const auto& [request, limit] : refused) {
+    RawClient client(served_.port());
+    client.Send(request);
+    EXPECT_TRUE(client.ReadToEnd().ends_with(limit + "\n")) << request.substr(0, 80);
+  }
+}
+
+TEST_F(Http1ConnectionTest, ServesRequestsAsProbesWriteThem) {
+  for (const char* request :
+       {"GET /hello HTTP/1.1\nHost: a\n\n", "GET /hello HTTP/1.1\r\nHost: a\r\n\n",
+        "GET /hello HTTP/1.1\r\nHost: a\r\n\r\n\n", "\r\nGET /hello HTTP/1.1\r\nHost: a\r\n\r\n",
+        "GET HTTP://user@b:80/hello?x HTTP/1.1\r\nHost: a\r\n\r\n"}) {
+    client_.Send(request);
+    EXPECT_EQ(client_.ReadUntil("hello"), kHelloResponse) << request;
+  }
+}
+
+TEST_F(Http1ConnectionTest, AHalfCloseCancelsRequestsButTheyAreAnswered) {
+  const std::string request = "GET /gone HTTP/1.1\r\nHost: a\r\n\r\n";
+  // The handler's line break must not begin another field.
+  const std::string response = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nText: a  b\r\n\r\ngone";
+  client_.Send(request + kHello + request);
+  client_.EndWrite();
+  EXPECT_EQ(client_.ReadToEnd(), response + kHelloResponse + response);
+  EXPECT_TRUE(client_.closed());
+}
+
+TEST(Http1UnreadTest, AClientHasAllOfItsTimeToRead) {
+  Served served(
+      {.keepalive_timeout = std::chrono::milliseconds(1), .unread_max = std::chrono::minutes(10)});
+  RawClient client(served.port());
+  const std::string body(4 << 20, 'x');
+  // The server stops reading when the client does, so another thread sends.
+  const auto sent = std::async(std::launch::async, [&] {
+    client.Send("POST /echo HTTP/1.0\r\nContent-Length: 4194304\r\n\r\n" + body);
+  });
+  // The kernel looks at a full window after 0.2 s, and then at doubling intervals.
+  std::this_thread::sleep_for(std::chrono::seconds(1));
+  served.Pass(std::chrono::minutes(2));
+  EXPECT_TRUE(client.ReadToEnd().ends_with(body));
 }
 
 TEST_F(Http1ConnectionTest, ARequestMustEndInTime) {
@@ -169,9 +227,11 @@ TEST_F(WebSocketTest, OpensBeforeTheFirstMessage) {
 
 TEST_F(WebSocketTest, CarriesMessagesAndAnswersPings) {
   Open();
-  client_.Send(Masked(kText, "one") + Masked(kText, "two") + Masked(kPingFrame, "p"));
-  std::string received = client_.Read(5 + 5 + 3);
-  EXPECT_NE(received.find("\x81\x03one\x81\x03two"), received.npos) << received;
+  client_.Send(Masked(kText, "one"));
+  EXPECT_EQ(client_.Read(5), "\x81\x03one");
+  client_.Send(Masked(kText, "two") + Masked(kPingFrame, "p"));
+  std::string received = client_.Read(5 + 3);
+  EXPECT_NE(received.find("\x81\x03two"), received.npos) << received;
   EXPECT_NE(received.find("\x8a\x01p"), received.npos) << received;
   client_.Send(Masked(kClose, std::string("\x03\xe8", 2)));
   EXPECT_EQ(client_.ReadToEnd().substr(0, 4), std::string("\x88\x02\x03\xe8", 4));

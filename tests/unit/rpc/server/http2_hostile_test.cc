@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "rpc/client_memory.h"
 #include "rpc/grpc/message_reader.h"
 #include "tests/unit/rpc/raw_client.h"
 #include "tests/unit/rpc/served.h"
@@ -175,7 +176,7 @@ TEST_F(Http2HostileTest, AMessageInFramesOfOneByteIsServedAndNeedsNoMoreMemory) 
   // When this call is answered, the server has read the frames before it.
   client_.Call(3, GrpcFields("/t.T/Echo"), "");
   EXPECT_TRUE(client_.ReadResponse(3).ended);
-  EXPECT_EQ(served_.server->usage().request_bytes, kBytes);
+  EXPECT_LT(served_.server->usage().memory_bytes, kCopiesOfRequest * kBytes + (64 << 10));
   // The response needs more than the first windows.
   client_.raw().Send(Frame(kWindowUpdate, 0, 0, Number(4 << 20)) +
                      Frame(kWindowUpdate, 0, 1, Number(4 << 20)) + Frame(kData, kEndStream, 1));
@@ -184,18 +185,18 @@ TEST_F(Http2HostileTest, AMessageInFramesOfOneByteIsServedAndNeedsNoMoreMemory) 
 
 TEST_F(Http2HostileTest, AResetInTheMiddleOfARequest) {
   client_.raw().Send(Frame(kHeaders, kEndHeaders, 1, Block(GrpcFields("/t.T/Never"))) +
-                     Frame(kData, 0, 1, Message(std::string(1000, 'x')).substr(0, 500)));
+                     Frame(kData, 0, 1, Message(std::string(20'000, 'x')).substr(0, 16'000)));
   // The server counts an incomplete request after it has sent the answers of the same turn. So the
   // second answer shows that it has counted this one.
   for (const uint32_t stream : {3, 5}) {
     client_.Call(stream, GrpcFields("/t.T/Echo"), "");
     EXPECT_TRUE(client_.ReadResponse(stream).ended);
   }
-  EXPECT_NE(served_.server->usage().request_bytes, 0u);
+  const size_t with_request = served_.server->usage().memory_bytes;
   client_.raw().Send(Frame(kReset, 0, 1, Number(8)));
   client_.Call(7, GrpcFields("/t.T/Echo"), "");
   EXPECT_TRUE(client_.ReadResponse(7).ended);
-  EXPECT_EQ(served_.server->usage().request_bytes, 0u);
+  EXPECT_LT(served_.server->usage().memory_bytes + 10'000, with_request);
   EXPECT_FALSE(served_.cancelled.try_acquire()) << "the handler must not get half a request";
 }
 

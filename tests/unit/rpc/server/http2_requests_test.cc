@@ -4,6 +4,7 @@
 // frames that clients depend on.
 
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -206,6 +207,51 @@ TEST(Http2StopTest, CallsThatTheClientHasAlreadySentAreServed) {
   EXPECT_EQ(client.raw().ReadToEnd(), "");
   client.raw().EndWrite();
   stop.join();
+}
+
+TEST_F(Http2RequestsTest, AWaitingCallAndAStreamEndAtTheirDeadline) {
+  client_.Call(1, GrpcFields("/t.T/Never", {{"grpc-timeout", "20S"}}), "");
+  client_.raw().Send(
+      Frame(kHeaders, kEndHeaders, 3, Block(GrpcFields("/t.T/Chat", {{"grpc-timeout", "20S"}}))));
+  client_.Call(5, GrpcFields("/t.T/Echo"), "");
+  ASSERT_TRUE(client_.ReadResponse(5).ended);
+  served_.Pass(std::chrono::seconds(21));
+  EXPECT_EQ(client_.ReadResponse(1).fields["grpc-status"], "4");
+  EXPECT_EQ(client_.ReadResponse(3).fields["grpc-status"], "4");
+  EXPECT_TRUE(served_.cancelled.try_acquire_for(std::chrono::seconds(10)));
+}
+
+TEST_F(Http2RequestsTest, NamesTheLimitOfHeaderFields) {
+  // The field enters the table, and each further byte repeats it.
+  const std::string field = Block({{"a", std::string(4000, 'x')}});
+  client_.raw().Send(
+      Frame(kHeaders, kEndHeaders, 1,
+            Block(GrpcFields("/t.T/Echo")) + "\x40" + field.substr(1) + std::string(20, '\xbe')));
+  RawResponse response = client_.ReadResponse(1);
+  EXPECT_EQ(response.fields[":status"], "431");
+  EXPECT_EQ(response.fields["grpc-message"],
+            "datum: the header fields are larger than 65536 bytes");
+}
+
+TEST_F(Http2RequestsTest, AnErrorRepeatsOnlyTheStartOfALongText) {
+  client_.Call(1, GrpcFields("/t.T/" + std::string(10'000, 'x')), "");
+  EXPECT_EQ(client_.ReadResponse(1).fields["grpc-message"].size(), 2048u);
+}
+
+TEST_F(Http2RequestsTest, SlowRequestsOfOneConnectionLetOthersGoOn) {
+  // Each call of Slow takes a second of the server's clock. Its answer is the time at which its
+  // deadline was computed, which is the start of the loop's turn.
+  std::string calls;
+  for (uint32_t stream = 1; stream <= 5; stream += 2) {
+    calls += Frame(kHeaders, kEndHeaders, stream,
+                   Block(GrpcFields("/t.T/Slow", {{"grpc-timeout", "1H"}}))) +
+             Frame(kData, kEndStream, stream, Message(""));
+  }
+  client_.raw().Send(calls);
+  std::set<std::string> turns;
+  for (uint32_t stream = 1; stream <= 5; stream += 2)
+    turns.insert(client_.ReadResponse(stream).body);
+  EXPECT_EQ(turns.size(), 3u);
 }
 
 }  // namespace

@@ -102,6 +102,8 @@ class ServerTest : public testing::Test {
     ServerOptions options;
     options.addresses = {"127.0.0.1:0"};
     options.receive_bytes_max = kReceiveBytesMax;
+    // Flood leaves 100 MB unread.
+    options.memory_bytes_max = size_t{1} << 30;
     auto server = Server::Start(options, &registry_, &clock_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);

@@ -3,6 +3,7 @@
 #include "server/api/watch_service.h"
 
 #include "gtest/gtest.h"
+#include "rpc/client_memory.h"
 #include "server/replica/errors.h"
 #include "tests/unit/server/lone_member.h"
 
@@ -83,6 +84,27 @@ TEST_F(WatchServiceTest, AWatchOpensDuringAnElectionAndEndsWithoutALeader) {
   const auto patient = std::make_shared<LoneStream>();
   const auto watching = Watch(patient);
   EXPECT_FALSE(patient->finished.has_value()) << "this client does not require a leader";
+}
+
+TEST_F(WatchServiceTest, WatchersCountTowardsTheMemoryOfTheirClient) {
+  const auto memory = std::make_shared<rpc::ClientMemory>(1 << 20);
+  const auto stream = std::make_shared<LoneStream>();
+  stream->memory_account = memory->OpenAccount(0);
+  const auto handler = Watch(stream);
+  etcdserverpb::WatchRequest request;
+  request.mutable_create_request()->set_key(std::string(100'000, 'k'));
+  for (int i = 0; i < 4; ++i) {
+    handler->OnMessage(request.SerializeAsString());
+    Settle();
+  }
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(response.ParseFromString(stream->written.back()));
+  EXPECT_TRUE(response.canceled());
+  EXPECT_NE(response.cancel_reason().find("--rpc-memory-bytes"), std::string::npos);
+  EXPECT_GT(memory->bytes(), 600'000u);
+  handler->OnDone();
+  Settle();
+  EXPECT_EQ(memory->bytes(), 0u);
 }
 
 }  // namespace

@@ -46,6 +46,11 @@ class FakeExchange final : public rpc::HttpExchange {
     EXPECT_FALSE(std::exchange(finished, true));
   }
   void Abort(absl::Status why) override { aborted = std::move(why); }
+  std::shared_ptr<rpc::MemoryAccount> account() const override { return memory_account; }
+  void WhenCancelled(std::function<void()> on_cancel) const override {
+    cancel = std::move(on_cancel);
+  }
+  void Hold(std::shared_ptr<const void> kept) override { held = std::move(kept); }
   void EndIfUnread() override { ends_if_unread = true; }
 
   std::string body() const {
@@ -61,7 +66,11 @@ class FakeExchange final : public rpc::HttpExchange {
     return "none";
   }
 
+  std::shared_ptr<rpc::MemoryAccount> memory_account;
+  mutable std::function<void()> cancel;
+
   // The response.
+  std::shared_ptr<const void> held;
   int status = 0;
   rpc::HttpFields fields;
   std::optional<size_t> length;

@@ -2,6 +2,7 @@
 
 #include "server/http/gateway.h"
 
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.pb.h"
+#include "proto/etcd/v3lock.pb.h"
+#include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "tests/unit/server/http/fake_exchange.h"
 
@@ -119,10 +122,15 @@ class GatewayTest : public testing::Test {
                                                         .path = path,
                                                         .fields = std::move(fields),
                                                         .websocket = websocket});
+    exchange->memory_account = memory_->OpenAccount(0);
     body_ = gateway_.Open(exchange);
     return exchange;
   }
+  void RunJobs() {
+    for (; !jobs_.empty(); jobs_.pop_front()) jobs_.front()();
+  }
 
+  const std::shared_ptr<rpc::ClientMemory> memory_ = std::make_shared<rpc::ClientMemory>(16 << 10);
   std::string method_;
   std::string token_;
   base::TimePoint deadline_;
@@ -134,7 +142,17 @@ class GatewayTest : public testing::Test {
   Watch watch_;
   rpc::Registry registry_;
   FakeClock clock_;
-  Gateway gateway_{{.request_bytes_max = 1000, .incomplete_bytes_max = 3000}, &registry_, &clock_};
+  // If set, long work waits in jobs_. Otherwise it runs at once.
+  bool jobs_wait_ = false;
+  std::deque<std::function<void()>> jobs_;
+  Gateway gateway_{{.request_bytes_max = 1000,
+                    .run_long =
+                        [this](const std::string&, std::function<void()> job) {
+                          if (!jobs_wait_) return job();
+                          jobs_.push_back(std::move(job));
+                        }},
+                   &registry_,
+                   &clock_};
   const rpc::HttpHandler handler_ = [this](std::shared_ptr<rpc::HttpExchange> exchange) {
     return gateway_.Open(std::move(exchange));
   };
@@ -194,8 +212,6 @@ TEST_F(GatewayTest, RefusesRequestsThatItCannotPassOn) {
                 "received message larger than max (1053 vs. 1000)"},
            Case{"POST", "/v3/kv/range", "{\"key\":\"" + std::string(5000, 'A'), 429,
                 "received message larger than max"},
-           Case{"POST", "/v3/kv/range", "{\"key\":\"" + std::string(3500, 'A'), 429,
-                "too many requests are being received"},
        }) {
     const auto exchange =
         Send(handler_, {.method = refused.method, .path = refused.path}, refused.body);
@@ -204,8 +220,72 @@ TEST_F(GatewayTest, RefusesRequestsThatItCannotPassOn) {
     EXPECT_TRUE(exchange->finished);
   }
   EXPECT_TRUE(ranges_.empty());
-  // The memory of the refused requests is free again.
-  EXPECT_EQ(Post("/v3/kv/range", "{\"x\":\"" + std::string(2900, 'A') + "\"}")->status, 200);
+}
+
+TEST_F(GatewayTest, CountsAnIncompleteRequestUntilItsClientLeaves) {
+  Open("/v3/watch", /*websocket=*/true);
+  body_->OnMessage("{\"x\":\"" + std::string(3000, 'A'));
+  EXPECT_GE(memory_->bytes(), 3000u);
+  body_->OnDone();
+  EXPECT_EQ(memory_->bytes(), 0u);
+}
+
+TEST_F(GatewayTest, ConvertsLargeMessagesOnAnotherThreadAndKeepsTheOrder) {
+  jobs_wait_ = true;
+  const auto exchange = Open("/v3/lease/keepalive", false);
+  body_->OnMessage(R"({"ID":1})");
+  EXPECT_EQ(exchange->chunks.size(), 1u) << "a small message does not wait";
+  body_->OnMessage(R"({"ID":2,"x":")" + std::string(3000, 'A') + "\"}");
+  body_->OnMessage(R"({"ID":3})");
+  body_->OnHalfClose();
+  EXPECT_EQ(exchange->chunks.size(), 1u);
+  RunJobs();
+  ASSERT_EQ(exchange->chunks.size(), 3u);
+  EXPECT_NE(exchange->chunks[2].find(R"("ID":"3")"), std::string::npos);
+  EXPECT_TRUE(exchange->finished);
+}
+
+TEST_F(GatewayTest, ConvertsALargeResponseOnAnotherThread) {
+  jobs_wait_ = true;
+  const auto exchange = Open("/v3/lock/lock", false);
+  body_->OnHalfClose();
+  v3lockpb::LockResponse response;
+  response.set_key(std::string(100'000, 'k'));
+  lock_done_(absl::OkStatus(), response.SerializeAsString());
+  EXPECT_EQ(exchange->status, 0);
+  RunJobs();
+  EXPECT_EQ(exchange->status, 200);
+}
+
+TEST_F(GatewayTest, RefusesABodyThatWaitsWithoutMemory) {
+  jobs_wait_ = true;
+  const auto exchange = Open("/v3/watch", false);
+  for (int i = 0; i < 10; ++i) body_->OnMessage(std::string(3000, ' '));
+  EXPECT_EQ(exchange->status, 429);
+  EXPECT_NE(exchange->body().find("--rpc-memory-bytes is 16384"), std::string::npos);
+  EXPECT_EQ(memory_->bytes(), 0u);
+}
+
+TEST_F(GatewayTest, AClientThatLeavesIsReportedAfterTheJobThatRuns) {
+  jobs_wait_ = true;
+  Open("/v3/watch", false);
+  body_->OnMessage("{}");
+  body_->OnMessage("{}" + std::string(3000, ' '));
+  body_->OnDone();
+  body_.reset();
+  EXPECT_FALSE(watch_.done);
+  RunJobs();
+  EXPECT_TRUE(watch_.done);
+  EXPECT_EQ(watch_.messages, 1);
+}
+
+TEST_F(GatewayTest, AHalfCloseCancelsACallButItCanStillRespond) {
+  const auto exchange = Open("/v3/lock/lock", false);
+  body_->OnHalfClose();
+  exchange->cancel();
+  EXPECT_EQ(cancelled_, 1);
+  lock_done_(absl::CancelledError("context canceled"), "");
+  EXPECT_EQ(exchange->status, 499);
 }
 
 TEST_F(GatewayTest, CancelsACallWhenTheClientLeaves) {
@@ -243,9 +323,7 @@ TEST_F(GatewayTest, KeepsTheMemoryOfAResponseReservedUntilItIsSent) {
   auto held = std::make_shared<int>(0);
   lock_done_(absl::OkStatus(), rpc::Answer({}, held));
   EXPECT_EQ(exchange->body(), "{}");
-  EXPECT_EQ(held.use_count(), 2);
-  body_->OnDrained();
-  EXPECT_EQ(held.use_count(), 1);
+  EXPECT_EQ(exchange->held, held);
 }
 
 TEST_F(GatewayTest, AnswersSeveralRequestsOfAStream) {

@@ -68,7 +68,17 @@ TEST(JsonValuesTest, LimitsTheNesting) {
   EXPECT_EQ(Cut(nested(JsonValues::kNestingMax), 7).size(), 1u);
   JsonValues values;
   EXPECT_EQ(values.Add(nested(JsonValues::kNestingMax + 1), [](std::string) { FAIL(); }),
-            absl::InvalidArgumentError("datum: the request is nested too deeply"));
+            absl::InvalidArgumentError(
+                "datum: the request is nested too deeply; the limit is 90 levels"));
+}
+
+// Protobuf's parser takes strings in single quotes, and is quadratic in the depth.
+TEST(JsonValuesTest, QuotesOfTheOtherKindDoNotHideNesting) {
+  for (const char* begin : {R"({'"':1,a:)", R"({"'":1,a:)", R"({'\'"':1,a:)"}) {
+    const absl::Status status =
+        JsonValues().Add(begin + std::string(JsonValues::kNestingMax, '['), [](std::string) {});
+    EXPECT_EQ(status.message(), "datum: the request is nested too deeply; the limit is 90 levels");
+  }
 }
 
 }  // namespace

@@ -103,12 +103,15 @@ TEST_F(RouterTest, AllowsOnlyGetForProbes) {
 }
 
 TEST_F(RouterTest, RedirectsToTheCleanPath) {
-  const std::pair<const char*, const char*> redirects[] = {{"//health", "/health"},
-                                                           {"/v3", "/v3/"},
-                                                           {"/a/../health", "/health"},
-                                                           {"//evil.example/", "/evil.example/"},
-                                                           {"/../..", "/"},
-                                                           {"/./v3//kv/", "/v3/kv/"}};
+  const std::pair<const char*, const char*> redirects[] = {
+      {"//health", "/health"},
+      {"/v3", "/v3/"},
+      {"/a/../health", "/health"},
+      {"//evil.example/", "/evil.example/"},
+      {"/../..", "/"},
+      {"/./\\evil.example", "/%5Cevil.example"},
+      {"/./\t/evil.example", "/%09/evil.example"},
+      {"/./v3//kv/", "/v3/kv/"}};
   for (const auto& [path, clean] : redirects) {
     const auto exchange = Ask(Port::kClient, "GET", path);
     EXPECT_EQ(exchange->status, 307) << path;
@@ -170,6 +173,17 @@ TEST_F(RouterTest, ChecksTheHostName) {
   // The host name is checked neither over TLS nor on the metrics port.
   EXPECT_EQ(Ask(Port::kClient, "GET", "/health", {{"host", "x"}}, /*secure=*/true)->status, 200);
   EXPECT_EQ(Ask(Port::kMetrics, "GET", "/health", {{"host", "x"}})->status, 200);
+}
+
+TEST_F(RouterTest, LimitsTheUrlOnEveryPort) {
+  std::string path = "/v3";
+  while (path.size() < Router::kUrlBytesMax - 1) path += "/a";
+  EXPECT_EQ(Ask(Port::kClient, "POST", path)->Field("content-type"), "application/json");
+  for (const Port port : {Port::kClient, Port::kMetrics, Port::kPeer}) {
+    const auto exchange = Ask(port, "GET", path + "/a");
+    EXPECT_EQ(exchange->status, 414);
+    EXPECT_EQ(exchange->body(), "datum: the URL is longer than 65536 bytes\n");
+  }
 }
 
 }  // namespace

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// decoded_memory.h: claims the memory of a request before it is decoded. Two bytes of a request can
+// become a hundred, so the transport's claim, which goes by the size, is not enough.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "google/protobuf/descriptor.h"
+#include "rpc/handler.h"
+
+namespace server {
+
+// About the memory that the fields of this message need when it is decoded, without their texts.
+// Counts up to the first malformed field.
+size_t DecodedBytes(std::string_view message, const google::protobuf::Descriptor* type);
+
+// Makes the methods of `registry` refuse requests for which their client has no memory. A claim
+// lasts until the call ends, or, for later messages of a stream, until they were handled.
+void ClaimDecodedRequests(rpc::Registry* registry);
+
+}  // namespace server

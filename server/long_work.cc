@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/long_work.h"
+
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "rpc/queued_handler.h"
+
+namespace server {
+namespace {
+
+class QueueableStream final : public rpc::QueueableHandler {
+ public:
+  QueueableStream(const std::shared_ptr<rpc::Stream>& stream, const rpc::StreamOpener& open)
+      : stream_(stream), handler_(open(stream)) {}
+
+  bool IsQuick(size_t bytes) const override { return bytes <= LongWork::kQuickRequestBytes; }
+  void Refuse(const absl::Status& status) override { stream_->Abort(status); }
+  void OnMessage(std::string message) override { handler_->OnMessage(std::move(message)); }
+  void OnHalfClose() override { handler_->OnHalfClose(); }
+  void OnDrained() override { handler_->OnDrained(); }
+  void OnDone() override { handler_->OnDone(); }
+
+ private:
+  const std::shared_ptr<rpc::Stream> stream_;
+  const std::unique_ptr<rpc::StreamHandler> handler_;
+};
+
+}  // namespace
+
+void LongWork::Post(const std::string& connection, std::function<void()> job) {
+  {
+    const std::lock_guard lock(mutex_);
+    const auto [jobs, is_first] = jobs_.try_emplace(connection);
+    jobs->second.push_back(std::move(job));
+    if (!is_first) return;
+  }
+  if (!threads_.Post([this, connection] { TakeTurn(connection); })) TakeTurn(connection);
+}
+
+void LongWork::TakeTurn(const std::string& connection) {
+  do {
+    std::unique_lock lock(mutex_);
+    const auto jobs = jobs_.find(connection);
+    std::function<void()> job = std::move(jobs->second.front());
+    jobs->second.pop_front();
+    lock.unlock();
+    std::exchange(job, nullptr)();
+    lock.lock();
+    if (jobs->second.empty()) {
+      jobs_.erase(jobs);
+      return;
+    }
+  } while (!threads_.Post([this, connection] { TakeTurn(connection); }));
+}
+
+void LongWork::TakeLargeRequests(rpc::Registry* registry) {
+  registry->Wrap([this](const std::string&, rpc::Registry::Method method) -> rpc::Registry::Method {
+    if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) return Take(std::move(*unary));
+    return Take(std::get<rpc::StreamOpener>(std::move(method)));
+  });
+}
+
+rpc::UnaryHandler LongWork::Take(rpc::UnaryHandler handler) {
+  return [this, handler = std::move(handler)](const rpc::Call& call, std::string request,
+                                              rpc::UnaryDone done) {
+    if (request.size() <= kQuickRequestBytes) {
+      return handler(call, std::move(request), std::move(done));
+    }
+    // `call` is valid until `done` is called.
+    Post(call.peer(),
+         [&handler, &call, request = std::move(request), done = std::move(done)]() mutable {
+           handler(call, std::move(request), std::move(done));
+         });
+  };
+}
+
+rpc::StreamOpener LongWork::Take(rpc::StreamOpener open) {
+  return [this, open = std::move(open)](const std::shared_ptr<rpc::Stream>& stream) {
+    return rpc::Queued(
+        std::make_unique<QueueableStream>(stream, open), stream->account(),
+        [this, peer = stream->peer()](std::function<void()> job) { Post(peer, std::move(job)); });
+  };
+}
+
+}  // namespace server

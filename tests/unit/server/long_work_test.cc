@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/long_work.h"
+
+#include <future>
+#include <string>
+#include <thread>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "tests/unit/server/lone_member.h"
+
+namespace server {
+namespace {
+
+TEST(LongWorkTest, TheJobsOfOneConnectionRunInOrderAndDoNotDelayAnother) {
+  LongWork work;
+  std::promise<void> other_ran;
+  std::vector<int> order;
+  work.Post("busy", [&other_ran] { other_ran.get_future().wait(); });
+  for (int i = 0; i < 3; ++i) work.Post("busy", [&order, i] { order.push_back(i); });
+  work.Post("other", [&other_ran] { other_ran.set_value(); });
+  work.Stop();
+  work.Post("busy", [&order] { order.push_back(3); });
+  EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3}));
+}
+
+TEST(LongWorkTest, OnlyLargeRequestsLeaveTheCallingThread) {
+  rpc::Registry registry;
+  std::vector<bool> stayed;
+  registry.AddUnary("/t.T/Any", [&stayed, caller = std::this_thread::get_id()](
+                                    const rpc::Call&, const std::string&, const rpc::UnaryDone&) {
+    stayed.push_back(std::this_thread::get_id() == caller);
+  });
+  LongWork work;
+  work.TakeLargeRequests(&registry);
+  const LoneStream call;
+  const auto& handler = std::get<rpc::UnaryHandler>(*registry.Find("/t.T/Any"));
+  handler(call, std::string(LongWork::kQuickRequestBytes, 'x'), nullptr);
+  handler(call, std::string(LongWork::kQuickRequestBytes + 1, 'x'), nullptr);
+  work.Stop();
+  EXPECT_EQ(stayed, (std::vector<bool>{true, false}));
+}
+
+}  // namespace
+}  // namespace server
