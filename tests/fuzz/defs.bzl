@@ -13,7 +13,7 @@ def fuzz_target(name, srcs, deps):
         testonly = True,
         srcs = srcs,
         alwayslink = True,
-        deps = deps,
+        deps = deps + [":bounds"],
     )
     native.cc_binary(
         name = name,

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "nlohmann/json.hpp"
+#include "rpc/client_memory.h"
 #include "server/http/gateway.h"
 #include "server/http/json_messages.h"
 #include "server/http/json_values.h"
@@ -34,8 +36,6 @@
 
 namespace server {
 namespace {
-
-constexpr size_t kIncompleteBytesMax = 3000;
 
 class FuzzClock final : public base::Clock {
  public:
@@ -46,13 +46,19 @@ class FuzzClock final : public base::Clock {
 // Checks that the response is valid.
 class FuzzExchange final : public rpc::HttpExchange {
  public:
-  explicit FuzzExchange(rpc::HttpRequest request) : request_(std::move(request)) {}
+  FuzzExchange(rpc::HttpRequest request, std::shared_ptr<rpc::MemoryAccount> account)
+      : request_(std::move(request)), account_(std::move(account)) {}
 
   const rpc::HttpRequest& request() const override { return request_; }
   void Begin(int status, rpc::HttpFields fields, std::optional<size_t> length) override {
     CHECK_EQ(std::exchange(status_, status), 0);
     length_ = length;
     for (const auto& [name, value] : fields) {
+      // A redirect must stay on this host, also in a browser.
+      if (name == "location") {
+        CHECK(value.starts_with('/') && !value.starts_with("//")) << value;
+        CHECK_EQ(value.find_first_of("\\\t\r\n"), value.npos) << value;
+      }
       if (name == "content-type") is_json_ = value == "application/json";
     }
   }
@@ -75,6 +81,8 @@ class FuzzExchange final : public rpc::HttpExchange {
   }
   void Abort(absl::Status) override { ended_ = true; }
   void EndIfUnread() override {}
+  std::shared_ptr<rpc::MemoryAccount> account() const override { return account_; }
+  void Hold(std::shared_ptr<const void>) override {}
 
   bool ended() const { return ended_; }
   // Returns true if there was something to read.
@@ -82,6 +90,7 @@ class FuzzExchange final : public rpc::HttpExchange {
 
  private:
   const rpc::HttpRequest request_;
+  const std::shared_ptr<rpc::MemoryAccount> account_;
   int status_ = 0;
   std::optional<size_t> length_;
   size_t bytes_ = 0;
@@ -113,9 +122,7 @@ class GatewayFuzz {
     }
     Send(std::move(request), pieces);
     CHECK_EQ(open_, 0);
-    // This is refused if any other memory is reserved.
-    const std::string large = "{\"" + std::string(kIncompleteBytesMax - 2, 'x');
-    CHECK(!Send({.method = "POST", .path = "/v3/kv/range"}, {large}, /*complete=*/false));
+    CHECK_EQ(memory_->bytes(), 0u);
   }
 
  private:
@@ -189,40 +196,44 @@ class GatewayFuzz {
                        });
   }
 
-  absl::StatusOr<std::string> Answer(const ApiMethod& method, const std::string& request) const {
+  absl::StatusOr<std::string> Answer(const ApiMethod& method, const std::string& request) {
     const auto* type = google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(
         method.request_type);
     const std::unique_ptr<google::protobuf::Message> message(
         google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
     CHECK(message->ParseFromString(request)) << first_object_;
-    return MessageOfJson(method.response_type, first_object_);
+    // Otherwise the time of a stream would be its messages times the size of the first one.
+    return MessageOfJson(method.response_type, std::exchange(first_object_, "{}"));
   }
 
-  // Returns whether the request has been answered before its client left.
-  bool Send(rpc::HttpRequest request, const std::vector<std::string>& pieces,
-            bool complete = true) {
-    const auto exchange = std::make_shared<FuzzExchange>(std::move(request));
+  void Send(rpc::HttpRequest request, const std::vector<std::string>& pieces) {
+    const auto exchange =
+        std::make_shared<FuzzExchange>(std::move(request), memory_->OpenAccount(0));
     const std::unique_ptr<rpc::StreamHandler> handler = handler_(exchange);
     for (const std::string& piece : pieces) {
       if (!exchange->ended()) handler->OnMessage(piece);
       if (exchange->Read()) handler->OnDrained();
     }
-    if (complete && !exchange->ended()) handler->OnHalfClose();
+    if (!exchange->ended()) handler->OnHalfClose();
+    for (; !jobs_.empty(); jobs_.pop_front()) jobs_.front()();
     clock_.now += std::chrono::minutes(1);
     gateway_.EndOverdue();
     if (exchange->Read()) handler->OnDrained();
-    const bool answered = exchange->ended();
     handler->OnDone();
-    return answered;
   }
 
   int open_ = 0;
   std::string first_object_;
   FuzzClock clock_;
   rpc::Registry registry_;
-  Gateway gateway_{{.request_bytes_max = 1000, .incomplete_bytes_max = kIncompleteBytesMax},
-                   &registry_,
-                   &clock_};
+  const std::shared_ptr<rpc::ClientMemory> memory_ = std::make_shared<rpc::ClientMemory>(1 << 20);
+  std::deque<std::function<void()>> jobs_;
+  Gateway gateway_{
+      {.request_bytes_max = 50'000,
+       .run_long = [this](const std::string&,
+                          std::function<void()> job) { jobs_.push_back(std::move(job)); }},
+      &registry_,
+      &clock_};
   const HealthHandlers health_{
       {.no_space_alarm = [] { return false; },
        .corrupt_alarm = [] { return false; },

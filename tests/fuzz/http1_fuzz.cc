@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
+#include "rpc/client_memory.h"
 #include "rpc/http/http1_connection.h"
 #include "tests/fuzz/connection_runner.h"
 
@@ -60,19 +61,23 @@ class Repeater final : public StreamHandler {
 class Http1Fuzz {
  public:
   std::string Run(std::string_view input, size_t piece_bytes) {
-    std::string sent = runner_.Run(Cut(input, piece_bytes), [&](Loop* loop,
-                                                                std::unique_ptr<Socket> socket,
-                                                                const auto& ended) {
-      // The connection destroys itself when it has ended.
-      Http1Connection::New(loop, std::move(socket), "", Http1Options(), &handler_, ended).release();
-    });
+    std::string sent =
+        runner_.Run(Cut(input, piece_bytes),
+                    [&](Loop* loop, std::unique_ptr<Socket> socket, const auto& ended) {
+                      // The connection destroys itself when it has ended.
+                      Http1Connection::New(loop, std::move(socket), "",
+                                           {.account = memory_->OpenAccount(0)}, &handler_, ended)
+                          .release();
+                    });
     CHECK_EQ(open_, 0);
+    CHECK_EQ(memory_->bytes(), 0u);
     CHECK(sent.empty() || sent.starts_with("HTTP/1.1 ")) << sent;
     return sent;
   }
 
  private:
   std::atomic<int> open_ = 0;
+  const std::shared_ptr<ClientMemory> memory_ = std::make_shared<ClientMemory>(64 << 20);
   const HttpHandler handler_ = [this](std::shared_ptr<HttpExchange> exchange) {
     return std::make_unique<Repeater>(std::move(exchange), &open_);
   };

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "glog/logging.h"
+#include "rpc/client_memory.h"
 #include "rpc/server/server_connection.h"
 #include "tests/fuzz/connection_runner.h"
 
@@ -80,17 +81,19 @@ class Http2Fuzz {
     runner_.Run(Cut(raw ? std::string(input) : FramesOf(input), piece_bytes),
                 [&](Loop* loop, std::unique_ptr<Socket> socket, const auto& ended) {
                   // The connection destroys itself when it has ended.
-                  auto* const connection =
-                      new ServerConnection(&state_, &address_, loop, std::move(socket), ended);
+                  auto* const connection = new ServerConnection(
+                      &state_, &address_, loop, std::move(socket), memory_->OpenAccount(0), ended);
                   if (!raw) connection->Begin(kPreface);
                 });
     CHECK_EQ(open_, 0);
     CHECK_EQ(state_.calls, 0u);
-    CHECK_EQ(state_.request_bytes, 0u);
+    CHECK_EQ(memory_->bytes(), 0u);
   }
 
  private:
   std::atomic<int> open_ = 0;
+  // Small, so that inputs reach it.
+  const std::shared_ptr<ClientMemory> memory_ = std::make_shared<ClientMemory>(64 << 10);
   Registry registry_;
   ServerAddress address_ = "fuzzed";
   ServerState state_{ServerOptions(), registry_};

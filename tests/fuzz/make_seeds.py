@@ -9,6 +9,12 @@ import gzip
 import pathlib
 import sys
 
+
+def repeated(text, power):
+    """Stands for the text, about 2^power times (bounds.cc)."""
+    return text.encode() + b"\xfe\xed" + bytes([len(text), power])
+
+
 # --- http1_fuzz ---
 
 GET = "GET /hello?a=b HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -29,6 +35,9 @@ HTTP1 = {
     "length": (POST + "Content-Length: 4\r\nExpect: 100-continue\r\n\r\nbody" + GET).encode(),
     "old": b"POST /echo HTTP/1.0\r\nConnection: keep-alive\r\nContent-Length: 3\r\n\r\nabc",
     "refused": (POST.replace("/echo", "/refuse") + "Content-Length: 3\r\n\r\nabc" + GET).encode(),
+    "probe": b"GET http://a/hello HTTP/1.0\n\n",
+    "fields": POST.encode() + repeated("a:b\r\n", 9) + b"\r\n",
+    "chunk": CHUNKED.encode()[:-20] + repeated("x", 12),
     "folded": b"GET / HTTP/1.1\r\nHost: a\r\n b\r\nX: y\r\n\r\n",
     "incomplete": b"GET HTTP/1.x: \r\n\r\nabcdef",
     "ambiguous": (POST + "Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\nabc").encode(),
@@ -111,6 +120,10 @@ GATEWAY = {
     "members": post("cluster/member/list", '{"members":[{"name":"\\u00e4","peerURLs":["a"]}]}'),
     "websocket": post("watch", '{"create_request":{}}', "cookie: x=y; token=abc",
                       "sec-websocket-protocol: Bearer, abc").replace(b"POST", b"WEBSOCKET"),
+    "nested": post("kv/txn", "{'\"':1,success:") + repeated("[", 14) + repeated("{},", 14) + b"{}" +
+              repeated("]", 14) + b",'\"':1}",
+    "path": b"GET " + repeated("/a", 14) + b"?" + repeated("a&", 10) + b"\n\n",
+    "redirect": b"GET /./\\x\n\n",
     "health": b"GET /readyz/../readyz/voting?verbose&exclude=%41\n\n",
 }
 GATEWAY_WORDS = ["/v3/kv/range", "/v3/kv/txn", "/v3/watch", "/v3/lease/keepalive", "/v3/lock/lock",
@@ -122,6 +135,9 @@ GATEWAY_WORDS = ["/v3/kv/range", "/v3/kv/txn", "/v3/watch", "/v3/lease/keepalive
                  '"responses":', '"compare":', '"success":', '"request_txn":', '"response_txn":',
                  '"create_request":', '"errors":', '"options":', '"perm":', '"permType":"WRITE"',
                  "grpc-timeout: ", "grpc-metadata-x-bin: ", "Zm9v"]
+
+
+REPEAT_WORD = '"\\xfe\\xed\\x02\\x0a"\n'
 
 
 def quoted(word):
@@ -138,7 +154,7 @@ def main():
                                         ("http2_fuzz", HTTP2, HTTP2_WORDS, (0, 1, 30)),
                                         ("gateway_fuzz", GATEWAY, GATEWAY_WORDS, (None,))):
         (directory / target).mkdir(parents=True, exist_ok=True)
-        (directory / f"{target}.dict").write_text("".join(map(quoted, words)))
+        (directory / f"{target}.dict").write_text("".join(map(quoted, words)) + REPEAT_WORD)
         for name, content in seeds.items():
             for size in sizes:
                 prefix = b"" if size is None else bytes([size])
