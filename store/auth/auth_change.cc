@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
+#include <tuple>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -39,6 +42,27 @@ bool Erase(google::protobuf::RepeatedPtrField<std::string>* names, std::string_v
   return true;
 }
 
+bool HasRole(const AuthView::User& user, std::string_view role) {
+  const auto& roles = user.record.roles();
+  return std::find(roles.begin(), roles.end(), role) != roles.end();
+}
+
+// While authentication is off, everybody may do everything, as in etcd.
+absl::Status ForAdministrators(const AuthView& view, const Caller& caller,
+                               const InternalRaftRequest&) {
+  return view.CheckAdmin(caller);
+}
+
+absl::Status ForOwnPassword(const AuthView& view, const Caller& caller,
+                            const InternalRaftRequest& request) {
+  return view.CheckPasswordChange(caller, request.auth_user_change_password().name());
+}
+
+// Only members make these commands.
+absl::Status ForMembers(const AuthView&, const Caller&, const InternalRaftRequest&) {
+  return absl::OkStatus();
+}
+
 bool IsValidRange(const Permission& permission) {
   if (permission.key().empty()) return false;
   const std::string& end = permission.range_end();
@@ -47,20 +71,15 @@ bool IsValidRange(const Permission& permission) {
 
 }  // namespace
 
-void ComputeRights(const AuthView& view, AuthView::User* user) {
-  user->reads = user->writes = KeySet();
-  user->is_admin = false;
-  for (const std::string& name : user->record.roles()) {
-    if (name == kRootName) user->is_admin = true;
-    const auto role = view.roles.find(name);
-    if (role == view.roles.end()) continue;
-    for (const Permission& permission : role->second.keypermission()) {
-      const KeySpan span = KeySpan::Of(permission.key(), permission.range_end());
-      const Permission::Type type = permission.permtype();
-      if (type == Permission::READ || type == Permission::READWRITE) user->reads.Add(span);
-      if (type == Permission::WRITE || type == Permission::READWRITE) user->writes.Add(span);
-    }
+void PutUser(const std::string& name, AuthView::User user, AuthView* view) {
+  std::vector<std::shared_ptr<const authpb::Role>> roles;
+  for (const std::string& role : user.record.roles()) {
+    const auto found = view->roles.find(role);
+    if (found != view->roles.end()) roles.push_back(found->second);
   }
+  user.keys = std::make_shared<const UserKeys>(std::move(roles));
+  user.is_admin = HasRole(user, kRootName);
+  view->users[name] = std::make_shared<const AuthView::User>(std::move(user));
 }
 
 bool MayChangeRights(std::string_view command) {
@@ -78,8 +97,8 @@ bool MayChangeRights(std::string_view command) {
 struct AuthChange::Handler {
   bool (InternalRaftRequest::*is_in)() const;
   absl::Status (*run)(AuthChange* change, const InternalRaftRequest& request);
-  // While authentication is off, everybody may do everything, as in etcd.
-  bool needs_administrator = true;
+  absl::Status (*check)(const AuthView& view, const Caller& caller,
+                        const InternalRaftRequest& request) = ForAdministrators;
 };
 
 const AuthChange::Handler* AuthChange::HandlerOf(const InternalRaftRequest& request) {
@@ -88,12 +107,12 @@ const AuthChange::Handler* AuthChange::HandlerOf(const InternalRaftRequest& requ
   static constexpr Handler kHandlers[] = {
       {&R::has_authenticate,
        [](Self* self, const R& r) { return self->SetTokenKey(r.authenticate().simple_token()); },
-       false},
+       ForMembers},
       {&R::has_token_uses,
-       [](Self* self, const R& r) { return self->RecordTokenUses(r.token_uses()); }, false},
+       [](Self* self, const R& r) { return self->RecordTokenUses(r.token_uses()); }, ForMembers},
       {&R::has_auth_user_change_password,
        [](Self* self, const R& r) { return self->ChangePassword(r.auth_user_change_password()); },
-       false},
+       ForOwnPassword},
       {&R::has_auth_enable, [](Self* self, const R&) { return self->Enable(); }},
       {&R::has_auth_disable, [](Self* self, const R&) { return self->Disable(); }},
       {&R::has_auth_user_add,
@@ -128,11 +147,15 @@ const AuthChange::Handler* AuthChange::HandlerOf(const InternalRaftRequest& requ
   return nullptr;
 }
 
-absl::Status AuthChange::Run(const InternalRaftRequest& request) {
+absl::Status AuthChange::CheckRight(const AuthView& view, const Caller& caller,
+                                    const InternalRaftRequest& request) {
   const Handler* const handler = HandlerOf(request);
   if (handler == nullptr) return ErrorStatus(Error::kUnknownRequest);
-  if (handler->needs_administrator) RETURN_IF_ERROR(view_.CheckAdmin(caller_));
-  return handler->run(this, request);
+  return handler->check(view, caller, request);
+}
+
+absl::Status AuthChange::Run(const InternalRaftRequest& request) {
+  return HandlerOf(request)->run(this, request);
 }
 
 absl::Status AuthChange::Enable() {
@@ -203,7 +226,7 @@ absl::Status AuthChange::AddUser(const etcdserverpb::AuthUserAddRequest& request
   if (!request.options().no_password()) user.record.set_password(request.hashedpassword());
   CountChange();
   user.since = view_.revision;
-  Save(request.name(), &user);
+  Save(request.name(), std::move(user));
   return absl::OkStatus();
 }
 
@@ -219,15 +242,13 @@ absl::Status AuthChange::DeleteUser(const std::string& name) {
 
 absl::Status AuthChange::ChangePassword(
     const etcdserverpb::AuthUserChangePasswordRequest& request) {
-  RETURN_IF_ERROR(view_.CheckPasswordChange(caller_, request.name()));
   const auto found = view_.users.find(request.name());
   if (found == view_.users.end()) return ErrorStatus(Error::kUserNotFound);
-  if (!found->second.record.options().no_password()) {
-    found->second.record.set_password(request.hashedpassword());
-  }
+  AuthView::User user = *found->second;
+  if (!user.record.options().no_password()) user.record.set_password(request.hashedpassword());
   CountChange();
-  found->second.since = view_.revision;
-  Save(request.name(), &found->second);
+  user.since = view_.revision;
+  Save(request.name(), std::move(user));
   return absl::OkStatus();
 }
 
@@ -235,9 +256,10 @@ absl::Status AuthChange::GrantRole(const std::string& name, const std::string& r
   const auto found = view_.users.find(name);
   if (found == view_.users.end()) return ErrorStatus(Error::kUserNotFound);
   if (role != kRootName && view_.roles.count(role) == 0) return ErrorStatus(Error::kRoleNotFound);
-  if (!Insert(found->second.record.mutable_roles(), role)) return absl::OkStatus();
+  AuthView::User user = *found->second;
+  if (!Insert(user.record.mutable_roles(), role)) return absl::OkStatus();
   CountChange();
-  Save(name, &found->second);
+  Save(name, std::move(user));
   return absl::OkStatus();
 }
 
@@ -250,11 +272,10 @@ absl::Status AuthChange::RevokeRole(const std::string& name, const std::string& 
   RETURN_IF_ERROR(CheckRootStays(name, role));
   const auto found = view_.users.find(name);
   if (found == view_.users.end()) return ErrorStatus(Error::kUserNotFound);
-  if (!Erase(found->second.record.mutable_roles(), role)) {
-    return ErrorStatus(Error::kRoleNotGranted);
-  }
+  AuthView::User user = *found->second;
+  if (!Erase(user.record.mutable_roles(), role)) return ErrorStatus(Error::kRoleNotGranted);
   CountChange();
-  Save(name, &found->second);
+  Save(name, std::move(user));
   return absl::OkStatus();
 }
 
@@ -264,7 +285,7 @@ absl::Status AuthChange::AddRole(const std::string& name) {
   authpb::Role role;
   role.set_name(name);
   CountChange();
-  Save(role);
+  Save(std::move(role));
   return absl::OkStatus();
 }
 
@@ -273,8 +294,11 @@ absl::Status AuthChange::DeleteRole(const std::string& name) {
   if (view_.roles.erase(name) == 0) return ErrorStatus(Error::kRoleNotFound);
   Remove(kAuthRolePrefix, name);
   CountChange();
-  for (auto& [user_name, user] : view_.users) {
-    if (Erase(user.record.mutable_roles(), name)) Save(user_name, &user);
+  for (const auto& [user_name, holder] : view_.users) {
+    if (!HasRole(*holder, name)) continue;
+    AuthView::User user = *holder;
+    Erase(user.record.mutable_roles(), name);
+    Save(user_name, std::move(user));
   }
   return absl::OkStatus();
 }
@@ -286,7 +310,8 @@ absl::Status AuthChange::GrantPermission(
   if (!IsValidRange(granted)) return ErrorStatus(Error::kInvalidAuthManagement);
   const auto found = view_.roles.find(request.name());
   if (found == view_.roles.end()) return ErrorStatus(Error::kRoleNotFound);
-  auto* const permissions = found->second.mutable_keypermission();
+  authpb::Role role = *found->second;
+  auto* const permissions = role.mutable_keypermission();
   const auto same = [&](const Permission& known) {
     return known.key() == granted.key() && known.range_end() == granted.range_end();
   };
@@ -294,11 +319,12 @@ absl::Status AuthChange::GrantPermission(
                      permissions->end());
   *permissions->Add() = granted;
   // etcd looks permissions up by binary search.
-  std::sort(permissions->begin(), permissions->end(), [](const Permission& a, const Permission& b) {
-    return std::pair(a.key(), a.range_end()) < std::pair(b.key(), b.range_end());
-  });
+  std::sort(permissions->pointer_begin(), permissions->pointer_end(),
+            [](const Permission* a, const Permission* b) {
+              return std::tie(a->key(), a->range_end()) < std::tie(b->key(), b->range_end());
+            });
   CountChange();
-  Save(authpb::Role(found->second));
+  Save(std::move(role));
   return absl::OkStatus();
 }
 
@@ -306,7 +332,8 @@ absl::Status AuthChange::RevokePermission(
     const etcdserverpb::AuthRoleRevokePermissionRequest& request) {
   const auto found = view_.roles.find(request.role());
   if (found == view_.roles.end()) return ErrorStatus(Error::kRoleNotFound);
-  auto* const permissions = found->second.mutable_keypermission();
+  authpb::Role role = *found->second;
+  auto* const permissions = role.mutable_keypermission();
   const auto is_revoked = [&](const Permission& known) {
     return known.key() == request.key() && known.range_end() == request.range_end();
   };
@@ -314,21 +341,23 @@ absl::Status AuthChange::RevokePermission(
   if (rest == permissions->end()) return ErrorStatus(Error::kPermissionNotGranted);
   permissions->erase(rest, permissions->end());
   CountChange();
-  Save(authpb::Role(found->second));
+  Save(std::move(role));
   return absl::OkStatus();
 }
 
-void AuthChange::Save(const std::string& name, AuthView::User* user) {
-  ComputeRights(view_, user);
-  Write(kAuthUserPrefix, name, user->record.SerializeAsString());
-  Write(kAuthSincePrefix, name, Number(user->since));
-  if (view_.Find(name) != user) view_.users[name] = *user;
+void AuthChange::Save(const std::string& name, AuthView::User user) {
+  Write(kAuthUserPrefix, name, user.record.SerializeAsString());
+  Write(kAuthSincePrefix, name, Number(user.since));
+  PutUser(name, std::move(user), &view_);
 }
 
-void AuthChange::Save(const authpb::Role& role) {
-  Write(kAuthRolePrefix, role.name(), role.SerializeAsString());
-  view_.roles[role.name()] = role;
-  for (auto& [name, user] : view_.users) ComputeRights(view_, &user);
+void AuthChange::Save(authpb::Role role) {
+  const std::string name = role.name();
+  Write(kAuthRolePrefix, name, role.SerializeAsString());
+  view_.roles[name] = std::make_shared<const authpb::Role>(std::move(role));
+  for (const auto& [user_name, user] : view_.users) {
+    if (HasRole(*user, name)) PutUser(user_name, *user, &view_);
+  }
 }
 
 void AuthChange::Write(std::string_view prefix, std::string_view name, std::string_view value) {

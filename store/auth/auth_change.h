@@ -19,8 +19,8 @@
 
 namespace store {
 
-// Fills in the key sets and `is_admin` from the user's roles.
-void ComputeRights(const AuthView& view, AuthView::User* user);
+// Fills in the keys and `is_admin` from the user's roles, and puts the user into the view.
+void PutUser(const std::string& name, AuthView::User user, AuthView* view);
 
 // False if the encoded command surely changes no users, rights or authentication. Looks only at its
 // beginning.
@@ -28,15 +28,18 @@ bool MayChangeRights(std::string_view command);
 
 class AuthChange {
  public:
-  // `caller` must outlive this object.
-  AuthChange(const AuthView& before, const Caller& caller, PendingWrites* pending)
-      : view_(before), caller_(caller), pending_(pending) {}
+  AuthChange(AuthView before, PendingWrites* pending)
+      : view_(std::move(before)), pending_(pending) {}
 
   // True if the command changes users, roles or authentication.
   static bool Handles(const etcdserverpb::InternalRaftRequest& request) {
     return HandlerOf(request) != nullptr;
   }
-  // See AuthTable::Apply.
+  // Needs no copy of the view, so a refusal is cheap. Errors: those of AuthView::CheckAdmin, and
+  // kUnknownRequest.
+  static absl::Status CheckRight(const AuthView& view, const Caller& caller,
+                                 const etcdserverpb::InternalRaftRequest& request);
+  // See AuthTable::Apply. Requires: CheckRight has allowed the request.
   absl::Status Run(const etcdserverpb::InternalRaftRequest& request);
   bool changed() const { return changed_; }
   AuthView Take() && { return std::move(view_); }
@@ -67,15 +70,14 @@ class AuthChange {
   // While authentication is on, root must stay an administrator.
   absl::Status CheckRootStays(std::string_view user, std::string_view role) const;
   // Writes the record and computes the user's rights.
-  void Save(const std::string& name, AuthView::User* user);
-  void Save(const authpb::Role& role);
+  void Save(const std::string& name, AuthView::User user);
+  void Save(authpb::Role role);
   void Write(std::string_view prefix, std::string_view name, std::string_view value);
   void Remove(std::string_view prefix, std::string_view name);
   // Raises the revision. Called by every change except Enable.
   void CountChange();
 
   AuthView view_;
-  const Caller& caller_;
   PendingWrites* const pending_;
   bool changed_ = false;
 };

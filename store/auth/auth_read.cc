@@ -47,7 +47,7 @@ absl::Status ReadAuth(const AuthView& view, const Caller& caller,
   const auto found = view.roles.find(request.role());
   if (found == view.roles.end()) return ErrorStatus(Error::kRoleNotFound);
   if (request.role() != kRootName) {
-    *response->mutable_perm() = found->second.keypermission();
+    *response->mutable_perm() = found->second->keypermission();
     return absl::OkStatus();
   }
   // Whatever was granted to the role root, it may do everything.

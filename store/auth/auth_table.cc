@@ -3,6 +3,7 @@
 #include "store/auth/auth_table.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
@@ -52,14 +53,17 @@ absl::Status AuthTable::Load(const Reader& state) {
   }));
   RETURN_IF_ERROR(get(kAuthTokenKeyName, [&](std::string_view bytes) { view->token_key = bytes; }));
   RETURN_IF_ERROR(ForEach(state, kAuthRolePrefix, [&](std::string_view name, std::string_view v) {
-    return Parse(v, &view->roles[std::string(name)]);
+    const auto role = std::make_shared<authpb::Role>();
+    view->roles.emplace(name, role);
+    return Parse(v, role.get());
   }));
+  std::map<std::string, AuthView::User, std::less<>> users;
   RETURN_IF_ERROR(ForEach(state, kAuthUserPrefix, [&](std::string_view name, std::string_view v) {
-    return Parse(v, &view->users[std::string(name)].record);
+    return Parse(v, &users[std::string(name)].record);
   }));
   RETURN_IF_ERROR(ForEach(state, kAuthSincePrefix, [&](std::string_view name, std::string_view v) {
-    const auto user = view->users.find(name);
-    if (user != view->users.end()) user->second.since = NumberIn(v);
+    const auto user = users.find(name);
+    if (user != users.end()) user->second.since = NumberIn(v);
     return absl::OkStatus();
   }));
   RETURN_IF_ERROR(ForEach(state, kAuthTokenUsePrefix, [&](std::string_view id, std::string_view v) {
@@ -67,7 +71,7 @@ absl::Status AuthTable::Load(const Reader& state) {
     return absl::OkStatus();
   }));
   if (base::Planted("token-uses-not-loaded")) view->token_uses.clear();
-  for (auto& [name, user] : view->users) ComputeRights(*view, &user);
+  for (auto& [name, user] : users) PutUser(name, std::move(user), view.get());
   Publish(std::move(view));
   return absl::OkStatus();
 }
@@ -91,7 +95,8 @@ void AuthTable::Publish(std::shared_ptr<const AuthView> view) {
 
 absl::Status AuthTable::Apply(const etcdserverpb::InternalRaftRequest& request,
                               const Caller& caller, PendingWrites* pending) {
-  AuthChange change(*view(), caller, pending);
+  RETURN_IF_ERROR(AuthChange::CheckRight(current(), caller, request));
+  AuthChange change(current(), pending);
   RETURN_IF_ERROR(change.Run(request));
   if (change.changed()) Publish(std::make_shared<const AuthView>(std::move(change).Take()));
   return absl::OkStatus();

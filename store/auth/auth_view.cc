@@ -13,7 +13,7 @@ const Caller& Caller::Server() {
 
 const AuthView::User* AuthView::Find(std::string_view name) const {
   const auto found = users.find(name);
-  return found == users.end() ? nullptr : &found->second;
+  return found == users.end() ? nullptr : found->second.get();
 }
 
 absl::Status AuthView::CheckRead(const Caller& caller, std::string_view key,
@@ -54,13 +54,13 @@ Access::Access(const AuthView& view, const Caller& caller) : has_name_(!caller.u
       caller.token_revision != 0 && (user_ == nullptr || user_->since > caller.token_revision);
 }
 
-absl::Status Access::CheckKeys(KeySet AuthView::User::*set, std::string_view key,
+absl::Status Access::CheckKeys(KeySet UserKeys::Sets::*set, std::string_view key,
                                std::string_view range_end) const {
   if (token_is_stale_ && user_ != nullptr) return ErrorStatus(Error::kTokenInvalid);
   if (has_all_keys_) return absl::OkStatus();
   if (!has_name_) return ErrorStatus(Error::kUserEmpty);
   if (user_ == nullptr) return ErrorStatus(Error::kPermissionDenied);
-  const KeySet& keys = user_->*set;
+  const KeySet& keys = user_->keys->sets().*set;
   const bool has_right =
       range_end.empty() ? keys.Covers(key) : keys.Covers(KeySpan::Of(key, range_end));
   return has_right ? absl::OkStatus() : ErrorStatus(Error::kPermissionDenied);

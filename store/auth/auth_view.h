@@ -12,12 +12,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "proto/etcd/auth.pb.h"
 #include "store/auth/key_set.h"
+#include "store/auth/user_keys.h"
 
 namespace store {
 
@@ -45,16 +47,17 @@ struct AuthView {
     // The revision at which the user was added, or got the present password. Older tokens are not
     // valid.
     uint64_t since = 0;
-    KeySet reads;
-    KeySet writes;
+    // Never null in a view.
+    std::shared_ptr<const UserKeys> keys;
     bool is_admin = false;
   };
 
   bool enabled = false;
   // Rises with each change of users and roles.
   uint64_t revision = 1;
-  std::map<std::string, User, std::less<>> users;
-  std::map<std::string, authpb::Role, std::less<>> roles;
+  // A view shares those that did not change with the view before it.
+  std::map<std::string, std::shared_ptr<const User>, std::less<>> users;
+  std::map<std::string, std::shared_ptr<const authpb::Role>, std::less<>> roles;
   // Signs tokens. Empty: none was chosen yet.
   std::string token_key;
   // The last reported use of simple tokens, by their ids, in Unix seconds. Only tokens that are
@@ -91,14 +94,14 @@ class Access {
 
   // Errors: those of AuthView::CheckRead.
   absl::Status CheckRead(std::string_view key, std::string_view range_end) const {
-    return CheckKeys(&AuthView::User::reads, key, range_end);
+    return CheckKeys(&UserKeys::Sets::reads, key, range_end);
   }
   absl::Status CheckWrite(std::string_view key, std::string_view range_end) const {
-    return CheckKeys(&AuthView::User::writes, key, range_end);
+    return CheckKeys(&UserKeys::Sets::writes, key, range_end);
   }
 
  private:
-  absl::Status CheckKeys(KeySet AuthView::User::*set, std::string_view key,
+  absl::Status CheckKeys(KeySet UserKeys::Sets::*set, std::string_view key,
                          std::string_view range_end) const;
 
   const AuthView::User* user_ = nullptr;

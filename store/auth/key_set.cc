@@ -31,22 +31,18 @@ KeySpan KeySpan::Of(std::string_view key, std::string_view range_end) {
   return span;
 }
 
-void KeySet::Add(KeySpan span) {
-  std::vector<KeySpan> merged;
-  for (KeySpan& known : spans_) {
-    const bool before = known.begin <= span.begin;
-    if (!Touches(before ? known : span, before ? span : known)) {
-      merged.push_back(std::move(known));
+KeySet::KeySet(std::vector<KeySpan> spans) {
+  std::sort(spans.begin(), spans.end(),
+            [](const KeySpan& a, const KeySpan& b) { return a.begin < b.begin; });
+  for (KeySpan& span : spans) {
+    if (spans_.empty() || !Touches(spans_.back(), span)) {
+      spans_.push_back(std::move(span));
       continue;
     }
-    span.open |= known.open;
-    span.end = std::max(span.end, known.end);
-    span.begin = std::min(span.begin, known.begin);
+    KeySpan& last = spans_.back();
+    last.open |= span.open;
+    if (last.end < span.end) last.end = std::move(span.end);
   }
-  merged.push_back(std::move(span));
-  std::sort(merged.begin(), merged.end(),
-            [](const KeySpan& a, const KeySpan& b) { return a.begin < b.begin; });
-  spans_ = std::move(merged);
 }
 
 const KeySpan* KeySet::SpanOf(std::string_view key) const {

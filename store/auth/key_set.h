@@ -25,8 +25,11 @@ struct KeySpan {
 
 class KeySet {
  public:
-  void Add(KeySpan span);
-  // True if each key of `span` is in the set, also if only several added spans cover it together.
+  KeySet() = default;
+  // The spans may overlap, and have any order.
+  explicit KeySet(std::vector<KeySpan> spans);
+
+  // True if each key of `span` is in the set, also if only several spans cover it together.
   bool Covers(const KeySpan& span) const;
   // The same for one key. Allocates nothing, because most requests have one key.
   bool Covers(std::string_view key) const;

@@ -83,6 +83,22 @@ class AuthTableTest : public testing::Test {
   MachineDriver machine_;
 };
 
+TEST_F(AuthTableTest, AChangeOfARoleTouchesOnlyItsUsers) {
+  EnableWithRoot();
+  for (const char* name : {"ann", "bob"}) {
+    ASSERT_TRUE(AddUser("root", name).ok());
+    ASSERT_TRUE(AddRole("root", name).ok());
+    ASSERT_TRUE(GrantRole("root", name, name).ok());
+  }
+  EXPECT_FALSE(Put("ann", "k").ok());
+  const std::shared_ptr<const AuthView> before = machine_->auth();
+  ASSERT_TRUE(Grant("ann", "k", "").ok());
+  EXPECT_EQ(machine_->auth()->Find("bob"), before->Find("bob"));
+  EXPECT_EQ(machine_->auth()->roles.at("bob"), before->roles.at("bob"));
+  EXPECT_TRUE(Put("ann", "k").ok());
+  EXPECT_FALSE(before->CheckWrite({.user = "ann"}, "k", "").ok()) << "a view does not change";
+}
+
 TEST_F(AuthTableTest, AChangeOfRightsAppliesToTheNextCommandOfItsOwnSender) {
   EnableWithRoot();
   ASSERT_TRUE(AddUser("root", "ann").ok());
@@ -210,7 +226,7 @@ TEST_F(AuthTableTest, AGrantReplacesTheSameRange) {
   EXPECT_TRUE(Grant("r", "a", "c", Permission::READ).ok());
   EXPECT_TRUE(Grant("r", "a", "b", Permission::READ).ok());
   EXPECT_EQ(ErrorOf(Put("ann", "a")), Error::kPermissionDenied);
-  EXPECT_EQ(machine_->auth()->roles.at("r").keypermission_size(), 2);
+  EXPECT_EQ(machine_->auth()->roles.at("r")->keypermission_size(), 2);
   for (const auto& [key, end] : std::vector<std::pair<std::string, std::string>>{
            {"", "b"}, {"b", "a"}, {"b", "b"}, {"a", std::string(2, '\0')}}) {
     EXPECT_EQ(ErrorOf(Grant("r", key, end)), Error::kInvalidAuthManagement);

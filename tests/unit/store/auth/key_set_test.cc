@@ -10,9 +10,9 @@ namespace {
 const std::string kOpen(1, '\0');
 
 KeySet SetOf(const std::vector<std::pair<std::string, std::string>>& ranges) {
-  KeySet set;
-  for (const auto& [key, end] : ranges) set.Add(KeySpan::Of(key, end));
-  return set;
+  std::vector<KeySpan> spans;
+  for (const auto& [key, end] : ranges) spans.push_back(KeySpan::Of(key, end));
+  return KeySet(spans);
 }
 
 TEST(KeySetTest, NeighboursCoverTogether) {
@@ -21,6 +21,11 @@ TEST(KeySetTest, NeighboursCoverTogether) {
   // A single key ends before the next possible one.
   EXPECT_TRUE(SetOf({{"k", ""}, {std::string("k\0", 2), "l"}}).Covers(KeySpan::Of("k", "l")));
   EXPECT_FALSE(SetOf({{"k", ""}, {"ka", "l"}}).Covers(KeySpan::Of("k", "l")));
+}
+
+TEST(KeySetTest, ASpanInsideAnotherOneTakesNothingAway) {
+  EXPECT_TRUE(SetOf({{"c", "d"}, {"a", "x"}, {"b", ""}}).Covers(KeySpan::Of("a", "x")));
+  EXPECT_TRUE(SetOf({{"c", "d"}, {"a", kOpen}}).Covers(KeySpan::Of("b", kOpen)));
 }
 
 TEST(KeySetTest, AnOpenRequestNeedsAnOpenRight) {
