@@ -9,11 +9,9 @@
 
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,19 +22,12 @@
 
 namespace rpc {
 
+// PEM or DER (pem_file.h).
 struct TlsFiles {
-  std::string certificate;  // PEM, the complete chain, this side's certificate first
-  std::string key;          // PEM
-  std::string trusted_ca;   // PEM, any number of CAs; empty: those of the system
-  std::string revoked;      // a revocation list, PEM or DER; may be empty
-};
-
-// The time at which a file was last changed, and its size. -1 if it cannot be read.
-struct FileState {
-  int64_t seconds = 0;
-  int64_t nanoseconds = 0;
-  int64_t bytes = -1;
-  bool operator==(const FileState&) const = default;
+  std::string certificate;  // the complete chain, this side's certificate first
+  std::string key;          // not encrypted
+  std::string trusted_ca;   // any number of CAs; empty: those of the system
+  std::string revoked;      // any number of revocation lists; may be empty
 };
 
 struct TlsOptions {
@@ -53,7 +44,7 @@ struct TlsOptions {
   // If not empty, the peer's certificate must have one of these names.
   std::vector<std::string> allowed_common_names;
   std::vector<std::string> allowed_hostnames;
-  // Names of RFC 8446 and the IANA registry. Empty: those that are safe.
+  // Names of RFC 8446 and the IANA registry. Empty: those with forward secrecy.
   std::vector<std::string> cipher_suites;
   // 0x0303 is TLS 1.2, 0x0304 is TLS 1.3. A maximum of 0 means the newest.
   int version_min = 0x0303;
@@ -78,25 +69,14 @@ class TlsContext {
 
   const std::string& own_address() const { return options_.own_address; }
 
-  // The files as they were read at one time.
-  struct Loaded;
-
  private:
-  TlsContext(Side side, TlsOptions options) : side_(side), options_(std::move(options)) {}
-  // The context of the current files.
-  std::shared_ptr<const Loaded> Current();
-  absl::StatusOr<std::shared_ptr<const Loaded>> Load() const;
+  class Reloader;
+
+  TlsContext(Side side, TlsOptions options);
 
   const Side side_;
   const TlsOptions options_;
-  std::mutex mutex_;
-  // The fields below are guarded by mutex_.
-  std::shared_ptr<const Loaded> loaded_;
-  // Changed files that are not valid. They are remembered, so that they are not read again for each
-  // connection.
-  std::array<FileState, 4> refused_states_;
-  // The day of the last check whether the certificate expires soon.
-  int64_t checked_on_ = 0;
+  const std::unique_ptr<Reloader> reloader_;
 };
 
 }  // namespace rpc

@@ -3,18 +3,12 @@
 #include "server/auth/jwt_keys.h"
 
 #include <openssl/bn.h>
-#include <openssl/decoder.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/pem.h>
 #include <openssl/rsa.h>
-#include <openssl/x509.h>
-#include <sys/stat.h>
 
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -23,6 +17,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "rpc/tls/openssl_pointer.h"
+#include "rpc/tls/pem_file.h"
 
 namespace server {
 namespace {
@@ -34,50 +29,17 @@ using EcSignature = OpensslPointer<ECDSA_SIG, ECDSA_SIG_free>;
 
 enum class Family { kRsa, kRsaPss, kEc, kHmac, kEdwards };
 
-Key Own(EVP_PKEY* key) { return {key, EVP_PKEY_free}; }
-
-absl::StatusOr<std::string> ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return absl::InvalidArgumentError(absl::StrCat("--auth-token: cannot read ", path));
-  return std::string(std::istreambuf_iterator<char>(file), {});
-}
-
-// Differs between two versions of a file.
-std::string StampOf(const std::string& path) {
-  struct stat state;
-  if (path.empty() || stat(path.c_str(), &state) != 0) return "";
-  return absl::StrCat(state.st_ino, " ", state.st_size, " ", state.st_mtim.tv_sec, " ",
-                      state.st_mtim.tv_nsec, ";");
-}
-
-// `block` is one block of a PEM file. Null if it has no public key.
-Key PublicKeyIn(const std::string& block) {
-  const OpensslPointer<BIO, BIO_free_all> bytes(
-      BIO_new_mem_buf(block.data(), static_cast<int>(block.size())));
-  if (block.find("CERTIFICATE-----") != std::string::npos) {
-    const OpensslPointer<X509, X509_free> certificate(
-        PEM_read_bio_X509(bytes.get(), nullptr, nullptr, nullptr));
-    return certificate == nullptr ? nullptr : Own(X509_get_pubkey(certificate.get()));
-  }
-  EVP_PKEY* key = nullptr;
-  const OpensslPointer<OSSL_DECODER_CTX, OSSL_DECODER_CTX_free> decoder(
-      OSSL_DECODER_CTX_new_for_pkey(&key, "PEM", nullptr, nullptr, EVP_PKEY_PUBLIC_KEY, nullptr,
-                                    nullptr));
-  const bool is_read = decoder != nullptr && OSSL_DECODER_from_bio(decoder.get(), bytes.get()) == 1;
-  return is_read ? Own(key) : nullptr;
-}
-
 absl::Status AddPublicKeys(const std::string& path, std::vector<Key>* keys) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(path));
-  constexpr std::string_view kBegin = "-----BEGIN ";
-  const size_t before = keys->size();
-  for (size_t at = text.find(kBegin); at != std::string::npos;) {
-    const size_t next = text.find(kBegin, at + 1);
-    if (Key key = PublicKeyIn(text.substr(at, next - at))) keys->push_back(std::move(key));
-    at = next;
-  }
-  if (keys->size() > before) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("--auth-token: no public key in ", path));
+  ASSIGN_OR_RETURN(const rpc::PemFile file, rpc::PemFile::Read(path));
+  ASSIGN_OR_RETURN(std::vector<rpc::OwnedKey> read, file.PublicKeys());
+  for (rpc::OwnedKey& key : read) keys->push_back(std::move(key));
+  return absl::OkStatus();
+}
+
+std::string StampOf(const JwtKeyFiles& files) {
+  std::string stamp = rpc::StampOfFile(files.private_key);
+  for (const std::string& path : files.public_keys) stamp += rpc::StampOfFile(path);
+  return stamp;
 }
 
 std::string HmacOf(const EVP_MD* hash, const std::string& secret, std::string_view text) {
@@ -180,48 +142,46 @@ absl::StatusOr<std::unique_ptr<JwtKeys>> JwtKeys::Open(JwtKeyFiles files) {
                      "ES512, HS256, HS384, HS512 or EdDSA"));
   }
   std::unique_ptr<JwtKeys> keys(new JwtKeys(std::move(files), method));
-  ASSIGN_OR_RETURN(keys->keys_, keys->Load());
+  auto loaded = keys->Load();
+  if (!loaded.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("--auth-token: ", loaded.status().message()));
+  }
+  keys->keys_ = *std::move(loaded);
   return keys;
 }
 
 absl::StatusOr<std::shared_ptr<const JwtKeys::Keys>> JwtKeys::Load() const {
   auto keys = std::make_shared<Keys>();
-  keys->stamp = StampOf(files_.private_key);
-  for (const std::string& path : files_.public_keys) keys->stamp += StampOf(path);
+  keys->stamp = StampOf(files_);
   if (method_.family == Family::kHmac) {
     if (files_.private_key.empty()) {
-      return absl::InvalidArgumentError("--auth-token: priv-key must name a file with the secret");
+      return absl::InvalidArgumentError("priv-key must name a file with the secret");
     }
-    ASSIGN_OR_RETURN(keys->secret, ReadFile(files_.private_key));
-    if (keys->secret.empty()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--auth-token: no secret in ", files_.private_key));
-    }
+    ASSIGN_OR_RETURN(const rpc::PemFile file, rpc::PemFile::Read(files_.private_key));
+    if (file.bytes.empty()) return file.Error("no secret: the file is empty");
+    keys->secret = file.bytes;
     return keys;
   }
+  // Each file is checked at once, so a key of another kind is one of that file.
+  const auto check_kinds = [&](const std::string& path) {
+    for (const Key& key : keys->to_check) {
+      if (EVP_PKEY_get_base_id(key.get()) == method_.key_type) continue;
+      return absl::InvalidArgumentError(
+          absl::StrCat(path, ": a key is not of the kind that ", files_.method, " needs"));
+    }
+    return absl::OkStatus();
+  };
   for (const std::string& path : files_.public_keys) {
     RETURN_IF_ERROR(AddPublicKeys(path, &keys->to_check));
+    RETURN_IF_ERROR(check_kinds(path));
   }
   if (!files_.private_key.empty()) {
-    ASSIGN_OR_RETURN(const std::string text, ReadFile(files_.private_key));
-    const OpensslPointer<BIO, BIO_free_all> bytes(
-        BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-    keys->to_sign = Own(PEM_read_bio_PrivateKey(bytes.get(), nullptr, nullptr, nullptr));
-    if (keys->to_sign == nullptr) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--auth-token: no private key in ", files_.private_key));
-    }
+    ASSIGN_OR_RETURN(const rpc::PemFile file, rpc::PemFile::Read(files_.private_key));
+    ASSIGN_OR_RETURN(keys->to_sign, file.PrivateKey());
     keys->to_check.push_back(keys->to_sign);
+    RETURN_IF_ERROR(check_kinds(files_.private_key));
   }
-  if (keys->to_check.empty()) {
-    return absl::InvalidArgumentError("--auth-token: pub-key or priv-key is missing");
-  }
-  for (const Key& key : keys->to_check) {
-    if (EVP_PKEY_get_base_id(key.get()) != method_.key_type) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--auth-token: a key is not of the kind that ", files_.method, " needs"));
-    }
-  }
+  if (keys->to_check.empty()) return absl::InvalidArgumentError("pub-key or priv-key is missing");
   return keys;
 }
 
@@ -229,9 +189,7 @@ std::shared_ptr<const JwtKeys::Keys> JwtKeys::Current(int64_t unix_seconds) cons
   std::lock_guard lock(mutex_);
   // Looks at the files at most once a second.
   if (looked_at_.exchange(unix_seconds) == unix_seconds) return keys_;
-  std::string stamp = StampOf(files_.private_key);
-  for (const std::string& path : files_.public_keys) stamp += StampOf(path);
-  if (stamp == keys_->stamp) return keys_;
+  if (StampOf(files_) == keys_->stamp) return keys_;
   auto loaded = Load();
   if (loaded.ok()) {
     keys_ = *std::move(loaded);

@@ -25,7 +25,8 @@ FlagValue SetVersion(int TlsLimits::*field) {
 // etcd takes the ChaCha20 suites also without the hash at the end of their registered names.
 FlagValue SetSuites() {
   return {FlagKind::kTexts, [](const std::string& value, Config* config) {
-            config->tls_limits.cipher_suites = absl::StrSplit(value, ',', absl::SkipEmpty());
+            config->tls_limits.cipher_suites =
+                absl::StrSplit(value, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
             for (std::string& suite : config->tls_limits.cipher_suites) {
               if (absl::EndsWith(suite, "_CHACHA20_POLY1305")) suite += "_SHA256";
             }
@@ -69,7 +70,7 @@ std::vector<Flag> FlagsOfSide(Tls Config::*tls, const std::string& side,
        absl::StrCat("The key of --", prefix, "client-cert-file."),
        SetText({tls, &TlsSettings::client_key_file})},
       {side + "-crl-file", kGroup, "path", "none",
-       absl::StrCat("A list of revoked certificates of ", others, "."),
+       absl::StrCat("Lists of revoked certificates of ", others, " and their CAs: PEM or DER."),
        SetText({tls, &TlsSettings::crl_file})},
       {side + "-cert-allowed-cn", kGroup, "names", "all",
        absl::StrCat("The certificates of ", others, " must have one of these common names."),
@@ -96,7 +97,7 @@ std::vector<Flag> TlsFlags() {
        "Accepts a member's certificate also if it is not for a host of its peer URLs, or not for "
        "the address that it calls from.",
        SetBool({&Config::peer_tls, &PeerTls::skip_client_san_verification})},
-      {"cipher-suites", kGroup, "names", "those that are safe",
+      {"cipher-suites", kGroup, "names", "those with forward secrecy",
        "The cipher suites for TLS 1.2, with their names in the IANA registry.", SetSuites()},
       {"tls-min-version", kGroup, "TLS1.2|TLS1.3", "TLS1.2", "The oldest version of TLS.",
        SetVersion(&TlsLimits::version_min)},
@@ -117,8 +118,8 @@ std::vector<Flag> AuthFlags() {
        "The kind of tokens for users. For JSON web tokens: "
        "jwt,sign-method=METHOD,pub-key=FILE,priv-key=FILE,ttl=5m.",
        SetText(&Config::auth_token)},
-      {"auth-token-ttl", kGroup, "seconds", "300", "How long an unused simple token is valid.",
-       SetNumber(&Config::auth_token_ttl_s)},
+      {"auth-token-ttl", kGroup, "seconds", "300",
+       "How long an unused simple token is valid. 0: 300.", SetNumber(&Config::auth_token_ttl_s)},
       {"bcrypt-cost", kGroup, "number", "10", "The cost of hashing passwords, from 4 to 31.",
        SetNumber(&Config::bcrypt_cost)},
       {"min-password-length", kGroup, "characters", "0",

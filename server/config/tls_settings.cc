@@ -219,6 +219,11 @@ absl::Status CheckTls(const Config& config) {
 std::vector<std::string> TlsWarnings(const Config& config) {
   std::vector<std::string> warnings;
   for (const Side& side : SidesOf(config)) WarnAbout(side, &warnings);
+  for (const std::string& suite : config.tls_limits.cipher_suites) {
+    if (absl::StrContains(suite, "_3DES_") || absl::StrContains(suite, "_RC4_")) {
+      warnings.push_back(absl::StrCat("cipher suite is not safe and is not offered suite=", suite));
+    }
+  }
   return warnings;
 }
 

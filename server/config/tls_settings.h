@@ -50,7 +50,7 @@ struct PeerTls : TlsSettings {
 
 // Settings for all connections.
 struct TlsLimits {
-  // Names of the IANA registry. Empty: those that are safe.
+  // Names of the IANA registry. Empty: those with forward secrecy.
   std::vector<std::string> cipher_suites;
   // 0x0303 is TLS 1.2, 0x0304 is TLS 1.3. A maximum of 0 means the newest.
   int version_min = 0x0303;

@@ -193,11 +193,10 @@ TEST_F(TlsTest, ErrorsNameTheFile) {
     EXPECT_EQ(context.status().code(), absl::StatusCode::kInvalidArgument);
     return std::string(context.status().message());
   };
-  EXPECT_TRUE(error_of({.files = {.certificate = "/none"}})
-                  .starts_with("/none: cannot use the certificate: "));
+  EXPECT_EQ(error_of({.files = {.certificate = "/none"}}), "/none: No such file or directory");
   TlsFiles mixed = server_files_;
   mixed.key = client_files_.key;
-  EXPECT_TRUE(error_of({.files = mixed}).starts_with(mixed.key + ": cannot use the private key"));
+  EXPECT_TRUE(error_of({.files = mixed}).starts_with(mixed.key + ": private key does not match"));
   EXPECT_EQ(error_of({.files = server_files_, .cipher_suites = {"TLS_NONE"}}),
             "unexpected TLS cipher suite \"TLS_NONE\"");
 }

@@ -160,7 +160,8 @@ TEST_F(JwtTokensTest, WrongOptionsAreExplained) {
   };
   EXPECT_NE(error("pub-key=x").find("sign-method is \"\""), std::string::npos);
   EXPECT_NE(error("sign-method=RS256").find("pub-key or priv-key is missing"), std::string::npos);
-  EXPECT_NE(error("sign-method=RS256,pub-key=/no").find("cannot read /no"), std::string::npos);
+  EXPECT_NE(error("sign-method=RS256,pub-key=/no").find("/no: No such file or directory"),
+            std::string::npos);
   EXPECT_NE(error("sign-method=ES256," + Both("rsa")).find("not of the kind"), std::string::npos);
   EXPECT_NE(error("sign-method=RS256,ttl=x," + Both("rsa")).find("ttl"), std::string::npos);
 }

@@ -136,12 +136,12 @@ TEST(FlagsTest, OldNamesWork) {
 }
 
 TEST(FlagsTest, TlsFlagsApplyToClientsOrToMembers) {
-  const auto line = Parse(
-      {"--cert-file=c", "--key-file=k", "--peer-cert-file=pc", "--peer-key-file=pk",
-       "--peer-cert-allowed-cn=a,b", "--peer-crl-file=r", "--client-cert-allowed-hostname=h",
-       "--tls-max-version=TLS1.3",
-       "--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305",
-       "--peer-skip-client-san-verification"});
+  const auto line = Parse({"--cert-file=c", "--key-file=k", "--peer-cert-file=pc",
+                           "--peer-key-file=pk", "--peer-cert-allowed-cn=a,b", "--peer-crl-file=r",
+                           "--client-cert-allowed-hostname=h", "--tls-max-version=TLS1.3",
+                           "--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,\n"
+                           "  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305, ",
+                           "--peer-skip-client-san-verification"});
   ASSERT_TRUE(line.ok()) << line.status();
   EXPECT_EQ(line->config.client_tls.cert_file, "c");
   EXPECT_EQ(line->config.client_tls.key_file, "k");

@@ -79,6 +79,13 @@ TEST(TlsSettingsTest, AutoTlsCannotRequireClientCertificates) {
   EXPECT_THAT(Why(config), HasSubstr("selfSignedCertValidity is invalid"));
 }
 
+TEST(TlsSettingsTest, AnUnsafeCipherSuiteGetsAWarning) {
+  Config config;
+  config.tls_limits.cipher_suites = {"TLS_RSA_WITH_RC4_128_SHA"};
+  EXPECT_THAT(TlsWarnings(config),
+              testing::Contains(HasSubstr("is not offered suite=TLS_RSA_WITH_RC4_128_SHA")));
+}
+
 TEST(TlsSettingsTest, CipherSuitesMustFitTheTlsVersions) {
   const auto why = [](TlsLimits limits) {
     Config config;
