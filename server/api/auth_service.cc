@@ -155,8 +155,9 @@ void AuthService::ChangePassword(const rpc::Call& call,
 void AuthService::PublishWithHash(const rpc::Call& call, const std::string& password,
                                   rpc::UnaryDone done,
                                   std::function<InternalRaftRequest(std::string hash)> make) const {
+  const size_t request_bytes = make("").ByteSizeLong();
   // `call` is valid until `done` is called.
-  authenticator_->Hash(call, password,
+  authenticator_->Hash(call, password, request_bytes,
                        [this, &call, done = std::move(done),
                         make = std::move(make)](absl::StatusOr<std::string> hash) {
                          if (!hash.ok()) return done(hash.status(), "");

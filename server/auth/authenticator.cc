@@ -249,14 +249,14 @@ void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,
   });
 }
 
-void Authenticator::Hash(const rpc::Call& call, const std::string& password,
+void Authenticator::Hash(const rpc::Call& call, const std::string& password, size_t request_bytes,
                          PasswordChecker::Hashed done) const {
   if (base::CountCharacters(password) < options_.min_password_length) {
     return done(absl::InvalidArgumentError(absl::StrFormat(
         "datum: a password must have at least %d characters (--min-password-length)",
         options_.min_password_length)));
   }
-  passwords_.Hash(call.peer(), password, options_.bcrypt_cost, std::move(done));
+  passwords_.Hash(call.peer(), password, options_.bcrypt_cost, request_bytes, std::move(done));
 }
 
 }  // namespace server

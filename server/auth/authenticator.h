@@ -73,8 +73,10 @@ class Authenticator final : public Callers {
   bool lacks_key() const;
 
   // Calls `done` with the hash of a password (password.h). Errors: as above, Unknown for a
-  // password that is too long, and InvalidArgument for one that is too short.
-  void Hash(const rpc::Call& call, const std::string& password, PasswordChecker::Hashed done) const;
+  // password that is too long, and InvalidArgument for one that is too short. `request_bytes`: what
+  // `done` keeps of the request.
+  void Hash(const rpc::Call& call, const std::string& password, size_t request_bytes,
+            PasswordChecker::Hashed done) const;
 
   // How long a token remains valid after each use. 0 if a use changes nothing.
   base::Duration renewal() const {

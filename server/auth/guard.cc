@@ -21,6 +21,8 @@ namespace {
 
 // A client may send this much before its token is checked.
 constexpr size_t kWaitingBytesMax = 4 << 20;
+// What a waiting message needs beside its bytes. Without it, empty messages would have no limit.
+constexpr size_t kMessageOverheadBytes = 128;
 
 // The handler of a call that was refused.
 class Refused final : public rpc::StreamHandler {
@@ -112,7 +114,7 @@ class Waiting final : public rpc::StreamHandler {
   }
 
   void OnMessage(std::string message) override {
-    waiting_bytes_ += message.size();
+    waiting_bytes_ += message.size() + kMessageOverheadBytes;
     const bool waits = shared_->Do([message = std::move(message)](rpc::StreamHandler* handler) {
       handler->OnMessage(message);
     });

@@ -18,6 +18,10 @@ constexpr size_t kRememberedMax = 100'000;
 // With bcrypt's usual cost, these take about a minute. Clients do not wait longer.
 constexpr size_t kJobsOfOneAddressMax = 1000;
 constexpr size_t kJobsMax = 10'000;
+// For all requests that wait, also those that share a job. Each counts with its name and password.
+constexpr size_t kBytesOfOneAddressMax = 4 << 20;
+constexpr size_t kBytesMax = 16 << 20;
+constexpr size_t kRequestOverheadBytes = 256;
 
 std::string AddressOf(const std::string& client) { return client.substr(0, client.rfind(':')); }
 
@@ -39,8 +43,16 @@ void PasswordChecker::Check(const std::string& client, const std::string& user,
       lock.unlock();
       return done(absl::OkStatus());
     }
+    const size_t bytes = user.size() + password.size() + kRequestOverheadBytes;
+    if (!Reserve(client, bytes)) {
+      lock.unlock();
+      return done(ErrorStatus(WireError::kTooManyRequests));
+    }
     std::vector<Checked>& waiting = waiting_[proof];
-    waiting.push_back(std::move(done));
+    waiting.push_back([this, client, bytes, done = std::move(done)](const absl::Status& outcome) {
+      Release(client, bytes);
+      done(outcome);
+    });
     if (waiting.size() > 1) return;
   }
   Add(client, [this, user, password, hash, proof](bool accepted) {
@@ -56,11 +68,35 @@ void PasswordChecker::Check(const std::string& client, const std::string& user,
 }
 
 void PasswordChecker::Hash(const std::string& client, const std::string& password, int bcrypt_cost,
-                           Hashed done) {
-  Add(client, [password, bcrypt_cost, done = std::move(done)](bool accepted) {
+                           size_t request_bytes, Hashed done) {
+  const size_t bytes = request_bytes + password.size() + kRequestOverheadBytes;
+  if (std::unique_lock lock(mutex_); !Reserve(client, bytes)) {
+    lock.unlock();
+    return done(ErrorStatus(WireError::kTooManyRequests));
+  }
+  Add(client, [this, client, bytes, password, bcrypt_cost, done = std::move(done)](bool accepted) {
+    Release(client, bytes);
     if (!accepted) return done(ErrorStatus(WireError::kTooManyRequests));
     done(HashPassword(password, bcrypt_cost));
   });
+}
+
+bool PasswordChecker::Reserve(const std::string& client, size_t bytes) {
+  const std::string address = AddressOf(client);
+  const auto known = bytes_of_address_.find(address);
+  const size_t own_bytes = known == bytes_of_address_.end() ? 0 : known->second;
+  if (bytes_ + bytes > kBytesMax || own_bytes + bytes > kBytesOfOneAddressMax) return false;
+  bytes_ += bytes;
+  bytes_of_address_[address] += bytes;
+  return true;
+}
+
+void PasswordChecker::Release(const std::string& client, size_t bytes) {
+  std::lock_guard lock(mutex_);
+  bytes_ -= bytes;
+  const auto own = bytes_of_address_.find(AddressOf(client));
+  own->second -= bytes;
+  if (own->second == 0) bytes_of_address_.erase(own);
 }
 
 void PasswordChecker::Add(const std::string& client, Job job) {

@@ -36,17 +36,23 @@ class PasswordChecker {
 
   // `client`: the address and port of the client. `hash`: the stored hash of the user's password.
   // Calls `done` at once or on the thread for passwords.
-  // Errors: those of etcd for a wrong password; ResourceExhausted if too many passwords wait.
+  // Errors: those of etcd for a wrong password; ResourceExhausted if too many passwords, or
+  // too many bytes of requests, wait.
   void Check(const std::string& client, const std::string& user, const std::string& password,
              const std::string& hash, Checked done);
 
+  // `request_bytes`: what `done` keeps of the request.
   // Errors: ResourceExhausted as above, and Unknown for a password that is too long (password.h).
-  void Hash(const std::string& client, const std::string& password, int bcrypt_cost, Hashed done);
+  void Hash(const std::string& client, const std::string& password, int bcrypt_cost,
+            size_t request_bytes, Hashed done);
 
  private:
   // `accepted` is false if too many jobs wait. The job then only says so.
   using Job = std::function<void(bool accepted)>;
 
+  // False if too many bytes wait. Requires: mutex_ is held.
+  bool Reserve(const std::string& client, size_t bytes);
+  void Release(const std::string& client, size_t bytes);
   void Add(const std::string& client, Job job);
   void RunNext();
   void PostNext();
@@ -65,7 +71,9 @@ class PasswordChecker {
   std::unordered_map<std::string, std::vector<Checked>> waiting_;
   // By client address, without the port.
   std::map<std::string, std::deque<Job>> jobs_;
+  std::map<std::string, size_t> bytes_of_address_;
   size_t job_count_ = 0;
+  size_t bytes_ = 0;
   bool running_ = false;
   std::string last_address_;
 };

@@ -181,6 +181,13 @@ TEST_F(GuardTest, AStreamKeepsItsMessagesWhileItWaits) {
   EXPECT_EQ(stream->finished, absl::OkStatus());
 }
 
+TEST_F(GuardTest, EmptyMessagesThatWaitHaveALimitToo) {
+  const auto stream = std::make_shared<LoneStream>();
+  const auto handler = std::get<rpc::StreamOpener>(*registry_.Find(kStream))(stream);
+  for (int i = 0; i < 40'000 && !stream->finished; ++i) handler->OnMessage("");
+  EXPECT_EQ(stream->finished, ErrorStatus(WireError::kTooManyRequests));
+}
+
 TEST_F(GuardTest, AStreamMayEndWhileItWaits) {
   const auto stream = std::make_shared<LoneStream>();
   auto handler = std::get<rpc::StreamOpener>(*registry_.Find(kStream))(stream);

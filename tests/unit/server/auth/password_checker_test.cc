@@ -55,6 +55,25 @@ TEST_F(PasswordCheckerTest, EqualChecksAreOneJob) {
   EXPECT_EQ(outcomes_.size(), 1001u);
 }
 
+TEST_F(PasswordCheckerTest, TheBytesThatWaitHaveALimit) {
+  const std::string large(1 << 20, 'x');
+  for (int i = 0; i < 4; ++i) Check("10.0.0.1:1", large);
+  EXPECT_THAT(outcomes_, ElementsAre(kTooMany)) << "equal checks count too";
+  Check("10.0.0.1:1", "secret");
+  for (int host = 2; host <= 13; ++host) Check(absl::StrCat("10.0.0.", host, ":1"), "wrong", large);
+  EXPECT_EQ(outcomes_.size(), 1u);
+  checker_.Hash("10.0.0.14:1", "new", 4, large.size(),
+                [this](const absl::StatusOr<std::string>& hash) {
+                  outcomes_.push_back(hash.status().code());
+                });
+  EXPECT_THAT(outcomes_, ElementsAre(kTooMany, kTooMany)) << "all addresses together";
+  RunJobs();
+  outcomes_.clear();
+  Check("10.0.0.1:1", large);
+  RunJobs();
+  EXPECT_THAT(outcomes_, ElementsAre(kWrong)) << "the bytes are free again";
+}
+
 TEST_F(PasswordCheckerTest, AnUnknownUserCostsAsMuchAsAKnownOne) {
   Check("10.0.0.1:1", "wrong", "ann");
   Check("10.0.0.1:1", "wrong", "nobody");
