@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/calendar.h"
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
 #include "server/auth/guard.h"
@@ -13,10 +14,14 @@ namespace server {
 
 ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
                          std::unique_ptr<Logger> audit_log)
-    : authenticator(
+    : cluster_time(&member->clock),
+      authenticator(
           {std::move(tokens), member->config.client_tls.client_cert_auth,
            KnowsRights(member->storage->start), BcryptCostOf(member->config),
-           member->config.min_password_length},
+           member->config.min_password_length,
+           [this] {
+             return absl::ToUnixSeconds(cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));
+           }},
           &member->state, &member->clock,
           [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
       gate(GateOptionsOf(member->config, *member->storage),
@@ -26,12 +31,18 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
       request_limits(&member->state, &authenticator, &member->clock),
       member_(member),
       token_reporter_(&authenticator, &member->replica),
+      clocks_(&member->peers, &member->dialer, &member->peer_registry,
+              [this](uint64_t peer, absl::Time time) { cluster_time.Note(peer, time); }),
       audit_log_(std::move(audit_log)),
       audit_({member->config.audit_log_methods, member->config.audit_log_prefixes}, &authenticator,
              [this](absl::Time at, std::string line) {
                audit_log_->WriteLine({LogLevel::kInfo, at, std::move(line)});
              }) {
   AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
+  // Only simple tokens are renewed. The times of JSON web tokens are those of the calendar.
+  if (authenticator.renewal() > base::Duration::zero()) {
+    AddCheck([this] { clocks_.AskIfDue(member_->clock.Now()); });
+  }
 }
 
 void ClientCalls::Seal() {
@@ -55,6 +66,7 @@ void ClientCalls::Start() {
 
 void ClientCalls::BeginStop() {
   token_reporter_.Stop();
+  clocks_.Stop();
   gate.BeginStop();
 }
 

@@ -19,11 +19,13 @@
 #include "server/api/answer_memory.h"
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
+#include "server/auth/cluster_time.h"
 #include "server/auth/token_reporter.h"
 #include "server/limits/request_limits.h"
 #include "server/local_member.h"
 #include "server/log/logger.h"
 #include "server/long_work.h"
+#include "server/members/clock_exchange.h"
 #include "server/replica/gate.h"
 #include "server/replica/space_gate.h"
 
@@ -52,6 +54,7 @@ class ClientCalls {
   void DrainAuditLog(base::Duration within);
 
   rpc::Registry registry;
+  ClusterTime cluster_time;
   Authenticator authenticator;
   Gate gate;
   SpaceGate space_gate;
@@ -63,6 +66,7 @@ class ClientCalls {
   LocalMember* const member_;
   base::ThreadPool password_thread_{"passwords", /*threads=*/1, /*jobs_max=*/1};
   TokenReporter token_reporter_;
+  ClockExchange clocks_;
   const std::unique_ptr<Logger> audit_log_;
   const AuditTrail audit_;
   std::vector<std::function<void()>> checks_;

@@ -6,7 +6,8 @@
 // A token has the form that etcd's clients know: text, a dot, a number. The text is signed with a
 // key that is part of the replicated state (AuthView::token_key). So no log entry is needed for a
 // login, and tokens survive restarts. The number is the position of the log at which the token was
-// issued. A token expires one TTL after the login, or after its last use (token_reporter.h).
+// issued. A token expires one TTL after the login, or after its last use (token_reporter.h), by
+// the time of the cluster (cluster_time.h).
 //
 // Threads: any.
 

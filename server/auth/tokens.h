@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -60,9 +61,9 @@ class Tokens {
 std::string TokenId(std::string_view signed_part);
 
 // `flag`: the value of --auth-token: "simple", "jwt,..." (jwt_tokens.h), or nothing for no tokens.
-// The result is then null. `simple_ttl`: --auth-token-ttl.
+// The result is then null. `simple_ttl`: --auth-token-ttl; 0 means 300 s, as in etcd.
 // Errors: InvalidArgument.
 absl::StatusOr<std::shared_ptr<const Tokens>> OpenTokens(const std::string& flag,
-                                                         base::Duration simple_ttl);
+                                                         std::chrono::seconds simple_ttl);
 
 }  // namespace server

@@ -256,6 +256,12 @@ TEST_F(AuthenticatorTest, ReplacedKeysEndRememberedTokens) {
   EXPECT_EQ(authenticator.CallerOf(call).status(), invalid_);
 }
 
+TEST(TokensTest, ATtlOfZeroIsTheUsualOneAndALargeOneDoesNotOverflow) {
+  using std::chrono::seconds;
+  EXPECT_EQ(OpenTokens("simple", seconds(0)).value()->renewal(), seconds(300));
+  EXPECT_EQ(OpenTokens("simple", seconds::max()).value()->renewal(), std::chrono::years(100));
+}
+
 TEST(PasswordTest, HashesHaveTheFormThatEtcdStores) {
   const auto hash = HashPassword("secret", 10);
   ASSERT_TRUE(hash.ok());

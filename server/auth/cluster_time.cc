@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/auth/cluster_time.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace server {
+namespace {
+
+// A member that has restarted knows no clock of a member that is down. So the others must forget it
+// too, or they would take the median of other clocks.
+constexpr base::Duration kReadingAgeMax = std::chrono::seconds(10);
+
+}  // namespace
+
+void ClusterTime::Note(uint64_t member, absl::Time time) {
+  std::lock_guard lock(mutex_);
+  readings_[member] = {.time = time, .noted_at = clock_->Now()};
+  has_readings_ = true;
+}
+
+absl::Time ClusterTime::Now(absl::Time own) const {
+  if (!has_readings_) return own;
+  std::vector<absl::Time> times = {own};
+  std::lock_guard lock(mutex_);
+  const base::TimePoint now = clock_->Now();
+  for (const auto& [member, reading] : readings_) {
+    const base::Duration age = now - reading.noted_at;
+    if (age <= kReadingAgeMax) times.push_back(reading.time + absl::FromChrono(age));
+  }
+  std::sort(times.begin(), times.end());
+  return times[(times.size() - 1) / 2];
+}
+
+}  // namespace server
