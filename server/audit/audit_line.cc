@@ -2,159 +2,46 @@
 
 #include "server/audit/audit_line.h"
 
-#include <set>
+#include <algorithm>
 
-#include "absl/strings/escaping.h"
-#include "base/utf8.h"
-#include "google/protobuf/descriptor.h"
+#include "absl/strings/str_cat.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/audit/json_text.h"
 
 namespace server {
 namespace {
 
-using google::protobuf::FieldDescriptor;
-using google::protobuf::Message;
-using google::protobuf::Reflection;
-using Json = nlohmann::ordered_json;
-
-// Longer texts and lists are cut.
-constexpr size_t kTextBytesMax = 1024;
-constexpr int kElementsMax = 1000;
-// The limit for the request of a client without rights. A few large ones must not rotate the whole
+// Of names and errors. With its escapes and its hex form, each takes up to 8 times as much.
+constexpr size_t kTextBytesMax = 384;
+// The limit for a request that any client can send. A few large ones must not rotate the whole
 // audit log away.
-constexpr size_t kRefusedBytesMax = 4096;
+constexpr size_t kShortRequestBytesMax = 4096;
+static_assert(kSummaryBytesMax + 5 * 8 * kTextBytesMax + 512 <= kAuditLineBytesMax);
 
-bool MayBeLogged(const std::string& field) {
-  static const auto* const kFields = new std::set<std::string>{
-      // Keys and what happens to them.
-      "key", "range_end", "lease", "revision", "start_revision", "physical", "compare", "success",
-      "failure", "request_range", "request_put", "request_delete_range", "request_txn",
-      "create_request", "cancel_request", "watch_id",
-      // Leases, locks and elections.
-      "ID", "TTL", "keys", "leader", "rev",
-      // Users and roles.
-      "name", "user", "role", "options", "no_password", "perm", "permType",
-      // Limits.
-      "limit", "prefix", "keys_max", "bytes_max", "requests_per_second",
-      // Members and maintenance.
-      "peerURLs", "isLearner", "targetID", "action", "alarm", "memberID", "version"};
-  return kFields->contains(field);
+// After a timeout or the like, a write may still be applied. So its keys must be kept.
+bool MayHaveRun(const absl::Status& status) {
+  return status.ok() || absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status) ||
+         absl::IsCancelled(status) || absl::IsUnknown(status) || absl::IsInternal(status);
 }
 
-std::string Cut(const std::string& text) {
-  return text.size() <= kTextBytesMax ? text : text.substr(0, kTextBytesMax) + "...";
-}
-
-// `at`: the element of a repeated field, or -1.
-Json ValueOf(const Message& message, const FieldDescriptor* field, int at) {
-  const Reflection& read = *message.GetReflection();
-  const auto get = [&](auto one, auto element) {
-    return at < 0 ? (read.*one)(message, field) : (read.*element)(message, field, at);
-  };
-  switch (field->cpp_type()) {
-    case FieldDescriptor::CPPTYPE_INT32:
-      return get(&Reflection::GetInt32, &Reflection::GetRepeatedInt32);
-    case FieldDescriptor::CPPTYPE_INT64:
-      return get(&Reflection::GetInt64, &Reflection::GetRepeatedInt64);
-    case FieldDescriptor::CPPTYPE_UINT32:
-      return get(&Reflection::GetUInt32, &Reflection::GetRepeatedUInt32);
-    case FieldDescriptor::CPPTYPE_UINT64:
-      return get(&Reflection::GetUInt64, &Reflection::GetRepeatedUInt64);
-    case FieldDescriptor::CPPTYPE_BOOL:
-      return get(&Reflection::GetBool, &Reflection::GetRepeatedBool);
-    case FieldDescriptor::CPPTYPE_ENUM:
-      return std::string(get(&Reflection::GetEnum, &Reflection::GetRepeatedEnum)->name());
-    case FieldDescriptor::CPPTYPE_STRING:
-      return Cut(get(&Reflection::GetString, &Reflection::GetRepeatedString));
-    case FieldDescriptor::CPPTYPE_MESSAGE:
-      return DescribeRequest(at < 0 ? read.GetMessage(message, field)
-                                    : read.GetRepeatedMessage(message, field, at));
-    case FieldDescriptor::CPPTYPE_DOUBLE:
-    case FieldDescriptor::CPPTYPE_FLOAT:
-      break;  // no request has one
+void AppendRequest(const AuditLine& line, std::string* text) {
+  const RequestSummary& request = line.request;
+  const bool may_be_long =
+      !line.is_anonymous && request.has_key && (!line.status || MayHaveRun(*line.status));
+  const size_t bytes_max = may_be_long ? kSummaryBytesMax : kShortRequestBytesMax;
+  text->append(",\"request\":");
+  if (request.is_complete && request.json.size() <= bytes_max) {
+    text->append(request.json);
+    return;
   }
-  return nullptr;
+  text->append("{\"truncated\":");
+  AppendJsonText(request.json, bytes_max, text);
+  text->push_back('}');
 }
-
-// The text of a field, or "" if the message has no such field.
-std::string TextOf(const Message& message, const char* name) {
-  const FieldDescriptor* const field = message.GetDescriptor()->FindFieldByName(name);
-  if (field == nullptr || field->cpp_type() != FieldDescriptor::CPPTYPE_STRING) return "";
-  return message.GetReflection()->GetString(message, field);
-}
-
-void AddKeysOf(const Message& message, std::vector<RequestedKeys>* keys) {
-  const Reflection& read = *message.GetReflection();
-  std::vector<const FieldDescriptor*> fields;
-  read.ListFields(message, &fields);
-  for (const FieldDescriptor* field : fields) {
-    if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
-      if (field->name() == "key") {
-        keys->push_back({read.GetString(message, field), TextOf(message, "range_end")});
-      }
-    } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
-      const int count = field->is_repeated() ? read.FieldSize(message, field) : 1;
-      for (int i = 0; i < count; ++i) {
-        AddKeysOf(field->is_repeated() ? read.GetRepeatedMessage(message, field, i)
-                                       : read.GetMessage(message, field),
-                  keys);
-      }
-    }
-  }
-}
-
-// Keys may have any bytes, but JSON has only UTF-8.
-void AddHexIfBinary(const std::string& name, const std::string& bytes, Json* described) {
-  if (base::IsUtf8(bytes)) return;
-  (*described)[name + "_hex"] = absl::BytesToHexString(bytes.substr(0, kTextBytesMax));
-}
-
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
-}
-
-// After other errors, such as a timeout, a write may still be applied. So its keys must be kept.
-bool LacksRights(const AuditLine& line) {
-  return line.is_anonymous || absl::IsPermissionDenied(line.status) ||
-         absl::IsUnauthenticated(line.status);
-}
-
-// The names of gRPC's codes as etcd's logs have them.
-std::string CodeOf(const absl::Status& status) { return absl::StatusCodeToString(status.code()); }
 
 }  // namespace
-
-Json DescribeRequest(const Message& request) {
-  std::vector<const FieldDescriptor*> fields;
-  request.GetReflection()->ListFields(request, &fields);
-  Json described = Json::object();
-  for (const FieldDescriptor* field : fields) {
-    if (!MayBeLogged(field->name())) continue;
-    if (!field->is_repeated()) {
-      described[field->name()] = ValueOf(request, field, -1);
-      if (field->type() == FieldDescriptor::TYPE_BYTES) {
-        AddHexIfBinary(field->name(), request.GetReflection()->GetString(request, field),
-                       &described);
-      }
-      continue;
-    }
-    Json& list = described[field->name()] = Json::array();
-    const int count = request.GetReflection()->FieldSize(request, field);
-    for (int i = 0; i < std::min(count, kElementsMax); ++i) {
-      list.push_back(ValueOf(request, field, i));
-    }
-    if (count > kElementsMax) list.push_back("...");
-  }
-  return described;
-}
-
-std::vector<RequestedKeys> KeysOf(const Message& request) {
-  std::vector<RequestedKeys> keys;
-  AddKeysOf(request, &keys);
-  return keys;
-}
 
 int64_t RevisionOf(std::string_view response) {
   using google::protobuf::internal::WireFormatLite;
@@ -176,22 +63,23 @@ int64_t RevisionOf(std::string_view response) {
 }
 
 std::string AuditLine::Text() const {
-  Json line;
-  line["ts"] = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", at, absl::UTCTimeZone());
-  if (!user.empty()) line["user"] = user;
-  if (!certificate.empty()) line["certificate"] = certificate;
-  line["client"] = client;
-  line["method"] = method;
-  if (const std::string refused = LacksRights(*this) ? Dump(request) : "";
-      refused.size() > kRefusedBytesMax) {
-    line["request"] = {{"truncated", refused.substr(0, kRefusedBytesMax)}};
-  } else {
-    line["request"] = request;
-  }
-  if (revision != 0) line["revision"] = revision;
-  line["code"] = CodeOf(status);
-  if (!status.ok()) line["error"] = std::string(status.message());
-  return Dump(line);
+  std::string text = absl::FormatTime("{\"ts\":\"%Y-%m-%dT%H:%M:%E3SZ\"", at, absl::UTCTimeZone());
+  const auto add = [&](std::string_view name, absl::string_view value) {
+    text.push_back(',');
+    AppendJsonField(name, {value.data(), value.size()}, kTextBytesMax, &text);
+  };
+  if (!user.empty()) add("user", user);
+  if (!certificate.empty()) add("certificate", certificate);
+  add("client", client);
+  add("method", method);
+  AppendRequest(*this, &text);
+  if (revision != 0) absl::StrAppend(&text, ",\"revision\":", revision);
+  // The names of gRPC's codes as etcd's logs have them.
+  absl::StrAppend(&text, ",\"code\":\"",
+                  status ? absl::StatusCodeToString(status->code()) : "STARTED", "\"");
+  if (status && !status->ok()) add("error", status->message());
+  text.push_back('}');
+  return text;
 }
 
 }  // namespace server

@@ -6,19 +6,20 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "google/protobuf/arena.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/forwarded_stream.h"
 #include "rpc/tls/certificate.h"
 #include "rpc/typed.h"
-#include "server/replica/key_prefix.h"
 
 namespace server {
 namespace {
@@ -42,6 +43,9 @@ absl::Status StatusOf(const etcdserverpb::WatchResponse& created) {
   return absl::InvalidArgumentError(reason);
 }
 
+// An assignment would keep the memory.
+void Forget(RequestSummary* request) { std::ignore = std::exchange(*request, {}); }
+
 }  // namespace
 
 struct AuditTrail::Method {
@@ -56,25 +60,16 @@ bool AuditTrail::IsWanted(const std::string& path) const {
                      [&](const std::string& part) { return absl::StrContains(path, part); });
 }
 
-bool AuditTrail::ConcernsPrefixes(const google::protobuf::Message& request) const {
-  if (options_.prefixes.empty()) return true;
-  const std::vector<RequestedKeys> keys = KeysOf(request);
-  const auto is_wanted = [&](const RequestedKeys& range) {
-    return std::any_of(options_.prefixes.begin(), options_.prefixes.end(),
-                       [&](const std::string& prefix) {
-                         return ConcernsPrefix(range.key, range.range_end, prefix);
-                       });
-  };
-  return keys.empty() || std::any_of(keys.begin(), keys.end(), is_wanted);
-}
-
 bool AuditTrail::Begin(const Method& method, const rpc::Call& call, const std::string& request,
                        AuditLine* line) const {
   if (method.request != nullptr) {
-    const std::unique_ptr<google::protobuf::Message> message(method.request->New());
-    if (rpc::Parse(request, message.get())) {
-      if (!ConcernsPrefixes(*message)) return false;
-      line->request = DescribeRequest(*message);
+    // A large Txn has many small messages. An arena frees them at once.
+    google::protobuf::Arena arena;
+    google::protobuf::Message* const message = method.request->New(&arena);
+    if (rpc::Parse(request, message)) {
+      if (!options_.prefixes.empty() && !ConcernsPrefixes(*message, options_.prefixes))
+        return false;
+      line->request = SummaryOf(*message);
     }
   }
   line->user = UserOf(call);
@@ -89,14 +84,44 @@ std::string AuditTrail::UserOf(const rpc::Call& call) const {
   return caller.ok() ? caller->user : "";
 }
 
-void AuditTrail::End(const rpc::Call& call, AuditLine line, const absl::Status& status) const {
+void AuditTrail::Write(const rpc::Call& call, AuditLine line,
+                       std::optional<absl::Status> status) const {
   // Right after a start, users are known only when the call has waited for the state.
   if (line.user.empty()) line.user = UserOf(call);
   line.is_anonymous = line.user.empty() && callers_->needs_names();
   line.at = absl::Now();
-  line.status = status;
+  line.status = std::move(status);
   write_(line.at, line.Text());
 }
+
+// A line that waits for the end of its call. Its bytes count until it is destroyed.
+class AuditTrail::Waiting {
+ public:
+  Waiting(const AuditTrail* trail, AuditLine line)
+      : trail_(*trail),
+        all_bytes_(trail->waiting_bytes_),
+        line_(std::move(line)),
+        bytes_(sizeof(*this) + line_.user.size() + line_.certificate.size() +
+               line_.request.json.capacity()) {
+    *all_bytes_ += bytes_;
+  }
+  ~Waiting() { *all_bytes_ -= bytes_; }
+  Waiting(const Waiting&) = delete;
+  Waiting& operator=(const Waiting&) = delete;
+
+  // Call it once. A line without a method only keeps a place in a queue.
+  void Write(const rpc::Call& call, std::optional<absl::Status> status, int64_t revision) {
+    if (line_.method.empty()) return;
+    line_.revision = revision;
+    trail_.Write(call, std::move(line_), std::move(status));
+  }
+
+ private:
+  const AuditTrail& trail_;
+  const std::shared_ptr<std::atomic<size_t>> all_bytes_;
+  AuditLine line_;
+  const size_t bytes_;
+};
 
 // A stream that reports its end, and the watches that it creates.
 class AuditTrail::Reported final : public rpc::ForwardedStream {
@@ -125,35 +150,26 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
   }
 
   void OnRequest(const std::string& message) {
-    has_request_ = true;
-    const bool is_watch = method_.path == kWatch;
+    const bool is_first = !std::exchange(has_request_, true);
+    if (method_.path == kWatch) return OnWatchRequest(message);
     AuditLine line;
-    if (!trail_.Begin(method_, *this, message, &line)) {
-      // An empty method: nobody wants this line. But its response takes its place in the queue.
-      etcdserverpb::WatchRequest request;
-      if (!is_watch || !request.ParseFromString(message) || !request.has_create_request()) return;
-    } else if (is_watch && !line.request.contains("create_request")) {
-      return;
-    }
+    if (!is_first || !trail_.Begin(method_, *this, message, &line)) return;
     std::lock_guard lock(mutex_);
-    if (is_watch || requests_.empty()) requests_.push_back(std::move(line));
+    // A stream that was refused has not started.
+    if (!end_) trail_.Write(*this, line, std::nullopt);
+    if (!end_ && trail_.IsFull()) Forget(&line.request);
+    requests_.emplace_back(&trail_, std::move(line));
   }
   void OnEnd() {
     // A stream can be refused before its request arrives.
     AuditLine refused;
     const bool is_refused = !has_request_ && trail_.Begin(method_, *this, "", &refused);
-    std::deque<AuditLine> requests;
-    absl::Status status;
-    {
-      std::lock_guard lock(mutex_);
-      requests.swap(requests_);
-      if (is_refused) requests.push_back(std::move(refused));
-      status = end_.value_or(absl::CancelledError("the call ended before its answer was complete"));
-      for (AuditLine& line : requests) line.revision = revision_;
-    }
-    for (AuditLine& line : requests) {
-      if (!line.method.empty()) trail_.End(*this, std::move(line), status);
-    }
+    std::lock_guard lock(mutex_);
+    if (is_refused) requests_.emplace_back(&trail_, std::move(refused));
+    const absl::Status status =
+        end_.value_or(absl::CancelledError("the call ended before its answer was complete"));
+    for (Waiting& line : requests_) line.Write(*this, status, revision_);
+    requests_.clear();
   }
 
  private:
@@ -161,22 +177,32 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
     std::lock_guard lock(mutex_);
     if (!end_) end_ = status;
   }
+  void OnWatchRequest(const std::string& message) {
+    etcdserverpb::WatchRequest request;
+    if (!rpc::Parse(message, &request) || !request.has_create_request()) return;
+    // If nobody wants this line, it stays empty. Its response still takes a place in the queue.
+    AuditLine line;
+    trail_.Begin(method_, *this, message, &line);
+    std::lock_guard lock(mutex_);
+    requests_.emplace_back(&trail_, std::move(line));
+    for (; trail_.IsFull() && !requests_.empty(); ++written_early_) {
+      requests_.front().Write(*this, std::nullopt, 0);
+      requests_.pop_front();
+    }
+  }
   // The responses to create requests come in their order.
   void ReportWatch(const std::string& message) {
     etcdserverpb::WatchResponse response;
     // Responses with events are not parsed for this: they begin with another field behind the
     // header, but may be large.
     if (message.size() > 4096 || !response.ParseFromString(message) || !response.created()) return;
-    AuditLine line;
-    {
-      std::lock_guard lock(mutex_);
-      if (requests_.empty()) return;
-      line = std::move(requests_.front());
+    std::lock_guard lock(mutex_);
+    if (written_early_ > 0) {
+      --written_early_;
+    } else if (!requests_.empty()) {
+      requests_.front().Write(*this, StatusOf(response), response.header().revision());
       requests_.pop_front();
     }
-    if (line.method.empty()) return;
-    line.revision = response.header().revision();
-    trail_.End(*this, std::move(line), StatusOf(response));
   }
 
   const AuditTrail& trail_;
@@ -184,8 +210,10 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
   // Only OnRequest and OnEnd use this.
   bool has_request_ = false;
   std::mutex mutex_;
-  // Guarded by mutex_. Requests that have not been reported yet.
-  std::deque<AuditLine> requests_;
+  // Guarded by mutex_. Requests whose end has not been reported yet.
+  std::deque<Waiting> requests_;
+  // The number of watches before those of requests_ whose responses are still to come.
+  size_t written_early_ = 0;
   std::optional<absl::Status> end_;
   int64_t revision_ = 0;
 };
@@ -212,6 +240,25 @@ class AuditTrail::Session final : public rpc::StreamHandler {
   const std::unique_ptr<rpc::StreamHandler> handler_;
 };
 
+void AuditTrail::FollowCall(const Method& method, const rpc::UnaryHandler& handler,
+                            const rpc::Call& call, std::string request, rpc::UnaryDone done) const {
+  AuditLine line;
+  if (!Begin(method, call, request, &line))
+    return handler(call, std::move(request), std::move(done));
+  if (IsFull()) {
+    Write(call, line, std::nullopt);
+    Forget(&line.request);
+  }
+  // `call` is valid until `done` is called.
+  handler(call, std::move(request),
+          [&call, waiting = std::make_shared<Waiting>(this, std::move(line)),
+           done = std::move(done)](absl::Status status, rpc::Answer answer) {
+            const bool has_header = status.ok() && !answer.pieces().empty();
+            waiting->Write(call, status, has_header ? RevisionOf(answer.pieces().front()) : 0);
+            done(std::move(status), std::move(answer));
+          });
+}
+
 void AuditTrail::Follow(rpc::Registry* registry) const {
   registry->Wrap([this](const std::string& path, rpc::Registry::Method wrapped) {
     if (!IsWanted(path)) return wrapped;
@@ -234,20 +281,7 @@ void AuditTrail::Follow(rpc::Registry* registry) const {
     return rpc::Registry::Method(
         [this, method, handler = std::get<rpc::UnaryHandler>(std::move(wrapped))](
             const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-          AuditLine line;
-          if (!Begin(*method, call, request, &line)) {
-            return handler(call, std::move(request), std::move(done));
-          }
-          handler(call, std::move(request),
-                  // `call` is valid until `done` is called.
-                  [this, &call, line = std::move(line), done = std::move(done)](
-                      absl::Status status, rpc::Answer answer) mutable {
-                    if (status.ok() && !answer.pieces().empty()) {
-                      line.revision = RevisionOf(answer.pieces().front());
-                    }
-                    End(call, std::move(line), status);
-                    done(std::move(status), std::move(answer));
-                  });
+          FollowCall(*method, handler, call, std::move(request), std::move(done));
         });
   });
 }

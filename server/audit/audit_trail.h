@@ -4,14 +4,20 @@
 // (--audit-log). Refused calls are reported too.
 //
 // A unary call gives one line. A stream gives one for each watch that it creates, or one when it
-// ends, with its first request.
+// starts and one when it ends, both with its first request.
+//
+// A line waits in memory for the end of its call. If too many bytes wait, it is written at once
+// with the code STARTED. The line of the end then has no request, and a watch gets none.
 //
 // Threads: any.
 
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +34,8 @@ struct AuditOptions {
   // Only requests that concern a key with one of these prefixes, or no key, are reported. Empty:
   // all.
   std::vector<std::string> prefixes;
+  // Of all lines that wait for the end of their calls.
+  size_t waiting_bytes_max = 16 << 20;
 };
 
 class AuditTrail {
@@ -43,21 +51,28 @@ class AuditTrail {
   void Follow(rpc::Registry* registry) const;
 
  private:
+  class Waiting;
   class Reported;
   class Session;
   struct Method;
 
   bool IsWanted(const std::string& path) const;
-  bool ConcernsPrefixes(const google::protobuf::Message& request) const;
   // Fills in who calls, and the request. Returns false if the request is not reported.
   bool Begin(const Method& method, const rpc::Call& call, const std::string& request,
              AuditLine* line) const;
   std::string UserOf(const rpc::Call& call) const;
-  void End(const rpc::Call& call, AuditLine line, const absl::Status& status) const;
+  // Without a status, the line says that the call has started.
+  void Write(const rpc::Call& call, AuditLine line, std::optional<absl::Status> status) const;
+  bool IsFull() const { return *waiting_bytes_ > options_.waiting_bytes_max; }
+  void FollowCall(const Method& method, const rpc::UnaryHandler& handler, const rpc::Call& call,
+                  std::string request, rpc::UnaryDone done) const;
 
   const AuditOptions options_;
   const Callers* const callers_;
   const WriteLine write_;
+  // Shared, because the callback of a call may be destroyed after this object.
+  const std::shared_ptr<std::atomic<size_t>> waiting_bytes_ =
+      std::make_shared<std::atomic<size_t>>(0);
 };
 
 }  // namespace server

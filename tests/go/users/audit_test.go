@@ -196,7 +196,7 @@ func revisionIn(message protoreflect.Message) int64 {
 	return 0
 }
 
-// auditLines waits until the log has exactly this many lines for a certificate.
+// auditLines waits until the log has the ends of exactly this many calls with a certificate.
 func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
 	for ; ; time.Sleep(5 * time.Millisecond) {
 		text, err := os.ReadFile(path)
@@ -204,7 +204,8 @@ func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
 		var lines []auditLine
 		for each := range strings.Lines(string(text)) {
 			var line auditLine
-			if json.Unmarshal([]byte(each), &line) == nil && line.Certificate == certificate {
+			if json.Unmarshal([]byte(each), &line) == nil && line.Certificate == certificate &&
+				line.Code != "STARTED" {
 				lines = append(lines, line)
 			}
 		}

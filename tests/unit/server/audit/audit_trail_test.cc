@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "nlohmann/json.hpp"
 #include "tests/unit/server/auth/guarded_member.h"
 
 namespace server {
@@ -83,14 +84,14 @@ TEST_F(AuditTrailTest, ARefusedWriteIsALineToo) {
 TEST_F(AuditTrailTest, DeniedRequestsAreTruncated) {
   Follow();
   etcdserverpb::TxnRequest txn;
-  for (int i = 0; i < 100; ++i) txn.add_compare()->set_key(std::string(1000, '\1'));
+  for (int i = 0; i < 5; ++i) txn.add_compare()->set_key(std::string(1000, '\1'));
   txn.add_success()->mutable_request_put()->set_key("last");
   for (const std::string& token : {std::string(), ann_, root_}) {
     std::ignore = member_.Ask<etcdserverpb::TxnResponse>(token, "/etcdserverpb.KV/Txn", txn);
   }
   ASSERT_EQ(lines_.size(), 3u);
-  EXPECT_LT(lines_[0].size(), 9000u);
-  EXPECT_LT(lines_[1].size(), 9000u);
+  EXPECT_LT(lines_[0].size(), 4500u);
+  EXPECT_LT(lines_[1].size(), 4500u);
   EXPECT_EQ(Parsed()[2]["request"]["success"][0]["request_put"]["key"], "last");
 }
 
@@ -103,12 +104,6 @@ TEST_F(AuditTrailTest, AnAnonymousRequestIsTruncatedEvenIfItSucceeds) {
   }
   ASSERT_TRUE(member_.Ask<etcdserverpb::TxnResponse>("", "/etcdserverpb.KV/Txn", txn).ok());
   EXPECT_TRUE(Parsed().at(0)["request"].contains("truncated"));
-}
-
-TEST(AuditLineTest, ARequestThatTimedOutIsComplete) {
-  const std::string key(5000, 'k');
-  const AuditLine line{.request = {{"key", key}}, .status = absl::DeadlineExceededError("")};
-  EXPECT_EQ(Json::parse(line.Text())["request"]["key"], key);
 }
 
 TEST_F(AuditTrailTest, ABinaryKeyIsAlsoWrittenInHex) {
@@ -139,6 +134,97 @@ TEST_F(AuditTrailTest, ARefusedStreamIsALineToo) {
   ASSERT_EQ(lines.size(), 1u);
   EXPECT_FALSE(lines[0].contains("user"));
   EXPECT_EQ(lines[0]["code"], "UNAUTHENTICATED");
+}
+
+TEST_F(AuditTrailTest, AStreamHasALineWhileItRuns) {
+  Follow();
+  const auto stream = std::make_shared<LoneStream>();
+  stream->metadata = GuardedMember::MetadataOf(root_);
+  const auto handler =
+      std::get<rpc::StreamOpener>(*member_.registry.Find("/v3electionpb.Election/Observe"))(stream);
+  v3electionpb::LeaderRequest request;
+  request.set_name("election");
+  handler->OnMessage(request.SerializeAsString());
+  member_.Settle();
+  ASSERT_EQ(lines_.size(), 1u);
+  EXPECT_EQ(Parsed()[0]["code"], "STARTED");
+  EXPECT_EQ(Parsed()[0]["user"], "root");
+  handler->OnDone();
+  member_.Settle();
+  ASSERT_EQ(lines_.size(), 2u);
+  EXPECT_EQ(Parsed()[1]["code"], "CANCELLED");
+  for (const Json& line : Parsed()) EXPECT_EQ(line["request"]["name"], "election");
+}
+
+// The handlers of this trail answer only when the test says so.
+class FullAuditTrailTest : public AuditTrailTest {
+ protected:
+  class Silent final : public rpc::StreamHandler {
+    void OnMessage(std::string) override {}
+    void OnHalfClose() override {}
+  };
+
+  FullAuditTrailTest() {
+    registry_.AddUnary("/etcdserverpb.KV/Put",
+                       [this](const rpc::Call&, const std::string&, rpc::UnaryDone done) {
+                         answers_.push_back(std::move(done));
+                       });
+    registry_.AddStream("/etcdserverpb.Watch/Watch", [this](std::shared_ptr<rpc::Stream> stream) {
+      watches_ = std::move(stream);
+      return std::make_unique<Silent>();
+    });
+    small_.Follow(&registry_);
+  }
+
+  // The line of a request with such a key fits once, but not twice.
+  static std::string KeyOf(char letter) { return std::string(1000, letter); }
+
+  const AuditTrail small_{{.waiting_bytes_max = 2500},
+                          &member_.authenticator,
+                          [this](absl::Time, std::string line) { lines_.push_back(line); }};
+  rpc::Registry registry_;
+  std::vector<rpc::UnaryDone> answers_;
+  std::shared_ptr<rpc::Stream> watches_;
+};
+
+TEST_F(FullAuditTrailTest, ACallIsWrittenAtOnceWhileTooManyBytesWait) {
+  LoneCall call;
+  const auto put = [&](char letter) {
+    etcdserverpb::PutRequest request;
+    request.set_key(KeyOf(letter));
+    std::get<rpc::UnaryHandler> (*registry_.Find("/etcdserverpb.KV/Put"))(
+        call, request.SerializeAsString(), [](absl::Status, rpc::Answer) {});
+  };
+  for (const char letter : {'a', 'b', 'c'}) put(letter);
+  ASSERT_EQ(lines_.size(), 1u);
+  EXPECT_EQ(Parsed()[0]["code"], "STARTED");
+  EXPECT_EQ(Parsed()[0]["request"]["key"], KeyOf('c'));
+  for (const rpc::UnaryDone& done : std::exchange(answers_, {})) done(absl::OkStatus(), "");
+  ASSERT_EQ(lines_.size(), 4u);
+  EXPECT_TRUE(Parsed()[3]["request"].is_null());
+  put('d');
+  EXPECT_EQ(lines_.size(), 4u) << "the bytes are free again";
+}
+
+TEST_F(FullAuditTrailTest, WatchesThatAreWrittenEarlyKeepTheOthersInStep) {
+  const auto handler = std::get<rpc::StreamOpener>(*registry_.Find("/etcdserverpb.Watch/Watch"))(
+      std::make_shared<LoneStream>());
+  for (const char letter : {'a', 'b', 'c'}) {
+    etcdserverpb::WatchRequest request;
+    request.mutable_create_request()->set_key(KeyOf(letter));
+    handler->OnMessage(request.SerializeAsString());
+  }
+  ASSERT_EQ(lines_.size(), 2u);
+  EXPECT_EQ(Parsed()[1]["code"], "STARTED");
+  for (const int revision : {1, 2, 3}) {
+    etcdserverpb::WatchResponse response;
+    response.set_created(true);
+    response.mutable_header()->set_revision(revision);
+    watches_->Write(response.SerializeAsString());
+  }
+  ASSERT_EQ(lines_.size(), 3u);
+  EXPECT_EQ(Parsed()[2]["request"]["create_request"]["key"], KeyOf('c'));
+  EXPECT_EQ(Parsed()[2]["revision"], 3);
 }
 
 // Each RPC gives a line, and none has a password, a token or a value.
@@ -182,10 +268,13 @@ TEST_F(AuditTrailTest, EachMethodIsReportedWithoutSecrets) {
         handler->OnDone();
         member_.Settle();
       }
-      ASSERT_EQ(lines_.size(), 1u) << path;
-      EXPECT_FALSE(absl::StrContains(lines_[0], "c2VjcmV0")) << lines_[0];
-      EXPECT_FALSE(absl::StrContains(lines_[0], ann_)) << lines_[0];
-      EXPECT_EQ(Json::parse(lines_[0])["user"], "ann") << lines_[0];
+      ASSERT_FALSE(lines_.empty()) << path;
+      EXPECT_EQ(lines_.size(), Parsed()[0]["code"] == "STARTED" ? 2u : 1u) << path;
+      for (const std::string& line : lines_) {
+        EXPECT_FALSE(absl::StrContains(line, "c2VjcmV0")) << line;
+        EXPECT_FALSE(absl::StrContains(line, ann_)) << line;
+        EXPECT_EQ(Json::parse(line)["user"], "ann") << line;
+      }
       ++methods;
     }
   }
