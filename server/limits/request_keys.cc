@@ -3,10 +3,10 @@
 #include "server/limits/request_keys.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/typed.h"
-#include "server/replica/key_prefix.h"
 
 namespace server {
 
@@ -16,12 +16,12 @@ using etcdserverpb::TxnRequest;
 
 template <typename Request>
 void RequestKeys::Add(const Request& request) {
-  ranges_.emplace_back(request.key(), request.range_end());
+  ranges_.push_back(store::KeyRangeOf(request.key(), request.range_end()));
 }
 
 template <>
 void RequestKeys::Add(const PutRequest& put) {
-  ranges_.emplace_back(put.key(), "");
+  ranges_.push_back(store::KeyRangeOf(put.key(), ""));
 }
 
 template <>
@@ -39,8 +39,8 @@ void RequestKeys::Add(const TxnRequest& txn) {
 
 template <typename Request>
 void RequestKeys::Decode(const std::string& request) {
-  const auto decoded = rpc::Decode<Request>(request);
-  if (decoded.ok()) Add(*decoded);
+  auto* const decoded = google::protobuf::Arena::CreateMessage<Request>(&arena_);
+  if (rpc::Parse(request, decoded)) Add(*decoded);
 }
 
 RequestKeys::RequestKeys(std::string_view method, const std::string& request) {
@@ -53,12 +53,31 @@ RequestKeys::RequestKeys(std::string_view method, const std::string& request) {
   } else if (method.ends_with("/Txn")) {
     Decode<TxnRequest>(request);
   }
+  Sort();
+}
+
+void RequestKeys::Sort() {
+  std::sort(ranges_.begin(), ranges_.end(),
+            [](const store::KeyRange& a, const store::KeyRange& b) { return a.begin < b.begin; });
+  for (size_t i = 1; i < ranges_.size(); ++i) {
+    const store::KeyRange& before = ranges_[i - 1];
+    store::KeyRange& range = ranges_[i];
+    if (before.single || (!range.single && range.end.empty())) continue;
+    if (range.single || before.end.empty() || before.end > range.end) {
+      range = {.begin = range.begin, .end = before.end};
+    }
+  }
 }
 
 bool RequestKeys::Touch(std::string_view prefix) const {
-  return std::any_of(ranges_.begin(), ranges_.end(), [&](const auto& range) {
-    return ConcernsPrefix(range.first, range.second, prefix);
-  });
+  const auto next =
+      std::partition_point(ranges_.begin(), ranges_.end(),
+                           [&](const store::KeyRange& range) { return range.begin < prefix; });
+  if (next != ranges_.end() && next->begin.starts_with(prefix)) return true;
+  if (next == ranges_.begin()) return false;
+  // It begins before the prefix. Does it end behind the first key with it?
+  const store::KeyRange& last = *std::prev(next);
+  return !last.single && (last.end.empty() || last.end > prefix);
 }
 
 }  // namespace server

@@ -6,8 +6,10 @@
 
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
+
+#include "google/protobuf/arena.h"
+#include "store/format/keys.h"
 
 namespace server {
 
@@ -24,9 +26,13 @@ class RequestKeys {
   void Decode(const std::string& request);
   template <typename Request>
   void Add(const Request& request);
+  void Sort();
 
-  // Each is a key and a range_end, as in the requests.
-  std::vector<std::pair<std::string, std::string>> ranges_;
+  // Has the request, into which the ranges point.
+  google::protobuf::Arena arena_;
+  // Sorted by their beginnings, so that a large Txn is not read again for each limit. Each is
+  // extended to the farthest end of the ranges before it.
+  std::vector<store::KeyRange> ranges_;
 };
 
 }  // namespace server

@@ -44,6 +44,20 @@ TEST(RequestKeysTest, ATxnTouchesThePrefixesOfAllItsParts) {
   EXPECT_FALSE(keys.Touch("other"));
 }
 
+TEST(RequestKeysTest, ARangeIsNotHiddenByThoseThatBeginInsideIt) {
+  etcdserverpb::TxnRequest txn;
+  const std::vector<std::pair<std::string, std::string>> ranges = {
+      {"d", "e"}, {"b", "m"}, {"c", ""}, {"f", "a"}, {"p", ""}, {"x", ""}, {"w", {'\0'}}};
+  for (const auto& [key, end] : ranges) {
+    txn.add_compare()->set_key(key);
+    txn.mutable_compare()->rbegin()->set_range_end(end);
+  }
+  const RequestKeys keys(kTxn, txn.SerializeAsString());
+  for (const char* prefix : {"b", "cc", "e", "l", "p", "z"})
+    EXPECT_TRUE(keys.Touch(prefix)) << prefix;
+  for (const char* prefix : {"a", "m", "pp", "v"}) EXPECT_FALSE(keys.Touch(prefix)) << prefix;
+}
+
 TEST(RequestKeysTest, OtherRequestsHaveNoKeys) {
   EXPECT_FALSE(RequestKeys("/etcdserverpb.KV/Compact", "").Touch("a"));
   EXPECT_FALSE(RequestKeys(kRange, "not a message").Touch("n"));
