@@ -96,6 +96,11 @@ struct Options {
   // Used for endpoints with https://. Also used for endpoints without a scheme, if any of these
   // options is set.
   TlsOptions tls;
+
+  // gRPC does not say why a connection has failed. If this function is given, the error has the
+  // cause that it returns. `address` is "host:port" or "unix:path". Threads: any.
+  std::function<std::string(const std::string& address, bool uses_tls, absl::Duration within)>
+      find_cause;
 };
 
 class Connections;

@@ -105,6 +105,8 @@ absl::Status Connections::Open() {
     auto channel = grpc::CreateCustomChannel(target->address, credentials, arguments);
     Endpoint endpoint;
     endpoint.name = name;
+    endpoint.address = target->address;
+    endpoint.uses_tls = target->tls;
     endpoint.kv = etcdserverpb::KV::NewStub(channel);
     endpoint.watch = etcdserverpb::Watch::NewStub(channel);
     endpoint.lease = etcdserverpb::Lease::NewStub(channel);
@@ -205,7 +207,12 @@ absl::Status Connections::Connect(const Endpoint& endpoint, base::TimePoint dead
     const grpc_connectivity_state state = endpoint.channel->GetState(/*try_to_connect=*/true);
     if (state == GRPC_CHANNEL_READY) return absl::OkStatus();
     if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || state == GRPC_CHANNEL_SHUTDOWN) {
-      return absl::UnavailableError(absl::StrCat("cannot connect to ", endpoint.name));
+      const std::string cause = options_.find_cause
+                                    ? options_.find_cause(endpoint.address, endpoint.uses_tls,
+                                                          absl::FromChrono(give_up - clock_.Now()))
+                                    : "";
+      return absl::UnavailableError(
+          absl::StrCat("cannot connect to ", endpoint.name, cause.empty() ? "" : ": ", cause));
     }
     if (!endpoint.channel->WaitForStateChange(state, WallTimeAfter(give_up - clock_.Now()))) {
       if (give_up < deadline) {

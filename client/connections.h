@@ -44,6 +44,9 @@ enum class Repeat {
 
 struct Endpoint {
   std::string name;
+  // As gRPC takes it.
+  std::string address;
+  bool uses_tls = false;
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<etcdserverpb::KV::Stub> kv;
   std::unique_ptr<etcdserverpb::Watch::Stub> watch;

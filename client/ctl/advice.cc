@@ -13,6 +13,15 @@ struct Advice {
 };
 
 constexpr Advice kAdvice[] = {
+    {"the server expects TLS",
+     "Use https:// in --endpoints, and name the server's CA with --cacert."},
+    {"the server does not use TLS", "Use http:// in --endpoints."},
+    {"the server's certificate is for another host",
+     "Use one of the certificate's hosts in --endpoints, or add this one to the certificate."},
+    {"the server's certificate is from an unknown CA", "Name the server's CA with --cacert."},
+    {"the server demands a client certificate", "Name one with --cert and --key."},
+    {"the server refuses the client certificate",
+     "The server's log has the reason, in a line with \"rejected connection\"."},
     {"etcdserver: user name is empty",
      "The cluster has authentication. Name a user with --user, or in ETCDCTL_USER."},
     {"etcdserver: authentication failed, invalid user ID or password",

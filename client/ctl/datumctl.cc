@@ -19,6 +19,7 @@
 #include "client/client.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/command.h"
+#include "client/ctl/connection_cause.h"
 #include "client/ctl/print.h"
 #include "client/ctl/text.h"
 #include "client/ctl/txn.h"
@@ -285,6 +286,12 @@ bool NeedsServer(Verb verb) {
   return verb != Verb::kVersion && verb != Verb::kSnapshotStatus && verb != Verb::kSnapshotRestore;
 }
 
+// These commands may wait for a connection without end.
+bool KeepsTrying(Verb verb) {
+  return verb == Verb::kWatch || verb == Verb::kLeaseKeepAlive || verb == Verb::kElect ||
+         verb == Verb::kMakeMirror;
+}
+
 int Main(const std::vector<std::string>& line) {
   ParsedLine parsed = ParseCommandLine(line);
   std::cout << parsed.out;
@@ -299,6 +306,7 @@ int Main(const std::vector<std::string>& line) {
     if (!user.ok()) return Fail(user, kBadUsage);
   }
   if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf) BlockEndSignals();
+  if (NeedsServer(verb)) ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
   auto connected = Client::Create(arguments.options);
   if (!connected.ok()) return Fail(connected.status(), kBadUsage);
   command.client = *std::move(connected);

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package trust
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"datum.dev/tests/launcher"
+)
+
+// The clock of one member is ten minutes ahead, and that of another one ten minutes behind.
+func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
+	t.Parallel()
+	const ttl = 3 * time.Second
+	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "0", "600", "-600"),
+		Flags: []string{"--auth-token-ttl=3", "--bcrypt-cost=4"}})
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	must(t, cluster.TurnOnAuthentication(ctx))
+	var members []*grpc.ClientConn
+	for _, member := range cluster.Members {
+		// Unlike etcd's client, this one never logs in again by itself.
+		connection, err := grpc.NewClient(member.Endpoint(),
+			grpc.WithTransportCredentials(insecure.NewCredentials()))
+		must(t, err)
+		defer connection.Close()
+		members = append(members, connection)
+	}
+	logIn := func(member *grpc.ClientConn) (string, error) {
+		answer, err := pb.NewAuthClient(member).Authenticate(ctx,
+			&pb.AuthenticateRequest{Name: "app", Password: launcher.Password})
+		return answer.GetToken(), err
+	}
+	read := func(member *grpc.ClientConn, token string) error {
+		_, err := pb.NewKVClient(member).Range(metadata.AppendToOutgoingContext(ctx, "token", token),
+			&pb.RangeRequest{Key: []byte("k")})
+		return err
+	}
+	// On a busy machine, a token may expire before its use, and there may be no leader for a while.
+	eventually := func(what string, attempt func() error) {
+		for err := attempt(); err != nil; err = attempt() {
+			if ctx.Err() != nil {
+				t.Fatalf("%s: %v", what, err)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+
+	tokens := make([]string, len(members))
+	for i, issuer := range members {
+		for _, member := range members {
+			eventually("a fresh token", func() (err error) {
+				if tokens[i], err = logIn(issuer); err != nil {
+					return err
+				}
+				return read(member, tokens[i])
+			})
+		}
+	}
+	// A longer pause than the TTL between the attempts, because each use renews a token.
+	for valid := true; valid; {
+		time.Sleep(ttl + time.Second)
+		must(t, ctx.Err())
+		valid = false
+		for _, token := range tokens {
+			for _, member := range members {
+				valid = valid || status.Code(read(member, token)) != codes.Unauthenticated
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package trust tests with real processes who gets in, and what those who do not are told.
+package trust
+
+import (
+	_ "embed"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"datum.dev/tests/launcher"
+)
+
+//go:embed shim/wrong_clock.c
+var wrongClockSource string
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// start runs a cluster that ends with the test.
+func start(t *testing.T, options launcher.Options) *launcher.Cluster {
+	t.Helper()
+	options.Binary = os.Getenv(launcher.ServerVariable)
+	cluster, err := launcher.StartWith(options)
+	must(t, err)
+	t.Cleanup(cluster.Close)
+	return cluster
+}
+
+// withWrongClocks returns a place for each offset of the calendar clock, in seconds.
+func withWrongClocks(t *testing.T, offsets ...string) []launcher.Place {
+	t.Helper()
+	library := filepath.Join(t.TempDir(), "wrong_clock.so")
+	compile := exec.Command("cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-")
+	compile.Stdin = strings.NewReader(wrongClockSource)
+	if output, err := compile.CombinedOutput(); err != nil {
+		t.Fatalf("cc: %v\n%s", err, output)
+	}
+	var places []launcher.Place
+	for _, offset := range offsets {
+		places = append(places, launcher.Place{
+			Environment: []string{"LD_PRELOAD=" + library, "CLOCK_OFFSET_SECONDS=" + offset}})
+	}
+	return places
+}
