@@ -163,9 +163,14 @@ std::vector<OwnedCertificate> PathOf(X509_STORE_CTX* verification) {
   CHECK(chain != nullptr) << "no memory for TLS";
   while (X509* const next = sk_X509_shift(chain)) path.emplace_back(next);
   sk_X509_free(chain);
-  // The chain ends at the first trusted CA, but one above it may be revoked.
+  // The chain ends at the first trusted CA, but one above it may be revoked. The other side must
+  // not be able to prevent this search by using up the checks.
+  SearchOf(verification)->signature_checks_left = kSignatureChecksMax;
+  const auto is_root = [&] {
+    return path.size() > 1 && X509_self_signed(path.back().get(), 0) == 1;
+  };
   X509* above = nullptr;
-  while (path.size() < kPathLengthMax && X509_self_signed(path.back().get(), 0) != 1 &&
+  while (path.size() < kPathLengthMax && !is_root() &&
          X509_STORE_CTX_get1_issuer(&above, verification, path.back().get()) == 1) {
     OwnedCertificate owned(above);
     if (std::find(path.begin(), path.end(), owned) != path.end()) break;
@@ -185,9 +190,7 @@ ChainVerdict VerifyChain(X509_STORE_CTX* received, bool is_of_client) {
   std::optional<ChainVerdict> first_refusal;
   for (int paths = 0; paths < kPathsMax; ++paths) {
     const Verification verification = NewVerification(received, sent.get(), &search);
-    const bool is_valid = X509_verify_cert(verification.get()) == 1;
-    ERR_clear_error();
-    if (is_valid) return {.path = PathOf(verification.get())};
+    if (X509_verify_cert(verification.get()) == 1) return {.path = PathOf(verification.get())};
     if (!first_refusal) first_refusal = RefusalOf(verification.get());
     if (sk_X509_delete_ptr(sent.get(), DeadEndOf(verification.get())) == nullptr) break;
   }

@@ -36,7 +36,8 @@ struct ChainVerdict {
   std::vector<OwnedCertificate> path;
 };
 
-// `received`: what the other side has sent, as OpenSSL passes it to a verify callback.
+// `received`: what the other side has sent, as OpenSSL passes it to a verify callback. May leave
+// errors in OpenSSL's queue.
 ChainVerdict VerifyChain(X509_STORE_CTX* received, bool is_of_client);
 
 }  // namespace rpc

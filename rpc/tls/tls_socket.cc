@@ -153,6 +153,8 @@ int TlsSocket::Verify(X509_STORE_CTX* received, void* /*unused*/) {
   const auto* const session = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(received, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const int error = static_cast<TlsSocket*>(SSL_get_app_data(session))->Judge(received);
+  // OpenSSL would take an error of a path that was not used for one of the connection.
+  ERR_clear_error();
   X509_STORE_CTX_set_error(received, error);
   return error == X509_V_OK;
 }

@@ -249,7 +249,9 @@ TEST_F(ClientTest, TheReasonWhyTlsHasFailedIsReported) {
   };
   const std::string begin = "the connection was lost: TLS: ";
   EXPECT_EQ(why(other_ca.Issue("a")),
-            begin + "certificate verify failed: self-signed certificate in certificate chain");
+            begin +
+                "certificate verify failed: self-signed certificate in certificate chain "
+                "(subject /CN=ca, issuer /CN=ca)");
   TlsFiles stranger = other_ca.Issue("a");
   stranger.trusted_ca = ca.path();
   EXPECT_EQ(why(stranger), begin + "remote error: tls: unknown ca");

@@ -152,6 +152,9 @@ TEST_F(ChainTest, ARevokedCaTakesAllBelowItAlong) {
   const std::string cas = lower_.pem() + middle_.pem();
   EXPECT_THAT(Refusal(leaf, cas, root_.pem(), list), HasSubstr("its CA middle is revoked"));
   EXPECT_THAT(Refusal(leaf, "", cas + root_.pem(), list), HasSubstr("its CA middle is revoked"));
+  const Made namesake = Make({.names = {"middle"}, .issuer = &middle_});
+  EXPECT_THAT(Refusal(namesake, "", cas + root_.pem(), list),
+              HasSubstr("its CA middle is revoked"));
   EXPECT_EQ(Refusal(Make({.issuer = &root_}), "", cas + root_.pem(), list), "");
 }
 
