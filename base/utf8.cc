@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 
+#include "absl/strings/str_format.h"
+
 namespace base {
 namespace {
 
@@ -45,6 +47,32 @@ bool AppendUtf8(uint32_t code_point, std::string* text) {
 
 bool IsUtf8(std::string_view text) {
   return SumOverCharacters(text, [](Character one) { return one.length; }) == text.size();
+}
+
+bool IsControl(uint32_t code_point) {
+  const auto within = [&](uint32_t first, uint32_t last) {
+    return code_point >= first && code_point <= last;
+  };
+  return code_point < 0x20 || within(0x7f, 0x9f) || within(0x2028, 0x202e) ||
+         within(0x2066, 0x2069);
+}
+
+std::string Printable(std::string_view text) {
+  std::string shown;
+  while (!text.empty()) {
+    const auto [code_point, length] = FirstCharacter(text);
+    if (length > 0 && !IsControl(code_point)) {
+      shown += text.substr(0, length);
+    } else if (length > 1) {
+      absl::StrAppendFormat(&shown, "\\u%04x", code_point);
+    } else if (text[0] == '\n' || text[0] == '\r' || text[0] == '\t') {
+      shown += text[0] == '\n' ? "\\n" : text[0] == '\r' ? "\\r" : "\\t";
+    } else {
+      absl::StrAppendFormat(&shown, "\\x%02x", static_cast<uint8_t>(text[0]));
+    }
+    text.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return shown;
 }
 
 size_t CountCharacters(std::string_view text) {

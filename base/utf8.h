@@ -23,6 +23,14 @@ bool AppendUtf8(uint32_t code_point, std::string* text);
 
 bool IsUtf8(std::string_view text);
 
+// True for a character that acts on a terminal, or on the text around it: control characters, line
+// separators, and the marks that change the direction of writing.
+bool IsControl(uint32_t code_point);
+
+// Writes control characters and invalid bytes as Go does: \n, \x1b, \u202e. The result is one line
+// of UTF-8.
+std::string Printable(std::string_view text);
+
 // In these two, an invalid byte counts as one.
 size_t CountCharacters(std::string_view text);
 size_t TerminalColumns(std::string_view text);

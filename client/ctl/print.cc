@@ -2,6 +2,8 @@
 
 #include "client/ctl/print.h"
 
+#include <unistd.h>
+
 #include <string_view>
 #include <utility>
 
@@ -10,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "base/utf8.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -116,8 +119,8 @@ class SimplePrinter : public Printer {
         out_ << health.endpoint
              << " is healthy: successfully committed proposal: took = " << health.took << "\n";
       } else {
-        err_ << health.endpoint << " is unhealthy: failed to commit proposal: " << health.error
-             << "\n";
+        err_ << health.endpoint
+             << " is unhealthy: failed to commit proposal: " << options_.Name(health.error) << "\n";
       }
     }
   }
@@ -143,7 +146,9 @@ class SimplePrinter : public Printer {
     }
     out_ << absl::StrFormat("lease %016x granted with TTL(%ds), remaining(%ds)", response.id(),
                             response.grantedttl(), response.ttl());
-    if (with_keys) out_ << ", attached keys([" << absl::StrJoin(response.keys(), " ") << "])";
+    if (with_keys) {
+      out_ << ", attached keys([" << options_.Name(absl::StrJoin(response.keys(), " ")) << "])";
+    }
     out_ << "\n";
   }
 
@@ -189,7 +194,9 @@ class SimplePrinter : public Printer {
     out_ << (options_.hex ? HexEscaped(datum.value()) : datum.value()) << "\n";
   }
 
-  void Lines(const Rows& rows) { PrintLines(rows, &out_); }
+  void Lines(const Rows& rows) {
+    for (const auto& row : rows) out_ << options_.Name(absl::StrJoin(row, ", ")) << "\n";
+  }
 
   const PrintOptions options_;
   std::ostream& out_;
@@ -530,6 +537,12 @@ class TablePrinter final : public SimplePrinter {
 };
 
 }  // namespace
+
+bool OutputIsTerminal() { return isatty(STDOUT_FILENO) == 1; }
+
+std::string PrintOptions::Name(const std::string& name) const {
+  return terminal ? base::Printable(name) : name;
+}
 
 void PrintHeader(const etcdserverpb::ResponseHeader& header, bool hex, std::ostream* out) {
   *out << "\"ClusterID\" : " << IdentityOf(header.cluster_id(), hex)

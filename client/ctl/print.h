@@ -67,10 +67,17 @@ class Printer {
   virtual void Snapshot(const SnapshotCells& snapshot) = 0;
 };
 
+bool OutputIsTerminal();
+
 struct PrintOptions {
   OutputFormat format = OutputFormat::kSimple;
   bool hex = false;
   bool value_only = false;
+  // On a terminal, the simple format escapes control characters in names. Scripts get the bytes, as
+  // from etcdctl. So does everybody for the keys and values that were asked for.
+  bool terminal = OutputIsTerminal();
+
+  std::string Name(const std::string& name) const;
 };
 
 // Prints the header of a response as -w fields does.

@@ -27,14 +27,14 @@ void UserPrinter::Status(const etcdserverpb::AuthStatusResponse& response) {
 
 void UserPrinter::User(const std::string& name, const etcdserverpb::AuthUserGetResponse& response) {
   if (Encoded(response, response.header())) return;
-  out_ << "User: " << name << "\nRoles:";
-  for (const std::string& role : response.roles()) out_ << " " << role;
+  out_ << "User: " << options_.Name(name) << "\nRoles:";
+  for (const std::string& role : response.roles()) out_ << " " << options_.Name(role);
   out_ << "\n";
 }
 
 void UserPrinter::Users(const etcdserverpb::AuthUserListResponse& response) {
   if (Encoded(response, response.header())) return;
-  for (const std::string& user : response.users()) out_ << user << "\n";
+  for (const std::string& user : response.users()) out_ << options_.Name(user) << "\n";
 }
 
 void UserPrinter::Role(const std::string& name, const etcdserverpb::AuthRoleGetResponse& response) {
@@ -47,7 +47,7 @@ void UserPrinter::Role(const std::string& name, const etcdserverpb::AuthRoleGetR
     }
     return;
   }
-  out_ << "Role " << name << "\nKV Read:\n";
+  out_ << "Role " << options_.Name(name) << "\nKV Read:\n";
   Permissions(response, authpb::Permission::READ);
   out_ << "KV Write:\n";
   Permissions(response, authpb::Permission::WRITE);
@@ -61,7 +61,7 @@ void UserPrinter::Roles(const etcdserverpb::AuthRoleListResponse& response) {
     out_ << "\n";
     return;
   }
-  for (const std::string& role : response.roles()) out_ << role << "\n";
+  for (const std::string& role : response.roles()) out_ << options_.Name(role) << "\n";
 }
 
 void UserPrinter::Permissions(const etcdserverpb::AuthRoleGetResponse& response,
@@ -72,12 +72,13 @@ void UserPrinter::Permissions(const etcdserverpb::AuthRoleGetResponse& response,
     }
     const std::string& key = permission.key();
     const std::string& end = permission.range_end();
+    const std::string shown = options_.Name(key);
     if (end.empty()) {
-      out_ << "\t" << key << "\n";
+      out_ << "\t" << shown << "\n";
       continue;
     }
-    out_ << "\t[" << key << ", " << (end == kNoEnd ? "<open ended>" : end + ")");
-    if (!key.empty() && end == PrefixEnd(key)) out_ << " (prefix " << key << ")";
+    out_ << "\t[" << shown << ", " << (end == kNoEnd ? "<open ended>" : options_.Name(end) + ")");
+    if (!key.empty() && end == PrefixEnd(key)) out_ << " (prefix " << shown << ")";
     out_ << "\n";
   }
 }

@@ -24,7 +24,7 @@ class UserPrinter {
   template <typename Response>
   void Changed(const std::string& sentence, const Response& response) {
     if (Encoded(response, response.header())) return;
-    out_ << sentence << "\n";
+    out_ << options_.Name(sentence) << "\n";
   }
 
   void Status(const etcdserverpb::AuthStatusResponse& response);

@@ -34,17 +34,25 @@ void Row(const std::vector<std::string>& cells, const Widths& widths, std::ostre
   *out << "\n";
 }
 
+Rows Printable(Rows rows) {
+  for (std::vector<std::string>& row : rows) {
+    for (std::string& cell : row) cell = base::Printable(cell);
+  }
+  return rows;
+}
+
 }  // namespace
 
 // Titles are centered, and cells are aligned to the right.
 void PrintTable(const std::vector<std::string>& titles, const Rows& rows, std::ostream* out) {
+  const Rows shown = Printable(rows);
   Widths widths;
   std::vector<std::string> centred;
   for (size_t column = 0; column < titles.size(); ++column) {
     const std::string& title = titles[column];
     const size_t title_width = base::TerminalColumns(title);
     size_t width = title_width;
-    for (const auto& row : rows) width = std::max(width, base::TerminalColumns(row[column]));
+    for (const auto& row : shown) width = std::max(width, base::TerminalColumns(row[column]));
     widths.push_back(width);
     const size_t right = width - title_width - (width - title_width) / 2;
     centred.push_back(title + std::string(right, ' '));
@@ -52,12 +60,13 @@ void PrintTable(const std::vector<std::string>& titles, const Rows& rows, std::o
   Rule(widths, "┌", "┬", "┐", out);
   Row(centred, widths, out);
   Rule(widths, "├", "┼", "┤", out);
-  for (const auto& row : rows) Row(row, widths, out);
+  for (const auto& row : shown) Row(row, widths, out);
   Rule(widths, "└", "┴", "┘", out);
 }
 
 void PrintLines(const Rows& rows, std::ostream* out) {
-  for (const std::vector<std::string>& row : rows) *out << absl::StrJoin(row, ", ") << "\n";
+  for (const std::vector<std::string>& row : Printable(rows))
+    *out << absl::StrJoin(row, ", ") << "\n";
 }
 
 }  // namespace client

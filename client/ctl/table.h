@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// table.h: draws tables as etcdctl does with -w table.
+// table.h: draws tables as etcdctl does with -w table. Cells are text of users, so their control
+// characters and invalid bytes are escaped.
 //
 // Threads: any.
 

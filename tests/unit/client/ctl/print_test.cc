@@ -109,5 +109,23 @@ TEST(DatumctlJson, HexIdsArePrintedEvenIfZero) {
       "{\"header\":{\"cluster_id\":\"0\",\"member_id\":\"0\"},\"members\":[{\"ID\":\"ff\"}]}");
 }
 
+TEST(DatumctlPrint, NamesAreEscapedInTablesAndOnTerminalsButNotForScripts) {
+  etcdserverpb::MemberListResponse response;
+  response.add_members()->set_name("a\n\x1b[2J\xff");
+  const auto printed = [&](const PrintOptions& options) {
+    std::ostringstream out;
+    MakePrinter(options, &out, &out)->Members(response);
+    return out.str();
+  };
+  EXPECT_EQ(printed({.terminal = false}), "0, started, a\n\x1b[2J\xff, , , false\n");
+  EXPECT_EQ(printed({.terminal = true}), "0, started, a\\n\\x1b[2J\\xff, , , false\n");
+  const std::string table = printed({.format = OutputFormat::kTable, .terminal = false});
+  EXPECT_NE(table.find("│      NAME      │"), std::string::npos) << table;
+  EXPECT_NE(table.find("│ a\\n\\x1b[2J\\xff │"), std::string::npos) << table;
+  std::ostringstream lines;
+  PrintLines({{"a\rb", "c"}}, &lines);
+  EXPECT_EQ(lines.str(), "a\\rb, c\n");
+}
+
 }  // namespace
 }  // namespace client

@@ -39,5 +39,18 @@ TEST(DatumctlPrintUsers, ThePermissionsOfARole) {
             std::string::npos);
 }
 
+TEST(DatumctlPrintUsers, ATerminalGetsNoControlCharacters) {
+  etcdserverpb::AuthRoleGetResponse role;
+  *role.add_perm() = PermissionOf(authpb::Permission::READ, "\x1b", "\x1c");
+  etcdserverpb::AuthUserListResponse users;
+  users.add_users("a\nroot");
+  std::ostringstream out;
+  UserPrinter printer({.terminal = true}, &out);
+  printer.Role("\a", role);
+  printer.Users(users);
+  EXPECT_EQ(out.str(),
+            "Role \\x07\nKV Read:\n\t[\\x1b, \\x1c) (prefix \\x1b)\nKV Write:\na\\nroot\n");
+}
+
 }  // namespace
 }  // namespace client
