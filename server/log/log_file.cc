@@ -87,6 +87,11 @@ void Compress(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<LogOutput>> LogFile::Open(const std::string& path,
                                                          const LogRotation* rotation) {
+  // As in etcd, rotation makes the directory. If that fails, open names the cause.
+  std::error_code ignored;
+  if (rotation != nullptr) {
+    std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
+  }
   const int descriptor = OpenToAppend(path);
   struct stat state = {};
   if (descriptor < 0 || fstat(descriptor, &state) != 0) {

@@ -2,14 +2,36 @@
 
 #include "server/log/log_line.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "base/utf8.h"
 #include "nlohmann/json.hpp"
 
 namespace server {
 namespace {
+
+// Each key is compared with all earlier ones.
+constexpr size_t kValuesMax = 32;
+
+// JSON allows some control characters in strings, but the log is also read on terminals.
+std::string WithEscapedControls(std::string_view json) {
+  std::string escaped;
+  while (!json.empty()) {
+    const auto [code_point, length] = base::FirstCharacter(json);
+    if (base::IsControl(code_point)) {
+      absl::StrAppendFormat(&escaped, "\\u%04x", code_point);
+    } else {
+      escaped += json.substr(0, length);
+    }
+    json.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return escaped;
+}
 
 const char* NameOf(LogLevel level) {
   switch (level) {
@@ -72,7 +94,8 @@ LogText ParseLogText(std::string_view text) {
   LogText parsed;
   bool new_word = true;
   while (!text.empty()) {
-    const size_t key = new_word ? KeyLength(text) : 0;
+    const bool has_room = parsed.values.size() < kValuesMax;
+    const size_t key = new_word && has_room ? KeyLength(text) : 0;
     if (key > 0) {
       const std::string name(text.substr(0, key));
       text.remove_prefix(key + 1);
@@ -83,7 +106,7 @@ LogText ParseLogText(std::string_view text) {
     new_word = text[0] == ' ';
     std::string& last = parsed.values.empty() ? parsed.event : parsed.values.back().second;
     // A space before a key is a separator, not a part of the value.
-    if (!new_word || KeyLength(text.substr(1)) == 0) last += text[0];
+    if (!new_word || !has_room || KeyLength(text.substr(1)) == 0) last += text[0];
     text.remove_prefix(1);
   }
   return parsed;
@@ -92,7 +115,8 @@ LogText ParseLogText(std::string_view text) {
 std::string FormatLogLine(LogFormat format, const LogRecord& record) {
   const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", record.at, absl::UTCTimeZone());
   if (format == LogFormat::kConsole) {
-    return absl::StrCat(time, "\t", NameOf(record.level), "\t", record.caller, "\t", record.text);
+    return absl::StrCat(time, "\t", NameOf(record.level), "\t", record.caller, "\t",
+                        base::Printable(record.text));
   }
   const LogText text = ParseLogText(record.text);
   nlohmann::ordered_json line;
@@ -111,7 +135,8 @@ std::string FormatLogLine(LogFormat format, const LogRecord& record) {
     }
   }
   // Bytes that are not UTF-8 are replaced.
-  return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  return WithEscapedControls(
+      line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
 }
 
 }  // namespace server

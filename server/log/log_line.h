@@ -32,7 +32,8 @@ struct LogRecord {
   std::string text;
 };
 
-// Returns the line without a newline at its end.
+// Returns the line without a newline at its end. It is UTF-8, and has no control characters other
+// than the tabs between the columns.
 std::string FormatLogLine(LogFormat format, const LogRecord& record);
 
 struct LogText {

@@ -5,7 +5,7 @@
 // The raft thread logs too. An etcd member wrote its log to a pipe that no process read. This
 // blocked all its linearizable reads, but it still reported itself healthy (etcd-io/etcd#22214).
 // Here lines above a memory limit are dropped and counted. Only a fatal line waits, for at most one
-// second.
+// second. Each place in the code has a limit too (log_throttle.h).
 //
 // Threads: any. The lines are written by a separate thread.
 
@@ -25,6 +25,7 @@
 #include "server/config/log_settings.h"
 #include "server/log/log_line.h"
 #include "server/log/log_output.h"
+#include "server/log/log_throttle.h"
 
 namespace server {
 
@@ -49,25 +50,34 @@ class Logger final : public google::LogSink {
 
  private:
   void Run();
+  // Returns false if the line is one too many from its place in the code.
+  bool Admits(const std::string& caller, size_t bytes);
+  // Appends lines about the lines that were lost. Requires: mutex_ is held.
+  void ReportLosses(std::vector<LogLine>* lines);
 
   const LogFormat format_;
   const std::vector<std::unique_ptr<LogOutput>> outputs_;
   const size_t bytes_max_;
+  const base::SystemClock clock_;
   std::mutex mutex_;
   std::condition_variable changed_;
   // Guarded by mutex_.
   std::vector<LogLine> waiting_;
   size_t waiting_bytes_ = 0;
   uint64_t dropped_ = 0;
+  LogThrottle throttle_;
+  base::TimePoint report_due_ = base::kForever;
   bool writing_ = false;
   bool stopping_ = false;
   std::thread thread_;
 };
 
-// From now on, all lines of glog go through a Logger. Errors: InvalidArgument if an output cannot
-// be opened.
+// From now on, all lines of glog and protobuf go through a Logger. Errors: InvalidArgument if an
+// output cannot be opened.
 absl::Status StartLogger(const LogSettings& settings);
 // Waits until all lines are written, for at most one second.
 void FlushLog();
+// Flushes the log, and writes a line to stderr unless that is full for a second.
+void SayLastWords(const std::string& text);
 
 }  // namespace server

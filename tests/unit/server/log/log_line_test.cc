@@ -63,5 +63,19 @@ TEST(AppLogLineTest, OtherTextsHaveNoValues) {
   }
 }
 
+TEST(AppLogLineTest, TextOfUsersCannotAddLinesOrControlATerminal) {
+  const LogRecord record = RecordOf("joined name=ä\n\t\x1b[2J\x7f\xc2\x9b\xe2\x80\xa8\xff");
+  EXPECT_THAT(FormatLogLine(LogFormat::kConsole, record),
+              testing::EndsWith(R"(name=ä\n\t\x1b[2J\x7f\u009b\u2028\xff)"));
+  EXPECT_THAT(FormatLogLine(LogFormat::kJson, record),
+              testing::HasSubstr(R"("name":"ä\n\t\u001b[2J\u007f\u009b\u2028)"));
+}
+
+TEST(AppLogLineTest, TheNumberOfValuesIsLimited) {
+  std::string text;
+  for (int i = 0; i < 1000; ++i) text += " a=b";
+  EXPECT_EQ(ParseLogText(text).values.size(), 32u);
+}
+
 }  // namespace
 }  // namespace server

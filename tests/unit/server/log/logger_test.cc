@@ -70,5 +70,18 @@ TEST_F(AppLogTest, LoggingNeverBlocksAndDroppedLinesAreCounted) {
   EXPECT_LT(all.size(), 200'000u);
 }
 
+TEST_F(AppLogTest, AFloodOfOneLineIsCountedAndLeavesRoomForOthers) {
+  {
+    const auto log = Start();
+    const google::LogMessageTime time;
+    for (int i = 0; i < 10'000; ++i)
+      log->send(google::GLOG_WARNING, "", "a.cc", 1, time, "flood", 5);
+    log->send(google::GLOG_WARNING, "", "a.cc", 2, time, "other", 5);
+  }
+  const std::string all = ReadAll();
+  EXPECT_NE(all.find("other"), std::string::npos);
+  EXPECT_NE(all.find("of=a.cc:1 cause=\"too many lines of this kind\""), std::string::npos);
+}
+
 }  // namespace
 }  // namespace server
