@@ -123,6 +123,11 @@ absl::Status PosixFileSystem::MakeDirectory(const std::string& path) {
 
 absl::Status PosixFileSystem::SyncDirectory(const std::string& directory) {
   const int descriptor = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  // The right to write into a directory does not include the right to open it.
+  if (descriptor < 0 && errno == EACCES) {
+    sync();
+    return absl::OkStatus();
+  }
   if (descriptor < 0) return ErrnoStatus("open directory", directory);
   const bool synced = fsync(descriptor) == 0;
   absl::Status status = synced ? absl::OkStatus() : ErrnoStatus("fsync directory", directory);

@@ -37,9 +37,16 @@ absl::Status Refused(const std::string& path, int reason) {
     case ENOTDIR:
     case ENOENT:
       return absl::FailedPreconditionError(text);
+    case EINVAL:
+      return absl::UnimplementedError(text);
     default:
       return absl::InternalError(text);
   }
+}
+
+// Unlike access(2), this counts the capabilities of the process, as all other calls do.
+bool Allows(const std::string& path, int mode) {
+  return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0;
 }
 
 absl::Status MakeDirectory(const std::string& path) {
@@ -48,7 +55,7 @@ absl::Status MakeDirectory(const std::string& path) {
   struct stat facts = {};
   if (stat(path.c_str(), &facts) != 0) return Refused(path, errno);
   if (!S_ISDIR(facts.st_mode)) return Refused(path, ENOTDIR);
-  if (access(path.c_str(), R_OK | W_OK | X_OK) != 0) return Refused(path, errno);
+  if (!Allows(path, R_OK | W_OK | X_OK)) return Refused(path, errno);
   // An existing directory may be open to all users of the machine. Its group stays, because volumes
   // of Kubernetes depend on it.
   const mode_t others = S_IRWXO;
@@ -59,19 +66,27 @@ absl::Status MakeDirectory(const std::string& path) {
   return absl::OkStatus();
 }
 
-absl::Status SyncDirectory(const std::string& path) {
+absl::Status SyncDirectory(const std::string& path, int (*sync)(int) = fsync) {
   const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return Refused(path, errno);
-  const int failure = fsync(fd) == 0 ? 0 : errno;
+  const int failure = sync(fd) == 0 ? 0 : errno;
   close(fd);
   return failure == 0 ? absl::OkStatus() : Refused(path, failure);
+}
+
+// Makes the name of a directory durable. The server may have no right to read the parent, and a
+// read-only file system may have no fsync. The file system of the directory itself is synced then.
+absl::Status SyncName(const std::string& path) {
+  absl::Status synced = SyncDirectory(path + "/..");
+  if (!absl::IsPermissionDenied(synced) && !absl::IsUnimplemented(synced)) return synced;
+  return SyncDirectory(path, syncfs);
 }
 
 // Creates the missing parents of a path. MakeDirectory reports why one could not be created.
 absl::Status MakeParents(const std::string& path) {
   for (size_t end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1)) {
     const std::string parent = path.substr(0, end);
-    if (mkdir(parent.c_str(), 0700) == 0) RETURN_IF_ERROR(SyncDirectory(parent + "/.."));
+    if (mkdir(parent.c_str(), 0700) == 0) RETURN_IF_ERROR(SyncName(parent));
   }
   return absl::OkStatus();
 }
@@ -85,7 +100,7 @@ constexpr uint64_t kFreeBytesToStart = 8 << 20;
 absl::Status CheckFreeSpace(const std::string& path) {
   struct statvfs facts = {};
   if (statvfs(path.c_str(), &facts) != 0) return Refused(path, errno);
-  const bool is_new = access((path + "/log").c_str(), F_OK) != 0;
+  const bool is_new = !Allows(path + "/log", F_OK);
   const uint64_t wanted = is_new ? kFreeBytesForANewMember : kFreeBytesToStart;
   const uint64_t free_bytes = uint64_t{facts.f_bavail} * facts.f_frsize;
   if (free_bytes >= wanted) return absl::OkStatus();
@@ -96,13 +111,17 @@ absl::Status CheckFreeSpace(const std::string& path) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path) {
+absl::Status DataDir::Make(const std::string& path) {
   RETURN_IF_ERROR(MakeParents(path));
-  RETURN_IF_ERROR(MakeDirectory(path));
+  return MakeDirectory(path);
+}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path) {
+  RETURN_IF_ERROR(Make(path));
   RETURN_IF_ERROR(CheckFreeSpace(path));
   // Makes the new directory durable. Otherwise the member could lose it in a crash, with its
   // promises.
-  RETURN_IF_ERROR(SyncDirectory(path + "/.."));
+  RETURN_IF_ERROR(SyncName(path));
   const int fd = open(LockPathIn(path).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return Refused(path, errno);
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -162,7 +181,7 @@ std::vector<uint64_t> DataDir::StateNumbers() const {
 std::string DataDir::NextSetAside() const {
   for (int number = 1;; ++number) {
     const std::string path = absl::StrCat(path_, "/set-aside-", number);
-    if (access(path.c_str(), F_OK) != 0) return path;
+    if (!Allows(path, F_OK)) return path;
   }
 }
 
@@ -171,7 +190,7 @@ absl::Status DataDir::SetAside(const std::vector<std::string>& names,
   RETURN_IF_ERROR(MakeDirectory(aside));
   for (const std::string& name : names) {
     const std::string from = path_ + "/" + name;
-    if (access(from.c_str(), F_OK) != 0) continue;
+    if (!Allows(from, F_OK)) continue;
     const std::string to = aside + "/" + name;
     if (rename(from.c_str(), to.c_str()) != 0) return Refused(from, errno);
     LOG(WARNING) << "set aside path=" << from << " to=" << to;

@@ -31,7 +31,9 @@ namespace server {
 
 class DataDir {
  public:
-  // Creates the directory and its parents if they are missing, and locks it until this object is
+  // Creates the directory and its parents if they are missing.
+  static absl::Status Make(const std::string& path);
+  // Does the same, and locks the directory until this object is
   // destroyed. If the process crashes, the kernel releases the lock.
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(const std::string& path);
   ~DataDir();

@@ -26,7 +26,9 @@ constexpr uint64_t kHardPart = 4;
 // The alarm is cleared at 5/4 of the soft limit. Otherwise it would be raised and cleared in turns.
 constexpr uint64_t kBackQuarters = 5;
 
-bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+bool Exists(const std::string& path) {
+  return faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0;
+}
 
 }  // namespace
 
