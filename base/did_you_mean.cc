@@ -34,17 +34,24 @@ size_t EditDistance(std::string_view a, std::string_view b) {
 
 }  // namespace
 
-std::string DidYouMean(std::string_view misspelled, const std::vector<std::string>& names) {
+std::string MostSimilar(std::string_view misspelled, const std::vector<std::string>& names) {
   // With more errors than this, a suggestion is more likely wrong than right.
   size_t least = std::max<size_t>(1, misspelled.size() / 3) + 1;
   const std::string* nearest = nullptr;
   for (const std::string& name : names) {
+    const auto [shorter, longer] = std::minmax({misspelled.size(), name.size()});
+    if (longer - shorter >= least) continue;
     const size_t distance = EditDistance(misspelled, name);
     if (distance >= least) continue;
     least = distance;
     nearest = &name;
   }
-  return nearest == nullptr ? "" : absl::StrCat("; did you mean ", *nearest, "?");
+  return nearest == nullptr ? "" : *nearest;
+}
+
+std::string DidYouMean(std::string_view misspelled, const std::vector<std::string>& names) {
+  const std::string nearest = MostSimilar(misspelled, names);
+  return nearest.empty() ? "" : absl::StrCat("; did you mean ", nearest, "?");
 }
 
 }  // namespace base

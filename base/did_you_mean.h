@@ -12,6 +12,9 @@
 
 namespace base {
 
+// The most similar of `names`. Empty if none is similar.
+std::string MostSimilar(std::string_view misspelled, const std::vector<std::string>& names);
+
 // "; did you mean --data-dir?" with the most similar of `names`. Empty if none is similar.
 std::string DidYouMean(std::string_view misspelled, const std::vector<std::string>& names);
 

@@ -13,16 +13,23 @@
 #include <cstring>
 #include <initializer_list>
 #include <iostream>
+#include <optional>
+#include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/commit.h"
 #include "base/end_process.h"
 #include "base/log_values.h"
+#include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
 #include "server/app.h"
 #include "server/config/flags.h"
+#include "server/config/same_address.h"
 #include "server/config/tls_settings.h"
+#include "server/disk/data_dir.h"
 #include "server/log/logger.h"
 #include "server/service_manager.h"
 
@@ -94,6 +101,15 @@ std::optional<std::string> FromEnvironment(const std::string& name) {
   return value;
 }
 
+server::Environment WholeEnvironment() {
+  server::Environment environment;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    std::pair<std::string, std::string> parts = absl::StrSplit(*variable, absl::MaxSplits('=', 1));
+    environment.insert(std::move(parts));
+  }
+  return environment;
+}
+
 // Does nothing without systemd.
 void TellServiceManager(const std::string& state) {
   const auto socket = FromEnvironment("NOTIFY_SOCKET");
@@ -116,9 +132,14 @@ void LogFlags(const server::CommandLine& line) {
   LOG(INFO) << "starting version=" << base::kDatumVersion << " commit=" << base::kCommit
             << " newest_format=" << base::kNewestFormat;
   if (!line.without_effect.empty()) {
-    LOG(WARNING) << "flags without effect flags=" << absl::StrJoin(line.without_effect, ",");
+    LOG(WARNING) << "flags without effect flags="
+                 << base::Quoted(absl::StrJoin(line.without_effect, ","));
   }
+  for (const std::string& warning : line.warnings) LOG(WARNING) << warning;
   for (const std::string& warning : server::TlsWarnings(config)) LOG(WARNING) << warning;
+  const std::string advice = server::LoopbackAdvice(
+      config.listen_peer_urls, config.initial_advertise_peer_urls, server::Resolve);
+  LOG_IF(WARNING, !advice.empty()) << "peer port only on loopback help=" << base::Quoted(advice);
 }
 
 // These ends are no bugs. A stack trace would hide the reason, and a core file has the data.
@@ -128,16 +149,24 @@ void LogFlags(const server::CommandLine& line) {
   _exit(1);
 }
 
+absl::StatusOr<std::unique_ptr<server::App>> Start(const server::Config& config,
+                                                   const server::App::Signals& signals) {
+  // The certificates are put into the data directory before it is opened.
+  if (config.client_tls.auto_tls || config.peer_tls.auto_tls) {
+    RETURN_IF_ERROR(server::DataDir::Make(config.data_dir));
+  }
+  return server::App::Start(config, signals);
+}
+
 // Returns the exit code.
 int Serve(const server::Config& config) {
   const std::string& log_level = config.log.level;
   const server::App::Signals signals = {.stop_asked = [log_level] { return StopAsked(log_level); },
                                         .ready = [] { TellServiceManager("READY=1"); },
                                         .end = [] { kill(getpid(), SIGTERM); }};
-  auto app = server::App::Start(config, signals);
+  auto app = Start(config, signals);
   if (!app.ok()) {
-    server::FlushLog();
-    std::cerr << "datum: " << app.status().message() << "\n";
+    server::SayLastWords(absl::StrCat("datum: ", app.status().message()));
     if (absl::IsCancelled(app.status())) return 0;  // a signal came during the start
     return absl::IsInvalidArgument(app.status()) ? 2 : 1;
   }
@@ -147,11 +176,10 @@ int Serve(const server::Config& config) {
   (*app)->Stop();
   const std::string why = (*app)->why_ended();
   server::FlushLog();
-  if (!why.empty()) std::cerr << "datum: " << why << "\n";
+  if (!why.empty()) server::SayLastWords("datum: " + why);
   // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
   if (!(*app)->state_is_lost()) app->reset();
   server::FlushLog();
-  std::cerr.flush();
   // exit() would destroy static objects that other threads may still use.
   _exit(why.empty() ? 0 : 1);
 }
@@ -161,7 +189,7 @@ int Serve(const server::Config& config) {
 int main(int argc, char** argv) {
   BlockSignals();
   ReturnToCallersDirectory();
-  const auto line = server::ParseCommandLine({argv + 1, argv + argc}, FromEnvironment);
+  const auto line = server::ParseCommandLine({argv + 1, argv + argc}, WholeEnvironment());
   if (!line.ok()) {
     std::cerr << "datum: " << line.status().message() << "\nTry --help.\n";
     return 2;

@@ -6,13 +6,15 @@
 #include <map>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "base/sha1.h"
 #include "base/status.h"
 #include "server/config/auto_compaction.h"
+#include "server/config/flag_value.h"
 #include "server/config/invalid.h"
+#include "server/config/secrets.h"
 
 namespace server {
 namespace {
@@ -33,13 +35,14 @@ absl::Status CheckUrls(std::string_view flag, const std::vector<std::string>& ur
 absl::Status CheckHttp(const Config& config) {
   RETURN_IF_ERROR(CheckOptionalUrls("listen-client-http-urls", config.listen_client_http_urls));
   RETURN_IF_ERROR(CheckOptionalUrls("listen-metrics-urls", config.listen_metrics_urls));
+  std::set<std::string> for_grpc;
+  for (const std::string& url : config.listen_client_urls)
+    for_grpc.insert(ParseUrl(url)->Address());
   for (const std::string& url : config.listen_client_http_urls) {
-    for (const std::string& other : config.listen_client_urls) {
-      if (ParseUrl(url)->Address() != ParseUrl(other)->Address()) continue;
-      return absl::InvalidArgumentError(absl::StrCat(
-          "cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ",
-          url));
-    }
+    if (!for_grpc.contains(ParseUrl(url)->Address())) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ",
+        url));
   }
   for (const std::string& origin : config.cors) {
     if (origin == "*" || origin.find("://") != std::string::npos) continue;
@@ -74,20 +77,27 @@ using UrlsByName = std::map<std::string, std::vector<std::string>>;
 
 absl::StatusOr<UrlsByName> ParseInitialCluster(const std::string& text) {
   UrlsByName urls_by_name;
-  std::set<std::string> seen;
-  const std::vector<std::string> parts = absl::StrSplit(text, ',');
-  for (const std::string& part : parts) {
+  std::map<std::string, std::string> name_by_url;
+  for (const std::string& part : SplitList(text)) {
     const size_t equals = part.find('=');
     if (equals == std::string::npos || equals == 0) {
-      return Invalid("initial-cluster", absl::StrCat("'", part, "' is not name=url"));
+      return Invalid("initial-cluster",
+                     absl::StrCat("'", WithoutUrlPasswords(part), "' is not name=url"));
     }
-    const std::string url = part.substr(equals + 1);
+    std::string name = part.substr(0, equals);
+    absl::StripAsciiWhitespace(&name);
+    std::string url = part.substr(equals + 1);
+    absl::StripAsciiWhitespace(&url);
     const auto parsed = ParseUrl(url);
     if (!parsed.ok()) return Invalid("initial-cluster", std::string(parsed.status().message()));
-    if (!seen.insert(url).second) {
-      return Invalid("initial-cluster", absl::StrCat(url, " is given twice"));
+    const auto [owner, is_new] = name_by_url.emplace(CanonicalUrl(url), name);
+    if (owner->second != name) {
+      return Invalid("initial-cluster",
+                     absl::StrCat(url, " is given twice, for ", owner->second, " and for ", name));
     }
-    urls_by_name[part.substr(0, equals)].push_back(url);
+    // A second spelling stays, because it is a part of the member's id.
+    std::vector<std::string>& urls = urls_by_name[name];
+    if (is_new || std::ranges::count(urls, url) == 0) urls.push_back(url);
   }
   return urls_by_name;
 }
@@ -109,8 +119,9 @@ absl::Status Config::Validate() const {
   if (initial_cluster_state != "new" && initial_cluster_state != "existing") {
     return Invalid("initial-cluster-state", "it must be 'new' or 'existing'");
   }
-  if (heartbeat_interval < std::chrono::milliseconds(1)) {
-    return Invalid("heartbeat-interval", "it must be at least 1 ms");
+  if (heartbeat_interval < std::chrono::milliseconds(1) ||
+      heartbeat_interval > std::chrono::seconds(10)) {
+    return Invalid("heartbeat-interval", "it must be from 1 to 10000 ms");
   }
   if (election_timeout < 5 * heartbeat_interval) {
     return Invalid("election-timeout", "it must be at least five heartbeat intervals");
@@ -118,12 +129,8 @@ absl::Status Config::Validate() const {
   if (election_timeout > std::chrono::seconds(50)) {
     return Invalid("election-timeout", "it must be at most 50000 ms");
   }
-  // The inbox of the node must hold at least two requests (raft::NodeOptions::inbox_bytes_max).
-  if (max_request_bytes == 0 || max_request_bytes > (uint64_t{32} << 20)) {
-    return Invalid("max-request-bytes", "it must be from 1 to 33554432");
-  }
-  if (max_txn_ops == 0 || max_txn_ops > 1'000'000) {
-    return Invalid("max-txn-ops", "it must be from 1 to 1000000");
+  if (max_request_bytes == 0 || max_request_bytes > kRequestBytesMax) {
+    return Invalid("max-request-bytes", absl::StrCat("it must be from 1 to ", kRequestBytesMax));
   }
   if (max_concurrent_streams == 0) return Invalid("max-concurrent-streams", "it must not be 0");
   if (rpc_memory_bytes < (64 << 20)) {
@@ -131,6 +138,9 @@ absl::Status Config::Validate() const {
   }
   if (watch_progress_notify_interval < std::chrono::milliseconds(100)) {
     return Invalid("watch-progress-notify-interval", "it must be at least 100ms");
+  }
+  if (!ParseAutoCompaction(auto_compaction_mode, "").ok()) {
+    return Invalid("auto-compaction-mode", "it must be 'periodic' or 'revision'");
   }
   const auto compaction = ParseAutoCompaction(auto_compaction_mode, auto_compaction_retention);
   if (!compaction.ok()) {
@@ -150,7 +160,8 @@ absl::Status Config::Validate() const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config) {
+absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config,
+                                                     const Resolver& resolve) {
   UrlsByName urls_by_name;
   if (config.initial_cluster.empty() && !config.discovery_flag.empty()) {
     // Without this check, each member would form a cluster of its own.
@@ -170,8 +181,7 @@ absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config) {
                    absl::StrCat("this member's name '", config.name, "' is not in it"));
   }
   const auto& advertised = config.initial_advertise_peer_urls;
-  if (!std::is_permutation(self->second.begin(), self->second.end(), advertised.begin(),
-                           advertised.end())) {
+  if (!SameUrls(self->second, advertised, resolve)) {
     return Invalid(
         "initial-cluster",
         absl::StrCat("it has ", config.name, "=", absl::StrJoin(self->second, ","),

@@ -15,10 +15,18 @@
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "server/config/log_settings.h"
+#include "server/config/same_address.h"
 #include "server/config/tls_settings.h"
 #include "server/config/url.h"  // IWYU pragma: export
 
 namespace server {
+
+// The largest --max-request-bytes. Each member accepts entries of this size from the others,
+// whatever its own flag says.
+inline constexpr uint64_t kRequestBytesMax = 256 << 20;
+// The same for the members that know only format 1.
+inline constexpr uint64_t kRequestBytesOfFormat1 = 32 << 20;
+inline constexpr uint64_t kTxnOpsMax = 1'000'000;
 
 // The registry of members of a new cluster.
 struct DiscoveryConfig {
@@ -165,6 +173,9 @@ struct InitialCluster {
 };
 
 // Requires: config.Validate().ok(). Errors: InvalidArgument if --initial-cluster is wrong.
-absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config);
+// It may name this member by other host names than --initial-advertise-peer-urls does. Its URLs
+// are the ones that count.
+absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config,
+                                                     const Resolver& resolve = ResolvePatiently);
 
 }  // namespace server

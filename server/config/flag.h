@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,6 @@
 
 namespace server {
 
-// A configuration file must have values of this kind.
 enum class FlagKind {
   kText,
   kTexts,  // separated by commas
@@ -30,6 +30,8 @@ enum class FlagKind {
 struct FlagValue {
   FlagKind kind = FlagKind::kText;
   std::function<absl::Status(const std::string& value, Config* config)> set;
+  // For lists. Null if the items may as well be joined by commas.
+  std::function<absl::Status(const std::vector<std::string>& items, Config* config)> set_items;
 };
 
 struct Flag {
@@ -43,6 +45,16 @@ struct Flag {
   FlagValue value;
   // False if the flag is accepted only because etcd has it.
   bool has_effect = true;
+};
+
+// A flag with the value that the command line, a variable or the configuration file gives it.
+struct Setting {
+  // What the user has written: "--data-dir", "ETCD_DATA_DIR" or "line 3: data-dir".
+  std::string shown_name;
+  const Flag* flag = nullptr;
+  std::string value;
+  // A list of the configuration file. Its items may contain commas.
+  std::optional<std::vector<std::string>> items;
 };
 
 // All flags, in the order of --help.

@@ -2,20 +2,32 @@
 
 #include "server/config/flag_value.h"
 
+#include <algorithm>
+#include <cmath>
 #include <set>
+#include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/status.h"
+#include "server/config/same_address.h"
 
 namespace server {
 namespace {
 
-absl::Status ReadNumber(const std::string& value, uint64_t* number) {
-  if (!absl::SimpleAtoi(value, number)) return Malformed(value, "a whole number");
+using Texts = std::vector<std::string>;
+
+// Deadlines are nanoseconds in 64 bits, and must not overflow.
+constexpr absl::Duration kDurationMax = absl::Hours(10 * 365 * 24);
+
+absl::Status ReadNumber(const std::string& value, uint64_t* field) {
+  ASSIGN_OR_RETURN(const WholeNumber number, ParseWholeNumber(value));
+  if (number.negative) return Malformed(value, "a whole number");
+  *field = number.size;
   return absl::OkStatus();
 }
 
@@ -23,11 +35,19 @@ absl::Status ReadDuration(const std::string& value, base::Duration* field) {
   absl::Duration duration;
   // Go writes microseconds with one of two Greek letters.
   const std::string text = absl::StrReplaceAll(value, {{"\u00b5s", "us"}, {"\u03bcs", "us"}});
-  if (!absl::ParseDuration(text, &duration) || duration < absl::ZeroDuration()) {
-    return Malformed(value, "a duration like 20s or 2h");
-  }
-  *field = absl::ToChronoNanoseconds(duration);
+  if (!absl::ParseDuration(text, &duration)) return Malformed(value, "a duration like 20s or 2h");
+  *field = absl::ToChronoNanoseconds(std::clamp(duration, absl::ZeroDuration(), kDurationMax));
   return absl::OkStatus();
+}
+
+Texts Tidied(const Texts& items) {
+  Texts kept;
+  std::set<absl::string_view> seen;
+  for (const std::string& item : items) {
+    const absl::string_view text = absl::StripAsciiWhitespace(item);
+    if (!text.empty() && seen.insert(text).second) kept.emplace_back(text);
+  }
+  return kept;
 }
 
 }  // namespace
@@ -44,6 +64,27 @@ absl::StatusOr<bool> ParseBool(const std::string& text) {
   return Malformed(text, "true or false");
 }
 
+absl::StatusOr<WholeNumber> ParseWholeNumber(const std::string& text) {
+  std::string digits = absl::StrReplaceAll(absl::StripAsciiWhitespace(text), {{"_", ""}});
+  const bool has_minus = digits.starts_with('-');
+  if (has_minus) digits.erase(0, 1);
+  uint64_t size = 0;
+  const bool is_hex = digits.starts_with("0x") || digits.starts_with("0X");
+  if (!(is_hex ? absl::SimpleHexAtoi(digits, &size) : absl::SimpleAtoi(digits, &size))) {
+    double real = 0;
+    if (is_hex || !absl::SimpleAtod(digits, &real) || !std::isfinite(real) || real < 0 ||
+        real != std::floor(real)) {
+      return Malformed(text, "a whole number");
+    }
+    size = static_cast<uint64_t>(std::min(real, static_cast<double>(kNumberMax)));
+  }
+  return WholeNumber{has_minus && size > 0, std::min(size, kNumberMax)};
+}
+
+Texts SplitList(const std::string& text) {
+  return Tidied(absl::StrSplit(text, absl::ByAnyChar(",\r\n"), absl::SkipEmpty()));
+}
+
 FlagValue SetText(Field<std::string> field) {
   return {FlagKind::kText, [field](const std::string& value, Config* config) {
             *field.In(config) = value;
@@ -51,9 +92,39 @@ FlagValue SetText(Field<std::string> field) {
           }};
 }
 
-FlagValue SetTexts(Field<std::vector<std::string>> field) {
+FlagValue SetTexts(Field<Texts> field) {
+  return {FlagKind::kTexts,
+          [field](const std::string& value, Config* config) {
+            *field.In(config) = SplitList(value);
+            return absl::OkStatus();
+          },
+          [field](const Texts& items, Config* config) {
+            *field.In(config) = Tidied(items);
+            return absl::OkStatus();
+          }};
+}
+
+FlagValue SetAllowList(Field<Texts> field) {
+  FlagValue list = SetTexts(std::move(field));
+  list.set = [set = list.set](const std::string& value, Config* config) {
+    if (!value.empty() && SplitList(value).empty()) return Malformed(value, "a list of names");
+    return set(value, config);
+  };
+  list.set_items = [set = list.set_items](const Texts& items, Config* config) {
+    if (Tidied(items).empty()) return absl::InvalidArgumentError("all names in it are empty");
+    return set(items, config);
+  };
+  return list;
+}
+
+FlagValue SetUrls(Field<Texts> field) {
   return {FlagKind::kTexts, [field](const std::string& value, Config* config) {
-            *field.In(config) = absl::StrSplit(value, ',', absl::SkipEmpty());
+            Texts urls;
+            std::set<std::string> seen;
+            for (std::string& url : SplitList(value)) {
+              if (seen.insert(CanonicalUrl(url)).second) urls.push_back(std::move(url));
+            }
+            *field.In(config) = std::move(urls);
             return absl::OkStatus();
           }};
 }
@@ -73,9 +144,9 @@ FlagValue SetNumber(Field<uint64_t> field) {
 
 FlagValue SetMilliseconds(Field<base::Duration> field) {
   return {FlagKind::kNumber, [field](const std::string& value, Config* config) -> absl::Status {
-            uint32_t milliseconds = 0;
-            if (!absl::SimpleAtoi(value, &milliseconds)) return Malformed(value, "a number of ms");
-            *field.In(config) = std::chrono::milliseconds(milliseconds);
+            uint64_t count = 0;
+            if (!ReadNumber(value, &count).ok()) return Malformed(value, "a number of ms");
+            *field.In(config) = std::chrono::milliseconds(std::min<uint64_t>(count, UINT32_MAX));
             return absl::OkStatus();
           }};
 }
@@ -88,14 +159,12 @@ FlagValue SetDuration(Field<base::Duration> field) {
 
 FlagValue Unused(FlagKind kind) {
   return {kind, [kind](const std::string& value, Config*) -> absl::Status {
-            int64_t number = 0;
             base::Duration duration{};
             switch (kind) {
               case FlagKind::kBool:
                 return ParseBool(value).status();
               case FlagKind::kNumber:
-                return absl::SimpleAtoi(value, &number) ? absl::OkStatus()
-                                                        : Malformed(value, "a whole number");
+                return ParseWholeNumber(value).status();
               case FlagKind::kDuration:
                 return ReadDuration(value, &duration);
               case FlagKind::kText:

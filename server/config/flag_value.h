@@ -33,15 +33,33 @@ class Field {
 };
 
 FlagValue SetText(Field<std::string> field);
-// Splits at commas.
+// See SplitList.
 FlagValue SetTexts(Field<std::vector<std::string>> field);
+// For a list that allows everybody while it is empty. Commas alone are an error.
+FlagValue SetAllowList(Field<std::vector<std::string>> field);
+// Of several spellings of one URL, the first one is kept.
+FlagValue SetUrls(Field<std::vector<std::string>> field);
 FlagValue SetBool(Field<bool> field);
+// A larger number than kNumberMax counts as kNumberMax.
 FlagValue SetNumber(Field<uint64_t> field);
 FlagValue SetMilliseconds(Field<base::Duration> field);
-// A Go duration, such as 1m30s.
+// A Go duration, such as 1m30s. A negative one counts as 0, and the maximum is ten years.
 FlagValue SetDuration(Field<base::Duration> field);
 // Checks the value, and sets nothing.
 FlagValue Unused(FlagKind kind);
+
+// Far above all real sizes, and so small that sums do not overflow.
+inline constexpr uint64_t kNumberMax = uint64_t{1} << 60;
+
+struct WholeNumber {
+  bool negative = false;
+  uint64_t size = 0;
+};
+// Reads 10000, 10_000, 0x2710, and 1e+04 as Helm prints it. A 0 in front does not mean octal.
+absl::StatusOr<WholeNumber> ParseWholeNumber(const std::string& text);
+
+// Splits at commas and line ends. Leaves out spaces around items, and empty and repeated items.
+std::vector<std::string> SplitList(const std::string& text);
 
 absl::Status Malformed(const std::string& value, const std::string& takes);
 

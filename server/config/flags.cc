@@ -2,11 +2,9 @@
 
 #include "server/config/flags.h"
 
-#include <algorithm>
-#include <filesystem>
+#include <cerrno>
+#include <cstring>
 #include <fstream>
-#include <iterator>
-#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -15,72 +13,18 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/did_you_mean.h"
+#include "base/log_values.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
 #include "server/config/config_file.h"
 #include "server/config/flag.h"
+#include "server/config/secrets.h"
+#include "server/config/settings.h"
+#include "server/config/yaml_tree.h"
 
 namespace server {
 namespace {
-
-// By default, the election timeout is at least this many heartbeat intervals, but not longer than
-// kElectionTimeoutMax.
-constexpr int kHeartbeatsPerElection = 8;
-constexpr base::Duration kElectionTimeoutMax = std::chrono::seconds(50);
-
-// One flag with its value.
-struct Given {
-  // The name that the user has written: --data-dir, or ETCD_DATA_DIR.
-  std::string shown_name;
-  const Flag* flag = nullptr;
-  std::string value;
-};
-
-// Puts values into a command line, and notes which flags were given.
-class Setter {
- public:
-  explicit Setter(CommandLine* line) : line_(line) {}
-
-  absl::Status Set(const Given& given) {
-    const Flag& flag = *given.flag;
-    const absl::Status status = flag.value.set(given.value, &line_->config);
-    if (!status.ok()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(given.shown_name, ": ", std::string(status.message())));
-    }
-    names_.insert(flag.name);
-    auto& without_effect = line_->without_effect;
-    std::erase(without_effect, given.shown_name);
-    if (!IsUsed(flag) && !AsksForNothing(flag, given.value)) {
-      without_effect.push_back(given.shown_name);
-    }
-    return absl::OkStatus();
-  }
-
-  // Sets values that depend on other flags, unless they were given.
-  void FillDefaults() {
-    Config& config = line_->config;
-    if (config.data_dir.empty()) {
-      config.data_dir = config.name + ".datum";
-      config.data_dir_is_default = true;
-    }
-    if (Has("listen-client-urls") && !Has("advertise-client-urls")) {
-      config.advertise_client_urls = config.listen_client_urls;
-    }
-    if (Has("heartbeat-interval") && !Has("election-timeout")) {
-      config.election_timeout = std::max(
-          config.election_timeout,
-          std::min(kHeartbeatsPerElection * config.heartbeat_interval, kElectionTimeoutMax));
-    }
-  }
-
- private:
-  bool Has(const std::string& name) const { return names_.count(name) > 0; }
-
-  CommandLine* const line_;
-  std::set<std::string> names_;
-};
 
 std::string EnvironmentName(const std::string& flag_name) {
   return absl::StrCat("ETCD_", absl::AsciiStrToUpper(absl::StrReplaceAll(flag_name, {{"-", "_"}})));
@@ -95,14 +39,18 @@ std::string UnknownFlag(const std::string& given) {
 }
 
 // Reads the command line up to --help or --version.
-absl::StatusOr<std::vector<Given>> ReadArguments(const std::vector<std::string>& arguments,
-                                                 CommandLine::Action* action) {
-  std::vector<Given> all;
+absl::StatusOr<std::vector<Setting>> ReadArguments(const std::vector<std::string>& arguments,
+                                                   CommandLine::Action* action) {
+  std::vector<Setting> all;
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     if (argument.size() < 2 || argument[0] != '-' || argument == "--") {
+      // A password with a space may have become two arguments.
+      const std::string shown = !all.empty() && IsSecret(*all.back().flag)
+                                    ? "after " + all.back().shown_name
+                                    : WithoutUrlPasswords(argument);
       return absl::InvalidArgumentError(
-          absl::StrCat("unexpected argument ", argument, "; the server takes only flags"));
+          absl::StrCat("unexpected argument ", shown, "; the server takes only flags"));
     }
     const size_t dashes = argument[1] == '-' ? 2 : 1;
     const size_t equals = argument.find('=');
@@ -111,8 +59,9 @@ absl::StatusOr<std::vector<Given>> ReadArguments(const std::vector<std::string>&
       *action = name == "version" ? CommandLine::Action::kVersion : CommandLine::Action::kHelp;
       return all;
     }
-    Given given = {"--" + name, FindFlag(name), ""};
-    if (given.flag == nullptr) return absl::InvalidArgumentError(UnknownFlag(given.shown_name));
+    Setting given = {"--" + name, FindFlag(name), ""};
+    if (given.flag == nullptr)
+      return absl::InvalidArgumentError(UnknownFlag("--" + name.substr(0, name.find(' '))));
     if (equals != std::string::npos) {
       given.value = argument.substr(equals + 1);
     } else if (given.flag->value.kind == FlagKind::kBool) {
@@ -127,13 +76,15 @@ absl::StatusOr<std::vector<Given>> ReadArguments(const std::vector<std::string>&
   return all;
 }
 
+bool IsBlank(const std::string& value) { return absl::StripAsciiWhitespace(value).empty(); }
+
 // Empty variables do not count, as in etcd.
-std::vector<Given> ReadEnvironment(const Environment& environment) {
-  std::vector<Given> all;
+std::vector<Setting> ReadEnvironment(const Environment& environment) {
+  std::vector<Setting> all;
   const auto add = [&](const std::string& name) {
-    const std::string variable = EnvironmentName(name);
-    std::optional<std::string> value = environment(variable);
-    if (value.has_value() && !value->empty()) all.push_back({variable, FindFlag(name), *value});
+    const auto found = environment.find(EnvironmentName(name));
+    if (found == environment.end() || IsBlank(found->second)) return;
+    all.push_back({found->first, FindFlag(name), found->second});
   };
   // Old names come first, so that the new ones override them.
   for (const auto& [old_name, name] : OldFlagNames()) add(old_name);
@@ -141,31 +92,56 @@ std::vector<Given> ReadEnvironment(const Environment& environment) {
   return all;
 }
 
-// The last value counts, and the command line overrides the environment.
-std::string ConfigFileOf(const std::vector<Given>& from_environment,
-                         const std::vector<Given>& from_arguments) {
-  std::string path;
-  for (const auto* all : {&from_environment, &from_arguments}) {
-    for (const Given& given : *all) {
-      if (given.flag->name == "config-file") path = given.value;
-    }
+// Values are never shown, because scripts keep passwords in variables such as ETCD_ROOT_PASSWORD.
+void ReportUnknownVariables(const Environment& environment, std::vector<std::string>* warnings) {
+  std::vector<std::string> flags;
+  for (const Flag& flag : AllFlags()) flags.push_back(flag.name);
+  for (const auto& [variable, value] : environment) {
+    const std::string lower = absl::StrReplaceAll(absl::AsciiStrToLower(variable), {{"_", "-"}});
+    if (IsBlank(value) || !(lower.starts_with("etcd-") || lower.starts_with("datum-"))) continue;
+    const std::string name = lower.substr(lower.find('-') + 1);
+    const bool is_flag = FindFlag(name) != nullptr;
+    if (is_flag ? variable == EnvironmentName(name) : !variable.starts_with("ETCD_")) continue;
+    const std::string likely = is_flag ? name : base::MostSimilar(name, flags);
+    warnings->push_back(absl::StrCat(
+        "unknown variable ignored variable=", base::Quoted(variable),
+        likely.empty() ? ""
+                       : absl::StrCat(" help=\"did you mean ", EnvironmentName(likely), "?\"")));
   }
-  return path;
 }
 
-absl::Status ReadFile(const std::string& path, Setter* setter) {
-  std::ifstream file(path);
-  std::error_code error;
-  if (!file.good() || std::filesystem::is_directory(path, error)) {
-    return absl::InvalidArgumentError(absl::StrCat("--config-file: ", path, " cannot be read"));
+// Reads no more than it takes to see that the file is too large.
+absl::StatusOr<CommandLine> ParseFileAt(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::string text(kYamlBytesMax + 1, '\0');
+  if (!file.is_open() || file.read(text.data(), std::ssize(text)).bad()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--config-file: ", path, " cannot be read: ", strerror(errno)));
   }
-  const std::string text((std::istreambuf_iterator<char>(file)), {});
-  const absl::Status status =
-      ReadConfigFile(text, [setter](const std::string& name, const std::string& value) {
-        return setter->Set({name, FindFlag(name), value});
-      });
-  if (status.ok()) return status;
-  return absl::InvalidArgumentError(absl::StrCat(path, ": ", std::string(status.message())));
+  text.resize(static_cast<size_t>(file.gcount()));
+  absl::StatusOr<CommandLine> line = ParseConfigFile(text);
+  if (line.ok()) return line;
+  return absl::InvalidArgumentError(absl::StrCat(path, ": ", line.status().message()));
+}
+
+// As in etcd, only the file counts.
+absl::StatusOr<CommandLine> ParseFileInstead(const std::string& path,
+                                             const std::vector<Setting>& others) {
+  ASSIGN_OR_RETURN(CommandLine line, ParseFileAt(path));
+  std::vector<std::string> ignored;
+  for (const Setting& setting : others) {
+    if (setting.flag->name != "config-file") ignored.push_back(setting.shown_name);
+  }
+  if (ignored.empty()) return line;
+  line.warnings.push_back(absl::StrCat("settings ignored settings=", absl::StrJoin(ignored, ","),
+                                       " cause=\"with --config-file, only that file counts\""));
+  return line;
+}
+
+absl::StatusOr<CommandLine> Validated(const std::vector<Setting>& settings) {
+  ASSIGN_OR_RETURN(CommandLine line, ApplySettings(settings));
+  RETURN_IF_ERROR(line.config.Validate());
+  return line;
 }
 
 // Breaks a text into indented lines that fit a terminal.
@@ -202,24 +178,33 @@ void AddFlagsOfHelp(std::string* text) {
 
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments,
                                              const Environment& environment) {
-  CommandLine line;
-  ASSIGN_OR_RETURN(const std::vector<Given> from_arguments, ReadArguments(arguments, &line.action));
-  if (line.action != CommandLine::Action::kServe) return line;
-  const std::vector<Given> from_environment = ReadEnvironment(environment);
-  const std::string path = ConfigFileOf(from_environment, from_arguments);
-  Setter setter(&line);
-  if (!path.empty()) {
-    // With --config-file, the other flags are not used, but they must be valid.
-    CommandLine unused;
-    Setter checker(&unused);
-    for (const Given& given : from_arguments) RETURN_IF_ERROR(checker.Set(given));
-    RETURN_IF_ERROR(ReadFile(path, &setter));
-  } else {
-    for (const Given& given : from_environment) RETURN_IF_ERROR(setter.Set(given));
-    for (const Given& given : from_arguments) RETURN_IF_ERROR(setter.Set(given));
+  CommandLine::Action action = CommandLine::Action::kServe;
+  ASSIGN_OR_RETURN(const std::vector<Setting> from_arguments, ReadArguments(arguments, &action));
+  if (action != CommandLine::Action::kServe) return CommandLine{.action = action};
+  std::vector<Setting> settings = ReadEnvironment(environment);
+  settings.insert(settings.end(), from_arguments.begin(), from_arguments.end());
+  std::string path;
+  for (const Setting& setting : settings) {
+    if (setting.flag->name == "config-file") path = TrimmedValue(setting);
   }
-  setter.FillDefaults();
-  RETURN_IF_ERROR(line.config.Validate());
+  // With --config-file, the other flags are not used, but they must be valid.
+  if (!path.empty()) RETURN_IF_ERROR(ApplySettings(from_arguments).status());
+  ASSIGN_OR_RETURN(CommandLine line,
+                   path.empty() ? Validated(settings) : ParseFileInstead(path, settings));
+  ReportUnknownVariables(environment, &line.warnings);
+  return line;
+}
+
+absl::StatusOr<CommandLine> ParseConfigFile(const std::string& text) {
+  ASSIGN_OR_RETURN(const ConfigFile file, ReadConfigFile(text));
+  absl::StatusOr<CommandLine> line = Validated(file.settings);
+  if (line.ok()) {
+    line->warnings.insert(line->warnings.begin(), file.warnings.begin(), file.warnings.end());
+  } else if (!file.warnings.empty()) {
+    // A misplaced key is a likely cause.
+    return absl::InvalidArgumentError(
+        absl::StrCat(line.status().message(), "\nwarning: ", file.warnings.front()));
+  }
   return line;
 }
 
@@ -259,7 +244,7 @@ void SetLogLevel(const std::string& level) {
 void StartLog(const char* program, const std::string& level) {
   // glog must not write to stderr, because it would block if no process reads stderr. The Logger
   // writes the lines instead.
-  FLAGS_logtostderr = false;
+  FLAGS_logtostderr = FLAGS_alsologtostderr = FLAGS_logtostdout = false;
   FLAGS_stderrthreshold = google::NUM_SEVERITIES;
   SetLogLevel(level);
   google::InitGoogleLogging(program);

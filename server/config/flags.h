@@ -10,8 +10,7 @@
 
 #pragma once
 
-#include <functional>
-#include <optional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,13 +30,18 @@ struct CommandLine {
   Config config;
   // The given flags that are accepted but have no effect.
   std::vector<std::string> without_effect;
+  // Log lines about other settings that are ignored or replaced. They contain no secret.
+  std::vector<std::string> warnings;
 };
 
-using Environment = std::function<std::optional<std::string>(const std::string& name)>;
+// All variables, by their names.
+using Environment = std::map<std::string, std::string>;
 
 // `arguments` do not contain the program's name.
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments,
                                              const Environment& environment);
+// The same for the content of a configuration file.
+absl::StatusOr<CommandLine> ParseConfigFile(const std::string& text);
 
 std::string HelpText();
 std::string VersionText(std::string_view commit);

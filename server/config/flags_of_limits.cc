@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "absl/strings/numbers.h"
 #include "server/config/flag_value.h"
 
 namespace server {
@@ -8,14 +7,12 @@ namespace {
 
 constexpr char kLimits[] = "Limits and memory";
 
-// As in etcd, 0 and negative numbers mean the default.
+// As in etcd, a negative number turns the quota off.
 FlagValue SetQuota() {
   return {FlagKind::kNumber, [](const std::string& value, Config* config) -> absl::Status {
-            int64_t bytes = 0;
-            if (!absl::SimpleAtoi(value, &bytes))
-              return Malformed(value, "a whole number of bytes");
-            config->quota_backend_bytes =
-                bytes > 0 ? static_cast<uint64_t>(bytes) : Config().quota_backend_bytes;
+            const absl::StatusOr<WholeNumber> bytes = ParseWholeNumber(value);
+            if (!bytes.ok()) return Malformed(value, "a whole number of bytes");
+            config->quota_backend_bytes = bytes->negative ? kNumberMax : bytes->size;
             return absl::OkStatus();
           }};
 }
@@ -27,7 +24,8 @@ std::vector<Flag> LimitFlags() {
   return {
       {"quota-backend-bytes", kGroup, "bytes", "2147483648",
        "The maximum size of the store, including versions that are not compacted. Beyond it, the "
-       "NOSPACE alarm is raised and writes that need space are refused. 0 means the default.",
+       "NOSPACE alarm is raised and writes that need space are refused. 0 means the default, "
+       "and a negative number means no limit.",
        SetQuota()},
       {"auto-compaction-mode", kGroup, "periodic|revision", "periodic",
        "The unit of --auto-compaction-retention: time or revisions.",
@@ -36,7 +34,8 @@ std::vector<Flag> LimitFlags() {
        "How much history is kept. With 'periodic': a duration such as 30m, or a number of hours. "
        "With 'revision': a number of revisions. 0 turns auto-compaction off.",
        SetText(&Config::auto_compaction_retention)},
-      {"max-request-bytes", kGroup, "bytes", "1572864", "The maximum size of a request.",
+      {"max-request-bytes", kGroup, "bytes", "1572864",
+       "The maximum size of a request, up to 268435456. Give all members the same value.",
        SetNumber(&Config::max_request_bytes)},
       {"max-txn-ops", kGroup, "number", "128", "The maximum number of operations in one Txn.",
        SetNumber(&Config::max_txn_ops)},

@@ -26,6 +26,7 @@ FlagValue SetDebug() {
 
 FlagValue SetRotation() {
   return {FlagKind::kText, [](const std::string& value, Config* config) -> absl::Status {
+            if (value.empty()) return absl::OkStatus();
             ASSIGN_OR_RETURN(config->log.rotation, ParseLogRotation(value));
             return absl::OkStatus();
           }};

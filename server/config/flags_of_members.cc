@@ -1,8 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include "absl/strings/str_join.h"
 #include "server/config/flag_value.h"
 
 namespace server {
+namespace {
+
+// It is checked only when it is used (ComputeInitialCluster).
+FlagValue SetInitialCluster() {
+  return {FlagKind::kTexts, [](const std::string& value, Config* config) {
+            config->initial_cluster = absl::StrJoin(SplitList(value), ",");
+            // A member without others would form a cluster of its own.
+            if (config->initial_cluster.empty()) config->initial_cluster = value;
+            return absl::OkStatus();
+          }};
+}
+
+}  // namespace
 
 std::vector<Flag> MemberFlags() {
   const std::string kGroup = "Member";
@@ -17,12 +31,12 @@ std::vector<Flag> MemberFlags() {
        SetText(&Config::data_dir)},
       {"listen-client-urls", kGroup, "URLs", "http://127.0.0.1:2379",
        "The URLs on which the member accepts clients, separated by commas.",
-       SetTexts(&Config::listen_client_urls)},
+       SetUrls(&Config::listen_client_urls)},
       {"advertise-client-urls", kGroup, "URLs", "http://localhost:2379",
        "The URLs at which clients reach this member. The member list shows them.",
-       SetTexts(&Config::advertise_client_urls)},
+       SetUrls(&Config::advertise_client_urls)},
       {"listen-peer-urls", kGroup, "URLs", "http://127.0.0.1:2380",
-       "The URLs on which the member accepts other members.", SetTexts(&Config::listen_peer_urls)},
+       "The URLs on which the member accepts other members.", SetUrls(&Config::listen_peer_urls)},
       {"heartbeat-interval", kGroup, "ms", "50", "The time between two heartbeats of the leader.",
        SetMilliseconds(&Config::heartbeat_interval)},
       {"election-timeout", kGroup, "ms", "400",
@@ -37,9 +51,9 @@ std::vector<Flag> ClusterFlags() {
   return {
       {"initial-advertise-peer-urls", kGroup, "URLs", "http://localhost:2380",
        "The URLs at which the other members reach this one.",
-       SetTexts(&Config::initial_advertise_peer_urls)},
+       SetUrls(&Config::initial_advertise_peer_urls)},
       {"initial-cluster", kGroup, "name=URL,...", "this member alone",
-       "All members of a new cluster.", SetText(&Config::initial_cluster)},
+       "All members of a new cluster.", SetInitialCluster()},
       {"initial-cluster-token", kGroup, "text", "etcd-cluster",
        "Distinguishes clusters that use the same URLs.", SetText(&Config::initial_cluster_token)},
       {"initial-cluster-state", kGroup, "new|existing", "new",

@@ -2,9 +2,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "server/config/flag_value.h"
+#include "absl/strings/str_split.h"
 
 namespace server {
 namespace {
@@ -36,6 +36,7 @@ FlagValue SetSuites() {
 
 FlagValue SetAuditRotation() {
   return {FlagKind::kText, [](const std::string& value, Config* config) -> absl::Status {
+            if (value.empty()) return absl::OkStatus();
             ASSIGN_OR_RETURN(config->audit_log_rotation, ParseLogRotation(value));
             return absl::OkStatus();
           }};
@@ -74,10 +75,10 @@ std::vector<Flag> FlagsOfSide(Tls Config::*tls, const std::string& side,
        SetText({tls, &TlsSettings::crl_file})},
       {side + "-cert-allowed-cn", kGroup, "names", "all",
        absl::StrCat("The certificates of ", others, " must have one of these common names."),
-       SetTexts({tls, &TlsSettings::allowed_common_names})},
+       SetAllowList({tls, &TlsSettings::allowed_common_names})},
       {side + "-cert-allowed-hostname", kGroup, "names", "all",
        absl::StrCat("The certificates of ", others, " must be valid for one of these host names."),
-       SetTexts({tls, &TlsSettings::allowed_hostnames})},
+       SetAllowList({tls, &TlsSettings::allowed_hostnames})},
       {prefix + "auto-tls", kGroup, "bool", "false",
        absl::StrCat("Generates a certificate for connections of ", others, "."),
        SetBool({tls, &TlsSettings::auto_tls})},
@@ -150,12 +151,12 @@ std::vector<Flag> HttpFlags() {
   return {
       {"listen-client-http-urls", kGroup, "URLs", "--listen-client-urls",
        "The URLs for HTTP without gRPC. With this flag, --listen-client-urls serve gRPC only.",
-       SetTexts(&Config::listen_client_http_urls)},
+       SetUrls(&Config::listen_client_http_urls)},
       {"listen-metrics-urls", kGroup, "URLs", "none",
        "Additional URLs for /metrics, /health, /livez and /readyz. They answer before the member "
        "has "
        "joined its cluster.",
-       SetTexts(&Config::listen_metrics_urls)},
+       SetUrls(&Config::listen_metrics_urls)},
       {"metrics", kGroup, "basic|extensive", "basic",
        "'extensive' adds histograms of the duration of each RPC.", SetText(&Config::metrics)},
       {"enable-grpc-gateway", kGroup, "bool", "true", "Serves the API as JSON under /v3/.",

@@ -5,11 +5,19 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/log_values.h"
 #include "nlohmann/json.hpp"
 #include "server/config/invalid.h"
 
 namespace server {
+namespace {
+
+// As good as no limit. MiB and days do not overflow when they become bytes and seconds.
+constexpr uint64_t kRotationNumberMax = UINT32_MAX;
+
+}  // namespace
 
 absl::Status LogSettings::Validate() const {
   static const std::set<std::string> kLevels = {"debug", "info", "warn", "error", "panic", "fatal"};
@@ -38,12 +46,14 @@ absl::StatusOr<LogRotation> ParseLogRotation(std::string_view text) {
   const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return absl::InvalidArgumentError("it is not a JSON object");
   LogRotation rotation;
-  for (const auto& [key, value] : json.items()) {
-    const auto number = [&, name = key, given = value](uint64_t* field) {
+  for (const auto& [written, value] : json.items()) {
+    // As in Go, the case of a key does not matter.
+    const std::string key = absl::AsciiStrToLower(written);
+    const auto number = [&, &given = value](uint64_t* field) {
       if (!given.is_number_unsigned()) {
-        return absl::InvalidArgumentError(absl::StrCat(name, " is not a whole number"));
+        return absl::InvalidArgumentError(absl::StrCat(key, " is not a whole number"));
       }
-      *field = given.get<uint64_t>();
+      *field = std::min(given.get<uint64_t>(), kRotationNumberMax);
       return absl::OkStatus();
     };
     absl::Status status;
@@ -58,6 +68,8 @@ absl::StatusOr<LogRotation> ParseLogRotation(std::string_view text) {
         return absl::InvalidArgumentError(absl::StrCat(key, " is not true or false"));
       }
       (key == "compress" ? rotation.compress : rotation.local_time) = value.get<bool>();
+    } else {
+      rotation.unknown_keys.push_back(base::Quoted(written));
     }
     if (!status.ok()) return status;
   }

@@ -24,6 +24,8 @@ struct LogRotation {
   bool local_time = false;
   // Old files are compressed with gzip.
   bool compress = false;
+  // Keys of the JSON that mean nothing, quoted for the log.
+  std::vector<std::string> unknown_keys;
 };
 
 struct LogSettings {

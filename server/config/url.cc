@@ -4,14 +4,16 @@
 
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "server/config/secrets.h"
 
 namespace server {
 namespace {
 
 absl::Status Malformed(std::string_view why, const std::string& url) {
-  return absl::InvalidArgumentError(absl::StrCat(std::string(why), ": ", url));
+  return absl::InvalidArgumentError(absl::StrCat(std::string(why), ": ", WithoutUrlPasswords(url)));
 }
 
 }  // namespace
@@ -35,14 +37,20 @@ absl::StatusOr<HostPort> ParseUrl(std::string_view text) {
       {"unixs", HostPort::Scheme::kUnixs}};
   constexpr char kNotHostPort[] = "URL address does not have the form \"host:port\"";
   const std::string url(text);
-  const size_t colons = url.find("://");
-  const auto scheme = kSchemes.find(url.substr(0, colons));
-  if (colons == std::string::npos || scheme == kSchemes.end()) {
+  const size_t scheme_end = url.find(':');
+  const auto scheme = kSchemes.find(absl::AsciiStrToLower(url.substr(0, scheme_end)));
+  if (scheme_end == std::string::npos || scheme == kSchemes.end()) {
     return Malformed("URL scheme must be http, https, unix, or unixs", url);
   }
   HostPort parsed;
   parsed.scheme = scheme->second;
-  std::string authority = url.substr(colons + 3);
+  std::string authority = url.substr(scheme_end + 1);
+  // The slashes may be missing before the path of a socket file.
+  if (authority.starts_with("//")) {
+    authority.erase(0, 2);
+  } else if (!parsed.is_file()) {
+    return Malformed(kNotHostPort, url);
+  }
   if (parsed.is_file()) {
     if (authority.empty()) return Malformed("URL has no path of a socket file", url);
     parsed.host = authority;

@@ -2,12 +2,14 @@
 
 #include "server/disk/storage.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -25,7 +27,18 @@
 namespace server {
 namespace {
 
-bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+bool Exists(const std::string& path) {
+  return faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0;
+}
+
+// The cache allocates its table at the start, which fails for a size far beyond the machine's.
+uint64_t CacheBytes(const Config& config) {
+  const auto memory = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
+  LOG_IF(WARNING, config.datum_cache_bytes > memory)
+      << "value replaced flag=--datum-cache-bytes in_use=" << memory
+      << " cause=\"this is all the memory of the machine\"";
+  return std::min(config.datum_cache_bytes, memory);
+}
 
 }  // namespace
 
@@ -117,7 +130,8 @@ absl::Status Storage::CheckIdentity(const Config& config, const Introduce& intro
   const bool is_known = promises->identity().has_value() && identity().member_id() != 0;
   if (!is_known) RETURN_IF_ERROR(BecomeKnown(config, introduce));
   const datum::disk::Identity& found = identity();
-  if (found.member_name() != config.name) {
+  // Release 0.1 has kept the spaces and line ends around a name.
+  if (absl::StripAsciiWhitespace(found.member_name()) != absl::StripAsciiWhitespace(config.name)) {
     return absl::FailedPreconditionError(
         absl::StrCat("data directory ", path, " is that of member ", base::Hex(found.member_id()),
                      " (", found.member_name(), ") of cluster ", base::Hex(found.cluster_id()),
@@ -158,8 +172,8 @@ void Storage::FindIgnoredFlags(const Config& config) {
     ignores("initial-cluster", config.initial_cluster, absl::StrJoin(founded, ","));
   }
   const std::vector<std::string>& advertised = config.initial_advertise_peer_urls;
-  if (!std::is_permutation(peer_urls.begin(), peer_urls.end(), advertised.begin(),
-                           advertised.end())) {
+  // A restart must not wait for a name server.
+  if (!SameUrls(peer_urls, advertised, [](const auto&) { return std::vector<std::string>(); })) {
     ignores("initial-advertise-peer-urls", absl::StrJoin(advertised, ","),
             absl::StrCat(absl::StrJoin(peer_urls, ","), "; etcdctl member update changes it"));
   }
@@ -187,14 +201,15 @@ void Storage::FindUnknownMembers(const Config& config) {
       "--initial-cluster to datumctl snapshot restore too\""));
 }
 
-// Uses the flags until the applied membership has this member.
+// Until the applied membership has this member, they are those with which it was introduced.
 std::vector<std::string> Storage::PeerUrls(const Config& config) const {
   const store::Membership membership = machine->membership();
   for (const store::Member& member : membership.members) {
     if (member.id() != identity().member_id()) continue;
     return {member.peer_urls().begin(), member.peer_urls().end()};
   }
-  return config.initial_advertise_peer_urls;
+  const auto self = known.find(identity().member_id());
+  return self == known.end() ? config.initial_advertise_peer_urls : self->second.peer_urls;
 }
 
 // The uuid is saved before it is sent to other members, so that a repeated start uses the same one.
@@ -247,7 +262,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> Storage::OpenEngine(const std::st
 
 absl::Status Storage::OpenState() {
   directory->RemoveOtherStates(promises->state_number());
-  machine_options_.index.cache_bytes = config_.datum_cache_bytes;
+  machine_options_.index.cache_bytes = CacheBytes(config_);
   machine_options_.cluster_id = identity().cluster_id();
   machine_options_.member_id = identity().member_id();
   const bool must_exist = promises->boots() > 0;

@@ -12,13 +12,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/log_values.h"
+#include "base/pause.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/client/unary_client.h"
 #include "rpc/typed.h"
 #include "server/config/url.h"
-#include "server/members/pause.h"
 
 namespace server {
 namespace {
@@ -199,7 +199,7 @@ absl::StatusOr<std::string> DiscoverMembers(const Config& config, const base::Cl
     const auto found = Round(registry.get(), key, alone.initial_cluster, &progress);
     if (!found.ok() && !MayPass(found.status())) return found.status();
     if (found.ok() && !found->empty()) {
-      LOG(INFO) << "members discovered initial_cluster=" << *found;
+      LOG(INFO) << "members discovered initial_cluster=" << base::Quoted(*found);
       return found;
     }
     if (clock->Now() >= log_due) {
@@ -208,7 +208,7 @@ absl::StatusOr<std::string> DiscoverMembers(const Config& config, const base::Cl
       LOG_IF(WARNING, !found.ok())
           << "discovery registry not reached error=" << base::Quoted(found.status().message());
     }
-    Pause(kRoundPause);
+    base::Pause(kRoundPause);
   }
   return absl::CancelledError("stopped during discovery");
 }

@@ -149,7 +149,8 @@ void IntroduceService::Decide(std::shared_ptr<const Request> request, rpc::Unary
         }
         const bool replaced = decision->kind == Kind::kReplace;
         const uint64_t id = replaced ? decision->by.id : decision->member_id;
-        LOG(INFO) << "member joined member=" << request->name() << " id=" << base::Hex(id)
+        LOG(INFO) << "member joined member=" << base::Quoted(request->name())
+                  << " id=" << base::Hex(id)
                   << (replaced ? absl::StrCat(" replaces=", absl::Hex(decision->member_id),
                                               " cause=\"its data directory was lost\"")
                                : std::string());

@@ -9,13 +9,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/pause.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
 #include "raft/core/joining.h"
 #include "rpc/server/server.h"
 #include "rpc/typed.h"
-#include "server/members/pause.h"
 
 namespace server {
 namespace {
@@ -44,7 +44,11 @@ Introducer::Introducer(const Config& config, const InitialCluster& initial,
       initial_(initial),
       uuid_(std::move(data_dir_uuid)),
       tls_(std::move(tls)),
-      clock_(clock) {}
+      clock_(clock) {
+  for (const InitialMember& member : initial.members) {
+    if (member.id == initial.self) own_urls_ = member.peer_urls;
+  }
+}
 
 std::vector<Introducer::Other> Introducer::Others(rpc::Dialer* dialer) const {
   std::vector<Other> others;
@@ -65,7 +69,7 @@ IntroduceRequest Introducer::Request() const {
   // The flags of a member that joins do not name the founders, so they give no cluster id.
   if (config_.initial_cluster_state == "new") request.set_cluster_id(initial_.cluster_id);
   request.set_name(config_.name);
-  for (const std::string& url : config_.initial_advertise_peer_urls) request.add_peer_urls(url);
+  for (const std::string& url : own_urls_) request.add_peer_urls(url);
   request.set_data_dir_uuid(uuid_);
   request.set_newest_format(base::kNewestFormat);
   return request;
@@ -145,6 +149,18 @@ Introduced Introducer::Join(const IntroduceResponse& answer) const {
   return introduced;
 }
 
+// `member add` may have named this member's address in another way than its flags do. The leader
+// compares only texts.
+void Introducer::AdoptRegisteredUrls(const std::vector<IntroduceResponse>& answers) {
+  for (const IntroduceResponse& answer : answers) {
+    if (answer.outcome() != IntroduceResponse::REFUSED || IsStranger(answer)) continue;
+    std::vector<std::string> registered = RegisteredUrls(answer, config_.name, own_urls_, Resolve);
+    if (registered.empty()) continue;
+    own_urls_ = std::move(registered);
+    return;
+  }
+}
+
 bool Introducer::IsStranger(const IntroduceResponse& answer) const {
   return config_.initial_cluster_state == "new" && answer.state() == IntroduceResponse::LIVING &&
          !IsOfInitialCluster(initial_, answer);
@@ -215,6 +231,7 @@ absl::StatusOr<Introduced> Introducer::Run(bool may_found,
     const StartDecision decision = DecideStart(may_found, initial_, answers);
     if (decision.kind == StartDecision::Kind::kFound) return Found(answers);
     if (decision.kind == StartDecision::Kind::kJoin) return Join(decision.answer);
+    AdoptRegisteredUrls(answers);
     // Once an existing cluster has answered, this member never forms another one, even if that
     // cluster no longer answers.
     LogStrangers(answered);
@@ -229,7 +246,7 @@ absl::StatusOr<Introduced> Introducer::Run(bool may_found,
     }
     LogWaiting(may_found, answered);
     if (stop_asked()) return absl::CancelledError("ended while waiting for the other members");
-    Pause(kRoundPause);
+    base::Pause(kRoundPause);
   }
 }
 

@@ -71,6 +71,7 @@ class Introducer {
   datum::peer::IntroduceResponse Answer(const datum::peer::IntroduceRequest& request) const;
   Introduced Found(const std::vector<datum::peer::IntroduceResponse>& answers) const;
   Introduced Join(const datum::peer::IntroduceResponse& answer) const;
+  void AdoptRegisteredUrls(const std::vector<datum::peer::IntroduceResponse>& answers);
   // True if the answer comes from another cluster than the one that the flags describe. The flags
   // of a member that joins describe no cluster, so it accepts every answer.
   bool IsStranger(const datum::peer::IntroduceResponse& answer) const;
@@ -82,6 +83,8 @@ class Introducer {
   const std::string uuid_;
   const TlsContexts tls_;
   const base::Clock* const clock_;
+  // The peer URLs by which the other members know this one.
+  std::vector<std::string> own_urls_;
   // An existing cluster has answered, so this member must not form a new one.
   std::atomic<bool> heard_living_{false};
   base::TimePoint log_due_ = base::TimePoint::min();

@@ -102,6 +102,20 @@ bool IsOfInitialCluster(const InitialCluster& initial, const IntroduceResponse& 
   });
 }
 
+std::vector<std::string> RegisteredUrls(const IntroduceResponse& answer, const std::string& name,
+                                        const std::vector<std::string>& urls,
+                                        const Resolver& resolve) {
+  std::vector<std::string> found;
+  for (const auto& member : answer.members()) {
+    // A member that has never started has no name.
+    if (!member.name().empty() && member.name() != name) continue;
+    std::vector<std::string> registered(member.peer_urls().begin(), member.peer_urls().end());
+    if (std::ranges::is_permutation(registered, urls)) return {};
+    if (found.empty() && SameUrls(registered, urls, resolve)) found = std::move(registered);
+  }
+  return found;
+}
+
 StartDecision DecideStart(bool may_found, const InitialCluster& initial,
                           const std::vector<IntroduceResponse>& answers) {
   StartDecision decision;

@@ -38,6 +38,13 @@ struct StartDecision {
 bool IsOfInitialCluster(const InitialCluster& initial,
                         const datum::peer::IntroduceResponse& answer);
 
+// The URLs under which the answering cluster lists the member `name` at `urls`, if they are written
+// in another way. Otherwise empty.
+std::vector<std::string> RegisteredUrls(const datum::peer::IntroduceResponse& answer,
+                                        const std::string& name,
+                                        const std::vector<std::string>& urls,
+                                        const Resolver& resolve);
+
 // `may_found`: this member may form a new cluster. `initial`: the cluster that the flags describe.
 StartDecision DecideStart(bool may_found, const InitialCluster& initial,
                           const std::vector<datum::peer::IntroduceResponse>& answers);

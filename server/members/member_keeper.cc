@@ -107,10 +107,10 @@ std::map<uint64_t, MemberKeeper::Wanted> MemberKeeper::WantedChanges(
       if (uuid.empty()) continue;
       wanted[id] = {
           [id = id, uuid](const Membership& latest) { return PlanBind(latest, id, uuid); },
-          absl::StrCat("data directory bound member=", Who(member))};
+          absl::StrCat("data directory bound member=", base::Quoted(Who(member)))};
     } else if (WaitsToVote(member, parts_.identity.cluster_id) && WhatLacks(member).empty()) {
       wanted[id] = {[id = id](const Membership& latest) { return PlanPromote(latest, id); },
-                    absl::StrCat("learner promoted member=", Who(member))};
+                    absl::StrCat("learner promoted member=", base::Quoted(Who(member)))};
     }
   }
   return wanted;
@@ -141,7 +141,7 @@ void MemberKeeper::LogWaitingLearners(const Membership& membership, base::TimePo
     if (wait.logged || now < wait.since + kVoteWaitWorthALine) continue;
     wait.logged = true;
     const std::string lacks = WhatLacks(member);
-    LOG(WARNING) << "learner not promoted yet member=" << Who(member) << " cause="
+    LOG(WARNING) << "learner not promoted yet member=" << base::Quoted(Who(member)) << " cause="
                  << base::Quoted(lacks.empty() ? "its log is too far behind the leader's" : lacks);
   }
   waits_to_vote_ = std::move(waits);

@@ -239,7 +239,8 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) c
   peer->reported_why = why;
   peer->reported_connected = connected;
   peer->connected_since = connected ? clock_->Now().time_since_epoch().count() : 0;
-  const std::string who = absl::StrCat(peer->address.name, "(", base::Hex(peer->id), ")");
+  const std::string who =
+      base::Quoted(absl::StrCat(peer->address.name, "(", base::Hex(peer->id), ")"));
   if (changed && connected) LOG(INFO) << "peer connected peer=" << who;
   if (changed && !connected)
     LOG(WARNING) << "peer disconnected peer=" << who << " error=" << base::Quoted(why);

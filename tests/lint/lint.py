@@ -38,8 +38,8 @@ HOMES_OF_LIBRARIES = [
     ("gflags", ("gflags/",),
      r"^(server/config/flags\.|client/.*main\.cc$|tests/.*(main|_bench)\.cc$)",
      "gflags stand in server/config/flags.* and in mains; pass an options struct"),
-    ("yaml", ("yaml-cpp/",), r"^server/config/config_file\.",
-     "yaml-cpp throws, and server/config/config_file.cc catches; use ReadConfigFile"),
+    ("yaml", ("yaml-cpp/",), r"^server/config/yaml_tree\.",
+     "yaml-cpp throws, and server/config/yaml_tree.cc catches; use ParseYaml"),
     ("prometheus", ("prometheus/",), r"^server/metrics/page\.",
      "prometheus-cpp only formats the page; use server/metrics/page.h and base/metrics.h"),
 ]

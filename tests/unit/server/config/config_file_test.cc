@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/config/flags.h"
 
 namespace server {
 namespace {
@@ -18,18 +19,19 @@ using testing::Pair;
 // Returns the settings of the file. If a key occurs twice, the last value counts.
 std::map<std::string, std::string> Read(const std::string& text) {
   std::map<std::string, std::string> settings;
-  const absl::Status status =
-      ReadConfigFile(text, [&](const std::string& flag, const std::string& value) {
-        settings[flag] = value;
-        return absl::OkStatus();
-      });
-  EXPECT_TRUE(status.ok()) << status;
+  const absl::StatusOr<ConfigFile> file = ReadConfigFile(text);
+  EXPECT_TRUE(file.ok()) << file.status();
+  if (!file.ok()) return settings;
+  for (const Setting& setting : file->settings) settings[setting.flag->name] = setting.value;
   return settings;
 }
 
 std::string Why(const std::string& text) {
-  return std::string(
-      ReadConfigFile(text, [](const auto&, const auto&) { return absl::OkStatus(); }).message());
+  return std::string(ParseConfigFile(text).status().message());
+}
+
+std::vector<std::string> Warnings(const std::string& text) {
+  return ParseConfigFile(text).value().warnings;
 }
 
 TEST(ConfigFileTest, KeysAreFlagNames) {
@@ -64,7 +66,8 @@ TEST(ConfigFileTest, TlsHasSections) {
                   Pair("client-cert-auth", "true"), Pair("client-crl-file", "r"),
                   Pair("peer-cert-file", "p"), Pair("peer-skip-client-san-verification", "true"),
                   Pair("socket-reuse-port", "true")));
-  EXPECT_EQ(Why("peer-transport-security: x\n"), "invalid peer-transport-security");
+  EXPECT_EQ(Why("peer-transport-security: x\n"),
+            "line 1: peer-transport-security: it is not a section of keys with values");
 }
 
 TEST(ConfigFileTest, ListsAndTextsWithCommas) {
@@ -76,23 +79,94 @@ TEST(ConfigFileTest, ListsAndTextsWithCommas) {
 TEST(ConfigFileTest, DurationsAreNanoseconds) {
   EXPECT_THAT(Read("grpc-keepalive-timeout: 3000000000\n"),
               ElementsAre(Pair("grpc-keepalive-timeout", "3000000000ns")));
-  EXPECT_THAT(Why("grpc-keepalive-timeout: 10m\n"), HasSubstr("'10m' is not a whole number of"));
+  EXPECT_THAT(
+      Read("grpc-keepalive-timeout: 3e+09\nscrub-pause: 10m\n"),
+      ElementsAre(Pair("grpc-keepalive-timeout", "3000000000ns"), Pair("scrub-pause", "10m")));
+  EXPECT_THAT(Warnings("grpc-keepalive-timeout: 20"), ElementsAre(HasSubstr("write 20s")));
 }
 
 // The words y, no and on are booleans in YAML 1.1.
-TEST(ConfigFileTest, ValuesMustHaveTheRightType) {
-  EXPECT_THAT(Read("pre-vote: no\nenable-pprof: On\n"),
+TEST(ConfigFileTest, TheFlagDecidesHowAValueIsRead) {
+  EXPECT_THAT(Read("pre-vote: no\nenable-pprof: 'On'\n"),
               ElementsAre(Pair("enable-pprof", "true"), Pair("pre-vote", "false")));
-  EXPECT_THAT(Read("name: 'y'\nauto-compaction-retention: \"1\"\n"),
-              ElementsAre(Pair("auto-compaction-retention", "1"), Pair("name", "y")));
-  EXPECT_EQ(Why("name: y\n"), "name: 'y' is not a text; write it in quotes");
-  EXPECT_EQ(Why("auto-compaction-retention: 1\n"),
-            "auto-compaction-retention: '1' is not a text; write it in quotes");
-  EXPECT_EQ(Why("max-txn-ops: '77'\n"), "max-txn-ops: '77' is not a number without quotes");
-  EXPECT_EQ(Why("pre-vote: 'true'\n"), "pre-vote: 'true' is not true or false, without quotes");
+  EXPECT_THAT(
+      Read("name: y\nauto-compaction-retention: 1\nproxy: off\n"),
+      ElementsAre(Pair("auto-compaction-retention", "1"), Pair("name", "y"), Pair("proxy", "off")));
+  EXPECT_EQ(Why("max-txn-ops: '77'\nsnapshot-count: 10_000\n"), "");
+  EXPECT_EQ(Why("name: a\npre-vote: maybe\n"), "line 2: pre-vote: 'maybe' is not true or false");
   EXPECT_NE(Why("name: [a, b]\n"), "");
   EXPECT_NE(Why("name: {a\n"), "");
   EXPECT_NE(Why("- a\n"), "");
+}
+
+TEST(ConfigFileTest, AnItemOfAListMayHaveCommas) {
+  const auto line = ParseConfigFile("peer-transport-security: {allowed-cn: ['Doe, Jane', b]}");
+  EXPECT_THAT(line.value().config.peer_tls.allowed_common_names, ElementsAre("Doe, Jane", "b"));
+}
+
+TEST(ConfigFileTest, ReadsBlocksAndAllLineEnds) {
+  for (const std::string end : {"\n", "\r\n", "\r"}) {
+    std::string text = "\xef\xbb\xbf";
+    for (const char* line :
+         {"# a comment", "listen-client-urls: >-", "  http://a:1,", "  http://b:2",
+          "initial-cluster: |", "  a=http://a:3", "  b=http://b:3", "name: a"}) {
+      text += line + end;
+    }
+    const Config config = ParseConfigFile(text).value().config;
+    EXPECT_THAT(config.listen_client_urls, ElementsAre("http://a:1", "http://b:2"));
+    EXPECT_EQ(config.initial_cluster, "a=http://a:3,b=http://b:3");
+    EXPECT_EQ(config.name, "a");
+  }
+}
+
+TEST(ConfigFileTest, MergeKeysBringSettingsIn) {
+  const std::string text =
+      "x-parts:\n"
+      "  trust: &trust {client-cert-auth: true, trusted-ca-file: ca}\n"
+      "  files: &files {<<: *trust, cert-file: merged, key-file: k}\n"
+      "client-transport-security:\n"
+      "  <<: [*files, {key-file: later}]\n"
+      "  cert-file: own\n"
+      "<<: {name: top}\n";
+  EXPECT_THAT(Read(text), ElementsAre(Pair("cert-file", "own"), Pair("client-cert-auth", "true"),
+                                      Pair("key-file", "k"), Pair("name", "top"),
+                                      Pair("trusted-ca-file", "ca")));
+  EXPECT_THAT(Warnings(text), IsEmpty());
+  EXPECT_THAT(Why("<<: name"), HasSubstr("line 1: <<: it takes a map"));
+  EXPECT_THAT(Read("'<<': {name: a}"), IsEmpty());
+}
+
+TEST(ConfigFileTest, AKeyAboveAMergeKeyCountsWithAWarning) {
+  const std::string text = "name: own\n<<: {name: merged}\n";
+  EXPECT_THAT(Read(text), ElementsAre(Pair("name", "own")));
+  EXPECT_THAT(Warnings(text), ElementsAre(HasSubstr("unlike in etcd")));
+}
+
+TEST(ConfigFileTest, EachKeyThatDoesNotCountGetsAWarning) {
+  for (const auto& [text, warning] : std::map<std::string, std::string>{
+           {"\ndata_dir: a", R"(key="data_dir" line=2 help="did you mean data-dir?")"},
+           {"client-cert-auth: true", "mean client-transport-security.client-cert-auth or peer-"},
+           {"peer-cert-file: a", "mean peer-transport-security.cert-file?"},
+           {"client-transport-securty: {auto-tls: true}", "mean client-transport-security?"},
+           {"peer-transport-security: {certfile: a}", "mean peer-transport-security.cert-file?"},
+           {"peer-transport-security: {name: a}", "mean name?"},
+           {"client-transport-security: {crl-file: a}", "mean clienttlsinfo.crlfile"},
+           {"etcd: {name: a}", "unknown key ignored key=\"etcd\""},
+           {"x-unused: &a {name: a}", "unknown key ignored"},
+           {"# nothing", "file is empty"},
+           {"config-file: a", "unknown key ignored"},
+           {"name: a\nName: b", "line 2: name overrides it"},
+           {"name: a\n---\nname: b", "only its first YAML document"}}) {
+    EXPECT_THAT(Warnings(text), ElementsAre(HasSubstr(warning))) << text;
+  }
+}
+
+TEST(ConfigFileTest, DiscoveryHasEtcdsSections) {
+  EXPECT_THAT(Read("discovery-config:\n"
+                   "  token: t\n"
+                   "  client: {endpoints: ['h:1'], auth: {username: u}, secure: {cacert: c}}\n"),
+              ElementsAre(Pair("discovery-cacert", "c"), Pair("discovery-endpoints", "h:1"),
+                          Pair("discovery-token", "t"), Pair("discovery-user", "u")));
 }
 
 }  // namespace

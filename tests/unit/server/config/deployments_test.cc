@@ -23,12 +23,7 @@ using Variables = std::map<std::string, std::string>;
 // `line` has the arguments, separated by spaces.
 CommandLine Start(const std::string& line, const Variables& variables = {}) {
   const std::vector<std::string> arguments = absl::StrSplit(line, ' ', absl::SkipEmpty());
-  const auto started =
-      ParseCommandLine(arguments, [&](const std::string& name) -> std::optional<std::string> {
-        const auto found = variables.find(name);
-        if (found == variables.end()) return std::nullopt;
-        return found->second;
-      });
+  const auto started = ParseCommandLine(arguments, variables);
   EXPECT_TRUE(started.ok()) << started.status() << "\n" << line;
   return started.ok() ? *started : CommandLine();
 }

@@ -21,11 +21,7 @@ using testing::IsEmpty;
 
 absl::StatusOr<CommandLine> Parse(const std::vector<std::string>& arguments,
                                   const std::map<std::string, std::string>& environment = {}) {
-  return ParseCommandLine(arguments, [&](const std::string& name) -> std::optional<std::string> {
-    const auto found = environment.find(name);
-    if (found == environment.end()) return std::nullopt;
-    return found->second;
-  });
+  return ParseCommandLine(arguments, environment);
 }
 
 std::string Why(const std::vector<std::string>& arguments) {
@@ -64,7 +60,7 @@ TEST(FlagsTest, ErrorsNameTheFlag) {
   EXPECT_EQ(Why({"--grpc-keepalive-min-time=5"}),
             "--grpc-keepalive-min-time: '5' is not a duration like 20s or 2h");
   EXPECT_EQ(Why({"--pre-vote=maybe"}), "--pre-vote: 'maybe' is not true or false");
-  EXPECT_EQ(Why({"--max-request-bytes=0"}), "--max-request-bytes: it must be from 1 to 33554432");
+  EXPECT_EQ(Why({"--max-request-bytes=0"}), "--max-request-bytes: it must be from 1 to 268435456");
 }
 
 TEST(FlagsTest, ReportsFlagsWithoutEffectOnce) {
@@ -174,6 +170,9 @@ TEST_F(ConfigFileFlagTest, TheFileReplacesFlagsAndEnvironment) {
   EXPECT_EQ(line->config.data_dir, "f.datum");
   EXPECT_EQ(line->config.max_txn_ops, 128u);
   EXPECT_EQ(line->config.election_timeout, std::chrono::milliseconds(800));
+  EXPECT_THAT(line->warnings,
+              ElementsAre(testing::HasSubstr(
+                  "settings=ETCD_DATA_DIR,ETCD_MAX_TXN_OPS,--max-txn-ops,--name ")));
   EXPECT_EQ(Parse({"--name=a"}, {{"ETCD_CONFIG_FILE", path_}})->config.name, "f");
 }
 
@@ -185,9 +184,12 @@ TEST_F(ConfigFileFlagTest, TheFlagsAreStillChecked) {
 
 TEST_F(ConfigFileFlagTest, ErrorsNameTheFileAndTheKey) {
   std::ofstream(path_) << "max-txn-ops: -1\n";
-  EXPECT_EQ(Why({"--config-file=" + path_}), path_ + ": max-txn-ops: '-1' is not a whole number");
-  EXPECT_EQ(Why({"--config-file=/no/such"}), "--config-file: /no/such cannot be read");
-  EXPECT_EQ(Why({"--config-file=/"}), "--config-file: / cannot be read");
+  EXPECT_EQ(Why({"--config-file=" + path_}),
+            path_ + ": line 1: max-txn-ops: '-1' is not a whole number");
+  EXPECT_EQ(Why({"--config-file=/no/such"}),
+            "--config-file: /no/such cannot be read: No such file or directory");
+  EXPECT_EQ(Why({"--config-file=/"}), "--config-file: / cannot be read: Is a directory");
+  EXPECT_EQ(Why({"--config-file=/dev/zero"}), "/dev/zero: it has more than 262144 bytes");
 }
 
 TEST(FlagsTest, HelpAndVersion) {

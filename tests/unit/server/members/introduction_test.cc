@@ -277,5 +277,19 @@ TEST_F(LeaderTest, TheFlagsOfAnotherClusterAreRefused) {
   EXPECT_EQ(Decide().kind, LeaderKind::kReplace) << "a joining member does not know the cluster id";
 }
 
+TEST(RegisteredUrlsTest, FindsAnotherNameOfTheMembersAddress) {
+  const Resolver one_host = [](const std::string&) {
+    return std::vector<std::string>{"192.0.2.1"};
+  };
+  IntroduceResponse answer;
+  auto* added = answer.add_members();
+  added->add_peer_urls("http://kv-0.kv:1");
+  EXPECT_EQ(RegisteredUrls(answer, "a", {"http://kv-0:1"}, one_host),
+            std::vector<std::string>{"http://kv-0.kv:1"});
+  EXPECT_TRUE(RegisteredUrls(answer, "a", {"http://kv-0:2"}, one_host).empty());
+  added->set_name("b");
+  EXPECT_TRUE(RegisteredUrls(answer, "a", {"http://kv-0:1"}, one_host).empty());
+}
+
 }  // namespace
 }  // namespace server

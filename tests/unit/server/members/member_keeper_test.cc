@@ -164,9 +164,9 @@ TEST_F(MemberKeeperTest, LogsOnceWhyALearnerIsNotPromoted) {
   EXPECT_EQ(Count(Said(20), "learner not promoted yet"), 0u) << "the line is not logged at once";
   const std::string said = Said(60);
   EXPECT_EQ(Count(said, "learner not promoted yet"), 3u) << said;
-  EXPECT_EQ(Count(said, "member=m4(4) cause=\"its log is too far behind"), 1u) << said;
-  EXPECT_EQ(Count(said, "member=m5(5) cause=\"it has not connected to the leader"), 1u) << said;
-  EXPECT_EQ(Count(said, "(6) cause=\"it has not been started"), 1u) << said;
+  EXPECT_EQ(Count(said, "member=\"m4(4)\" cause=\"its log is too far behind"), 1u) << said;
+  EXPECT_EQ(Count(said, "member=\"m5(5)\" cause=\"it has not connected to the leader"), 1u) << said;
+  EXPECT_EQ(Count(said, "(6)\" cause=\"it has not been started"), 1u) << said;
 }
 
 TEST_F(MemberKeeperTest, OnlyAVoterLogsThatItVotesAgain) {
