@@ -5,6 +5,8 @@
 #include <memory>
 #include <optional>
 
+#include "base/utf8.h"
+
 namespace server {
 namespace {
 
@@ -29,6 +31,8 @@ ClientVersions::Version& ClientVersions::Find(std::string_view name) {
   for (std::atomic<Version*>& place : versions_) {
     Version* found = place.load(std::memory_order_acquire);
     if (found == nullptr) {
+      // As in etcd, a name that is no text does not count as a version.
+      if (base::Printable(name) != name) return unknown;
       auto added = std::make_unique<Version>(name);
       // If another thread takes the place first, `found` becomes its version.
       if (place.compare_exchange_strong(found, added.get())) return *added.release();

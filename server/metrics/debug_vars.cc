@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "base/log_values.h"
 #include "nlohmann/json.hpp"
+#include "server/config/secrets.h"
 #include "server/http/respond.h"
 
 namespace server {
@@ -36,7 +37,7 @@ std::vector<std::string> CommandLineOfThisProcess() {
   std::ifstream file("/proc/self/cmdline");
   std::string text(std::istreambuf_iterator<char>(file), {});
   if (!text.empty()) text.pop_back();
-  return absl::StrSplit(text, '\0');
+  return WithoutSecrets(absl::StrSplit(text, '\0'));
 }
 
 }  // namespace

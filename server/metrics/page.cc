@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <limits>
 
+#include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
+#include "base/utf8.h"
 #include "glog/logging.h"
 #include "prometheus/text_serializer.h"
 
@@ -15,9 +18,22 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 
+constexpr size_t kLabelBytesMax = 512;
+
+// Prometheus rejects the whole page if one label is not UTF-8, or if two series are the same. So a
+// value that had to be changed ends with a checksum of the original.
+std::string LabelValue(const std::string& value) {
+  std::string shown = base::Printable(value);
+  if (shown == value && value.size() <= kLabelBytesMax) return shown;
+  const std::string checksum = absl::StrCat("~", absl::Hex(base::Crc32c(value), absl::kZeroPad8));
+  shown.resize(std::min(shown.size(), kLabelBytesMax - checksum.size()));
+  while (!base::IsUtf8(shown)) shown.pop_back();
+  return shown + checksum;
+}
+
 ClientMetric WithLabels(const MetricLabels& labels) {
   ClientMetric metric;
-  for (const auto& [name, value] : labels) metric.label.push_back({name, value});
+  for (const auto& [name, value] : labels) metric.label.push_back({name, LabelValue(value)});
   // Prometheus' Go library, which etcd uses, sorts them too, and scripts search for such lines.
   std::sort(metric.label.begin(), metric.label.end());
   return metric;

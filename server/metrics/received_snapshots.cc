@@ -3,14 +3,20 @@
 #include "server/metrics/received_snapshots.h"
 
 #include <utility>
+
 #include <variant>
+#include "absl/strings/numbers.h"
+#include "base/log_values.h"
 
 namespace server {
 namespace {
 
 // The id of the member that makes a call.
+// A number has many spellings, and each one would be another label.
 std::string SenderOf(const rpc::Call& call) {
-  return std::string(call.Metadata("datum-from").value_or(""));
+  uint64_t id = 0;
+  const std::string text(call.Metadata("datum-from").value_or(""));
+  return base::Hex(absl::SimpleHexAtoi(text, &id) ? id : 0);
 }
 
 }  // namespace

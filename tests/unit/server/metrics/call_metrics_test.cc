@@ -152,6 +152,13 @@ TEST_F(CallMetricsTest, CountsTheVersionsOfClients) {
   EXPECT_THAT(Text(), HasSubstr(count("unknown", "unary", 1 + 100 - 18)));
 }
 
+TEST_F(CallMetricsTest, AVersionThatIsNoTextIsUnknown) {
+  LoneCall call;
+  call.metadata = {{"client-api-version", "3\"\\\xff"}};
+  Put(call);
+  EXPECT_THAT(Text(), HasSubstr("{client_api_version=\"unknown\",type=\"unary\"} 1\n"));
+}
+
 TEST_F(CallMetricsTest, AStreamKeepsTheNameOfItsMethod) {
   Watch();
   EXPECT_EQ(method_, "/test.Lone/Stream");

@@ -2,6 +2,10 @@
 
 #include "server/metrics/page.h"
 
+#include <set>
+
+#include "absl/strings/str_split.h"
+#include "base/utf8.h"
 #include "gtest/gtest.h"
 
 namespace server {
@@ -29,6 +33,21 @@ TEST(MetricsPageTest, WritesPrometheusText) {
             "wait_seconds_bucket{le=\"+Inf\"} 2\n");
   EXPECT_EQ(page.Describe().at(1).name, "nothing");
   EXPECT_EQ(page.Describe().at(2).type, "histogram");
+}
+
+TEST(MetricsPageTest, LabelsAreShortTextAndStayDifferent) {
+  std::string long_text;
+  for (int i = 0; i < 1000; ++i) long_text += "ä";
+  MetricsPage page;
+  MetricsPage::Metric metric = page.Gauge("a", "A.");
+  const std::set<std::string> labels = {"\xff", "\\xff", "\x1b[2J\r", long_text, long_text + "b"};
+  for (const std::string& label : labels) metric.Add(1, {{"l", label}});
+  const std::set<std::string> lines = absl::StrSplit(page.Text(), '\n', absl::SkipEmpty());
+  EXPECT_EQ(lines.size(), 2 + labels.size());
+  for (const std::string& line : lines) {
+    EXPECT_EQ(base::Printable(line), line);
+    EXPECT_LT(line.size(), 530u);
+  }
 }
 
 }  // namespace
