@@ -120,11 +120,11 @@ void Driver::Take(InboxItem item) {
 // Publishes that wait for a leader or for their result are limited in the same way as the inbox.
 void Driver::Hold(WaitingPublish publish) {
   const size_t waiting = held_publishes_.size() + parts_.publishes->size();
-  if (waiting >= options_.inbox_publishes_max ||
-      held_bytes_ + publish.command.size() > options_.inbox_bytes_max) {
+  const size_t bytes = CountedBytes(publish.command.size(), options_.inbox_bytes_max);
+  if (waiting >= options_.inbox_publishes_max || held_bytes_ + bytes > options_.inbox_bytes_max) {
     return Answer(std::move(publish.done), PublishOutcome::Kind::kRefused);
   }
-  held_bytes_ += publish.command.size();
+  held_bytes_ += bytes;
   held_publishes_.push_back(std::move(publish));
 }
 
@@ -285,7 +285,7 @@ void Driver::Expire() {
       std::stable_partition(held_publishes_.begin(), held_publishes_.end(),
                             [&](const WaitingPublish& w) { return w.deadline > expired_at; });
   for (auto waiting = expired; waiting != held_publishes_.end(); ++waiting) {
-    held_bytes_ -= waiting->command.size();
+    held_bytes_ -= CountedBytes(waiting->command.size(), options_.inbox_bytes_max);
     const bool waited_for_log = propose_due_ != base::kForever;
     Answer(std::move(waiting->done),
            waited_for_log ? PublishOutcome::Kind::kTimedOut : PublishOutcome::Kind::kNoLeader);

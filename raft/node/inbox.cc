@@ -40,6 +40,7 @@ void Inbox::Pending::Free(size_t requests_freed, size_t bytes_freed) {
 
 template <typename T>
 bool Inbox::TryPush(T* item, size_t bytes, Pending* pending) {
+  bytes = CountedBytes(bytes, bytes_max_);
   if (!pending->Reserve(bytes, requests_max_, bytes_max_)) return false;
   InboxItem wrapped(std::move(*item));
   if (queue_.TryPush(&wrapped)) {
@@ -80,11 +81,11 @@ std::vector<InboxItem> Inbox::TakeNow() {
   std::vector<InboxItem> items = queue_.TakeNow();
   for (const InboxItem& item : items) {
     if (const auto* publish = std::get_if<WaitingPublish>(&item)) {
-      clients_.Free(1, publish->command.size());
+      clients_.Free(1, CountedBytes(publish->command.size(), bytes_max_));
     } else if (std::holds_alternative<WaitingRead>(item)) {
       clients_.Free(1, 0);
     } else if (const auto* envelope = std::get_if<Envelope>(&std::get<Event>(item))) {
-      peers_.Free(1, MessageBytes(*envelope));
+      peers_.Free(1, CountedBytes(MessageBytes(*envelope), bytes_max_));
     }
   }
   return items;

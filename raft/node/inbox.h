@@ -11,6 +11,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <functional>
@@ -41,6 +42,12 @@ struct WaitingRead {
 };
 
 using InboxItem = std::variant<Event, WaitingPublish, WaitingRead>;
+
+// What an item counts for a limit on bytes. An item of any size must be able to pass, and leave
+// room for heartbeats. Otherwise a large entry would stop the log for good.
+inline size_t CountedBytes(size_t bytes, size_t bytes_max) {
+  return std::min(bytes, bytes_max / 2);
+}
 
 class Inbox {
  public:

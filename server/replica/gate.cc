@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "rpc/typed.h"
+#include "server/config/config.h"
 #include "server/replica/errors.h"
 #include "store/format/command.h"
 #include "store/format/errors.h"
@@ -19,6 +21,11 @@ namespace server {
 static_assert(store::kCommandNestingMax > rpc::kNestingMax);
 
 namespace {
+
+// A member of format 1 drops a larger entry, and so would never get the later ones.
+constexpr base::Format kFormatOfLargeRequests = 2;
+// The usual timeout is too short to send, sync and apply such an entry.
+constexpr base::Duration kTimePerMib = std::chrono::milliseconds(300);
 
 using google::protobuf::io::CodedOutputStream;
 
@@ -131,6 +138,13 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   if (bytes + header_bytes_ > options_.max_request_bytes) {
     return done(ErrorStatus(WireError::kRequestTooLarge), "");
   }
+  if (bytes > kRequestBytesOfFormat1 && options_.format() < kFormatOfLargeRequests) {
+    return done(
+        absl::FailedPreconditionError(absl::StrCat(
+            "datum: a request of more than ", kRequestBytesOfFormat1, " bytes needs format ",
+            kFormatOfLargeRequests, ". Upgrade all members, then run `datumctl cluster upgrade`")),
+        "");
+  }
   if (HasUnknownFields(request)) {
     etcdserverpb::InternalRaftRequest known = request;
     known.DiscardUnknownFields();
@@ -149,8 +163,12 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   AddSender(*caller, &command);
   if (options_.calendar_ms != nullptr) AddTime(options_.calendar_ms(), &command);
   const base::TimePoint began = clock_->Now();
+  const base::Duration more_time =
+      kTimePerMib * static_cast<int64_t>(bytes > kRequestBytesOfFormat1 ? bytes >> 20 : 0);
+  const base::TimePoint deadline =
+      std::min(call.deadline(), began + options_.request_timeout + more_time);
   replica_->Publish(
-      std::move(command), DeadlineOf(call),
+      std::move(command), deadline,
       [this, began, done = std::move(done)](raft::PublishOutcome outcome) {
         if (outcome.kind == raft::PublishOutcome::Kind::kApplied) {
           return done(FromStore(outcome.result.status), std::move(outcome.result.response));

@@ -29,7 +29,7 @@ struct GateOptions {
   base::Duration election_timeout = std::chrono::seconds(1);
   // Returns the milliseconds since 1970. If it is null, writes are stored without their time.
   int64_t (*calendar_ms)() = nullptr;
-  // Returns the format of the cluster. It is called only if there are `new_fields`.
+  // Returns the format of the cluster. It is called only for `new_fields` and large requests.
   std::function<base::Format()> format;
   std::span<const NewField> new_fields;
   // The state was restored from a backup, and had no entry applied at the start.

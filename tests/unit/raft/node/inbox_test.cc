@@ -64,10 +64,12 @@ TEST(Inbox, AReadWakesTheThreadWhenItCanWaitNoLonger) {
 
 TEST(Inbox, RefusesTooManyBytes) {
   Inbox inbox(100, 1000);
-  WaitingPublish large = PublishOf(std::string(900, 'x'));
+  WaitingPublish large = PublishOf(std::string(450, 'x'));
+  WaitingPublish second = large;
   WaitingPublish more = PublishOf(std::string(101, 'x'));
   WaitingPublish fits = PublishOf(std::string(100, 'x'));
   EXPECT_TRUE(inbox.TryPush(&large));
+  EXPECT_TRUE(inbox.TryPush(&second));
   EXPECT_FALSE(inbox.TryPush(&more));
   EXPECT_TRUE(inbox.TryPush(&fits));
   inbox.TakeNow();
@@ -80,10 +82,23 @@ TEST(Inbox, DropsPeerMessagesAboveTheLimitAndCountsTheirEntries) {
     return Envelope{NodeId(2), NodeId(1), Term(1), Boot(1),
                     AppendEntries{{}, {}, {MakeEntry(1, 1, std::string(bytes, 'x'))}}};
   };
-  Envelope large = append(1200);
-  Envelope second = append(1200);
-  EXPECT_TRUE(inbox.TryPush(&large));
-  EXPECT_FALSE(inbox.TryPush(&second));
+  for (const bool fits : {true, true, false}) {
+    Envelope message = append(600);
+    EXPECT_EQ(inbox.TryPush(&message), fits);
+  }
+}
+
+TEST(Inbox, AnItemAboveTheLimitPassesBesideSmallOnes) {
+  Inbox inbox(100, 1000);
+  for (int round = 0; round < 2; ++round) {
+    for (const size_t bytes : {10, 5000, 10}) {
+      WaitingPublish publish = PublishOf(std::string(bytes, 'x'));
+      EXPECT_TRUE(inbox.TryPush(&publish)) << bytes;
+    }
+    WaitingPublish second = PublishOf(std::string(5000, 'x'));
+    EXPECT_FALSE(inbox.TryPush(&second));
+    inbox.TakeNow();
+  }
 }
 
 TEST(Inbox, ReportsOfTheNodesOwnThreadsAreAlwaysAccepted) {

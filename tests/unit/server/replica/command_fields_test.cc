@@ -81,5 +81,21 @@ TEST_F(CommandFieldsTest, EveryFieldAfterFormatOneStatesItsFormat) {
   EXPECT_EQ(names.size(), kFieldsOfFormatOne) << "add the new field to NewFields()";
 }
 
+TEST_F(CommandFieldsTest, ARequestTooLargeForFormatOneIsRefusedUntilTheClusterIsRaised) {
+  base::Format format = 1;
+  const Gate gate({.max_request_bytes = 100 << 20, .format = [&] { return format; }}, &replica_,
+                  &clock_);
+  InternalRaftRequest command;
+  command.mutable_put()->mutable_value()->resize(32 << 20);
+  absl::Status result;
+  const auto keep = [&](const absl::Status& status, const std::string&) { result = status; };
+  gate.Publish(call_, command, keep);
+  EXPECT_NE(result.message().find("datumctl cluster upgrade"), std::string::npos);
+  EXPECT_TRUE(replica_.commands.empty());
+  format = 2;
+  gate.Publish(call_, command, keep);
+  EXPECT_EQ(replica_.commands.size(), 1u);
+}
+
 }  // namespace
 }  // namespace server
