@@ -23,7 +23,7 @@ namespace server {
 
 // The largest --max-request-bytes. Each member accepts entries of this size from the others,
 // whatever its own flag says.
-inline constexpr uint64_t kRequestBytesMax = 256 << 20;
+inline constexpr uint64_t kRequestBytesMax = 128 << 20;
 // The same for the members that know only format 1.
 inline constexpr uint64_t kRequestBytesOfFormat1 = 32 << 20;
 inline constexpr uint64_t kTxnOpsMax = 1'000'000;

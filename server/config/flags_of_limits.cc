@@ -35,7 +35,7 @@ std::vector<Flag> LimitFlags() {
        "With 'revision': a number of revisions. 0 turns auto-compaction off.",
        SetText(&Config::auto_compaction_retention)},
       {"max-request-bytes", kGroup, "bytes", "1572864",
-       "The maximum size of a request, up to 268435456. Give all members the same value.",
+       "The maximum size of a request, up to 134217728. Give all members the same value.",
        SetNumber(&Config::max_request_bytes)},
       {"max-txn-ops", kGroup, "number", "128", "The maximum number of operations in one Txn.",
        SetNumber(&Config::max_txn_ops)},

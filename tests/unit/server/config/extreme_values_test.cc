@@ -155,7 +155,7 @@ void AddLimitRows(std::map<std::string, Row>* rows) {
       {"quota-backend-bytes", Number(FIELD(quota_backend_bytes), kDefault)},
       {"auto-compaction-mode", {FIELD(auto_compaction_mode), kRefused, kDefault, kRefused}},
       {"auto-compaction-retention", {FIELD(auto_compaction_retention), "0", kDefault, "0"}},
-      {"max-request-bytes", Number(FIELD(max_request_bytes), kRefused, "268435456")},
+      {"max-request-bytes", Number(FIELD(max_request_bytes), kRefused, "134217728")},
       {"max-txn-ops", Number(FIELD(max_txn_ops), "0", "1000000")},
       {"max-concurrent-streams", Number(FIELD(max_concurrent_streams), kDefault)},
       {"grpc-keepalive-min-time", Time(FIELD(grpc_keepalive_min_time), "0")},

@@ -112,7 +112,7 @@ TEST(SettingsTest, EachFlagThatDoesNotCountGetsAWarning) {
       {{"--bcrypt-cost=40"}, "flag=--bcrypt-cost in_use=10"},
       {{"--watch-progress-notify-interval=1ms"}, "in_use=100ms"},
       {{"--grpc-keepalive-interval=1ms"}, "in_use=1s"},
-      {{"--max-request-bytes=1073741824"}, "in_use=268435456"},
+      {{"--max-request-bytes=1073741824"}, "in_use=134217728"},
       {{"--max-txn-ops=0"}, "will be refused"},
       {{"--audit-log-methods=Put"}, "--audit-log is missing"},
       {{"--audit-log=a", R"(--audit-log-rotation-config-json={"MaxAge":1,"size":1})"}, "\"size\""},
