@@ -43,9 +43,9 @@ std::string ValueOf(const Setting& setting, std::vector<std::string>* warnings) 
 
 absl::Status Set(const Setting& setting, const std::string& value, Config* config) {
   const FlagValue& target = setting.flag->value;
-  const absl::Status status = setting.items.has_value() && target.set_items != nullptr
-                                  ? target.set_items(*setting.items, config)
-                                  : target.set(value, config);
+  absl::Status status = setting.items.has_value() && target.set_items != nullptr
+                            ? target.set_items(*setting.items, config)
+                            : target.set(value, config);
   if (status.ok()) return status;
   return absl::InvalidArgumentError(absl::StrCat(setting.shown_name, ": ", status.message()));
 }
