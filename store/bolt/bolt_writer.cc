@@ -44,9 +44,13 @@ bool TreeWriter::Add(std::string_view key, size_t value_bytes, std::string_view 
 void TreeWriter::Append(size_t level, Element element) {
   if (levels_.size() == level) levels_.emplace_back();
   const size_t bytes = kElementBytes + element.key.size() + element.value_bytes;
+  // A branch page has two children even if their keys are long. Otherwise the tree would have no
+  // top.
+  const size_t elements_min = level == 0 ? 1 : 2;
   // Use indexes, not references: Close may add a level.
-  if (!levels_[level].elements.empty() && (levels_[level].bytes + bytes > kPageBytes ||
-                                           levels_[level].elements.size() == kElementsMax)) {
+  if (levels_[level].elements.size() >= elements_min &&
+      (levels_[level].bytes + bytes > kPageBytes ||
+       levels_[level].elements.size() == kElementsMax)) {
     Close(level);
   }
   levels_[level].bytes += bytes;

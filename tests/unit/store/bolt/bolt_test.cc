@@ -79,6 +79,16 @@ TEST(BoltTest, WrittenDatabasesAreReadBack) {
   }
 }
 
+// Users and roles are stored by their names, which can have any length.
+TEST(BoltTest, KeysMayBeLongerThanAPage) {
+  Buckets buckets;
+  for (char letter = 'a'; letter < 'h'; ++letter) buckets["b"][std::string(10'000, letter)] = "v";
+  uint64_t planned = 0;
+  const auto reader = FileReader::Open(Saved(Written(buckets, &planned)), 0);
+  ASSERT_TRUE(reader.ok()) << reader.status();
+  EXPECT_TRUE(Read(**reader, "b").value() == buckets["b"]);
+}
+
 TEST(BoltTest, ASinkCanStopTheWriter) {
   FileWriter writer;
   int added = 0;
