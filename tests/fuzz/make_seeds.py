@@ -137,6 +137,38 @@ GATEWAY_WORDS = ["/v3/kv/range", "/v3/kv/txn", "/v3/watch", "/v3/lease/keepalive
                  "grpc-timeout: ", "grpc-metadata-x-bin: ", "Zm9v"]
 
 
+# --- audit_fuzz ---
+
+
+def field(number, content):
+    """A field of protobuf with less than 128 bytes."""
+    return bytes([number << 3 | 2, len(content)]) + content
+
+
+PUT = field(1, b"a/key\xff\n") + field(2, b"value")
+TXN = (field(1, field(3, b"key") + field(7, b"value")) + field(2, field(2, PUT)) +
+       field(3, field(4, field(2, field(1, field(1, b"a") + field(2, b"b"))))))
+AUDIT = {"put": PUT, "txn": TXN, "name": field(1, b'r\xc3\xa4"t') + field(2, b"password"),
+         "wide": repeated(field(1, field(3, b"k")).decode(), 12)}
+
+# --- config_fuzz ---
+
+CONFIG = {
+    "plain": b"name: n1\nlisten-client-urls: http://127.0.0.1:2379, http://[::1]:2379,\r\n"
+             b"quota-backend-bytes: 8.589934592e+09\nmax-txn-ops: 10_000\n"
+             b"auto-compaction-retention: '1h'\n"
+             b"log-outputs: [stderr]\nenable-grpc-gateway: off\ngrpc-keepalive-timeout: 20s\n",
+    "merge": b"x-tls: &tls\n  client-cert-auth: true\n  trusted-ca-file: ca\n"
+             b"client-transport-security:\n  <<: [*tls, {cert-file: c}]\n  key-file: k\n",
+    "members": b"name: a\ninitial-advertise-peer-urls: http://127.0.0.1:1\n"
+               b"initial-cluster: |\n  a=http://127.0.0.1:1,\n  b=http://127.0.0.2:1\n",
+    "aliases": b"a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]\nnmae: {\"json\": null}\n",
+    "long": b"cors: " + repeated("a,", 8) + b"\nx: " + repeated("[", 4),
+}
+CONFIG_WORDS = ["<<: ", "&a ", "*a", "- ", ": ", "\n  ", "\r", "---\n", "? ", "!!str ", "|\n",
+                "peer-transport-security:", "discovery-config:", "cipher-suites: ", "allowed-cn: ",
+                "log-rotation-config-json: ", "election-timeout: ", "1e400", "0x10", "-1", "~"]
+
 REPEAT_WORD = '"\\xfe\\xed\\x02\\x0a"\n'
 
 
@@ -150,8 +182,11 @@ def main():
         sys.exit(__doc__)
     directory = pathlib.Path(sys.argv[1])
     # The first byte of an input for a connection is the size of the pieces in which it arrives.
+    # For audit lines, it chooses the method.
     for target, seeds, words, sizes in (("http1_fuzz", HTTP1, HTTP1_WORDS, (0, 1, 30)),
                                         ("http2_fuzz", HTTP2, HTTP2_WORDS, (0, 1, 30)),
+                                        ("audit_fuzz", AUDIT, [], (0, 1, 2, 3)),
+                                        ("config_fuzz", CONFIG, CONFIG_WORDS, (None,)),
                                         ("gateway_fuzz", GATEWAY, GATEWAY_WORDS, (None,))):
         (directory / target).mkdir(parents=True, exist_ok=True)
         (directory / f"{target}.dict").write_text("".join(map(quoted, words)) + REPEAT_WORD)
