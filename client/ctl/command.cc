@@ -12,7 +12,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "client/ctl/advice.h"
 
 namespace client {
@@ -35,10 +38,18 @@ std::vector<char*> Pointers(const std::vector<std::string>& strings) {
 
 }  // namespace
 
+// An error may repeat a key or a name that another user has chosen.
+static std::string PrintableLines(absl::string_view text) {
+  return absl::StrJoin(absl::StrSplit(text, '\n'), "\n",
+                       [](std::string* out, absl::string_view line) {
+                         *out += base::Printable({line.data(), line.size()});
+                       });
+}
+
 int Fail(const absl::Status& status, int code) {
   std::cerr << "Error: "
             << (status.message().empty() ? absl::StatusCodeToString(status.code())
-                                         : std::string(status.message()))
+                                         : PrintableLines(status.message()))
             << "\n";
   const absl::string_view advice = AdviceFor(status.message());
   if (!advice.empty()) std::cerr << advice << "\n";
