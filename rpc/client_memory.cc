@@ -76,6 +76,14 @@ absl::Status MemoryClaim::TrySet(size_t bytes) {
   return absl::OkStatus();
 }
 
+size_t MemoryClaim::BytesOfRequest(size_t size) const {
+  // The request is kept decoded, as a command, and in the log. But one request of half the limit
+  // must fit.
+  constexpr size_t kCopies = 3;
+  if (account_ == nullptr) return 0;
+  return std::max(size, std::min(kCopies * size, account_->memory_->bytes_max_ / 2));
+}
+
 void MemoryClaim::Change(size_t bytes) {
   const size_t before = std::exchange(bytes_, bytes);
   if (bytes > before) {

@@ -28,9 +28,6 @@
 
 namespace rpc {
 
-// A handler keeps its request about this often: decoded, as a command, and in the log.
-inline constexpr size_t kCopiesOfRequest = 3;
-
 class MemoryAccount;
 
 // Must be owned by a shared_ptr, because claims may outlive their server.
@@ -97,6 +94,9 @@ class MemoryClaim {
   // For bytes that can be refused, such as a request. A claim can always shrink.
   // Errors: ResourceExhausted, with the limit. The claim then stays as it was.
   absl::Status TrySet(size_t bytes);
+
+  // What to claim for a request of this size while a handler works on it.
+  size_t BytesOfRequest(size_t size) const;
 
   const std::shared_ptr<MemoryAccount>& account() const { return account_; }
 

@@ -54,8 +54,8 @@ class Call {
   // passes, or at once if it is cancelled already. `on_cancel` runs at most once, on any thread,
   // and may end the call.
   virtual void WhenCancelled(std::function<void()> on_cancel) const {}
-  // The transport counts the request and the responses of a call. A service that keeps more for
-  // its client claims it on this account (client_memory.h). May be null.
+  // The transport counts the responses, and the request of a unary call. A service that keeps more
+  // for its client claims it on this account (client_memory.h). May be null.
   virtual std::shared_ptr<MemoryAccount> account() const { return nullptr; }
 
   // The verified sender of a unary call, if the server has noted it here (server/auth/guard.h). The

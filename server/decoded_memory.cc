@@ -19,6 +19,7 @@ namespace {
 
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
+using google::protobuf::MethodDescriptor;
 using google::protobuf::internal::WireFormatLite;
 using google::protobuf::io::CodedInputStream;
 
@@ -86,29 +87,31 @@ rpc::UnaryHandler ClaimingUnary(const Descriptor* type, rpc::UnaryHandler handle
 
 class ClaimingHandler final : public rpc::StreamHandler {
  public:
-  ClaimingHandler(const Descriptor* type, const std::shared_ptr<rpc::Stream>& stream,
+  ClaimingHandler(const MethodDescriptor* method, const std::shared_ptr<rpc::Stream>& stream,
                   const rpc::StreamOpener& open)
-      : type_(type), stream_(stream), memory_(stream->account()), handler_(open(stream)) {}
+      : method_(*method), stream_(stream), memory_(stream->account()), handler_(open(stream)) {}
 
   void OnMessage(std::string message) override {
-    const size_t bytes = BytesToClaim(message, type_);
-    const absl::Status claimed = memory_.TrySet(first_bytes_ + bytes);
+    // A method with one request keeps it, and ignores further ones.
+    if (has_only_request_) return;
+    has_only_request_ = !method_.client_streaming();
+    const size_t copies = has_only_request_ ? memory_.BytesOfRequest(message.size()) : 0;
+    const absl::Status claimed =
+        memory_.TrySet(copies + BytesToClaim(message, method_.input_type()));
     if (!claimed.ok()) return stream_->Abort(claimed);
     handler_->OnMessage(std::move(message));
-    if (!std::exchange(has_message_, true)) first_bytes_ = bytes;
-    memory_.Set(first_bytes_);
+    if (!has_only_request_) memory_.Set(0);
   }
   void OnHalfClose() override { handler_->OnHalfClose(); }
   void OnDrained() override { handler_->OnDrained(); }
   void OnDone() override { handler_->OnDone(); }
 
  private:
-  const Descriptor* const type_;
+  const MethodDescriptor& method_;
   const std::shared_ptr<rpc::Stream> stream_;
   rpc::MemoryClaim memory_;
   const std::unique_ptr<rpc::StreamHandler> handler_;
-  bool has_message_ = false;
-  size_t first_bytes_ = 0;
+  bool has_only_request_ = false;
 };
 
 }  // namespace
@@ -130,14 +133,13 @@ void ClaimDecodedRequests(rpc::Registry* registry) {
         google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
     // The Raft messages between members are frames of our own.
     if (known == nullptr) return method;
-    const Descriptor* const type = known->input_type();
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
-      return rpc::Registry::Method(ClaimingUnary(type, std::move(*unary)));
+      return rpc::Registry::Method(ClaimingUnary(known->input_type(), std::move(*unary)));
     }
     return rpc::Registry::Method(
-        rpc::StreamOpener([type, open = std::get<rpc::StreamOpener>(std::move(method))](
+        rpc::StreamOpener([known, open = std::get<rpc::StreamOpener>(std::move(method))](
                               const std::shared_ptr<rpc::Stream>& stream) {
-          return std::make_unique<ClaimingHandler>(type, stream, open);
+          return std::make_unique<ClaimingHandler>(known, stream, open);
         }));
   });
 }

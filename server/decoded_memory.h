@@ -20,7 +20,7 @@ namespace server {
 size_t DecodedBytes(std::string_view message, const google::protobuf::Descriptor* type);
 
 // Makes the methods of `registry` refuse requests for which their client has no memory. A claim
-// lasts until the call ends, or, for later messages of a stream, until they were handled.
+// lasts until the call ends, or, for a stream of requests, until each was handled.
 void ClaimDecodedRequests(rpc::Registry* registry);
 
 }  // namespace server

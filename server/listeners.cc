@@ -20,7 +20,7 @@ namespace {
 // The maximum size of a message between members. Most messages contain frames of up to 1 MiB in
 // total. A single frame can be larger, if it contains a large entry or many forwarded publishes.
 // NodeOptions::inbox_bytes_max limits these.
-constexpr size_t kPeerMessageBytesMax = size_t{72} << 20;
+constexpr size_t kPeerMessageBytesMax = kRequestBytesMax + (8 << 20);
 // The maximum number of open calls on one connection between members. Further calls wait at the
 // member that makes them.
 constexpr uint32_t kPeerStreamsMax = 256;

@@ -125,7 +125,7 @@ void ServerCall::OnData(std::string_view bytes) {
 
 size_t ServerCall::MemoryBytes() const {
   return (unary_ != nullptr ? kCallBytes : kStreamBytes) + headers_.memory_bytes() +
-         reader_.memory_bytes() + kCopiesOfRequest * handled_bytes_ + queue_.memory_bytes();
+         reader_.memory_bytes() + handled_bytes_ + queue_.memory_bytes();
 }
 
 bool ServerCall::ClaimMemory() {
@@ -143,21 +143,17 @@ void ServerCall::EndRequest() {
 void ServerCall::DropRequest() {
   reader_.Drop();
   request_.reset();
-  if (unary_ != nullptr && !unary_runs_) handled_bytes_ = 0;
+  if (!unary_runs_) handled_bytes_ = 0;
 }
 
 void ServerCall::TakeMessage(std::string message) {
   if (Ends()) return;
-  // A service that takes more messages claims what it keeps of them.
-  if (!std::exchange(has_message_, true)) {
-    handled_bytes_ = message.size();
-    if (!ClaimMemory()) return;
-  }
   if (unary_ == nullptr) return handler_->OnMessage(std::move(message));
   if (request_) {
     return Abort(absl::InternalError(
         "cardinality violation: received multiple request messages for non-client-streaming RPC"));
   }
+  handled_bytes_ = memory_.BytesOfRequest(message.size());
   request_ = std::move(message);
 }
 

@@ -126,9 +126,8 @@ class ServerCall final : public ServerStream,
   MessageReader reader_;
   // The size of the message that is being received.
   size_t expected_bytes_ = 0;
-  // The size of the first message. Most handlers keep it while they run.
+  // The memory for the request of a unary call. The handler of a stream claims what it keeps.
   size_t handled_bytes_ = 0;
-  bool has_message_ = false;
   MemoryClaim memory_;
   bool request_ended_ = false;
   // Ends the call if the client does not send the rest of its request in time.

@@ -12,6 +12,7 @@
 #include <variant>
 
 #include "base/status.h"
+#include "rpc/client_memory.h"
 #include "server/auth/method_rights.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
@@ -106,7 +107,9 @@ class Waiting final : public rpc::StreamHandler {
   using Open = std::function<std::unique_ptr<rpc::StreamHandler>()>;
 
   explicit Waiting(std::shared_ptr<rpc::Stream> stream)
-      : shared_(std::make_shared<Shared>()), stream_(std::move(stream)) {}
+      : shared_(std::make_shared<Shared>()),
+        stream_(std::move(stream)),
+        memory_(stream_->account()) {}
 
   // The function to call, on any thread, when the token can be checked.
   std::function<void()> WhenReady(Open open) const {
@@ -118,11 +121,11 @@ class Waiting final : public rpc::StreamHandler {
     const bool waits = shared_->Do([message = std::move(message)](rpc::StreamHandler* handler) {
       handler->OnMessage(message);
     });
-    if (!waits) {
-      waiting_bytes_ = 0;
-    } else if (waiting_bytes_ > kWaitingBytesMax) {
-      stream_->Abort(ErrorStatus(WireError::kTooManyRequests));
-    }
+    if (!waits) waiting_bytes_ = 0;
+    const absl::Status claimed = waiting_bytes_ > kWaitingBytesMax
+                                     ? ErrorStatus(WireError::kTooManyRequests)
+                                     : memory_.TrySet(waiting_bytes_);
+    if (!claimed.ok()) stream_->Abort(claimed);
   }
   void OnHalfClose() override {
     shared_->Do([](rpc::StreamHandler* handler) { handler->OnHalfClose(); });
@@ -184,6 +187,7 @@ class Waiting final : public rpc::StreamHandler {
   const std::shared_ptr<Shared> shared_;
   const std::shared_ptr<rpc::Stream> stream_;
   size_t waiting_bytes_ = 0;
+  rpc::MemoryClaim memory_;
 };
 
 rpc::UnaryHandler GuardUnary(std::shared_ptr<const Guard> guard, rpc::UnaryHandler handler) {

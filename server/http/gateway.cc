@@ -113,15 +113,13 @@ class Gateway::Request final : public rpc::QueueableHandler {
   }
 
   void Deliver(std::string message) {
-    // As in rpc/server/server_call.cc, only the first message is counted here.
-    if (!std::exchange(has_request_, true)) {
-      const absl::Status claimed = call_->ClaimRequest(message.size());
-      if (!claimed.ok()) return call_->Finish(claimed);
-    }
+    has_request_ = true;
     if (unary_ == nullptr) {
       OpenOnce();
       return stream_->OnMessage(std::move(message));
     }
+    const absl::Status claimed = call_->ClaimRequest(message.size());
+    if (!claimed.ok()) return call_->Finish(claimed);
     request_ = std::move(message);
     // The body of a WebSocket has no end.
     if (websocket_) RunUnary();

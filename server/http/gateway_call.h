@@ -58,7 +58,7 @@ class GatewayCall final : public rpc::Stream {
   // For the gateway.
 
   // Claims the memory that a handler needs for a request of this size, while the call exists.
-  absl::Status ClaimRequest(size_t bytes) { return memory_.TrySet(rpc::kCopiesOfRequest * bytes); }
+  absl::Status ClaimRequest(size_t bytes) { return memory_.TrySet(memory_.BytesOfRequest(bytes)); }
   // Ends a call that has one response.
   void Reply(const absl::Status& status, rpc::Answer answer);
   // The client may have gone. Tells the handler, which can still respond.

@@ -47,6 +47,12 @@ TEST_F(ClientMemoryTest, LargeRequestsLeaveRoomForSmallOnes) {
   EXPECT_TRUE(third.TrySet(1000).ok());
 }
 
+TEST_F(ClientMemoryTest, OneRequestOfHalfTheLimitFits) {
+  MemoryClaim claim(memory_->OpenAccount(0));
+  EXPECT_EQ(claim.BytesOfRequest(kMiB), 3 * kMiB);
+  EXPECT_TRUE(claim.TrySet(claim.BytesOfRequest(33 * kMiB)).ok());
+}
+
 TEST_F(ClientMemoryTest, IdleConnectionsLeaveRoomForCalls) {
   std::vector<std::shared_ptr<MemoryAccount>> accounts;
   while (auto account = memory_->OpenAccount(kMiB)) accounts.push_back(account);

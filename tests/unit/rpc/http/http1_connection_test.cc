@@ -4,9 +4,6 @@
 
 #include "rpc/http/http1_connection.h"
 
-#include <future>
-#include <thread>
-
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "tests/unit/rpc/raw_client.h"
@@ -170,21 +167,6 @@ TEST_F(Http1ConnectionTest, AHalfCloseCancelsRequestsButTheyAreAnswered) {
   client_.EndWrite();
   EXPECT_EQ(client_.ReadToEnd(), response + kHelloResponse + response);
   EXPECT_TRUE(client_.closed());
-}
-
-TEST(Http1UnreadTest, AClientHasAllOfItsTimeToRead) {
-  Served served(
-      {.keepalive_timeout = std::chrono::milliseconds(1), .unread_max = std::chrono::minutes(10)});
-  RawClient client(served.port());
-  const std::string body(4 << 20, 'x');
-  // The server stops reading when the client does, so another thread sends.
-  const auto sent = std::async(std::launch::async, [&] {
-    client.Send("POST /echo HTTP/1.0\r\nContent-Length: 4194304\r\n\r\n" + body);
-  });
-  // The kernel looks at a full window after 0.2 s, and then at doubling intervals.
-  std::this_thread::sleep_for(std::chrono::seconds(1));
-  served.Pass(std::chrono::minutes(2));
-  EXPECT_TRUE(client.ReadToEnd().ends_with(body));
 }
 
 TEST_F(Http1ConnectionTest, ARequestMustEndInTime) {

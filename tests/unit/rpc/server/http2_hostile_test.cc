@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "rpc/client_memory.h"
 #include "rpc/grpc/message_reader.h"
 #include "tests/unit/rpc/raw_client.h"
 #include "tests/unit/rpc/served.h"
@@ -176,7 +175,7 @@ TEST_F(Http2HostileTest, AMessageInFramesOfOneByteIsServedAndNeedsNoMoreMemory) 
   // When this call is answered, the server has read the frames before it.
   client_.Call(3, GrpcFields("/t.T/Echo"), "");
   EXPECT_TRUE(client_.ReadResponse(3).ended);
-  EXPECT_LT(served_.server->usage().memory_bytes, kCopiesOfRequest * kBytes + (64 << 10));
+  EXPECT_LT(served_.server->usage().memory_bytes, 3 * kBytes + (64 << 10));
   // The response needs more than the first windows.
   client_.raw().Send(Frame(kWindowUpdate, 0, 0, Number(4 << 20)) +
                      Frame(kWindowUpdate, 0, 1, Number(4 << 20)) + Frame(kData, kEndStream, 1));
