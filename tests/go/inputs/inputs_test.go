@@ -154,7 +154,7 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 	const length = 1000 * mib
 	body := to.begun(length, 100)
 	if !to.grpc && !to.http1 {
-		if to.request == nil {
+		if !to.post {
 			// These routes respond without reading the body.
 			return
 		}

@@ -46,9 +46,8 @@ func dial(ctx context.Context, address string) (net.Conn, error) {
 	return connection, err
 }
 
-// The routes without a message are for GET.
 func (s *sender) method() string {
-	if s.grpc || s.request != nil {
+	if s.post {
 		return http.MethodPost
 	}
 	return http.MethodGet

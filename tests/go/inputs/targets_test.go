@@ -27,6 +27,8 @@ import (
 type target struct {
 	port, address, path string
 	grpc, http1         bool
+	// False for the routes that are for GET.
+	post bool
 	// The type of the request. Nil if the target takes no message of protobuf.
 	request protoreflect.MessageDescriptor
 }
@@ -54,7 +56,7 @@ func targetsOf(t testing.TB, member *launcher.Member, metricsURL string) []targe
 	var targets []target
 	for _, line := range servedLine.FindAllStringSubmatch(member.Log(), -1) {
 		found := target{port: line[2], address: strings.TrimPrefix(urls[line[2]], "http://"), path: line[3],
-			grpc: line[1] == "method"}
+			grpc: line[1] == "method", post: line[1] == "method" || line[4] != ""}
 		if found.grpc {
 			found.request = requestOf(t, stream, found.path)
 		} else if line[4] != "" {
