@@ -272,6 +272,8 @@ void ServerCall::Arrive() {
     unread_timer_.Clear();
   }
   if (taken.end_at_deadline) deadline_timer_.Set(deadline());
+  // The response of a unary call begins only with its status.
+  if (unary_ != nullptr && !taken.status) return;
   if (aborted) queue_.Clear();
   for (Answer& message : taken.messages) queue_.Add(std::move(message));
   if (taken.status) SetStatus(*taken.status);

@@ -32,18 +32,19 @@ func post(t *testing.T, member *launcher.Member, path string, request any) io.Re
 }
 
 func TestTheGatewayTakesLargeValuesAndIdleConnectionsKeepNone(t *testing.T) {
+	t.Setenv("MALLOC_CONF", freeAtOnce)
 	r := rig{member: launcher.ForTest(t, 1, "--max-request-bytes=10485760").Member(0)}
 	key := map[string][]byte{"key": []byte("k")}
 	post(t, r.member, "/v3/kv/put", map[string][]byte{"key": key["key"], "value": make([]byte, 8*mib)})
 	before := r.residentBytes(t)
-	const connections = 30
+	const connections = 10
 	for range connections {
 		read, err := io.Copy(io.Discard, post(t, r.member, "/v3/kv/range", key))
 		if err != nil || read < 8*mib {
 			t.Fatalf("read %d bytes: %v", read, err)
 		}
 	}
-	if grown := r.residentBytes(t) - before; grown > connections*8*mib*3/4 {
+	if grown := r.residentBytes(t) - before; grown > connections*8*mib/2 {
 		t.Errorf("%d idle connections keep %d MiB", connections, grown/mib)
 	}
 }
@@ -84,7 +85,7 @@ func TestAWaitingLockEndsAtItsDeadline(t *testing.T) {
 		response, err := newSender(ctx, target{}, mib).transport.RoundTrip(request)
 		must(t, err)
 		if response.StatusCode == http.StatusOK && response.Header.Get("grpc-status") == "" {
-			t.Errorf("%s: the lock was granted twice", path)
+			t.Errorf("%s: the call has not failed: %v", path, response.Header)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,6 +27,10 @@ const (
 	// --rpc-memory-bytes. The client port and the peer port each have this much.
 	budget       = 64 * mib
 	answerBudget = 8 * mib
+	// For what the requests have stored, for the queues of logs, and for partly used pages.
+	otherMemory = 24 * mib
+	// By default, jemalloc keeps freed memory for some seconds.
+	freeAtOnce = "dirty_decay_ms:0,muzzy_decay_ms:0"
 	// Ten times a usual key or value.
 	largeText = 10 << 10
 	// The limits of the client port, with the default --max-request-bytes.
@@ -178,6 +183,7 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 }
 
 func TestEveryMethodAndRouteStaysWithinTheMemory(t *testing.T) {
+	t.Setenv("MALLOC_CONF", freeAtOnce)
 	r := newRig(t, 100<<10)
 	listed := fmt.Sprint(r.targets)
 	for _, known := range []string{"/etcdserverpb.KV/Txn on the client", "/datum.Peer/Introduce on the peer",
@@ -186,31 +192,38 @@ func TestEveryMethodAndRouteStaysWithinTheMemory(t *testing.T) {
 			t.Fatalf("the targets lack %s: %s", known, listed)
 		}
 	}
-	before := r.residentBytes(t)
 	for _, kind := range kinds {
-		t.Run(kind.name, func(t *testing.T) {
-			ctx, leave := context.WithCancel(t.Context())
-			defer leave()
-			most := 0
-			for _, to := range r.targets {
-				kind.send(ctx, t, r, to)
-				if err := r.serveOther(ctx); err != nil {
-					t.Fatalf("after %v, another client is not served: %v", to, err)
-				}
-				// The allocator returns freed memory only after some seconds.
-				most = max(most, r.residentBytes(t)-before)
-				if most > 2*budget+answerBudget {
-					t.Fatalf("after %v, the server has grown by %d MiB", to, most/mib)
-				}
-			}
-			t.Logf("%d targets; the server has grown by %d MiB at most", len(r.targets), most/mib)
-			leave()
-			for end := time.Now().Add(patience); r.countedBytes(t) > mib; time.Sleep(50 * time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatalf("the clients have left, but %d bytes are still counted", r.countedBytes(t))
-				}
-			}
-		})
+		for _, ofPeers := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/peers=%t", kind.name, ofPeers), func(t *testing.T) {
+				r.checkMemory(t, kind, slices.DeleteFunc(slices.Clone(r.targets), func(to target) bool {
+					return (to.port == "peer") != ofPeers
+				}))
+			})
+		}
+	}
+}
+
+// checkMemory requires that the targets share one budget.
+func (r *rig) checkMemory(t *testing.T, kind kind, targets []target) {
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	before, most := r.residentBytes(t), 0
+	for _, to := range targets {
+		kind.send(ctx, t, r, to)
+		if err := r.serveOther(ctx); err != nil {
+			t.Fatalf("after %v, another client is not served: %v", to, err)
+		}
+		most = max(most, r.residentBytes(t)-before)
+		if most > budget+answerBudget+otherMemory {
+			t.Fatalf("after %v, the server has grown by %d MiB", to, most/mib)
+		}
+	}
+	t.Logf("%d targets; the server has grown by %d MiB at most", len(targets), most/mib)
+	leave()
+	for end := time.Now().Add(patience); r.countedBytes(t) > mib; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("the clients have left, but %d bytes are still counted", r.countedBytes(t))
+		}
 	}
 }
 
