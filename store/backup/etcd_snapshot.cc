@@ -174,8 +174,8 @@ void EtcdSnapshot::AddBuckets() {
 void EtcdSnapshot::AddMeta() {
   SmallBucket auth = {{"authEnabled", std::string(1, '\0')}, {"authRevision", Fixed64(1)}};
   for (auto& [name, value] : auth) {
-    const auto read =
-        view_->reader->Get(Family::kAuth, name, [&](std::string_view bytes) { value = bytes; });
+    const auto read = view_->reader->Get(
+        Family::kAuth, name, [&found = value](std::string_view bytes) { found = bytes; });
     if (!read.ok()) failed_ = read.status();
   }
   file_.AddBucket("auth", FillWith(std::move(auth)));
