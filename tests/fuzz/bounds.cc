@@ -38,7 +38,8 @@ constexpr double kSecondsMax = 0.5;
 constexpr double kSecondsPerByteMax = 100e-6;
 // Shorter times say nothing about how the time grows.
 constexpr double kMeasurableSeconds = 0.2;
-constexpr int64_t kPeakBytesMax = 32 << 20;
+// Protobuf reserves up to 50 MB for a text whose length it has read. It never touches them.
+constexpr int64_t kPeakBytesMax = 64 << 20;
 constexpr int64_t kPeakBytesPerByteMax = 300;
 // What all runs together may leave allocated, in caches.
 constexpr int64_t kKeptBytesMax = 32 << 20;
