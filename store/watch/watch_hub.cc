@@ -349,6 +349,10 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request, ba
   stream->watchers.emplace(id, std::move(watcher));
   watchers_.fetch_add(1, std::memory_order_relaxed);
   fanout_.index().Add(added);
+  if (added->next_revision > live_revision_ + 1) {
+    added->future_start = added->next_revision;
+    stream->future_starts.insert(added->future_start);
+  }
   if (added->next_revision <= live_revision_) FallBack(added, added->next_revision);
 }
 
@@ -380,9 +384,9 @@ void WatchHub::TellProgress(WatchStream* stream) {
   // A progress response for the whole stream is allowed only if it is true for all its watchers, as
   // in etcd.
   if (stream->watchers.empty() || stream->unsynced > 0) return;
-  for (const auto& [id, watcher] : stream->watchers) {
-    if (watcher->next_revision > live_revision_ + 1) return;
-  }
+  // A look at each watcher would let a few bytes of requests keep this thread busy.
+  const std::multiset<int64_t>& starts = stream->future_starts;
+  if (!starts.empty() && *starts.rbegin() > live_revision_ + 1) return;
   WatchResponse progress;
   int64_t revision = live_revision_;
   if (base::Planted("watch-progress-ahead")) revision = reader_->revision() + 1;
@@ -479,6 +483,7 @@ void WatchHub::Remove(Watcher* watcher) {
     if (!stream->full) catchup_.Remove(watcher);
   }
   watchers_.fetch_sub(1, std::memory_order_relaxed);
+  if (watcher->future_start != 0) stream->future_starts.extract(watcher->future_start);
   stream->sink->Release(MemoryOfWatcher(watcher->key, watcher->range_end));
   stream->watchers.erase(watcher->id);
 }

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -66,6 +67,8 @@ struct Watcher {
   // The watcher needs no changes before this revision. The value is updated only while the watcher
   // is catching up.
   int64_t next_revision = 0;
+  // Its entry in WatchStream::future_starts, or 0.
+  int64_t future_start = 0;
   // The position in the index's list of watchers for this range.
   size_t place = 0;
   // The watcher was sent something since its stream's last progress notifications.
@@ -88,6 +91,8 @@ struct WatchStream {
 
   WatchersById watchers;
   int64_t next_id = 0;
+  // The first revisions of the watchers that were created ahead of the delivered changes.
+  std::multiset<int64_t> future_starts;
   // The number of watchers that are catching up.
   size_t unsynced = 0;
   // The size of the responses that are not sent yet, as last reported by the sink.

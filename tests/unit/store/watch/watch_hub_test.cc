@@ -171,6 +171,11 @@ TEST(WatchHubTest, ProgressCoversAllWatchersAndComesAfterTheirEvents) {
   fixture.Ask(stream, WatchFixture::Key("a", 9));
   fixture.AskProgress(stream);
   EXPECT_EQ(Shown(fixture.ReadAll(stream)), "0 created @1 | 0 +a2 @2 | -1 @2 | 1 created @2");
+  etcdserverpb::WatchRequest cancel;
+  cancel.mutable_cancel_request()->set_watch_id(1);
+  ASSERT_TRUE(fixture.hub->Request(stream, cancel).ok());
+  fixture.AskProgress(stream);
+  EXPECT_TRUE(Shown(fixture.ReadAll(stream)).ends_with("| -1 @2"));
 }
 
 TEST(WatchHubTest, IdleWatchersGetProgressNotifications) {
