@@ -17,6 +17,8 @@ namespace rpc {
 namespace {
 
 constexpr size_t kInflateStepBytes = 64 << 10;
+// Messages that grow less than this cost little more than their frames.
+constexpr size_t kGrowthMax = 32;
 
 // Decompresses a message. Stops at its end, at an error, or when `*message` is longer than
 // `bytes_max`.
@@ -70,6 +72,7 @@ absl::Status MessageReader::SetEncoding(std::string_view encoding) {
 
 absl::Status MessageReader::Add(std::string_view piece,
                                 const std::function<void(std::string)>& take) {
+  inflated_bytes_ = 0;
   while (!piece.empty()) {
     const size_t wanted = in_message_ ? length_ : kMessagePrefixBytes;
     const size_t taken = std::min(wanted - pending_.size(), piece.size());
@@ -118,7 +121,14 @@ absl::Status MessageReader::Finish(const std::function<void(std::string)>& take)
   std::string message = std::exchange(pending_, std::string());
   if (compressed_) {
     const std::string compressed = std::exchange(message, std::string());
+    // One frame can hold many messages that each grow a thousandfold, and so stall the loop.
+    if (inflated_bytes_ > bytes_max_ / 2) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat("datum: the compressed messages of one frame are larger than ",
+                       bytes_max_ / 2, " bytes"));
+    }
     RETURN_IF_ERROR(Inflate(compressed, bytes_max_, &message));
+    if (message.size() / kGrowthMax > compressed.size()) inflated_bytes_ += message.size();
   }
   take(std::move(message));
   return absl::OkStatus();

@@ -62,6 +62,8 @@ class MessageReader {
   bool in_message_ = false;
   bool compressed_ = false;
   size_t length_ = 0;
+  // What the messages of the current piece have grown to, if they have grown very much.
+  size_t inflated_bytes_ = 0;
 };
 
 }  // namespace rpc

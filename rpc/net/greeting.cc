@@ -3,6 +3,7 @@
 #include "rpc/net/greeting.h"
 
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 
 #include <array>
 #include <utility>
@@ -29,10 +30,12 @@ Protocol ProtocolOf(std::string_view first_bytes) {
 }
 
 Greeting::Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket,
-                   std::string_view endpoint, base::Duration timeout, Done done)
+                   std::string_view endpoint, base::Duration timeout, MayReceive may_receive,
+                   Done done)
     : newcomers_(*newcomers),
       socket_(std::move(socket)),
       endpoint_(endpoint),
+      may_receive_(std::move(may_receive)),
       done_(std::move(done)),
       timer_(loop, [this] { End(); }) {
   newcomers_.Watch(socket_->descriptor(), EPOLLIN, this);
@@ -41,6 +44,10 @@ Greeting::Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> soc
 
 void Greeting::OnReady(uint32_t) {
   if (socket_ == nullptr) return;
+  // OpenSSL keeps an incomplete handshake, and does not say how large it is.
+  int waiting = 0;
+  if (ioctl(socket_->descriptor(), FIONREAD, &waiting) == 0) received_bytes_ += waiting;
+  if (!may_receive_(received_bytes_)) return End();
   std::array<char, Socket::kReadBytesMin> buffer;
   const Socket::Result result = socket_->Read(buffer.data(), buffer.size());
   if (result.outcome == Socket::Outcome::kClosed) {

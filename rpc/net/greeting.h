@@ -34,10 +34,13 @@ class Greeting final : public Loop::Participant {
   using Done = std::function<void(Greeting* greeting, std::unique_ptr<Socket> socket,
                                   std::string bytes, Protocol protocol)>;
 
+  // Gets the number of bytes that the client has sent so far. Returns false to give up.
+  using MayReceive = std::function<bool(size_t bytes)>;
+
   // `done` is called once. The greeting must then be destroyed when the turn is over.
   // `endpoint` names the port in the log, and must outlive the greeting.
   Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket,
-           std::string_view endpoint, base::Duration timeout, Done done);
+           std::string_view endpoint, base::Duration timeout, MayReceive may_receive, Done done);
 
   // Gives up at once.
   void End() { Finish(Protocol::kNone); }
@@ -49,7 +52,9 @@ class Greeting final : public Loop::Participant {
   Newcomers& newcomers_;
   std::unique_ptr<Socket> socket_;
   const std::string_view endpoint_;
+  const MayReceive may_receive_;
   const Done done_;
+  size_t received_bytes_ = 0;
   std::string bytes_;
   Loop::Timer timer_;
 };

@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <map>
@@ -31,6 +32,8 @@ constexpr int kArrivingMax = 16;
 // The memory of an idle connection, most of it for nghttp2 and OpenSSL.
 constexpr size_t kConnectionBytes = 16 << 10;
 constexpr size_t kTlsConnectionBytes = 40 << 10;
+// The most that OpenSSL keeps of a handshake, in buffers that grow by doubling.
+constexpr size_t kHandshakeBytesMax = 256 << 10;
 // Shedding looks at all connections, so it pauses for this time.
 constexpr base::Duration kSheddingPause = std::chrono::milliseconds(10);
 
@@ -176,6 +179,8 @@ class ServerImpl final : public Server {
     on->greetings.Add(std::make_unique<Greeting>(
         &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
         state_.options.handshake_timeout,
+        [claim = std::make_shared<MemoryClaim>(from.tls == nullptr ? nullptr : account)](
+            size_t bytes) { return claim->TrySet(std::min(2 * bytes, kHandshakeBytesMax)).ok(); },
         [this, on, &from, account](Greeting* greeting, std::unique_ptr<Socket> socket,
                                    std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);

@@ -44,6 +44,14 @@ class MessageReaderTest : public testing::Test {
   std::vector<std::string> taken_;
 };
 
+TEST_F(MessageReaderTest, LimitsWhatTheMessagesOfOnePieceGrowTo) {
+  ASSERT_TRUE(reader_.SetEncoding("gzip").ok());
+  const std::string message = Message(Gzip(std::string(kBytesMax, 'x')), 1);
+  EXPECT_TRUE(Add(message).ok());
+  EXPECT_TRUE(absl::IsResourceExhausted(Add(message + message)));
+  EXPECT_EQ(taken_.size(), 2u);
+}
+
 TEST_F(MessageReaderTest, JoinsPiecesThatAreCutAnywhere) {
   const std::string all = Message("one") + Message("") + Message(std::string(kBytesMax, 'x'));
   for (size_t size = 1; size <= all.size(); size += size < 20 ? 1 : 97) {
