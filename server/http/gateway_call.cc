@@ -48,7 +48,7 @@ bool GatewayCall::ended() const {
 void GatewayCall::WhenCancelled(std::function<void()> on_cancel) const {
   {
     std::lock_guard lock(mutex_);
-    if (!cancelled_) {
+    if (!cancelled_ && !must_not_wait_) {
       // After the end of the call, the callback would never run. So it is dropped: it may own this
       // call, which would then never be destroyed.
       if (!ended_) on_cancel_ = std::move(on_cancel);
@@ -134,7 +134,7 @@ void GatewayCall::Cancel() {
   {
     std::lock_guard lock(mutex_);
     if (ended_) return;
-    cancelled_ = true;
+    must_not_wait_ = true;
     on_cancel.swap(on_cancel_);
   }
   if (on_cancel) on_cancel();

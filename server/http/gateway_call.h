@@ -61,7 +61,7 @@ class GatewayCall final : public rpc::Stream {
   absl::Status ClaimRequest(size_t bytes) { return memory_.TrySet(memory_.BytesOfRequest(bytes)); }
   // Ends a call that has one response.
   void Reply(const absl::Status& status, rpc::Answer answer);
-  // The client may have gone. Tells the handler, which can still respond.
+  // The client may have gone. Ends the wait of a handler, and lets others respond.
   void Cancel();
   // Ends the call with DeadlineExceeded, and cancels its handler.
   void Expire();
@@ -95,6 +95,8 @@ class GatewayCall final : public rpc::Stream {
   bool ended_ = false;
   // The exchange ended before the handler did, or the deadline has passed.
   bool cancelled_ = false;
+  // Cancel has been called.
+  bool must_not_wait_ = false;
   mutable std::function<void()> on_cancel_;
 };
 

@@ -284,6 +284,7 @@ TEST_F(GatewayTest, AHalfCloseCancelsACallButItCanStillRespond) {
   body_->OnHalfClose();
   exchange->cancel();
   EXPECT_EQ(cancelled_, 1);
+  EXPECT_FALSE(lock_->cancelled()) << "a large read would not be answered";
   lock_done_(absl::CancelledError("context canceled"), "");
   EXPECT_EQ(exchange->status, 499);
 }
