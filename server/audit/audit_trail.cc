@@ -13,6 +13,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "base/log_values.h"
+#include "glog/logging.h"
 #include "google/protobuf/arena.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
@@ -260,6 +262,13 @@ void AuditTrail::FollowCall(const Method& method, const rpc::UnaryHandler& handl
 }
 
 void AuditTrail::Follow(rpc::Registry* registry) const {
+  const std::vector<std::string> paths = registry->paths();
+  for (const std::string& part : options_.methods) {
+    const auto matches = [&](const std::string& path) { return absl::StrContains(path, part); };
+    LOG_IF(WARNING, std::none_of(paths.begin(), paths.end(), matches))
+        << "--audit-log-methods matches no method value=" << base::Quoted(part)
+        << " help=\"use a part of a gRPC method, such as KV/Put\"";
+  }
   registry->Wrap([this](const std::string& path, rpc::Registry::Method wrapped) {
     if (!IsWanted(path)) return wrapped;
     auto method = std::make_shared<Method>();

@@ -156,6 +156,17 @@ void WarnAbout(const Side& side, std::vector<std::string>* warnings) {
   for (const std::string& url : side.listen_urls) {
     if (HasTls(url)) served_with_tls.insert(ParseUrl(url)->Address());
   }
+  const bool restricts =
+      !tls.allowed_common_names.empty() || !tls.allowed_hostnames.empty() || !tls.crl_file.empty();
+  if (served_with_tls.empty() && (restricts || !tls.trusted_ca_file.empty())) {
+    warnings->push_back(
+        absl::StrCat("CAs, allowed names and revocation lists keep nobody out port=", side.name,
+                     " cause=\"no listen URL has TLS\""));
+  } else if (restricts && !tls.demands_certificate()) {
+    warnings->push_back(absl::StrCat(
+        "allowed names and revocation lists keep nobody out port=", side.name, " help=\"use --",
+        side.prefix, "trusted-ca-file, so that a certificate is needed\""));
+  }
   for (const std::string& url : side.listen_urls) {
     const bool is_public = !IsOnlyLocal(*ParseUrl(url));
     if (HasTls(url)) {

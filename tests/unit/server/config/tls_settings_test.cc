@@ -122,6 +122,16 @@ TEST(TlsSettingsTest, WarnsAboutFilesThatAreNotUsed) {
   EXPECT_THAT(TlsWarnings(config), ElementsAre("ignoring peer auto TLS since certs given"));
 }
 
+TEST(TlsSettingsTest, WarnsAboutRulesThatKeepNobodyOut) {
+  Config config;
+  config.peer_tls.trusted_ca_file = "ca.pem";
+  EXPECT_THAT(TlsWarnings(config), ElementsAre(HasSubstr("no listen URL has TLS")));
+  config = Config();
+  config.listen_client_urls = {"https://127.0.0.1:2379"};
+  config.client_tls.allowed_common_names = {"app"};
+  EXPECT_THAT(TlsWarnings(config), ElementsAre(HasSubstr("use --trusted-ca-file")));
+}
+
 TEST(TlsSettingsTest, WarnsAboutPlainPortsThatOtherMachinesReach) {
   Config config;
   config.listen_client_urls = {"http://127.0.0.1:2379", "http://localhost:2379",
