@@ -65,6 +65,7 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
                     {config.replace_wiped_members, storage->founders}),
       end_(std::move(end)) {
   book.Append(storage->start.tail);
+  starts_abstaining_ = storage->start.hard_state.abstaining;
   FollowState();
   peers.Register(&peer_registry, [this](std::string bytes) { node.Receive(std::move(bytes)); });
   introductions.Register(&peer_registry);
@@ -212,7 +213,7 @@ void LocalMember::Start() {
   snapshots_in.Start();
   snapshots_out.Start();
   leases.Start();
-  keeper.Start();
+  keeper.Start(starts_abstaining_);
   watch_hub.Start(&clock);
 }
 

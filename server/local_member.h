@@ -120,6 +120,7 @@ class LocalMember {
   std::vector<Observer> observers_;
   mutable std::mutex mutex_;
   std::string why_ended_;
+  bool starts_abstaining_ = false;
 };
 
 }  // namespace server

@@ -33,7 +33,8 @@ void MemberKeeper::OnRefused(const std::string& why) {
   if (why == kRemovedText) removed_ = true;
 }
 
-void MemberKeeper::Start() {
+void MemberKeeper::Start(bool abstaining) {
+  if (abstaining) LogAbstaining(true, /*votes=*/false);
   worker_.Repeat("members", [this] {
     RunOnce(parts_.clock->Now());
     return std::chrono::milliseconds(20);
@@ -147,17 +148,22 @@ void MemberKeeper::LogWaitingLearners(const Membership& membership, base::TimePo
   waits_to_vote_ = std::move(waits);
 }
 
+void MemberKeeper::LogAbstaining(bool abstaining, bool votes) {
+  abstaining_ = abstaining;
+  LOG(WARNING) << (abstaining_ ? "abstaining from voting" : "acknowledged entries complete")
+               << " member=" << name_
+               << (abstaining_ ? " cause=\"it may lack entries that it acknowledged\""
+                   : votes     ? " action=\"votes again\""
+                               : "");
+}
+
 void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus& status,
                             base::TimePoint now) {
   const Member* self = membership.Find(parts_.identity.self);
   const bool votes = self == nullptr || !self->is_learner;
-  if (status.abstaining != abstaining_) {
-    abstaining_ = status.abstaining;
-    LOG(WARNING) << (abstaining_ ? "abstaining from voting" : "acknowledged entries complete")
-                 << " member=" << name_
-                 << (abstaining_ ? " cause=\"it may lack entries that it acknowledged\""
-                     : votes     ? " action=\"votes again\""
-                                 : "");
+  // Without a leader, the status may still be the empty one from before the start.
+  if (status.abstaining != abstaining_ && (status.abstaining || status.leader != raft::kNobody)) {
+    LogAbstaining(status.abstaining, votes);
   }
   if (status.state_lost != state_lost_) {
     state_lost_ = status.state_lost;

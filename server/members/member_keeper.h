@@ -55,7 +55,8 @@ class MemberKeeper {
   // Must be called when another member refuses messages from this one.
   void OnRefused(const std::string& why);
   // Starts the thread that calls RunOnce.
-  void Start();
+  // `abstaining`: the node has begun so. It may have stopped by the first look at its status.
+  void Start(bool abstaining);
   void Stop() { worker_.Stop(); }
   void Join() { worker_.Join(); }
   // Does the work that is due.
@@ -80,6 +81,7 @@ class MemberKeeper {
   void MakeNextChange(const Membership& membership, base::TimePoint now);
   void Change(Plan plan, std::string what);
   void LogWaitingLearners(const Membership& membership, base::TimePoint now);
+  void LogAbstaining(bool abstaining, bool votes);
   void LogWaits(const Membership& membership, const raft::NodeStatus& status, base::TimePoint now);
 
   const std::string name_;
