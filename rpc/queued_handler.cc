@@ -62,7 +62,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
 
  private:
   static size_t MemoryOf(const std::string& message) {
-    return message.size() + 2 * sizeof(message);
+    return message.size() + 2 * sizeof(std::string);
   }
 
   // Requires: mutex_ is held.

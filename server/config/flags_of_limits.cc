@@ -118,7 +118,7 @@ std::vector<Flag> MemoryFlags() {
        SetNumber(&Config::write_buffer_bytes)},
       {"rpc-memory-bytes", kGroup, "bytes", "1073741824",
        "The memory limit for all client connections together. The connections of other members "
-       "have a second limit of the same size.",
+       "have a second limit of the same size. It must be at least 64 MiB.",
        SetNumber(&Config::rpc_memory_bytes)},
   };
 }

@@ -242,6 +242,8 @@ TEST_F(ServerTest, AClientThatDoesNotReadIsDisconnectedIfItHoldsAResource) {
   Starer holder(stub_.get(), "/t.T/Flood", "hold");
   Starer waiter(stub_.get(), "/t.T/Flood", "wait");
   flooded_.wait();
+  // The time for reading begins when the loop takes the messages, which may be a turn later.
+  LookAtTheClock();
   clock_.ahead = std::chrono::seconds(61);
   LookAtTheClock();
   clock_.ahead = std::chrono::seconds(65);
