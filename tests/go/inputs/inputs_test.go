@@ -54,12 +54,12 @@ type rig struct {
 	denseBytes int
 }
 
-func newRig(t testing.TB, denseBytes int) *rig {
+func newRig(t testing.TB, memoryBytes, denseBytes int) *rig {
 	ports, err := launcher.FreePorts(1)
 	must(t, err)
 	metricsURL := fmt.Sprintf("http://127.0.0.1:%d", ports[0])
 	member := launcher.ForTest(t, 1, "--log-level=debug", "--bcrypt-cost=4", "--listen-metrics-urls="+metricsURL,
-		fmt.Sprint("--rpc-memory-bytes=", budget), fmt.Sprint("--answer-memory-bytes=", answerBudget),
+		fmt.Sprint("--rpc-memory-bytes=", memoryBytes), fmt.Sprint("--answer-memory-bytes=", answerBudget),
 		"--audit-log="+t.TempDir()+"/audit").Member(0)
 	other, err := launcher.Connect(member.Endpoint())
 	must(t, err)
@@ -184,7 +184,7 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 
 func TestEveryMethodAndRouteStaysWithinTheMemory(t *testing.T) {
 	t.Setenv("MALLOC_CONF", freeAtOnce)
-	r := newRig(t, 100<<10)
+	r := newRig(t, budget, 100<<10)
 	listed := fmt.Sprint(r.targets)
 	for _, known := range []string{"/etcdserverpb.KV/Txn on the client", "/datum.Peer/Introduce on the peer",
 		"/v3/kv/txn on the client", "/metrics on the metrics"} {
@@ -229,7 +229,8 @@ func (r *rig) checkMemory(t *testing.T, kind kind, targets []target) {
 
 // BenchmarkLongestWait reports the longest time that another client needs for a put and a get.
 func BenchmarkLongestWait(b *testing.B) {
-	r := newRig(b, messageMax-100)
+	// The default limit, because a smaller one refuses the densest requests before they are decoded.
+	r := newRig(b, 1024*mib, messageMax-100)
 	for _, kind := range kinds {
 		b.Run(kind.name, func(b *testing.B) {
 			var longest time.Duration
