@@ -18,7 +18,7 @@ class MovedClock final : public base::Clock {
   std::atomic<base::Duration> ahead = base::Duration::zero();
 
  private:
-  const base::SystemClock system_;
+  const base::SystemClock system_ = {};
 };
 
 }  // namespace rpc
