@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// decoded_memory.h: claims the memory of a request before it is decoded. Two bytes of a request can
-// become a hundred, so the transport's claim, which goes by the size, is not enough.
+// decoded_memory.h: claims the memory of a request before it is decoded. The transport claims only
+// the encoded size, but a field of two bytes can need a hundred bytes after decoding.
 //
 // Threads: any.
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// long_work.h: threads for work on large requests, which would hold up an event loop: decoding a
-// Txn of 2 MB can take 0.1 s, and converting JSON ten times as long.
+// long_work.h: threads that decode large requests and convert JSON. This work would delay the other
+// connections of an event loop.
 //
 // Connections take turns, and each has one job running at a time. So the requests of one connection
 // do not delay those of another. The queues are bounded by the claims of their requests

@@ -17,7 +17,7 @@ constexpr size_t kReadBytes = 64 << 10;
 static_assert(kReadBytes >= Socket::kReadBytesMin);
 // The maximum size of one write in a turn, so that other connections are served too.
 constexpr size_t kWriteBytes = 256 << 10;
-// The time in each turn for the input of one connection. Usual requests need a fifth of it.
+// The time that the input of one connection may take in each turn.
 constexpr base::Duration kInputTimeMax = std::chrono::milliseconds(5);
 constexpr base::Duration kEndingMax = std::chrono::seconds(1);
 

@@ -72,8 +72,8 @@ struct ServerOptions {
   // A call ends if its client does not receive an answer within this time, plus one second for each
   // 256 KiB. The same limit applies to the time that a client takes to send a request.
   base::Duration unread_max = std::chrono::minutes(1);
-  // The kernel ends a connection if what was sent is not acknowledged for this time. It does the
-  // same if the client does not read. So if this is empty, clients get all of `unread_max`.
+  // The kernel closes a connection if the client acknowledges no data for this time. A client that
+  // stops reading has the same effect, so the default is `unread_max` plus `keepalive_timeout`.
   std::optional<base::Duration> unacknowledged_max;
   // The memory limit for all connections together (rpc/client_memory.h).
   size_t memory_bytes_max = size_t{256} << 20;

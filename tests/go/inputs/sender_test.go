@@ -18,8 +18,8 @@ import (
 // patience is how long a test waits for what must happen.
 const patience = time.Minute
 
-// A sender sends requests to one target. Over HTTP/2, they share one connection. What it opens stays
-// open until `ctx` ends.
+// A sender sends requests to one target. Its HTTP/2 requests share one connection. The sender keeps
+// its connections and streams open until `ctx` ends.
 type sender struct {
 	target
 	ctx       context.Context

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package trust tests with real processes who gets in, and what those who do not are told.
+// Package trust tests TLS and authentication with real processes. The tests check which clients a
+// member accepts, and which error the other clients get.
 package trust
 
 import (
