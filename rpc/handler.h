@@ -160,6 +160,8 @@ using StreamOpener = std::function<std::unique_ptr<StreamHandler>(std::shared_pt
 // Handles a call with one request and any number of response messages. It must end with Finish.
 using ServerStreamHandler =
     std::function<void(std::shared_ptr<Stream> stream, std::string request)>;
+// Runs when such a call has ended, even if the call had no request.
+using ServerStreamDone = std::function<void(const std::shared_ptr<Stream>& stream)>;
 
 // The handlers of all methods. They must all be added before the transport starts.
 class Registry {
@@ -168,7 +170,8 @@ class Registry {
 
   // `path` is "/package.Service/Method". Requires: it has no handler yet.
   void AddUnary(std::string path, UnaryHandler handler);
-  void AddServerStream(std::string path, ServerStreamHandler handler);
+  void AddServerStream(std::string path, ServerStreamHandler handler,
+                       ServerStreamDone done = nullptr);
   void AddStream(std::string path, StreamOpener opener);
 
   // Replaces each handler by what `wrap` returns for it. Call it after the last Add.

@@ -18,8 +18,9 @@ std::string_view ServiceOf(std::string_view path) {
 // Serves a server stream: the handler gets the first message, and later ones are ignored.
 class ServerStreamAdapter final : public StreamHandler {
  public:
-  ServerStreamAdapter(std::shared_ptr<Stream> stream, const ServerStreamHandler* handler)
-      : stream_(std::move(stream)), handler_(handler) {}
+  ServerStreamAdapter(std::shared_ptr<Stream> stream, const ServerStreamHandler* handler,
+                      const ServerStreamDone* done)
+      : stream_(std::move(stream)), handler_(handler), done_(done) {}
 
   void OnMessage(std::string message) override {
     if (started_) return;
@@ -31,9 +32,14 @@ class ServerStreamAdapter final : public StreamHandler {
     if (!started_) stream_->Finish(absl::InternalError("the call has no request"));
   }
 
+  void OnDone() override {
+    if (*done_) (*done_)(stream_);
+  }
+
  private:
   std::shared_ptr<Stream> stream_;
   const ServerStreamHandler* handler_;
+  const ServerStreamDone* done_;
   bool started_ = false;
 };
 
@@ -49,10 +55,13 @@ void Registry::AddUnary(std::string path, UnaryHandler handler) {
   Add(std::move(path), Method(std::move(handler)));
 }
 
-void Registry::AddServerStream(std::string path, ServerStreamHandler handler) {
+void Registry::AddServerStream(std::string path, ServerStreamHandler handler,
+                               ServerStreamDone done) {
   auto shared = std::make_shared<ServerStreamHandler>(std::move(handler));
-  AddStream(std::move(path), [shared](std::shared_ptr<Stream> stream) {
-    return std::make_unique<ServerStreamAdapter>(std::move(stream), shared.get());
+  auto shared_done = std::make_shared<ServerStreamDone>(std::move(done));
+  AddStream(std::move(path), [shared, shared_done](std::shared_ptr<Stream> stream) {
+    return std::make_unique<ServerStreamAdapter>(std::move(stream), shared.get(),
+                                                 shared_done.get());
   });
 }
 

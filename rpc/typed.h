@@ -18,6 +18,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "google/protobuf/descriptor.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/message_lite.h"
 #include "rpc/handler.h"
@@ -31,6 +33,12 @@ inline constexpr size_t kMessageBytesMax = std::numeric_limits<int32_t>::max();
 // each, so this limit is far higher. But it is low enough for the stack of every thread: parsing,
 // validation and destruction are recursive. The default limit of protobuf is 100.
 inline constexpr int kNestingMax = 1000;
+
+// `path` is "/package.Service/Method". Null if no .proto file of this program declares the method.
+inline const google::protobuf::MethodDescriptor* DescriptorOf(const std::string& path) {
+  return google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(
+      absl::StrReplaceAll(path.substr(1), {{"/", "."}}));
+}
 
 // Returns false if the bytes are not a valid message of this type.
 inline bool Parse(const std::string& bytes, google::protobuf::MessageLite* message) {

@@ -8,7 +8,6 @@
 #include "base/calendar.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "server/auth/password.h"
 #include "server/log/log_file.h"
 
 namespace server {
@@ -76,12 +75,6 @@ GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWo
               [long_work](const std::string& connection, std::function<void()> job) {
                 long_work->Post(connection, std::move(job));
               }};
-}
-
-int BcryptCostOf(const Config& config) {
-  const bool is_allowed =
-      config.bcrypt_cost >= kBcryptCostMin && config.bcrypt_cost <= kBcryptCostMax;
-  return is_allowed ? static_cast<int>(config.bcrypt_cost) : kBcryptCost;
 }
 
 absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config) {

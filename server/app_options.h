@@ -32,8 +32,6 @@ SpaceWatch WatchedSpace(const Config& config, const Storage& storage);
 PeerIdentity IdentityOf(const Storage& storage);
 // `state` must outlive the gateway.
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work);
-// As in etcd, 10 replaces a cost that bcrypt does not allow.
-int BcryptCostOf(const Config& config);
 // Null if there is none. Errors: InvalidArgument if the file cannot be opened.
 absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config);
 

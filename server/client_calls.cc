@@ -17,7 +17,7 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
     : cluster_time(&member->clock),
       authenticator(
           {std::move(tokens), member->config.client_tls.client_cert_auth,
-           KnowsRights(member->storage->start), BcryptCostOf(member->config),
+           KnowsRights(member->storage->start), static_cast<int>(member->config.bcrypt_cost),
            member->config.min_password_length,
            [this] {
              return absl::ToUnixSeconds(cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));

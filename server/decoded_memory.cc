@@ -127,10 +127,7 @@ size_t DecodedBytes(std::string_view message, const Descriptor* type) {
 
 void ClaimDecodedRequests(rpc::Registry* registry) {
   registry->Wrap([](const std::string& path, rpc::Registry::Method method) {
-    std::string name = path.substr(1);
-    std::replace(name.begin(), name.end(), '/', '.');
-    const auto* const known =
-        google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
+    const MethodDescriptor* const known = rpc::DescriptorOf(path);
     // The Raft messages between members are frames of our own.
     if (known == nullptr) return method;
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {

@@ -26,28 +26,6 @@ std::string Encoded(std::optional<bool> serving) {
 
 }  // namespace
 
-class HealthService::Watcher final : public StreamHandler {
- public:
-  Watcher(HealthService* service, std::shared_ptr<Stream> stream)
-      : service_(*service), stream_(std::move(stream)) {}
-
-  void OnMessage(std::string request) override {
-    if (!std::exchange(started_, true)) service_.Watch(stream_, std::move(request));
-  }
-  void OnHalfClose() override {
-    if (!started_) stream_->Finish(absl::InternalError("the call has no request"));
-  }
-  void OnDone() override {
-    std::lock_guard lock(service_.mutex_);
-    service_.watchers_.erase(stream_);
-  }
-
- private:
-  HealthService& service_;
-  const std::shared_ptr<Stream> stream_;
-  bool started_ = false;
-};
-
 HealthService::HealthService() { serving_[""] = false; }
 
 void HealthService::Register(Registry* registry) {
@@ -55,9 +33,15 @@ void HealthService::Register(Registry* registry) {
                      [this](const Call&, std::string request, const UnaryDone& done) {
                        Check(std::move(request), done);
                      });
-  registry->AddStream("/grpc.health.v1.Health/Watch", [this](std::shared_ptr<Stream> stream) {
-    return std::make_unique<Watcher>(this, std::move(stream));
-  });
+  registry->AddServerStream(
+      "/grpc.health.v1.Health/Watch",
+      [this](std::shared_ptr<Stream> stream, std::string request) {
+        Watch(std::move(stream), std::move(request));
+      },
+      [this](const std::shared_ptr<Stream>& stream) {
+        std::lock_guard lock(mutex_);
+        watchers_.erase(stream);
+      });
 }
 
 void HealthService::Check(std::string request, const UnaryDone& done) {

@@ -32,8 +32,6 @@ class HealthService {
   void Stop();
 
  private:
-  class Watcher;
-
   void Check(std::string request, const UnaryDone& done);
   void Watch(std::shared_ptr<Stream> stream, std::string request);
 

@@ -59,6 +59,11 @@ void AppendMessagePrefix(size_t length, std::string* out) {
   out->append(prefix, sizeof(prefix));
 }
 
+absl::Status MessageTooLarge(size_t bytes, size_t bytes_max) {
+  return absl::ResourceExhaustedError(
+      absl::StrCat("grpc: received message larger than max (", bytes, " vs. ", bytes_max, ")"));
+}
+
 absl::Status MessageReader::SetEncoding(std::string_view encoding) {
   if (encoding == "gzip") {
     gzip_ = true;
@@ -106,10 +111,7 @@ absl::Status MessageReader::Begin() {
   if (flag == 1 && !gzip_) {
     return absl::InternalError("grpc: compressed flag set with identity or empty encoding");
   }
-  if (length_ > bytes_max_) {
-    return absl::ResourceExhaustedError(absl::StrCat("grpc: received message larger than max (",
-                                                     length_, " vs. ", bytes_max_, ")"));
-  }
+  if (length_ > bytes_max_) return MessageTooLarge(length_, bytes_max_);
   compressed_ = flag == 1;
   in_message_ = true;
   pending_.clear();

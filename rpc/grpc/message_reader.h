@@ -24,6 +24,9 @@ inline constexpr size_t kMessagePrefixBytes = 5;
 // Appends the prefix of an uncompressed message.
 void AppendMessagePrefix(size_t length, std::string* out);
 
+// ResourceExhausted, with the text that the clients of grpc-go know.
+absl::Status MessageTooLarge(size_t bytes, size_t bytes_max);
+
 class MessageReader {
  public:
   // A longer message, compressed or not, is an error.
@@ -42,8 +45,6 @@ class MessageReader {
 
   // The length of the message that has begun, without its prefix. 0 if none has.
   size_t expected_bytes() const { return in_message_ ? length_ : 0; }
-  // How many bytes of an incomplete message have come.
-  size_t pending_bytes() const { return pending_.size(); }
   size_t memory_bytes() const { return pending_.capacity(); }
   // Frees an incomplete message. The reader must not get more pieces.
   void Drop() { std::string().swap(pending_); }

@@ -12,6 +12,7 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/descriptor.pb.h"
 #include "proto/grpc/reflection.pb.h"
+#include "rpc/grpc/message_reader.h"
 #include "rpc/typed.h"
 
 namespace rpc {
@@ -105,9 +106,7 @@ class ReflectionStream final : public StreamHandler {
 
   void OnMessage(std::string message) override {
     if (message.size() > kRequestBytesMax) {
-      return stream_->Finish(absl::ResourceExhaustedError(
-          absl::StrCat("grpc: received message larger than max (", message.size(), " vs. ",
-                       kRequestBytesMax, ")")));
+      return stream_->Finish(MessageTooLarge(message.size(), kRequestBytesMax));
     }
     const auto request = Decode<ServerReflectionRequest>(message);
     if (!request.ok()) return stream_->Finish(request.status());

@@ -120,19 +120,13 @@ void ServerCall::OnData(std::string_view bytes) {
       request_timer_.Clear();
     }
   }
-  ClaimMemory();
+  const absl::Status claimed = memory_.TrySet(MemoryBytes());
+  if (!claimed.ok()) Abort(claimed);
 }
 
 size_t ServerCall::MemoryBytes() const {
   return (unary_ != nullptr ? kCallBytes : kStreamBytes) + headers_.memory_bytes() +
          reader_.memory_bytes() + handled_bytes_ + queue_.memory_bytes();
-}
-
-bool ServerCall::ClaimMemory() {
-  const absl::Status claimed = memory_.TrySet(MemoryBytes());
-  if (claimed.ok()) return true;
-  Abort(claimed);
-  return false;
 }
 
 void ServerCall::EndRequest() {

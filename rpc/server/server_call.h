@@ -87,8 +87,6 @@ class ServerCall final : public ServerStream,
   void RunUnary();
   // Everything that this call keeps.
   size_t MemoryBytes() const;
-  // Claims that memory. If there is none, ends the call and returns false.
-  bool ClaimMemory();
   // Must be called when the request is complete or no longer needed.
   void EndRequest();
   // Frees the part of the request that no handler has got.

@@ -11,7 +11,6 @@
 #include <variant>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "base/log_values.h"
 #include "glog/logging.h"
@@ -273,9 +272,7 @@ void AuditTrail::Follow(rpc::Registry* registry) const {
     if (!IsWanted(path)) return wrapped;
     auto method = std::make_shared<Method>();
     method->path = path;
-    const std::string name = absl::StrReplaceAll(path.substr(1), {{"/", "."}});
-    if (const auto* known =
-            google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name)) {
+    if (const auto* known = rpc::DescriptorOf(path)) {
       method->request =
           google::protobuf::MessageFactory::generated_factory()->GetPrototype(known->input_type());
     }

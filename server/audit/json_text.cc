@@ -14,11 +14,8 @@ namespace {
 
 // Control characters, separators of lines, and marks that change the direction of text.
 bool IsInvisible(uint32_t code_point) {
-  const auto is_in = [&](uint32_t first, uint32_t last) {
-    return code_point >= first && code_point <= last;
-  };
-  return code_point < 0x20 || is_in(0x7f, 0x9f) || code_point == 0x61c || is_in(0x200e, 0x200f) ||
-         is_in(0x2028, 0x202e) || is_in(0x2066, 0x2069);
+  return base::IsControl(code_point) || code_point == 0x61c || code_point == 0x200e ||
+         code_point == 0x200f;
 }
 
 void AppendCharacter(std::string_view bytes, base::Character character, std::string* json) {

@@ -41,7 +41,7 @@ struct AuthenticatorOptions {
   bool certificates = false;
   // See Callers::knows_rights.
   bool knows_rights = true;
-  // From kBcryptCostMin to kBcryptCostMax (password.h).
+  // From 4 to 31. AdjustConfig replaces other values.
   int bcrypt_cost = 10;
   // New passwords must have at least this many characters.
   uint64_t min_password_length = 0;

@@ -14,8 +14,6 @@
 namespace server {
 
 inline constexpr int kBcryptCostMin = 4;
-inline constexpr int kBcryptCostMax = 31;
-inline constexpr int kBcryptCost = 10;
 
 // Errors: Unknown with etcd's text for a password of more than 72 bytes.
 absl::StatusOr<std::string> HashPassword(const std::string& password, int cost);

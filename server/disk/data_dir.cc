@@ -100,7 +100,7 @@ constexpr uint64_t kFreeBytesToStart = 8 << 20;
 absl::Status CheckFreeSpace(const std::string& path) {
   struct statvfs facts = {};
   if (statvfs(path.c_str(), &facts) != 0) return Refused(path, errno);
-  const bool is_new = !Allows(path + "/log", F_OK);
+  const bool is_new = !Exists(path + "/log");
   const uint64_t wanted = is_new ? kFreeBytesForANewMember : kFreeBytesToStart;
   const uint64_t free_bytes = uint64_t{facts.f_bavail} * facts.f_frsize;
   if (free_bytes >= wanted) return absl::OkStatus();
@@ -110,6 +110,8 @@ absl::Status CheckFreeSpace(const std::string& path) {
 }
 
 }  // namespace
+
+bool Exists(const std::string& path) { return Allows(path, F_OK); }
 
 absl::Status DataDir::Make(const std::string& path) {
   RETURN_IF_ERROR(MakeParents(path));
@@ -181,7 +183,7 @@ std::vector<uint64_t> DataDir::StateNumbers() const {
 std::string DataDir::NextSetAside() const {
   for (int number = 1;; ++number) {
     const std::string path = absl::StrCat(path_, "/set-aside-", number);
-    if (!Allows(path, F_OK)) return path;
+    if (!Exists(path)) return path;
   }
 }
 
@@ -190,7 +192,7 @@ absl::Status DataDir::SetAside(const std::vector<std::string>& names,
   RETURN_IF_ERROR(MakeDirectory(aside));
   for (const std::string& name : names) {
     const std::string from = path_ + "/" + name;
-    if (!Allows(from, F_OK)) continue;
+    if (!Exists(from)) continue;
     const std::string to = aside + "/" + name;
     if (rename(from.c_str(), to.c_str()) != 0) return Refused(from, errno);
     LOG(WARNING) << "set aside path=" << from << " to=" << to;

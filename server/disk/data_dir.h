@@ -29,6 +29,9 @@
 
 namespace server {
 
+// False also if this process may not look into a directory on the path.
+bool Exists(const std::string& path);
+
 class DataDir {
  public:
   // Creates the directory and its parents if they are missing.

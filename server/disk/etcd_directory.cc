@@ -11,14 +11,10 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "glog/logging.h"
+#include "server/disk/data_dir.h"
 
 namespace server {
 namespace {
-
-bool Exists(const std::string& path) {
-  std::error_code error;
-  return std::filesystem::exists(path, error);
-}
 
 // Quotes a word for the command line of a shell.
 std::string Quoted(const std::string& word) {

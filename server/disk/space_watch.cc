@@ -15,6 +15,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/disk/data_dir.h"
 
 namespace server {
 namespace {
@@ -25,10 +26,6 @@ constexpr char kLowName[] = "reserve.low";
 constexpr uint64_t kHardPart = 4;
 // The alarm is cleared at 5/4 of the soft limit. Otherwise it would be raised and cleared in turns.
 constexpr uint64_t kBackQuarters = 5;
-
-bool Exists(const std::string& path) {
-  return faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0;
-}
 
 }  // namespace
 

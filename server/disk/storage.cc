@@ -2,7 +2,6 @@
 
 #include "server/disk/storage.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -26,10 +25,6 @@
 
 namespace server {
 namespace {
-
-bool Exists(const std::string& path) {
-  return faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0;
-}
 
 // The cache allocates its table at the start, which fails for a size far beyond the machine's.
 uint64_t CacheBytes(const Config& config) {

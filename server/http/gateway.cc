@@ -7,8 +7,8 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "rpc/client_memory.h"
+#include "rpc/grpc/message_reader.h"
 #include "rpc/queued_handler.h"
 #include "rpc/tls/certificate.h"
 #include "server/http/api_paths.h"
@@ -28,11 +28,6 @@ std::unique_ptr<rpc::StreamHandler> Refuse(rpc::HttpExchange* exchange,
   Respond(exchange, HttpStatusOf(status.code()), {{"content-type", kJsonType}},
           JsonOfError(status));
   return IgnoreBody();
-}
-
-absl::Status TooLarge(size_t bytes, size_t bytes_max) {
-  return absl::ResourceExhaustedError(
-      absl::StrCat("grpc: received message larger than max (", bytes, " vs. ", bytes_max, ")"));
 }
 
 }  // namespace
@@ -62,7 +57,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
     });
     const size_t json_bytes_max = kJsonGrowthMax * gateway_.options_.request_bytes_max;
     if (status.ok() && values_.bytes() > json_bytes_max) {
-      status = TooLarge(values_.bytes(), json_bytes_max);
+      status = rpc::MessageTooLarge(values_.bytes(), json_bytes_max);
     }
     if (status.ok()) status = memory_.TrySet(values_.memory_bytes());
     if (Reads() && !status.ok()) call_->Finish(status);
@@ -108,7 +103,8 @@ class Gateway::Request final : public rpc::QueueableHandler {
     absl::StatusOr<std::string> message = MessageOfJson(method_.request_type, json);
     if (!message.ok()) return call_->Finish(message.status());
     const size_t bytes_max = gateway_.options_.request_bytes_max;
-    if (message->size() > bytes_max) return call_->Finish(TooLarge(message->size(), bytes_max));
+    if (message->size() > bytes_max)
+      return call_->Finish(rpc::MessageTooLarge(message->size(), bytes_max));
     Deliver(*std::move(message));
   }
 

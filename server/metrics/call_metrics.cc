@@ -11,8 +11,8 @@
 
 #include "absl/strings/strip.h"
 #include "google/protobuf/descriptor.h"
-#include "proto/etcd/rpc.pb.h"
 #include "rpc/forwarded_stream.h"
+#include "rpc/typed.h"
 
 namespace server {
 namespace {
@@ -151,9 +151,7 @@ CallMetrics::Method* CallMetrics::AddMethod(const std::string& path, bool unary)
   method->name = path.substr(slash + 1);
   method->type = unary ? "unary" : "bidi_stream";
   if (unary && !WaitsForOthers(method->name)) method->logged_path = path;
-  // All generated messages have the same pool.
-  const auto* known = etcdserverpb::PutRequest::descriptor()->file()->pool()->FindMethodByName(
-      method->service + "." + method->name);
+  const auto* known = rpc::DescriptorOf(path);
   if (known != nullptr) {
     if (!unary && !known->client_streaming()) method->type = "server_stream";
     if (unary && IsMeasured(method->service)) {
