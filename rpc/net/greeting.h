@@ -45,6 +45,9 @@ class Greeting final : public Loop::Participant {
   // Gives up at once.
   void End() { Finish(Protocol::kNone); }
 
+  // Requires: `done` was not called yet.
+  std::string peer() const { return PeerOf(socket_->descriptor()); }
+
  private:
   void OnReady(uint32_t events) override;
   void Finish(Protocol protocol);

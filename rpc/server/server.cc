@@ -148,6 +148,7 @@ class ServerImpl final : public Server {
     std::atomic<int> arriving = 0;
     // Used only by the loop's thread.
     Owned<Greeting> greetings;
+    std::map<Greeting*, std::shared_ptr<MemoryAccount>> accounts_of_greetings;
     Owned<Http1Connection> http1;
     Owned<ServerConnection> http2;
     std::unique_ptr<Newcomers> newcomers;
@@ -176,7 +177,7 @@ class ServerImpl final : public Server {
       return;
     }
     Count(1);
-    on->greetings.Add(std::make_unique<Greeting>(
+    Greeting* const added = on->greetings.Add(std::make_unique<Greeting>(
         &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
         state_.options.handshake_timeout,
         [claim = std::make_shared<MemoryClaim>(from.tls == nullptr ? nullptr : account)](
@@ -184,6 +185,7 @@ class ServerImpl final : public Server {
         [this, on, &from, account](Greeting* greeting, std::unique_ptr<Socket> socket,
                                    std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);
+          on->accounts_of_greetings.erase(greeting);
           if (protocol == Protocol::kHttp2) {
             return AddHttp2(on, &from, std::move(socket), account, bytes);
           }
@@ -192,6 +194,7 @@ class ServerImpl final : public Server {
           }
           Count(-1);
         }));
+    on->accounts_of_greetings[added] = std::move(account);
   }
 
   void AddHttp2(ServerLoop* to, const ServerAddress* from, std::unique_ptr<Socket> socket,
@@ -233,13 +236,14 @@ class ServerImpl final : public Server {
     on->next_shedding = on->loop.now() + kSheddingPause;
     ShedWhenTight();
     std::vector<MemoryHolder> holders;
-    const auto add = [&holders](auto* connection) {
-      const MemoryAccount& account = *connection->account();
+    const auto add = [&holders](auto* connection, const MemoryAccount& account) {
       holders.push_back({account.connection_bytes(), account.claimed_bytes(), connection->peer(),
                          [connection] { connection->End(); }});
     };
-    on->http1.ForEach(add);
-    on->http2.ForEach(add);
+    const auto add_connection = [&](auto* connection) { add(connection, *connection->account()); };
+    on->http1.ForEach(add_connection);
+    on->http2.ForEach(add_connection);
+    for (const auto& [greeting, account] : on->accounts_of_greetings) add(greeting, *account);
     Shed(std::move(holders), memory_->comfortable_bytes() / loops_.size());
   }
 
