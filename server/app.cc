@@ -36,7 +36,9 @@ absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const 
       ASSIGN_OR_RETURN(first_start.initial_cluster, DiscoverMembers(config, clock, stop_asked));
       first_start.initial_cluster_token = config.discovery.token;
     }
-    ASSIGN_OR_RETURN(const InitialCluster initial, ComputeInitialCluster(first_start));
+    auto computed = ComputeInitialCluster(first_start, PatientResolver(stop_asked));
+    if (stop_asked()) return absl::CancelledError("ended before the first start");
+    ASSIGN_OR_RETURN(const InitialCluster initial, std::move(computed));
     Introducer introducer(first_start, initial, directory.data_dir_uuid(), tls, clock);
     const bool may_found =
         first_start.initial_cluster_state == "new" && !directory.heard_living_cluster();

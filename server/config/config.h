@@ -176,6 +176,6 @@ struct InitialCluster {
 // It may name this member by other host names than --initial-advertise-peer-urls does. Its URLs
 // are the ones that count.
 absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config,
-                                                     const Resolver& resolve = ResolvePatiently);
+                                                     const Resolver& resolve = PatientResolver());
 
 }  // namespace server

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -93,16 +94,19 @@ Texts Resolve(const std::string& name) {
   return addresses;
 }
 
-Texts ResolvePatiently(const std::string& name) {
-  const base::SystemClock clock;
-  const base::TimePoint deadline = clock.Now() + kResolvePatience;
-  Texts addresses = Resolve(name);
-  LOG_IF(WARNING, addresses.empty()) << "waiting for a name to resolve name=" << base::Quoted(name);
-  while (addresses.empty() && clock.Now() < deadline) {
-    base::Pause(std::chrono::milliseconds(500));
-    addresses = Resolve(name);
-  }
-  return addresses;
+Resolver PatientResolver(std::function<bool()> stop_asked) {
+  return [stop_asked = std::move(stop_asked)](const std::string& name) {
+    const base::SystemClock clock;
+    const base::TimePoint deadline = clock.Now() + kResolvePatience;
+    Texts addresses = Resolve(name);
+    LOG_IF(WARNING, addresses.empty())
+        << "waiting for a name to resolve name=" << base::Quoted(name);
+    while (addresses.empty() && clock.Now() < deadline && !stop_asked()) {
+      base::Pause(std::chrono::milliseconds(500));
+      addresses = Resolve(name);
+    }
+    return addresses;
+  };
 }
 
 std::string CanonicalUrl(const std::string& url) {

@@ -17,7 +17,8 @@ using Resolver = std::function<std::vector<std::string>(const std::string& name)
 
 std::vector<std::string> Resolve(const std::string& name);
 // Tries for 30 seconds, like etcd. Kubernetes publishes the name of a pod only after its start.
-std::vector<std::string> ResolvePatiently(const std::string& name);
+// Gives up earlier if `stop_asked` returns true.
+Resolver PatientResolver(std::function<bool()> stop_asked = [] { return false; });
 
 // The same text for all spellings of a URL: case, zeros in numbers, a dot or a slash at the end.
 std::string CanonicalUrl(const std::string& url);

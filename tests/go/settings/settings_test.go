@@ -101,6 +101,7 @@ func TestZerosServeClientsAndSecretsAreNotShown(t *testing.T) {
 	flags, address := lone(t, "missing/parents/data")
 	member := program(t, append(flags, "--grpc-keepalive-interval=0", "--grpc-keepalive-timeout=0",
 		"--watch-progress-notify-interval=0", "--max-concurrent-streams=0", "--peer-auto-tls",
+		"--audit-log=audit", "--audit-log-methods=KV/Putt",
 		"--discovery-password", "hunter2", "--initial-advertise-peer-urls=http://127.0.0.2:1")...)
 	serve(t, member)
 	_, err := connect(t, address).Put(patient(t), "a", "b")
@@ -116,7 +117,7 @@ func TestZerosServeClientsAndSecretsAreNotShown(t *testing.T) {
 	must(t, member.Stop())
 	log := member.Log()
 	if strings.Contains(log, "hunter2") || !strings.Contains(log, "--discovery-endpoints is missing") ||
-		!strings.Contains(log, "listens only on loopback") {
+		!strings.Contains(log, "listens only on loopback") || !strings.Contains(log, "matches no method") {
 		t.Errorf("the log is:\n%s", log)
 	}
 }
@@ -147,6 +148,22 @@ func TestAMemberJoinsUnderAnotherNameOfItsAddress(t *testing.T) {
 	must(t, err)
 	must(t, joiner.Launch("--initial-advertise-peer-urls="+joiner.PeerURL+"/"))
 	must(t, joiner.WaitReady(patience))
+}
+
+func TestAMemberThatWaitsForItsNameEndsAtASignal(t *testing.T) {
+	flags, _ := lone(t, "data")
+	// A label of more than 63 characters is refused without a query.
+	member := program(t, append(flags, "--name=a", "--initial-cluster=a=http://"+strings.Repeat("x", 64)+":1",
+		"--initial-advertise-peer-urls=http://127.0.0.1:1")...)
+	must(t, member.Launch())
+	t.Cleanup(func() { _ = member.Kill9() })
+	for member.Running() && !strings.Contains(member.Log(), "waiting for a name") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	must(t, member.Stop())
+	if log := member.Log(); !strings.Contains(log, "ended before the first start") {
+		t.Errorf("the log is:\n%s", log)
+	}
 }
 
 func TestParentsOfTheDataDirectoryNeedNotBeReadable(t *testing.T) {
