@@ -14,9 +14,9 @@
 #include "store/format/errors.h"
 #include "store/kv/lease.h"
 #include "store/kv/limit_count.h"
-#include "store/kv/operations.h"
 #include "store/kv/range.h"
 #include "store/kv/txn.h"
+#include "store/kv/txn_encoder.h"
 #include "store/versions/key_space.h"
 #include "store/versions/kv_hash.h"
 
@@ -234,31 +234,35 @@ absl::StatusOr<bool> KvReader::NextPage(RangePages* pages, int64_t keys_max, uin
   return more;
 }
 
-absl::Status KvReader::ReadTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
-                               etcdserverpb::TxnResponse* response, const Caller& caller) const {
+absl::StatusOr<bool> KvReader::EncodeTxn(const etcdserverpb::TxnRequest& request,
+                                         uint64_t raft_term, Grows grows, Pieces* pieces,
+                                         const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   // A Txn that only reads needs no keys of leases.
   const auto no_keys = [](int64_t) { return std::vector<std::string>(); };
   RETURN_IF_ERROR(Rights(Access(*view->auth, caller), no_keys).Check(request));
-  RETURN_IF_ERROR(Checked(ReadTxnOf(*view, request, response), *view->backing));
-  FillHeader(view->numbers.revision, raft_term, response->mutable_header());
-  return absl::OkStatus();
+  absl::StatusOr<bool> encoded = EncodeTxnOf(*view, request, raft_term, grows, pieces);
+  RETURN_IF_ERROR(Checked(encoded.status(), *view->backing));
+  return encoded;
 }
 
-absl::Status KvReader::ReadTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
-                                 etcdserverpb::TxnResponse* response) const {
+absl::StatusOr<bool> KvReader::EncodeTxnOf(const View& view,
+                                           const etcdserverpb::TxnRequest& request,
+                                           uint64_t raft_term, Grows grows, Pieces* pieces) const {
   const AppliedRecord& numbers = view.numbers;
   const CachedReader reader(view.reader.get(), view.backing->engine->cache());
-  const KeySpace keys(&reader, NewestHistory(view));
+  const KeySpace keys = KeysOf(view, &reader);
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(request, keys));
   RETURN_IF_ERROR(
       CheckTxn(request, branches, {&keys, numbers.revision, numbers.compact_revision, nullptr}));
+  etcdserverpb::ResponseHeader header;
+  FillHeader(numbers.revision, raft_term, &header);
   AnswerBudget budget(answer_bytes_max_);
-  Operations operations(&keys, &budget, numbers.revision);
-  RETURN_IF_ERROR(operations.Txn(request, branches, response));
+  ASSIGN_OR_RETURN(const bool encoded,
+                   store::EncodeTxn(keys, request, branches, header, grows, &budget, pieces));
   if (budget.exceeded()) return ReadAnswerTooLarge(budget.bytes_max());
-  return absl::OkStatus();
+  return encoded;
 }
 
 absl::StatusOr<KvReader::Hash> KvReader::HashKv(int64_t revision) const {

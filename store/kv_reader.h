@@ -49,14 +49,15 @@ class KvReader : public ChangeReader {
   absl::Status Range(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
                      etcdserverpb::RangeResponse* response,
                      const Caller& caller = Caller::Server()) const;
-  absl::Status ReadTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
-                       etcdserverpb::TxnResponse* response,
-                       const Caller& caller = Caller::Server()) const;
   // Like Range, but encodes the response while it reads (range_encoder.h). Returns false if `grows`
   // returned false.
   absl::StatusOr<bool> EncodeRange(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
                                    Grows grows, Pieces* pieces,
                                    const Caller& caller = Caller::Server()) const;
+  // The same for a Txn that only reads.
+  absl::StatusOr<bool> EncodeTxn(const etcdserverpb::TxnRequest& request, uint64_t raft_term,
+                                 Grows grows, Pieces* pieces,
+                                 const Caller& caller = Caller::Server()) const;
   // Like EncodeRange, for a small datum that is in memory. Returns false if it is not, or not
   // small. Never reads from the disk. Requires: the request is for the newest datum of one key.
   absl::StatusOr<bool> EncodeCached(const etcdserverpb::RangeRequest& request, uint64_t raft_term,
@@ -121,8 +122,8 @@ class KvReader : public ChangeReader {
                                      Grows grows, Pieces* pieces, const Caller& caller) const;
   absl::Status ReadRangeOf(const View& view, const etcdserverpb::RangeRequest& request,
                            etcdserverpb::RangeResponse* response) const;
-  absl::Status ReadTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
-                         etcdserverpb::TxnResponse* response) const;
+  absl::StatusOr<bool> EncodeTxnOf(const View& view, const etcdserverpb::TxnRequest& request,
+                                   uint64_t raft_term, Grows grows, Pieces* pieces) const;
 
   const uint64_t cluster_id_;
   const uint64_t member_id_;

@@ -58,8 +58,7 @@ void KvService::Range(const rpc::Call& call, etcdserverpb::RangeRequest request,
   const int64_t revision = request.revision();
   Begin<etcdserverpb::RangeRequest>(
       call, serializable, revision,
-      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call},
-      &KvService::AnswerRange);
+      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call});
 }
 
 bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRequest& request,
@@ -81,8 +80,7 @@ bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRe
 
 template <typename Request>
 void KvService::Begin(const rpc::Call& call, bool serializable, int64_t revision,
-                      Read<Request> read,
-                      void (KvService::*answer)(std::shared_ptr<const Read<Request>>) const) const {
+                      Read<Request> read) const {
   auto shared = std::make_shared<Read<Request>>(std::move(read));
   // The sender is copied here, because `call` is not in the CPU cache of the thread that reads.
   std::optional<uint64_t> verified_in;
@@ -92,66 +90,63 @@ void KvService::Begin(const rpc::Call& call, bool serializable, int64_t revision
     verified_in = known->version;
   }
   // The sender must be valid in the state that is read. `call` is valid until `done` is called.
-  gate_->ReadAt(
-      call, serializable, revision, *state_,
-      [this, &call, answer, verified_in, read = std::move(shared)](const absl::Status& ready) {
-        if (!ready.ok()) return read->done(ready, "");
-        if (!verified_in || *verified_in != state_->auth_version()) {
-          auto caller = gate_->CallerOf(call);
-          if (!caller.ok()) return read->done(caller.status(), "");
-          read->caller = *std::move(caller);
-        }
-        (this->*answer)(read);
-      });
+  gate_->ReadAt(call, serializable, revision, *state_,
+                [this, &call, verified_in, read = std::move(shared)](const absl::Status& ready) {
+                  if (!ready.ok()) return read->done(ready, "");
+                  if (!verified_in || *verified_in != state_->auth_version()) {
+                    auto caller = gate_->CallerOf(call);
+                    if (!caller.ok()) return read->done(caller.status(), "");
+                    read->caller = *std::move(caller);
+                  }
+                  Answer<Request>(read);
+                });
 }
 
-void KvService::AnswerRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const {
+absl::StatusOr<bool> KvService::Encode(const Read<etcdserverpb::RangeRequest>& read,
+                                       store::Grows grows, store::Pieces* pieces) const {
+  return state_->EncodeRange(read.caller, read.request, gate_->Term(), grows, pieces);
+}
+
+absl::StatusOr<bool> KvService::Encode(const Read<etcdserverpb::TxnRequest>& read,
+                                       store::Grows grows, store::Pieces* pieces) const {
+  return state_->EncodeTxn(read.caller, read.request, gate_->Term(), grows, pieces);
+}
+
+template <typename Request>
+void KvService::Answer(std::shared_ptr<const Read<Request>> read) const {
   store::Pieces pieces;
-  const absl::StatusOr<bool> is_small = state_->EncodeRange(
-      read->caller, read->request, gate_->Term(), [](uint64_t) { return false; }, &pieces);
+  const absl::StatusOr<bool> is_small = Encode(
+      *read, [](uint64_t) { return false; }, &pieces);
   if (!is_small.ok()) return read->done(FromStore(is_small.status()), "");
   // A small answer keeps no claim. Otherwise the transport would limit how long it may stay unread.
   if (*is_small) return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), nullptr));
   // While the memory is full, there is no need to read again.
   if (memory_->full()) {
-    return WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLargeRange(read));
+    return WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLarge(read));
   }
-  ContinueOn(long_reads_, gate_, read->deadline, ToLargeRange(read));
+  ContinueOn(long_reads_, gate_, read->deadline, ToLarge(read));
 }
 
-GoOn KvService::ToLargeRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const {
+template <typename Request>
+GoOn KvService::ToLarge(std::shared_ptr<const Read<Request>> read) const {
   return [this, read = std::move(read)](const absl::Status& ready) {
     if (!ready.ok()) return read->done(ready, "");
     // Thousands of clients may have given up while they waited. Reading for them would take the CPU
     // from the others.
     if (HasGone(*read->call, memory_)) return read->done(ErrorStatus(WireError::kTimeout), "");
-    AnswerLargeRange(read);
+    AnswerLarge(read);
   };
 }
 
-void KvService::AnswerLargeRange(
-    std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const {
+template <typename Request>
+void KvService::AnswerLarge(std::shared_ptr<const Read<Request>> read) const {
   const std::shared_ptr<AnswerMemory::Claim> claim = memory_->NewClaim();
   store::Pieces pieces;
-  const absl::StatusOr<bool> encoded = state_->EncodeRange(
-      read->caller, read->request, gate_->Term(),
-      [&](uint64_t bytes) { return claim->Grow(bytes); }, &pieces);
+  const absl::StatusOr<bool> encoded = Encode(
+      *read, [&](uint64_t bytes) { return claim->Grow(bytes); }, &pieces);
   if (!encoded.ok()) return read->done(FromStore(encoded.status()), "");
   if (*encoded) return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), claim));
-  WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLargeRange(read));
-}
-
-void KvService::AnswerTxn(std::shared_ptr<const Read<etcdserverpb::TxnRequest>> read) const {
-  etcdserverpb::TxnResponse response;
-  const absl::Status status =
-      state_->ReadTxn(read->caller, read->request, gate_->Term(), &response);
-  const auto reply = [&](absl::Status result, rpc::Answer answer) {
-    if (HoldMemory(memory_->NewClaim(), &answer)) {
-      return read->done(std::move(result), std::move(answer));
-    }
-    WaitForMemory(read->deadline, read->done, [this, read] { AnswerTxn(read); });
-  };
-  rpc::Reply(reply, FromStore(status), response);
+  WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLarge(read));
 }
 
 void KvService::WaitForMemory(base::TimePoint deadline, rpc::UnaryDone done,
@@ -227,8 +222,7 @@ void KvService::Txn(const rpc::Call& call, etcdserverpb::TxnRequest request,
   const int64_t revision = NewestRevisionRead(request);
   Begin<etcdserverpb::TxnRequest>(
       call, serializable, revision,
-      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call},
-      &KvService::AnswerTxn);
+      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call});
 }
 
 void KvService::Compact(const rpc::Call& call, etcdserverpb::CompactionRequest request,

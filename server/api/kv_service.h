@@ -51,18 +51,24 @@ class KvService {
     // Valid until `done` is called.
     const rpc::Call* call;
   };
-  // Calls `answer` when the state may be read and the caller is known, or ends the call.
+  // Calls Answer when the state may be read and the caller is known, or ends the call.
   template <typename Request>
-  void Begin(const rpc::Call& call, bool serializable, int64_t revision, Read<Request> read,
-             void (KvService::*answer)(std::shared_ptr<const Read<Request>>) const) const;
+  void Begin(const rpc::Call& call, bool serializable, int64_t revision, Read<Request> read) const;
 
-  // Reads and answers. If the answer is large, AnswerLargeRange does it.
-  void AnswerRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const;
+  // Reads and answers. If the answer is large, AnswerLarge does it.
+  template <typename Request>
+  void Answer(std::shared_ptr<const Read<Request>> read) const;
   // Reads and answers as soon as there is memory for the answer. Must be called on a thread of
   // long_reads_.
-  void AnswerLargeRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const;
-  // Calls AnswerLargeRange, or ends the call.
-  GoOn ToLargeRange(std::shared_ptr<const Read<etcdserverpb::RangeRequest>> read) const;
+  template <typename Request>
+  void AnswerLarge(std::shared_ptr<const Read<Request>> read) const;
+  // Calls AnswerLarge, or ends the call.
+  template <typename Request>
+  GoOn ToLarge(std::shared_ptr<const Read<Request>> read) const;
+  absl::StatusOr<bool> Encode(const Read<etcdserverpb::RangeRequest>& read, store::Grows grows,
+                              store::Pieces* pieces) const;
+  absl::StatusOr<bool> Encode(const Read<etcdserverpb::TxnRequest>& read, store::Grows grows,
+                              store::Pieces* pieces) const;
   // Proposes a write whose answer contains values, as soon as there is memory for the answer.
   void Write(const rpc::Call& call,
              std::shared_ptr<const etcdserverpb::InternalRaftRequest> command, bool takes_space,
@@ -71,8 +77,6 @@ class KvService {
   void DeleteRange(const rpc::Call& call, etcdserverpb::DeleteRangeRequest request,
                    rpc::UnaryDone done) const;
   void Txn(const rpc::Call& call, etcdserverpb::TxnRequest request, rpc::UnaryDone done) const;
-  // Like AnswerRange, for a Txn that only reads.
-  void AnswerTxn(std::shared_ptr<const Read<etcdserverpb::TxnRequest>> read) const;
   // Calls `go_on` on a read thread once there may be memory, or ends the call.
   void WaitForMemory(base::TimePoint deadline, rpc::UnaryDone done,
                      std::function<void()> go_on) const;

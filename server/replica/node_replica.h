@@ -61,9 +61,10 @@ class MachineState : public State {
                                 etcdserverpb::RangeResponse* page) const override {
     return machine_->NextPage(pages, keys_max, bytes_max, page);
   }
-  absl::Status ReadTxn(const store::Caller& caller, const etcdserverpb::TxnRequest& request,
-                       uint64_t raft_term, etcdserverpb::TxnResponse* response) const override {
-    return machine_->ReadTxn(request, raft_term, response, caller);
+  absl::StatusOr<bool> EncodeTxn(const store::Caller& caller,
+                                 const etcdserverpb::TxnRequest& request, uint64_t raft_term,
+                                 store::Grows grows, store::Pieces* pieces) const override {
+    return machine_->EncodeTxn(request, raft_term, grows, pieces, caller);
   }
   absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string& version, base::FileSystem* files,

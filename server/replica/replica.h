@@ -63,8 +63,11 @@ class State {
   virtual absl::StatusOr<bool> NextPage(store::RangePages* pages, int64_t keys_max,
                                         uint64_t bytes_max,
                                         etcdserverpb::RangeResponse* page) const = 0;
-  virtual absl::Status ReadTxn(const store::Caller& caller, const etcdserverpb::TxnRequest& request,
-                               uint64_t raft_term, etcdserverpb::TxnResponse* response) const = 0;
+  // A Txn that only reads, encoded.
+  virtual absl::StatusOr<bool> EncodeTxn(const store::Caller& caller,
+                                         const etcdserverpb::TxnRequest& request,
+                                         uint64_t raft_term, store::Grows grows,
+                                         store::Pieces* pieces) const = 0;
   // The whole state as an etcd snapshot file (store/backup/etcd_snapshot.h).
   virtual absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string& version, base::FileSystem* files, const std::string& spool_path) const = 0;

@@ -21,6 +21,7 @@ class AnswerBudget {
   void Reset() {
     left_ = bytes_max_;
     keys_read_ = 0;
+    ranges_read_ = 0;
     exceeded_ = false;
   }
   void Take(uint64_t bytes) {
@@ -33,9 +34,13 @@ class AnswerBudget {
     left_ = 0;
   }
 
-  // Keys that were read for the response.
-  void CountRead(int64_t keys) { keys_read_ += keys; }
+  // A Range has read or counted so many keys for the response.
+  void CountRange(int64_t keys) {
+    keys_read_ += keys;
+    ++ranges_read_;
+  }
   int64_t keys_read() const { return keys_read_; }
+  int ranges_read() const { return ranges_read_; }
 
   // Stays true until the next Reset.
   bool exceeded() const { return exceeded_; }
@@ -46,6 +51,7 @@ class AnswerBudget {
   const uint64_t bytes_max_;
   uint64_t left_;
   int64_t keys_read_ = 0;
+  int ranges_read_ = 0;
   bool exceeded_ = false;
 };
 

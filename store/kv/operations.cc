@@ -17,6 +17,8 @@ namespace {
 
 // Reading these takes about a second.
 constexpr int64_t kKeysReadMax = 1'000'000;
+// So many Ranges are answered however large they are.
+constexpr int kRangesAlwaysRead = 8;
 
 }  // namespace
 
@@ -24,7 +26,9 @@ absl::Status Operations::Range(const etcdserverpb::RangeRequest& request,
                                etcdserverpb::RangeResponse* response) const {
   if (response == nullptr) return absl::OkStatus();
   // All other writes wait until a Txn with writes has ended.
-  if (writer_ != nullptr && budget_->keys_read() > kKeysReadMax) budget_->Exceed();
+  if (budget_->ranges_read() >= kRangesAlwaysRead && budget_->keys_read() > kKeysReadMax) {
+    budget_->Exceed();
+  }
   if (budget_->exceeded()) return absl::OkStatus();
   response->mutable_header()->set_revision(revision_now());
   return ReadRange(*keys_, request, budget_, response);

@@ -23,10 +23,7 @@ namespace store {
 
 class Operations {
  public:
-  // For a Txn with only Ranges, at a view of `revision`.
-  Operations(const KeySpace* keys, AnswerBudget* budget, int64_t revision)
-      : keys_(keys), budget_(budget), revision_(revision) {}
-  // For reads and writes. `keys` must also see the writer's pending changes.
+  // `keys` must also see the writer's pending changes.
   Operations(const KeySpace* keys, AnswerBudget* budget, ChangeWriter* writer)
       : keys_(keys), budget_(budget), writer_(writer) {}
 
@@ -46,13 +43,11 @@ class Operations {
                       size_t* next_branch, etcdserverpb::ResponseOp* response);
   // Adds the previous datum to a response.
   void ShowPrior(std::string_view key, const Datum& datum, mvccpb::KeyValue* kv) const;
-  int64_t revision_now() const { return writer_ ? writer_->revision_now() : revision_; }
+  int64_t revision_now() const { return writer_->revision_now(); }
 
   const KeySpace* const keys_;
   AnswerBudget* const budget_;
-  // Null if nothing may be written.
-  ChangeWriter* const writer_ = nullptr;
-  const int64_t revision_ = 0;
+  ChangeWriter* const writer_;
 };
 
 }  // namespace store

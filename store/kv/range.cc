@@ -153,6 +153,7 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
   if (request.count_only()) {
     ASSIGN_OR_RETURN(const int64_t count, keys.Count(range, at));
     response->set_count(count);
+    budget->CountRange(count);
     return absl::OkStatus();
   }
   const bool sorted = request.sort_order() != RangeRequest::NONE;
@@ -179,7 +180,6 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
     stopped_at.emplace(key);
     return false;
   }));
-  budget->CountRead(seen);
   if (!fits) {
     budget->Exceed();
     return absl::OkStatus();
@@ -189,6 +189,7 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
     seen += rest;
   }
   response->set_count(seen);
+  budget->CountRange(seen);
   collector.SortAndCut();
   if (request.keys_only() && by_value) {
     for (auto& kv : *response->mutable_kvs()) kv.clear_value();

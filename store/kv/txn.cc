@@ -2,11 +2,13 @@
 
 #include "store/kv/txn.h"
 
+#include <map>
 #include <optional>
 #include <string_view>
 
 #include "base/status.h"
 #include "store/format/errors.h"
+#include "store/kv/compare.h"
 #include "store/kv/range.h"
 
 namespace store {
@@ -16,75 +18,34 @@ using etcdserverpb::Compare;
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-template <typename T>
-int ThreeWay(const T& a, const T& b) {
-  return a < b ? -1 : b < a ? 1 : 0;
-}
+// With more compares of ranges, all are evaluated in one pass over the keys.
+constexpr size_t kFewRangeCompares = 4;
 
-// Compares the datum with the value in `compare`. Fields of the union that are not set count as 0
-// or empty. An unknown target compares as equal, as in etcd.
-int Order(const Compare& compare, const Datum& datum) {
-  switch (compare.target()) {
-    case Compare::VERSION:
-      return ThreeWay(datum.timestamp, compare.version());
-    case Compare::CREATE:
-      return ThreeWay(datum.create_revision, compare.create_revision());
-    case Compare::MOD:
-      return ThreeWay(datum.mod_revision.main, compare.mod_revision());
-    case Compare::VALUE:
-      return ThreeWay(datum.value, std::string_view(compare.value()));
-    case Compare::LEASE:
-      return ThreeWay(datum.lease, compare.lease());
-    default:
-      return 0;
+using KnownCompares = std::map<const Compare*, bool>;
+
+void AppendRangeCompares(const TxnRequest& txn, std::vector<const Compare*>* compares) {
+  for (const Compare& compare : txn.compare()) {
+    if (!compare.range_end().empty()) compares->push_back(&compare);
+  }
+  for (const auto* operations : {&txn.success(), &txn.failure()}) {
+    for (const RequestOp& operation : *operations) {
+      if (operation.has_request_txn()) AppendRangeCompares(operation.request_txn(), compares);
+    }
   }
 }
 
-bool Holds(const Compare& compare, const Datum& datum) {
-  const int order = Order(compare, datum);
-  switch (compare.result()) {
-    case Compare::EQUAL:
-      return order == 0;
-    case Compare::NOT_EQUAL:
-      return order != 0;
-    case Compare::GREATER:
-      return order > 0;
-    case Compare::LESS:
-      return order < 0;
-    default:
-      return true;
-  }
-}
-
-absl::StatusOr<bool> Holds(const Compare& compare, const KeySpace& keys) {
-  bool any = false;
-  bool holds = true;
-  RETURN_IF_ERROR(keys.Scan(KeyRangeOf(compare.key(), compare.range_end()), kNewest,
-                            [&](std::string_view, const Datum& datum) {
-                              any = true;
-                              holds = Holds(compare, datum);
-                              return holds;
-                            }));
-  if (any) return holds;
-  // A key that does not exist has no value: every comparison of values fails, also "not equal". Its
-  // numbers are 0.
-  if (compare.target() == Compare::VALUE) return false;
-  return Holds(compare, Datum{});
-}
-
-absl::Status AppendBranches(const TxnRequest& txn, const KeySpace& keys, Branches* branches) {
+absl::Status AppendBranches(const TxnRequest& txn, const KeySpace& keys, const KnownCompares& known,
+                            Branches* branches) {
   bool succeeded = true;
   for (const Compare& compare : txn.compare()) {
-    ASSIGN_OR_RETURN(const bool holds, Holds(compare, keys));
-    if (!holds) {
-      succeeded = false;
-      break;
-    }
+    const auto found = known.find(&compare);
+    ASSIGN_OR_RETURN(succeeded, found == known.end() ? Holds(compare, keys) : found->second);
+    if (!succeeded) break;
   }
   branches->push_back(succeeded);
   for (const RequestOp& operation : OperationsOf(txn, succeeded)) {
     if (!operation.has_request_txn()) continue;
-    RETURN_IF_ERROR(AppendBranches(operation.request_txn(), keys, branches));
+    RETURN_IF_ERROR(AppendBranches(operation.request_txn(), keys, known, branches));
   }
   return absl::OkStatus();
 }
@@ -149,8 +110,15 @@ class OperationsCheck {
 }  // namespace
 
 absl::StatusOr<Branches> ChooseBranches(const TxnRequest& txn, const KeySpace& keys) {
+  std::vector<const Compare*> of_ranges;
+  AppendRangeCompares(txn, &of_ranges);
+  KnownCompares known;
+  if (of_ranges.size() > kFewRangeCompares) {
+    ASSIGN_OR_RETURN(const std::vector<bool> hold, WhichHold(of_ranges, keys));
+    for (size_t i = 0; i < hold.size(); ++i) known[of_ranges[i]] = hold[i];
+  }
   Branches branches;
-  RETURN_IF_ERROR(AppendBranches(txn, keys, &branches));
+  RETURN_IF_ERROR(AppendBranches(txn, keys, known, &branches));
   return branches;
 }
 

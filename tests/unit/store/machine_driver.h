@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
 #include "store/engine/memory_engine.h"
 #include "store/kv_machine.h"
@@ -119,6 +120,17 @@ class MachineDriver {
     const absl::Status status = machine_->Range(request, kTerm, &response);
     EXPECT_TRUE(status.ok()) << status;
     return response;
+  }
+
+  absl::Status ReadTxn(const etcdserverpb::TxnRequest& request,
+                       etcdserverpb::TxnResponse* response) {
+    Pieces pieces;
+    const auto encoded = machine_->EncodeTxn(
+        request, kTerm, [](uint64_t) { return true; }, &pieces);
+    if (encoded.ok()) {
+      EXPECT_TRUE(response->ParseFromString(absl::StrJoin(pieces, "")));
+    }
+    return encoded.status();
   }
 
   etcdserverpb::RangeResponse Get(const std::string& key, int64_t revision = 0) {

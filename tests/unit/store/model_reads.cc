@@ -116,7 +116,14 @@ absl::Status ModelReads::Read(const RangeRequest& request, RangeResponse* respon
   etcdserverpb::TxnRequest txn;
   *txn.add_success()->mutable_request_range() = request;
   etcdserverpb::TxnResponse answer;
-  RETURN_IF_ERROR(machine.ReadTxn(txn, 0, &answer));
+  Pieces pieces;
+  RETURN_IF_ERROR(machine
+                      .EncodeTxn(
+                          txn, 0, [](uint64_t) { return true; }, &pieces)
+                      .status());
+  if (!answer.ParseFromString(absl::StrJoin(pieces, ""))) {
+    return absl::InternalError("an encoded Txn is invalid");
+  }
   *response = answer.responses(0).response_range();
   return absl::OkStatus();
 }

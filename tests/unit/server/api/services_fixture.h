@@ -100,17 +100,22 @@ class FakeState : public State {
                                 etcdserverpb::RangeResponse*) const override {
     return absl::UnimplementedError("not here");
   }
-  absl::Status ReadTxn(const store::Caller&, const etcdserverpb::TxnRequest& request, uint64_t,
-                       etcdserverpb::TxnResponse* response) const override {
+  absl::StatusOr<bool> EncodeTxn(const store::Caller&, const etcdserverpb::TxnRequest& request,
+                                 uint64_t, store::Grows grows,
+                                 store::Pieces* pieces) const override {
     for (const auto& operation : request.success()) {
       if (operation.request_range().revision() <= newest) continue;
       return store::ErrorStatus(store::Error::kFutureRevision);
     }
-    response->set_succeeded(true);
-    if (txn_value_bytes == 0) return absl::OkStatus();
-    response->add_responses()->mutable_response_range()->add_kvs()->set_value(
-        std::string(txn_value_bytes, 'v'));
-    return absl::OkStatus();
+    etcdserverpb::TxnResponse response;
+    response.set_succeeded(true);
+    if (txn_value_bytes > 0) {
+      if (!grows(txn_value_bytes)) return false;
+      response.add_responses()->mutable_response_range()->add_kvs()->set_value(
+          std::string(txn_value_bytes, 'v'));
+    }
+    pieces->push_back(response.SerializeAsString());
+    return true;
   }
   absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string&, base::FileSystem*, const std::string&) const override {

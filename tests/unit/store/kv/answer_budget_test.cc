@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
 #include "store/format/errors.h"
 #include "tests/unit/store/machine_driver.h"
@@ -101,6 +102,38 @@ TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotReadForLong) {
   EXPECT_EQ(large_.Get("after").kvs_size(), 1);
 }
 
+TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotCountForLong) {
+  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(large_.Put(std::to_string(i), "v").ok());
+  TxnRequest txn = Ranges(1100);
+  for (int i = 0; i < txn.success_size(); ++i) {
+    RangeRequest* const range = txn.mutable_success(i)->mutable_request_range();
+    range->set_count_only(i % 2 == 0);
+    range->set_limit(1);
+  }
+  txn.add_success()->mutable_request_put()->set_key("after");
+  EXPECT_EQ(ErrorOf(large_.Apply(Command(txn)).status), Error::kAnswerTooLarge);
+  EXPECT_EQ(large_.Get("after").kvs_size(), 1);
+}
+
+TEST_F(LargeAnswerTest, ATxnThatOnlyReadsAsksBeforeItGrowsAndAnswersLikeApply) {
+  ASSERT_TRUE(large_.Put("large", std::string(3 << 20, 'v')).ok());
+  TxnRequest txn = Ranges(2);
+  *txn.add_success()->mutable_request_txn() = Ranges(1);
+  txn.add_success()->mutable_request_txn();
+  txn.add_success()->mutable_request_range()->set_key("missing");
+  etcdserverpb::TxnResponse read;
+  ASSERT_TRUE(large_.ReadTxn(txn, &read).ok());
+  EXPECT_TRUE(read.SerializeAsString() == large_.Apply(Command(txn)).response);
+
+  // Each of these Ranges is small.
+  txn.Clear();
+  for (int i = 0; i < 100; ++i) txn.add_success()->mutable_request_range()->set_key("key10");
+  Pieces pieces;
+  EXPECT_FALSE(*large_->EncodeTxn(
+      txn, 4, [](uint64_t) { return false; }, &pieces));
+  EXPECT_LE(absl::StrJoin(pieces, "").size(), 2 * kSmallAnswerBytes);
+}
+
 TEST_F(LargeAnswerTest, PreviousDatumsCountToo) {
   TxnRequest txn = Ranges(2);
   for (int i = 0; i < kKeys; ++i) {
@@ -123,10 +156,14 @@ TEST_F(LargeAnswerTest, PreviousDatumsCountToo) {
 
 TEST_F(LargeAnswerTest, OnlyReadsWithTooLargeAnswersAreRefused) {
   etcdserverpb::TxnResponse answer;
-  EXPECT_TRUE(small_->ReadTxn(Ranges(2), 4, &answer).ok());
+  EXPECT_TRUE(small_.ReadTxn(Ranges(2), &answer).ok());
   answer.Clear();
-  EXPECT_EQ(small_->ReadTxn(Ranges(3), 4, &answer), ReadAnswerTooLarge(kBytesMax));
-  EXPECT_LE(answer.ByteSizeLong(), kBytesMax + 200) << "the read stopped at the limit";
+  EXPECT_EQ(small_.ReadTxn(Ranges(3), &answer), ReadAnswerTooLarge(kBytesMax));
+  uint64_t largest = 0;
+  Pieces pieces;
+  const auto grows = [&](uint64_t bytes) { return (largest = bytes) > 0; };
+  EXPECT_FALSE(small_->EncodeTxn(Ranges(100), 4, grows, &pieces).ok());
+  EXPECT_LE(largest, 2 * kBytesMax) << "the read stopped at the limit";
   ASSERT_TRUE(small_.Put("large", std::string(kBytesMax, 'v')).ok());
   etcdserverpb::RangeResponse range;
   EXPECT_EQ(small_->Range(All(), 4, &range), ReadAnswerTooLarge(kBytesMax));

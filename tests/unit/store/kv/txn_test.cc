@@ -29,7 +29,7 @@ class TxnTest : public ::testing::Test {
     TxnRequest txn;
     *txn.add_compare() = compare;
     TxnResponse response;
-    const absl::Status status = driver_->ReadTxn(txn, 4, &response);
+    const absl::Status status = driver_.ReadTxn(txn, &response);
     EXPECT_TRUE(status.ok()) << status;
     return response.succeeded();
   }
@@ -222,12 +222,12 @@ TEST_F(TxnTest, AReadOnlyTxnShowsASingleMomentAndRefusesWrites) {
     txn.add_success()->mutable_request_range()->set_key(key);
   }
   TxnResponse response;
-  ASSERT_TRUE(driver_->ReadTxn(txn, 4, &response).ok());
+  ASSERT_TRUE(driver_.ReadTxn(txn, &response).ok());
   EXPECT_EQ(response.header().revision(), 3);
   EXPECT_EQ(response.responses(1).response_range().kvs(0).value(), "2");
   EXPECT_EQ(response.responses(1).response_range().header().revision(), 3);
   AddPut(&txn, "x", "1");
-  EXPECT_EQ(driver_->ReadTxn(txn, 4, &response).code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(driver_.ReadTxn(txn, &response).code(), absl::StatusCode::kInvalidArgument);
 }
 
 }  // namespace

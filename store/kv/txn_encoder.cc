@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/kv/txn_encoder.h"
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "google/protobuf/io/coded_stream.h"
+
+namespace store {
+namespace {
+
+using etcdserverpb::ResponseHeader;
+using etcdserverpb::ResponseOp;
+using etcdserverpb::TxnRequest;
+using etcdserverpb::TxnResponse;
+
+// The bytes that precede a message of this size in the field `number` of another message.
+std::string FieldHead(int number, uint64_t bytes) {
+  using google::protobuf::io::CodedOutputStream;
+  constexpr int kLengthDelimited = 2;
+  std::array<uint8_t, 16> head = {};
+  uint8_t* end = CodedOutputStream::WriteTagToArray(number << 3 | kLengthDelimited, head.data());
+  end = CodedOutputStream::WriteVarint64ToArray(bytes, end);
+  return {head.data(), end};
+}
+
+uint64_t BytesOf(const Pieces& pieces) {
+  uint64_t bytes = 0;
+  for (const std::string& piece : pieces) bytes += piece.size();
+  return bytes;
+}
+
+// Joins small pieces, and moves large ones.
+void Append(std::string piece, Pieces* pieces) {
+  if (pieces->empty() || pieces->back().size() + piece.size() > kSmallAnswerBytes) {
+    pieces->push_back(std::move(piece));
+  } else {
+    pieces->back().append(piece);
+  }
+}
+
+class TxnEncoder {
+ public:
+  TxnEncoder(const KeySpace& keys, const Branches& branches, int64_t revision, Grows grows,
+             AnswerBudget* budget)
+      : keys_(keys), branches_(branches), grows_(grows), budget_(budget) {
+    range_header_.set_revision(revision);
+  }
+
+  absl::StatusOr<bool> Txn(const TxnRequest& txn, const ResponseHeader& header, Pieces* pieces) {
+    TxnResponse head;
+    *head.mutable_header() = header;
+    head.set_succeeded(branches_[next_branch_++]);
+    if (!Add(head.SerializeAsString(), pieces)) return false;
+    for (const auto& operation : OperationsOf(txn, head.succeeded())) {
+      Pieces inner;
+      const bool is_txn = operation.has_request_txn();
+      // The header is empty in a nested Txn, as in etcd.
+      ASSIGN_OR_RETURN(const bool allowed, is_txn ? Txn(operation.request_txn(), {}, &inner)
+                                                  : Range(operation.request_range(), &inner));
+      if (!allowed || budget_->exceeded()) return allowed;
+      const uint64_t bytes = BytesOf(inner);
+      const std::string field = FieldHead(
+          is_txn ? ResponseOp::kResponseTxnFieldNumber : ResponseOp::kResponseRangeFieldNumber,
+          bytes);
+      if (!Add(FieldHead(TxnResponse::kResponsesFieldNumber, field.size() + bytes) + field,
+               pieces)) {
+        return false;
+      }
+      for (std::string& piece : inner) Append(std::move(piece), pieces);
+    }
+    return true;
+  }
+
+ private:
+  absl::StatusOr<bool> Range(const etcdserverpb::RangeRequest& range, Pieces* pieces) {
+    const uint64_t before = encoded_bytes();
+    const auto grows = [&](uint64_t bytes) { return grows_(before + bytes); };
+    return EncodeRange(keys_, range, range_header_, grows, budget_, pieces);
+  }
+
+  bool Add(std::string bytes, Pieces* pieces) {
+    budget_->Take(bytes.size());
+    Append(std::move(bytes), pieces);
+    return budget_->exceeded() || encoded_bytes() <= kSmallAnswerBytes || grows_(encoded_bytes());
+  }
+
+  uint64_t encoded_bytes() const { return budget_->bytes_max() - budget_->left(); }
+
+  const KeySpace& keys_;
+  const Branches& branches_;
+  const Grows grows_;
+  AnswerBudget* const budget_;
+  ResponseHeader range_header_;
+  size_t next_branch_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<bool> EncodeTxn(const KeySpace& keys, const TxnRequest& request,
+                               const Branches& branches, const ResponseHeader& header, Grows grows,
+                               AnswerBudget* budget, Pieces* pieces) {
+  return TxnEncoder(keys, branches, header.revision(), grows, budget).Txn(request, header, pieces);
+}
+
+}  // namespace store
