@@ -32,7 +32,8 @@ Protocol ProtocolOf(std::string_view first_bytes) {
 Greeting::Greeting(Loop* loop, Newcomers* newcomers, std::unique_ptr<Socket> socket,
                    std::string_view endpoint, base::Duration timeout, MayReceive may_receive,
                    Done done)
-    : newcomers_(*newcomers),
+    : began_at_(loop->now()),
+      newcomers_(*newcomers),
       socket_(std::move(socket)),
       endpoint_(endpoint),
       may_receive_(std::move(may_receive)),

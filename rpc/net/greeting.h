@@ -45,6 +45,7 @@ class Greeting final : public Loop::Participant {
   // Gives up at once.
   void End() { Finish(Protocol::kNone); }
 
+  base::TimePoint began_at() const { return began_at_; }
   // Requires: `done` was not called yet.
   std::string peer() const { return PeerOf(socket_->descriptor()); }
 
@@ -52,6 +53,7 @@ class Greeting final : public Loop::Participant {
   void OnReady(uint32_t events) override;
   void Finish(Protocol protocol);
 
+  const base::TimePoint began_at_;
   Newcomers& newcomers_;
   std::unique_ptr<Socket> socket_;
   const std::string_view endpoint_;

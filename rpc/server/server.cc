@@ -32,8 +32,10 @@ constexpr int kArrivingMax = 16;
 // The memory of an idle connection, most of it for nghttp2 and OpenSSL.
 constexpr size_t kConnectionBytes = 16 << 10;
 constexpr size_t kTlsConnectionBytes = 40 << 10;
-// The most that OpenSSL keeps of a handshake, in buffers that grow by doubling.
-constexpr size_t kHandshakeBytesMax = 256 << 10;
+// OpenSSL allocates a message of the handshake as soon as it knows the size, which can be 128 KiB.
+constexpr size_t kHandshakeBytes = 160 << 10;
+// If there is no memory for a new connection, older ones that have not said anything make room.
+constexpr base::Duration kSlowGreeting = std::chrono::seconds(1);
 // Shedding looks at all connections, so it pauses for this time.
 constexpr base::Duration kSheddingPause = std::chrono::milliseconds(10);
 
@@ -155,6 +157,7 @@ class ServerImpl final : public Server {
     // Null when the server stops.
     std::unique_ptr<Loop::Timer> shedding;
     base::TimePoint next_shedding;
+    base::TimePoint next_look_at_greetings;
     // Declared last, because its thread uses the others.
     const std::unique_ptr<Loop> own_loop;
     Loop& loop;
@@ -174,14 +177,18 @@ class ServerImpl final : public Server {
       LOG_EVERY_T(WARNING, 1) << "too many connections endpoint=" << state_.options.endpoint
                               << " help=\"--rpc-memory-bytes\"";
       close(fd);
-      return;
+      return EndSlowGreetings(on);
     }
     Count(1);
     Greeting* const added = on->greetings.Add(std::make_unique<Greeting>(
         &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
         state_.options.handshake_timeout,
-        [claim = std::make_shared<MemoryClaim>(from.tls == nullptr ? nullptr : account)](
-            size_t bytes) { return claim->TrySet(std::min(2 * bytes, kHandshakeBytesMax)).ok(); },
+        [on, claim = std::make_shared<MemoryClaim>(from.tls == nullptr ? nullptr : account)](
+            size_t bytes) {
+          if (bytes == 0 || claim->TrySet(kHandshakeBytes).ok()) return true;
+          EndSlowGreetings(on);
+          return false;
+        },
         [this, on, &from, account](Greeting* greeting, std::unique_ptr<Socket> socket,
                                    std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);
@@ -195,6 +202,15 @@ class ServerImpl final : public Server {
           Count(-1);
         }));
     on->accounts_of_greetings[added] = std::move(account);
+  }
+
+  static void EndSlowGreetings(ServerLoop* on) {
+    const base::TimePoint now = on->loop.now();
+    if (now < on->next_look_at_greetings) return;
+    on->next_look_at_greetings = now + kSheddingPause;
+    on->greetings.ForEach([now](Greeting* greeting) {
+      if (greeting->began_at() + kSlowGreeting <= now) greeting->End();
+    });
   }
 
   void AddHttp2(ServerLoop* to, const ServerAddress* from, std::unique_ptr<Socket> socket,

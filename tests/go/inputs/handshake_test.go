@@ -3,53 +3,52 @@
 package inputs
 
 import (
+	"crypto/tls"
+	"fmt"
 	"net"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
 	"datum.dev/tests/launcher"
 )
 
-// unfinishedHello returns TLS records with most of a ClientHello of 100,000 bytes.
-func unfinishedHello() []byte {
-	const recordBytes = 16000
-	var records []byte
-	for range 6 {
-		records = append(records, 22, 3, 1, recordBytes>>8, recordBytes&0xff)
-		records = append(records, make([]byte, recordBytes)...)
-	}
-	copy(records[5:], []byte{1, 0x01, 0x86, 0xa0})
-	return records
-}
+// A TLS record with the beginning of a ClientHello of 100,000 bytes.
+var unfinishedHello = []byte{22, 3, 1, 0, 5, 1, 0x01, 0x86, 0xa0, 3}
 
 func TestUnfinishedHandshakesMakeRoomForOtherClients(t *testing.T) {
-	cluster, err := launcher.StartWith(launcher.Options{Members: 1, TLS: true,
-		Binary: os.Getenv(launcher.ServerVariable), Flags: []string{"--rpc-memory-bytes=67108864"}})
-	must(t, err)
-	t.Cleanup(cluster.Close)
-	member := cluster.Member(0)
-	hello := unfinishedHello()
-	// Large claims end at 7/8 of the memory. The connections that follow make it tight.
-	for i := range 600 {
-		connection, err := net.Dial("tcp", member.Endpoint())
-		must(t, err)
-		defer connection.Close()
-		if i < 300 {
-			// The server may close the connection first.
-			_, _ = connection.Write(hello)
-			time.Sleep(time.Millisecond)
-		}
-	}
-	client, err := cluster.Connect(member.Endpoint())
-	must(t, err)
-	defer client.Close()
-	must(t, (&rig{other: client}).serveOther(t.Context()))
-	for end := time.Now().Add(patience); !strings.Contains(member.Log(), "it holds the most"); {
-		if time.Now().After(end) {
-			t.Fatalf("no handshake was ended:\n%s", member.LogTail(20))
-		}
-		time.Sleep(10 * time.Millisecond)
+	t.Setenv("MALLOC_CONF", freeAtOnce)
+	for name, sent := range map[string][]byte{"silent": nil, "unfinished": unfinishedHello} {
+		t.Run(name, func(t *testing.T) {
+			cluster, err := launcher.StartWith(launcher.Options{Members: 1, TLS: true,
+				Binary: os.Getenv(launcher.ServerVariable), Flags: []string{fmt.Sprint("--rpc-memory-bytes=", budget)}})
+			must(t, err)
+			t.Cleanup(cluster.Close)
+			r := rig{member: cluster.Member(0)}
+			before := r.residentBytes(t)
+			// The server ends a handshake after 10 s in any case.
+			timeout := time.Now().Add(10 * time.Second)
+			for range 1500 {
+				connection, err := net.Dial("tcp", r.member.Endpoint())
+				must(t, err)
+				defer connection.Close()
+				// The server may close the connection first.
+				_, _ = connection.Write(sent)
+			}
+			for {
+				connection, err := tls.Dial("tcp", r.member.Endpoint(), r.member.Certificates.ForClients())
+				if grown := r.residentBytes(t) - before; grown > budget {
+					t.Fatalf("the server has grown by %d MiB", grown/mib)
+				}
+				if err == nil {
+					connection.Close()
+					return
+				}
+				if time.Now().Add(time.Second).After(timeout) {
+					t.Fatal(err)
+				}
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
 	}
 }
