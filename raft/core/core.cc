@@ -60,6 +60,7 @@ void Core::Step(base::TimePoint now, Event event, Effects* effects) {
     void operator()(const StoodStill& event) { core->OnStoodStill(event.length); }
   };
   std::visit(Stepper{this}, event);
+  if (is_leader() && !leading_->waiting.empty()) AppendWaiting({});
   effects_ = nullptr;
 }
 

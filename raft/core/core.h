@@ -59,10 +59,12 @@ struct CoreOptions {
   size_t append_bytes_max = 1 << 20;
   size_t in_flight_bytes_max = 16 << 20;
   size_t in_flight_messages_max = 512;
-  // Publishes are refused while the uncommitted entries exceed this size.
+  // Publishes wait while the uncommitted entries exceed this size.
   size_t uncommitted_bytes_max = 128 << 20;
-  // Publishes are refused while more committed entries than this are not applied here.
+  // Publishes wait while more committed entries than this are not applied here.
   uint64_t apply_gap_max = 20'000;
+  // Publishes are refused while those that wait exceed this size.
+  size_t waiting_bytes_max = 128 << 20;
   size_t log_cache_bytes_max = 64 << 20;
   // Limit on the entries that the state machine was given and has not applied yet.
   size_t applying_bytes_max = 64 << 20;
@@ -171,6 +173,10 @@ class Core {
   void OnPublish(Publish publish);
   void Forward(std::vector<Proposal> proposals);
   bool TooLate(const Proposal& proposal) const;
+  // Refused publishes, by their origin and the reason.
+  using Refusals = std::map<std::pair<NodeId, RefusalReason>, std::vector<PublishId>>;
+  void Enqueue(NodeId origin, Proposal proposal, Refusals* refusals);
+  void AppendWaiting(Refusals refusals);
   std::optional<RefusalReason> RefuseProposal(const Proposal& proposal) const;
   void OnPublishForward(const Envelope& envelope);
   void OnPublishRefusal(const Envelope& envelope);

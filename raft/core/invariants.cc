@@ -41,6 +41,14 @@ void CheckInvariants(const Core& core) {
     if (progress.state == Progress::State::kProbe) CHECK(progress.in_flight.empty());
   }
 
+  if (core.leading_.has_value()) {
+    size_t bytes = 0;
+    for (const Leadership::Waiting& waiting : core.leading_->waiting) bytes += waiting.bytes();
+    CHECK_EQ(bytes, core.leading_->waiting_bytes);
+    // No publish waits without a reason.
+    CHECK(bytes == 0 || (core.IsOverloaded() && !core.leading_->transfer));
+  }
+
   WriteNumber before{};
   for (const Core::OutstandingWrite& write : core.outstanding_writes_) {
     CHECK_GT(write.number, before);

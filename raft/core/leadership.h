@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 
@@ -28,6 +29,16 @@ struct Leadership {
   // The size of the entries of this term that are not committed yet.
   size_t uncommitted_bytes = 0;
   base::TimePoint commit_moved_at;
+
+  // Publishes that wait while the leader is overloaded, oldest first, and their size.
+  struct Waiting {
+    NodeId origin;
+    Proposal proposal;
+
+    size_t bytes() const { return sizeof(Waiting) + proposal.command.size(); }
+  };
+  std::deque<Waiting> waiting;
+  size_t waiting_bytes = 0;
 
   // The target of a leadership transfer, and when the transfer is given up.
   struct Transfer {

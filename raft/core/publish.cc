@@ -3,6 +3,7 @@
 // publish.cc: the first step of the publish path. The leader gives a write its term and index;
 // other members forward it to the leader, or refuse it.
 
+#include <deque>
 #include <map>
 #include <utility>
 
@@ -16,14 +17,14 @@ namespace raft {
 // increase the latency of all.
 bool Core::IsOverloaded() const {
   return leading_->uncommitted_bytes >= options_.uncommitted_bytes_max ||
-         commit_index_ - last_applied_ > options_.apply_gap_max;
+         commit_index_ - last_applied_ > options_.apply_gap_max ||
+         applying_bytes_ >= options_.applying_bytes_max;
 }
 
 // Why the leader refuses this publish, or nothing if it accepts it.
 std::optional<RefusalReason> Core::RefuseProposal(const Proposal& proposal) const {
   // Thesis 3.10: no new publishes during a leadership transfer.
   if (leading_->transfer) return RefusalReason::kNotLeader;
-  if (IsOverloaded()) return RefusalReason::kTooMany;
   if (proposal.kind == EntryKind::kConfiguration) return RefuseConfiguration(proposal);
   return std::nullopt;
 }
@@ -35,17 +36,52 @@ bool Core::TooLate(const Proposal& proposal) const {
   return proposal.deadline <= now_;
 }
 
+void Core::Enqueue(NodeId origin, Proposal proposal, Refusals* refusals) {
+  if (leading_->waiting_bytes >= options_.waiting_bytes_max) {
+    return (*refusals)[{origin, RefusalReason::kTooMany}].push_back(proposal.id);
+  }
+  leading_->waiting.push_back({origin, std::move(proposal)});
+  leading_->waiting_bytes += leading_->waiting.back().bytes();
+}
+
+// The clients of followers get their answers without this leader's apply, so they can outrun it.
+// Their publishes then wait here, which slows them down. If this node steps down, they are lost
+// like a message.
+void Core::AppendWaiting(Refusals refusals) {
+  std::deque<Leadership::Waiting>& waiting = leading_->waiting;
+  while (!waiting.empty() &&
+         (!IsOverloaded() || leading_->transfer || TooLate(waiting.front().proposal))) {
+    leading_->waiting_bytes -= waiting.front().bytes();
+    auto [origin, proposal] = std::move(waiting.front());
+    waiting.pop_front();
+    // An earlier entry may have removed the origin from the configuration.
+    if (TooLate(proposal) || (origin != options_.self && !leading_->progress.contains(origin))) {
+      continue;
+    }
+    if (const auto reason = RefuseProposal(proposal)) {
+      refusals[{origin, *reason}].push_back(proposal.id);
+    } else {
+      AppendOwn(proposal.kind, origin, proposal.id, std::move(proposal.command));
+    }
+  }
+  for (auto& [whose, ids] : refusals) {
+    const auto [origin, reason] = whose;
+    if (origin != options_.self) {
+      Send(origin, PublishRefusal{reason, std::move(ids)});
+      continue;
+    }
+    for (const PublishId id : ids) effects_->refused.push_back({id, reason});
+  }
+  SendAppends();
+}
+
 void Core::OnPublish(Publish publish) {
   if (is_leader()) {
+    Refusals refusals;
     for (Proposal& proposal : publish.proposals) {
-      if (TooLate(proposal)) continue;
-      if (const auto reason = RefuseProposal(proposal)) {
-        effects_->refused.push_back({proposal.id, *reason});
-        continue;
-      }
-      AppendOwn(proposal.kind, options_.self, proposal.id, std::move(proposal.command));
+      Enqueue(options_.self, std::move(proposal), &refusals);
     }
-    SendAppends();
+    AppendWaiting(std::move(refusals));
   } else if (leader_ != kNobody) {
     Forward(std::move(publish.proposals));
   } else {
@@ -82,23 +118,15 @@ void Core::OnPublishForward(const Envelope& envelope) {
   const auto found = leading_->progress.find(envelope.from);
   if (found == leading_->progress.end()) return;
   Progress& progress = found->second;
-  std::map<RefusalReason, std::vector<PublishId>> refused;
+  Refusals refusals;
   for (const Proposal& proposal : std::get<PublishForward>(envelope.message).proposals) {
     bool is_repeated = proposal.id <= progress.last_publish;
     if (base::Planted("forward-taken-twice")) is_repeated = false;
     if (is_repeated) continue;
     progress.last_publish = proposal.id;
-    if (TooLate(proposal)) continue;
-    if (const auto reason = RefuseProposal(proposal)) {
-      refused[*reason].push_back(proposal.id);
-      continue;
-    }
-    AppendOwn(proposal.kind, envelope.from, proposal.id, proposal.command);
-    // The entry that was just appended may have removed the sender from the configuration.
-    if (leading_->progress.count(envelope.from) == 0) break;
+    Enqueue(envelope.from, proposal, &refusals);
   }
-  for (auto& [reason, ids] : refused) Send(envelope.from, PublishRefusal{reason, std::move(ids)});
-  SendAppends();
+  AppendWaiting(std::move(refusals));
 }
 
 void Core::OnPublishRefusal(const Envelope& envelope) {

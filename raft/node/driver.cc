@@ -41,6 +41,10 @@ CoreOptions ToCoreOptions(const NodeOptions& options, const NodeStart& start) {
   core.in_flight_messages_max = options.in_flight_messages_max;
   core.log_cache_bytes_max = options.log_cache_bytes_max;
   core.applying_bytes_max = options.applying_bytes_max;
+  core.uncommitted_bytes_max = options.applying_bytes_max;
+  core.waiting_bytes_max = 2 * options.inbox_bytes_max;
+  // A peer drops what does not fit into its inbox.
+  core.in_flight_bytes_max = std::min(core.in_flight_bytes_max, options.inbox_bytes_max / 2);
   core.random_seed = options.random_seed;
   return core;
 }

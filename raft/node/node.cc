@@ -19,7 +19,6 @@ namespace {
 // Answer threads run the callbacks of publishes. Two of them use both cores of a small machine.
 // Reads have their own threads, so that a long scan does not delay writes.
 constexpr int kAnswerThreads = 2;
-constexpr int kReadThreads = 2;
 
 }  // namespace
 
@@ -42,6 +41,7 @@ class Node::Impl {
       : clock_(ports.clock),
         runner_(ports.runner),
         reads_max_(options.inbox_publishes_max),
+        read_threads_(options.read_threads),
         inbox_(options.inbox_publishes_max, options.inbox_bytes_max, [this] { runner_->Wake(); }),
         sender_(ports.transport),
         log_writer_(ports.log, ports.promises, &sender_, &inbox_),
@@ -70,7 +70,7 @@ class Node::Impl {
       }
     });
     for (int i = 0; i < kAnswerThreads; ++i) StartAnswering("answers", &answers_);
-    for (int i = 0; i < kReadThreads; ++i) StartAnswering("reads", &reads_);
+    for (int i = 0; i < read_threads_; ++i) StartAnswering("reads", &reads_);
     StartAnswering("log reads", &fetches_);
   }
 
@@ -146,6 +146,7 @@ class Node::Impl {
   const base::Clock* const clock_;
   base::TaskRunner* const runner_;
   const size_t reads_max_;
+  const int read_threads_;
   std::atomic<bool> stopping_{false};
   Inbox inbox_;
   Sender sender_;

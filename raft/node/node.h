@@ -95,7 +95,7 @@ struct NodeOptions {
   // Limits on pending publishes and reads. Requests beyond them are refused.
   size_t inbox_publishes_max = 20'000;
   size_t inbox_bytes_max = 64 << 20;
-  // Publishes are refused while more committed entries than this are not applied.
+  // Publishes wait while more committed entries than this are not applied.
   uint64_t apply_gap_max = 20'000;
   // Limits on the commands in one AppendEntries (which has at least one entry), and on the messages
   // that a peer has not answered.
@@ -103,8 +103,11 @@ struct NodeOptions {
   size_t in_flight_messages_max = 512;
   // The size of the log entries that are kept in memory for slow peers.
   size_t log_cache_bytes_max = 32 << 20;
-  // The size of the committed entries that may wait to be applied. More are read from disk later.
+  // The size of the committed entries that may wait to be applied. More are read from disk later,
+  // and publishes wait. They also wait while this much is not committed.
   size_t applying_bytes_max = 64 << 20;
+  // The threads that run the callbacks of reads.
+  int read_threads = 2;
   // The process ends if the disk does not finish a write for this long. 0: never.
   base::Duration disk_stall_max = std::chrono::seconds(20);
   uint64_t random_seed = 0;

@@ -30,7 +30,7 @@ bool DoesNothing(const Effects& effects) {
 class CoreTest : public testing::Test {
  protected:
   Core MakeCore(std::vector<NodeId> voters, CoreStart start = {}) {
-    CoreOptions options;
+    CoreOptions options = options_;
     options.boot = Boot(1);
     options.self = kSelf;
     options.configuration = Configuration(std::move(voters));
@@ -57,6 +57,7 @@ class CoreTest : public testing::Test {
     return {from, kSelf, Term(term), Boot(1), std::move(message)};
   }
 
+  CoreOptions options_;
   base::TimePoint now_ = base::TimePoint(std::chrono::seconds(100));
 };
 
@@ -77,6 +78,28 @@ TEST_F(CoreTest, ACandidateThatFindsANewLeaderForgetsTheClockOfTheOldOne) {
       Step(&core, Publish{{{PublishId(1), "a", EntryKind::kCommand, Index{}, deadline}}});
   EXPECT_EQ(std::get<PublishForward>(effects.send_now.at(0).message).proposals.at(0).deadline,
             deadline);
+}
+
+TEST_F(CoreTest, PublishesWaitForASlowApplyAndAreRefusedOnlyIfTooManyWait) {
+  options_.apply_gap_max = 0;
+  options_.waiting_bytes_max = 1500;
+  Core core = MakeCore({kSelf});
+  Step(&core, Persisted{Step(&core, Persisted{Step(&core, Tick{}).write}).write});
+  const std::string command(1000, 'c');
+  const base::TimePoint soon = now_ + std::chrono::milliseconds(1);
+  Effects effects =
+      Step(&core, Publish{{{PublishId(1), command, EntryKind::kCommand, Index{}, soon},
+                           {PublishId(2), command},
+                           {PublishId(3), command}}});
+  EXPECT_TRUE(effects.append.empty());
+  ASSERT_EQ(effects.refused.size(), 1u);
+  EXPECT_EQ(effects.refused[0].id, PublishId(3));
+  EXPECT_EQ(effects.refused[0].reason, RefusalReason::kTooMany);
+
+  now_ = soon;
+  effects = Step(&core, Applied{Index(1)});
+  ASSERT_EQ(effects.append.size(), 1u) << "the first one has passed its deadline";
+  EXPECT_EQ(effects.append[0]->publish_id, PublishId(2));
 }
 
 TEST_F(CoreTest, ASingleVoterLeadsWithoutWaiting) {
