@@ -29,6 +29,10 @@ using raft_log_format::EncodeHeader;
 using raft_log_format::kSectorBytes;
 
 constexpr char kSpareName[] = "spare";
+// Zeros double the bytes that the log writes. For large batches of large entries, that costs more
+// than it saves.
+constexpr uint64_t kLargeBatchBytes = 32 << 10;
+constexpr uint64_t kLargeEntryBytes = 1 << 10;
 constexpr size_t kZeroChunkBytes = 1 << 20;
 // Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
 // of a part of it.
@@ -118,6 +122,7 @@ void RaftLog::Append(std::span<const EntryRef> entries) {
       segment.end, EncodeBatch(segment.generation, next_batch_, previous.term, entries)));
   unsynced_ = true;
   ++next_batch_;
+  written_ = {written_.batches + 1, written_.entries + entries.size(), written_.bytes + bytes};
   std::lock_guard lock(mutex_);
   // The entries of a batch must be consecutive. The map checks that.
   map_.AddBatch(previous, entries, bytes);
@@ -172,14 +177,14 @@ std::string RaftLog::SegmentPath(uint64_t sequence) const {
 absl::Status RaftLog::PrepareSegment() {
   {
     std::lock_guard lock(spare_mutex_);
-    if (spare_ready_ || spare_refused_) return absl::OkStatus();
+    if (spare_ready_ || !spare_wanted_) return absl::OkStatus();
   }
   // The lock is not held here, so that the log thread need not wait. Meanwhile, the log thread can
   // begin a segment with a file that grows.
   const absl::Status made = MakeSpare();
   std::lock_guard lock(spare_mutex_);
   spare_ready_ = made.ok();
-  spare_refused_ = !made.ok();
+  spare_wanted_ = made.ok();
   return made;
 }
 
@@ -202,7 +207,9 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
       OrDie(files_->Rename(absl::StrCat(options_.directory, "/", kSpareName), segment->path));
       spare_ready_ = false;
     }
-    spare_refused_ = false;
+    spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes ||
+                    written_.bytes <= written_.entries * kLargeEntryBytes;
+    written_ = {};
   }
   auto file = files_->Open(segment->path, true);
   OrDie(file.status());

@@ -97,7 +97,8 @@ class RaftLog final : public raft::LogStore {
 
   // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows
   // while it is written. So an error here (for example a full disk) is harmless, and the next
-  // attempt is made only after the next segment has begun.
+  // attempt is made only after the next segment has begun. Does nothing while batches and their
+  // entries are large.
   absl::Status PrepareSegment();
 
  private:
@@ -129,10 +130,16 @@ class RaftLog final : public raft::LogStore {
   uint64_t next_batch_ = 1;  // number of the next batch
   uint64_t next_sequence_ = 1;
   bool unsynced_ = false;
+  // What this boot has written to the last segment.
+  struct Written {
+    uint64_t batches = 0;
+    uint64_t entries = 0;
+    uint64_t bytes = 0;
+  } written_;
 
   std::mutex spare_mutex_;
   bool spare_ready_ = false;
-  bool spare_refused_ = false;
+  bool spare_wanted_ = true;
 };
 
 }  // namespace store

@@ -47,6 +47,26 @@ TEST(RaftLogOnDiskTest, ASegmentWithoutASpareHasItsDiskSpaceFromTheStart) {
   EXPECT_GE(segment.st_blocks * 512, 1 << 20);
 }
 
+TEST(RaftLogOnDiskTest, ZerosAreWrittenOnlyWhileBatchesAreSmall) {
+  base::PosixFileSystem files;
+  RaftLogOptions options;
+  options.directory = std::string(std::getenv("TEST_TMPDIR")) + "/zeros";
+  options.segment_bytes = 256 << 10;
+  RaftLogContents contents;
+  const auto log = RaftLog::Open(&files, options, &contents).value();
+  uint64_t index = 0;
+  const auto has_spare_after = [&](size_t command_bytes) {
+    for (size_t bytes = 0; bytes < 3 * options.segment_bytes; bytes += command_bytes) {
+      log->Append(std::vector<EntryRef>{MakeEntry(1, ++index, std::string(command_bytes, 'x'))});
+      log->Sync();
+      EXPECT_TRUE(log->PrepareSegment().ok());
+    }
+    return files.Open(options.directory + "/spare", false).ok();
+  };
+  EXPECT_FALSE(has_spare_after(100'000));
+  EXPECT_TRUE(has_spare_after(10'000));
+}
+
 TEST_F(RaftLogTest, CutsUnsyncedEntries) {
   for (uint64_t seed = 1; seed < 60; ++seed) {
     files_ = base::SimulatedFileSystem();
