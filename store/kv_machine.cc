@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
+#include "base/crc32c.h"
 #include "base/end_process.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -65,7 +67,7 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
   std::array<std::string_view, kPrefetchedEntries> keys;
   size_t count = 0;
   for (const raft::ApplyItem& item : items.first(std::min(items.size(), keys.size()))) {
-    if (const auto key = KeyOfPut(item.entry->command)) keys[count++] = *key;
+    if (const auto key = FirstKeyOf(item.entry->command)) keys[count++] = *key;
   }
   cache->Prefetch({keys.data(), count});
 }
@@ -74,8 +76,34 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
 // other families repeat the same data, or depend on the progress of background work.
 bool IsHashed(Family family) {
   return family == Family::kRevision || family == Family::kLease || family == Family::kLeaseKey ||
-         family == Family::kAuth || family == Family::kApplied;
+         family == Family::kAuth || family == Family::kApplied || family == Family::kValue;
 }
+
+// A batch ends when its writes have this size.
+constexpr size_t kBatchBytesMax = 8 << 20;
+
+// Holds a flag as a lock. Unlike with a mutex, its holder may try to get it again.
+class Reservation {
+ public:
+  // Waits until the flag is free.
+  explicit Reservation(std::atomic<bool>* flag) : flag_(flag) {
+    while (flag->exchange(true)) flag->wait(true);
+  }
+  Reservation(std::atomic<bool>* flag, std::try_to_lock_t)
+      : flag_(flag->exchange(true) ? nullptr : flag) {}
+  ~Reservation() {
+    if (flag_ == nullptr) return;
+    flag_->store(false);
+    flag_->notify_one();
+  }
+  Reservation(const Reservation&) = delete;
+  Reservation& operator=(const Reservation&) = delete;
+
+  bool holds() const { return flag_ != nullptr; }
+
+ private:
+  std::atomic<bool>* const flag_;
+};
 
 }  // namespace
 
@@ -86,13 +114,20 @@ struct KvMachine::Workbench {
         numbers(found),
         view(backing->engine->NewIndexView()),
         // Most datums that are read here are replaced at once.
-        newest(view.get(), backing->engine->cache(), CachedReader::Missing::kRead),
+        newest(view.get(), backing->engine.get(), CachedReader::Missing::kRead),
         state(&newest, backing->engine.get()),
         pending(&state),
-        requests({options.cluster_id, options.member_id}, options.answer_bytes_max, &pending,
+        requests({options.cluster_id, options.member_id}, &pending,
                  History(&pending, backing->compaction.dropped_to()), &numbers, &leases, cluster,
                  auth, limits),
-        memberships({options.cluster_id, options.member_id}, &pending, cluster) {}
+        memberships({options.cluster_id, options.member_id}, &pending, cluster) {
+    requests.writer()->set_overflow(backing->engine.get());
+  }
+
+  void SetFormat(base::Format to, const KvMachineOptions& options) {
+    format = to;
+    if (to >= kFormatOfValuesApart) requests.writer()->set_apart_bytes_min(options.apart_bytes_min);
+  }
 
   const std::shared_ptr<Backing> backing;
   AppliedRecord numbers;
@@ -139,7 +174,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
                    LateIndex::Open(std::move(engine), numbers.revision, options_.index));
   auto backing = std::make_shared<Backing>(std::move(index), dropped_to);
   auto bench = std::make_unique<Workbench>(backing, options_, numbers, &cluster_, &auth_, &limits_);
-  bench->format = format;
+  bench->SetFormat(format, options_);
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
   ClusterRecord cluster;
@@ -157,9 +192,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   limits_.TakeFrom(&limits);
   if (!base::Planted("rights-of-replaced-state")) auth_.TakeFrom(auth);
   bench_ = std::move(bench);
-  Publish(std::make_shared<const View>(
-              View{backing, backing->engine->NewIndexView(), numbers, auth_.view(), format}),
-          &auth_);
+  PublishView();
   return absl::OkStatus();
 }
 
@@ -168,6 +201,7 @@ absl::Status KvMachine::Install(std::unique_ptr<Engine> engine) {
 }
 
 absl::Status KvMachine::Install(std::unique_ptr<Engine> engine, const KeepStaged& keep) {
+  const Reservation reservation(&bench_reserved_);
   const raft::LogPosition old_position = applied();
   const std::shared_ptr<Backing> old = bench_->backing;
   const int64_t old_revision = revision();
@@ -201,6 +235,7 @@ void KvMachine::Apply(std::span<const raft::ApplyItem> items,
   results->clear();
   results->resize(items.size());
   if (items.empty()) return;
+  const Reservation reservation(&bench_reserved_);
   const int64_t compact_revision = bench_->numbers.compact_revision;
   if (lost() || !ApplyItems(items, results) || !Commit()) {
     // The results of the other entries of this batch are lost too.
@@ -221,13 +256,18 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
                            std::vector<raft::ApplyResult>* results) {
   AppliedRecord& numbers = bench_->numbers;
   LateIndex* const engine = bench_->backing->engine.get();
+  int64_t answer_room = answer_room_ ? answer_room_() : INT64_MAX;
   for (size_t i = 0; i < items.size(); ++i) {
     if (i % kPrefetchedEntries == 0) PrefetchDatums(items.subspan(i), engine->cache());
+    if (bench_->pending.bytes() >= kBatchBytesMax && !Commit()) return false;
     const raft::Entry& entry = *items[i].entry;
     CHECK_EQ(entry.index, numbers.applied.index + 1) << "entries must come without gaps";
     raft::ApplyResult& result = (*results)[i];
     const size_t first_operation = bench_->pending.operations().size();
-    result.status = ApplyEntry(items[i], items[i].response_wanted ? &result.response : nullptr);
+    result.status =
+        ApplyEntry(items[i], answer_room > 0 ? options_.answer_bytes_max : kWriteAnswerBytes,
+                   items[i].response_wanted ? &result.response : nullptr);
+    answer_room -= std::ssize(result.response);
     if (!result.status.ok()) {
       if (!ErrorOf(result.status).has_value()) {
         if (!absl::IsDataLoss(result.status)) {
@@ -247,7 +287,8 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
   return true;
 }
 
-absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, std::string* response) {
+absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, uint64_t answer_bytes_max,
+                                   std::string* response) {
   const raft::Entry& entry = *item.entry;
   switch (entry.kind) {
     case raft::EntryKind::kLeaderStart:
@@ -269,14 +310,14 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, std::string* res
   if (request->has_cluster_member_attr_set()) {
     return bench_->memberships.Publish(request->cluster_member_attr_set());
   }
-  return bench_->requests.Apply(*request, entry.term, response);
+  return bench_->requests.Apply(*request, entry.term, answer_bytes_max, response);
 }
 
 absl::Status KvMachine::RaiseFormat(const raft::Entry& entry) {
   ASSIGN_OR_RETURN(const base::Format format, FormatOfEntry(entry));
   // Several members may propose the same format.
   if (format <= bench_->format) return absl::OkStatus();
-  bench_->format = format;
+  bench_->SetFormat(format, options_);
   bench_->pending.Put(Family::kApplied, kFormatName, bench_->pending.Copy(entry.command));
   return absl::OkStatus();
 }
@@ -296,7 +337,12 @@ void KvMachine::ChainHash(const raft::Entry& entry, const absl::Status& result,
     if (!IsHashed(operation.family)) continue;
     hash.Fold(static_cast<uint64_t>(operation.family) << 1 | (operation.is_delete ? 1 : 0));
     hash.Fold(operation.key);
-    hash.Fold(operation.value);
+    // For a large value, this checksum is several times faster.
+    if (operation.family == Family::kValue) {
+      hash.Fold(base::Crc32c(operation.value));
+    } else {
+      hash.Fold(operation.value);
+    }
   }
   // The uses are not among these operations, because they are written once for each batch.
   if (limits_.counts()) hash.Fold(limits_.checksum());
@@ -322,16 +368,22 @@ bool KvMachine::Commit() {
     DeclareLost(damage);
     return false;
   }
-  bench.view = engine->NewIndexView();
-  bench.newest.set_view(bench.view.get());
   const std::shared_ptr<const View> before = view();
-  Publish(std::make_shared<View>(
-              View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format}),
-          &auth_);
+  PublishView();
   TellObserver(*before);
   if (on_commit_) on_commit_(bench.pending.operations(), bench.numbers);
   bench.pending.Clear();
   return true;
+}
+
+void KvMachine::PublishView() {
+  Workbench& bench = *bench_;
+  bench.view = bench.backing->engine->NewIndexView();
+  bench.newest.set_view(bench.view.get());
+  Publish(std::make_shared<View>(
+              View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format,
+                   bench.backing->compaction.Pin(bench.numbers.compact_revision)}),
+          &auth_);
 }
 
 void KvMachine::TellObserver(const View& before) const {
@@ -345,6 +397,7 @@ void KvMachine::TellObserver(const View& before) const {
   if (revision == revision_before) return;
   ChangeBatch changes(revision_before);
   for (const WriteOperation& operation : bench_->pending.operations()) {
+    if (operation.family == Family::kValue) changes.AddValue(operation.value);
     if (operation.family != Family::kRevision) continue;
     changes.Add(DecodeRevision(operation.key.data()), operation.value);
   }
@@ -397,6 +450,26 @@ absl::StatusOr<bool> KvMachine::CompactStep(size_t records_max) {
   return more;
 }
 
+absl::StatusOr<bool> KvMachine::ReclaimStep(const ReclaimLimits& limits) {
+  // Without writes, the view would keep settled keys in memory and deleted records on the disk.
+  if (const Reservation idle(&bench_reserved_, std::try_to_lock); idle.holds() && !lost()) {
+    PublishView();
+  }
+  if (lost()) return false;
+  std::shared_ptr<const View> now = view();
+  const base::Format format = now->format;
+  const std::shared_ptr<Backing> backing = now->backing;
+  now.reset();
+  absl::StatusOr<bool> more = backing->reclaim.Step(*backing->compaction.dropped_to(), limits);
+  if (more.ok() && !*more) more = backing->engine->TidyStep(limits.room_bytes);
+  if (more.ok() && !*more && format >= kFormatOfValuesApart) {
+    more = backing->migration.Step(options_.apart_bytes_min, limits.room_bytes);
+  }
+  RETURN_IF_ERROR(Checked(more.status(), *backing));
+  RETURN_IF_ERROR(Checked(backing->engine->damage(), *backing));
+  return more;
+}
+
 void KvMachine::SettleIfDue() {
   if (!lost()) view()->backing->engine->SettleIfDue();
 }
@@ -406,6 +479,17 @@ bool KvMachine::CountStep() {
   const std::shared_ptr<Backing> backing = view()->backing;
   const absl::StatusOr<bool> more = backing->engine->CountStep();
   return Checked(more.status(), *backing).ok() && *more;
+}
+
+uint64_t KvMachine::BytesToDelete(const KeyRange& range) const {
+  if (range.single || range.empty()) return 0;
+  const std::shared_ptr<const View> now = view();
+  const auto bytes_in = [&](Family family) {
+    return now->backing->engine->EstimateBytes(family, range.begin, range.end);
+  };
+  // A key gets a change, a tombstone and two deletes. A compacted datum is copied to `kept`.
+  const uint64_t copies = now->numbers.compact_revision > 0 ? bytes_in(Family::kDatum) : 0;
+  return 5 * bytes_in(Family::kPresence) + copies;
 }
 
 std::vector<PrefixSize> KvMachine::LargestPrefixes(size_t count) const {
@@ -454,7 +538,7 @@ absl::Status KvMachine::Checkpoint(const std::string& directory) {
 absl::StatusOr<std::unique_ptr<EtcdSnapshot>> KvMachine::PlanEtcdSnapshot(
     const std::string& version, base::FileSystem* files, const std::string& spool_path) const {
   RETURN_IF_ERROR(CheckNotLost());
-  std::shared_ptr<const View> view = HoldView();
+  std::shared_ptr<const View> view = this->view();
   const std::shared_ptr<Backing> backing = view->backing;
   EtcdSnapshot::Cluster cluster{cluster_.membership(), alarms(), version};
   auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), files, spool_path);

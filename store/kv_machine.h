@@ -4,7 +4,7 @@
 // kv_reader.h.
 //
 // Threads: Apply and Install from the apply thread; CompactStep, SettleIfDue and FlushIfDue from
-//          one background thread; everything else from any.
+//          one background thread; ReclaimStep from one other; everything else from any.
 // Errors:  a refused request has its error in its result or return value (errors.h). If the state
 //          is damaged, it counts as lost: it serves no reads and applies nothing until an Install.
 //          A command that this build does not know ends the process.
@@ -38,6 +38,7 @@
 #include "store/members/cluster_record.h"
 #include "store/versions/backing.h"
 #include "store/versions/prefix_sizes.h"
+#include "store/versions/values.h"
 
 namespace store {
 
@@ -53,6 +54,7 @@ struct KvMachineOptions {
   uint64_t answer_bytes_max = 512 << 20;
   // Must be equal on all members.
   uint64_t digest_interval = raft::kDigestInterval;
+  size_t apart_bytes_min = kApartBytesMin;
 };
 
 class KvMachine final : public raft::StateMachine, public KvReader {
@@ -101,6 +103,9 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // clients get their responses. Must not block.
   using OnCommit = std::function<void(std::span<const WriteOperation>, const AppliedRecord&)>;
   void set_on_commit(OnCommit on_commit) { on_commit_ = std::move(on_commit); }
+  // Returns how many more bytes of responses the server can hold. Beyond that, a write is applied,
+  // but gets only a small response. Called on the apply thread, before each batch.
+  void set_answer_room(std::function<int64_t()> room) { answer_room_ = std::move(room); }
   // Measures how long the engine takes to write each batch. Both must outlive the last Apply.
   void set_write_duration(const base::Clock* clock, base::Histogram* duration) {
     clock_ = clock;
@@ -135,6 +140,8 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   uint64_t keys_estimate() const {
     return view()->backing->engine->EstimateRecords(Family::kPresence);
   }
+  // About how much disk space a delete of the range needs until the next compaction.
+  uint64_t BytesToDelete(const KeyRange& range) const;
   std::vector<PrefixSize> LargestPrefixes(size_t count) const;
   DatumCache::Uses cache_uses() const { return view()->backing->engine->cache()->uses(); }
   std::vector<Alarm> alarms() const { return cluster_.alarms(AlarmKind::kNone); }
@@ -151,6 +158,10 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // Does background work of compactions, for up to `records_max` changes. True if there is more to
   // do. Errors: those of the engine's reads, DataLoss.
   absl::StatusOr<bool> CompactStep(size_t records_max);
+
+  // Frees space that compactions and deletes have left, and moves old values apart. A step may take
+  // seconds. True if there is more to do. Errors: those of CompactStep.
+  absl::StatusOr<bool> ReclaimStep(const ReclaimLimits& limits);
 
   // Checks the files of the state. If they are damaged, the state counts as lost. Threads:
   // background.
@@ -183,13 +194,16 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // `keep` may be empty. It is called when nothing can fail any more.
   absl::Status Load(std::unique_ptr<Engine> engine, const KeepStaged& keep);
   absl::Status Install(std::unique_ptr<Engine> engine, const KeepStaged& keep);
-  absl::Status ApplyEntry(const raft::ApplyItem& item, std::string* response);
+  absl::Status ApplyEntry(const raft::ApplyItem& item, uint64_t answer_bytes_max,
+                          std::string* response);
   absl::Status RaiseFormat(const raft::Entry& entry);
   // False once the state is lost.
   bool ApplyItems(std::span<const raft::ApplyItem> items, std::vector<raft::ApplyResult>* results);
   void ChainHash(const raft::Entry& entry, const absl::Status& result, size_t first_operation);
   // Writes the batch and publishes a new view. False if the engine has found damage.
   bool Commit();
+  // Requires: the workbench is reserved.
+  void PublishView();
   void TellObserver(const View& before) const;
 
   const KvMachineOptions options_;
@@ -198,14 +212,17 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   std::function<void()> on_installed_;
   ChangeObserver* observer_ = nullptr;
   OnCommit on_commit_;
+  std::function<int64_t()> answer_room_;
   // Null if nothing is measured.
   const base::Clock* clock_ = nullptr;
   base::Histogram* write_duration_ = nullptr;
   ClusterRecord cluster_;
   AuthTable auth_;
   LimitTable limits_;
-  // Used by the apply thread only.
+  // Used only by the thread that has set bench_reserved_. That is the apply thread, except for the
+  // moment in which ReclaimStep renews the view.
   std::unique_ptr<Workbench> bench_;
+  std::atomic<bool> bench_reserved_{false};
 
   // The size and number of the commands applied since the last flush.
   std::atomic<uint64_t> unflushed_bytes_{0};

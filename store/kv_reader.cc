@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -33,6 +32,12 @@ History NewestHistory(const View& view) {
 
 KeySpace KeysOf(const View& view, const Reader* reader) {
   return {reader, NewestHistory(view), view.backing->engine->counts(), view.numbers.revision};
+}
+
+absl::Status AddValueApart(const Reader& values, std::string_view encoded, ChangeBatch* batch) {
+  ASSIGN_OR_RETURN(const Change change, DecodeChange(encoded));
+  if (change.datum.apart_bytes == 0) return absl::OkStatus();
+  return WithValue(values, change.datum, [&](const Datum& datum) { batch->AddValue(datum.value); });
 }
 
 }  // namespace
@@ -105,12 +110,9 @@ absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
     }
     last = revision.main;
     batch.Add(revision, cursor->value());
+    RETURN_IF_ERROR(Checked(AddValueApart(*view->reader, cursor->value(), &batch), *view->backing));
   }
   RETURN_IF_ERROR(Checked(cursor->status(), *view->backing));
-  // Deleted changes also disappear from existing views, so check after reading.
-  if (from < view->backing->compaction.dropped_to()->load(std::memory_order_acquire)) {
-    return ErrorStatus(Error::kCompacted);
-  }
   return batch;
 }
 
@@ -119,9 +121,12 @@ absl::StatusOr<bool> KvReader::ReadPrevious(Revision revision, const Change& cha
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   if (revision.main - 1 < view->numbers.compact_revision) return false;
-  absl::StatusOr<bool> found = NewestHistory(*view).FindReplaced(change, revision, on_datum);
-  if (ErrorOf(found.status()) == Error::kCompacted) return false;
-  RETURN_IF_ERROR(Checked(found.status(), *view->backing));
+  absl::Status read;
+  absl::StatusOr<bool> found = NewestHistory(*view).FindReplaced(
+      change, revision,
+      [&](const Datum& datum) { read = WithValue(*view->backing->engine, datum, on_datum); });
+  read.Update(found.status());
+  RETURN_IF_ERROR(Checked(read, *view->backing));
   return found;
 }
 
@@ -156,7 +161,7 @@ absl::Status KvReader::ReadRangeOf(const View& view, const etcdserverpb::RangeRe
   const AppliedRecord& numbers = view.numbers;
   RETURN_IF_ERROR(
       CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
-  const CachedReader reader(view.reader.get(), view.backing->engine->cache());
+  const CachedReader reader(view.reader.get(), view.backing->engine.get());
   AnswerBudget budget(answer_bytes_max_);
   RETURN_IF_ERROR(ReadRange(KeysOf(view, &reader), request, &budget, response));
   if (budget.exceeded()) return ReadAnswerTooLarge(budget.bytes_max());
@@ -168,7 +173,7 @@ absl::StatusOr<bool> KvReader::EncodeRange(const etcdserverpb::RangeRequest& req
                                            const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
-  const CachedReader reader(view->reader.get(), view->backing->engine->cache());
+  const CachedReader reader(view->reader.get(), view->backing->engine.get());
   return EncodeRangeOf(*view, &reader, request, raft_term, grows, pieces, caller);
 }
 
@@ -177,12 +182,12 @@ absl::StatusOr<bool> KvReader::EncodeCached(const etcdserverpb::RangeRequest& re
                                             const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
-  const CachedReader reader(view->reader.get(), view->backing->engine->cache(),
+  const CachedReader reader(view->reader.get(), view->backing->engine.get(),
                             CachedReader::Missing::kLeave);
   const auto never_grows = [](uint64_t) { return false; };
-  ASSIGN_OR_RETURN(const bool is_small,
-                   EncodeRangeOf(*view, &reader, request, raft_term, never_grows, pieces, caller));
-  return is_small && reader.complete();
+  absl::StatusOr<bool> is_small =
+      EncodeRangeOf(*view, &reader, request, raft_term, never_grows, pieces, caller);
+  return absl::IsUnavailable(is_small.status()) ? false : is_small;
 }
 
 absl::StatusOr<bool> KvReader::EncodeRangeOf(const View& view, const Reader* reader,
@@ -203,23 +208,10 @@ absl::StatusOr<bool> KvReader::EncodeRangeOf(const View& view, const Reader* rea
   return encoded;
 }
 
-std::shared_ptr<const View> KvReader::HoldView() const {
-  // Call Hold before the view is created. If a snapshot was installed meanwhile, try again with the
-  // new state.
-  std::shared_ptr<const View> held = view();
-  while (true) {
-    held->backing->compaction.Hold();
-    std::shared_ptr<const View> newest = view();
-    if (newest->backing == held->backing) return newest;
-    held->backing->compaction.Release();
-    held = std::move(newest);
-  }
-}
-
 absl::StatusOr<std::unique_ptr<RangePages>> KvReader::OpenPages(
     const etcdserverpb::RangeRequest& request, const Caller& caller) const {
   RETURN_IF_ERROR(CheckNotLost());
-  auto pages = std::make_unique<RangePages>(HoldView(), request);
+  auto pages = std::make_unique<RangePages>(view(), request);
   RETURN_IF_ERROR(pages->view()->auth->CheckRead(caller, request.key(), request.range_end()));
   const AppliedRecord& numbers = pages->view()->numbers;
   RETURN_IF_ERROR(
@@ -251,7 +243,7 @@ absl::StatusOr<bool> KvReader::EncodeTxnOf(const View& view,
                                            const etcdserverpb::TxnRequest& request,
                                            uint64_t raft_term, Grows grows, Pieces* pieces) const {
   const AppliedRecord& numbers = view.numbers;
-  const CachedReader reader(view.reader.get(), view.backing->engine->cache());
+  const CachedReader reader(view.reader.get(), view.backing->engine.get());
   const KeySpace keys = KeysOf(view, &reader);
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(request, keys));
   RETURN_IF_ERROR(
@@ -283,9 +275,8 @@ absl::StatusOr<datum::limits::LimitSetRequest> KvReader::CountFor(const Limit& l
   datum::limits::LimitSetRequest request;
   *request.mutable_limit() = limit;
   if (!HasCount(limit)) return request;
-  std::shared_ptr<const View> view = HoldView();
+  std::shared_ptr<const View> view = this->view();
   const std::shared_ptr<Backing> backing = view->backing;
-  const absl::Cleanup release = [&backing] { backing->compaction.Release(); };
   // The cache is not used, because a long scan would evict what others need.
   absl::StatusOr<Use> use = CountUse(KeysOf(*view, view->reader.get()), limit);
   RETURN_IF_ERROR(Checked(use.status(), *backing));

@@ -102,8 +102,6 @@ class KvReader : public ChangeReader {
   // Later reads use this view, and `auth` learns of it. A view of another state ends a loss.
   void Publish(std::shared_ptr<const View> view, AuthTable* auth);
   std::shared_ptr<const View> view() const;
-  // Returns a view and calls Hold on its compaction. The caller must call Release.
-  std::shared_ptr<const View> HoldView() const;
 
   // Does nothing if `state` was replaced meanwhile. Null is the current state.
   void DeclareLostIn(const Backing* state, const absl::Status& why) const;

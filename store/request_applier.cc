@@ -43,10 +43,9 @@ void AddAlarm(const Alarm& alarm, etcdserverpb::AlarmResponse* response) {
 
 }  // namespace
 
-RequestApplier::RequestApplier(const Identity& identity, uint64_t answer_bytes_max,
-                               PendingWrites* pending, History history, AppliedRecord* numbers,
-                               LeaseTable* leases, ClusterRecord* cluster, AuthTable* auth,
-                               LimitTable* limits)
+RequestApplier::RequestApplier(const Identity& identity, PendingWrites* pending, History history,
+                               AppliedRecord* numbers, LeaseTable* leases, ClusterRecord* cluster,
+                               AuthTable* auth, LimitTable* limits)
     : identity_(identity),
       pending_(pending),
       numbers_(numbers),
@@ -55,15 +54,16 @@ RequestApplier::RequestApplier(const Identity& identity, uint64_t answer_bytes_m
       auth_(auth),
       limits_(limits),
       keys_(pending, history),
-      budget_(answer_bytes_max),
       writer_(pending, numbers, limits),
       operations_(&keys_, &budget_, &writer_) {}
 
 absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
-                                   raft::Term term, std::string* response) {
+                                   raft::Term term, uint64_t answer_bytes_max,
+                                   std::string* response) {
   term_ = term;
   response_ = response;
-  budget_.Reset();
+  budget_ = AnswerBudget(answer_bytes_max);
+  operations_.Reset();
   bool is_of_other_term = request.in_term() != 0 && request.in_term() != term.value();
   if (base::Planted("expiry-of-another-term")) is_of_other_term = false;
   if (is_of_other_term) return ErrorStatus(Error::kOtherTerm);
@@ -155,6 +155,7 @@ template <typename Message>
 absl::Status RequestApplier::Answer(Message* message) {
   if (response_ == nullptr) return absl::OkStatus();
   FillHeader(message->mutable_header());
+  if (operations_.took_too_long()) return AppliedAnswerTooSlow(kTxnStepsMax);
   // Check the real size too, because the budget does not count a few bytes for each operation.
   if (budget_.exceeded() || message->ByteSizeLong() > budget_.bytes_max()) {
     return AppliedAnswerTooLarge(budget_.bytes_max());

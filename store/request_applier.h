@@ -37,17 +37,19 @@ class RequestApplier {
   };
 
   // All pointers must outlive this. `history` reads through `pending`.
-  RequestApplier(const Identity& identity, uint64_t answer_bytes_max, PendingWrites* pending,
-                 History history, AppliedRecord* numbers, LeaseTable* leases,
-                 ClusterRecord* cluster, AuthTable* auth, LimitTable* limits);
+  RequestApplier(const Identity& identity, PendingWrites* pending, History history,
+                 AppliedRecord* numbers, LeaseTable* leases, ClusterRecord* cluster,
+                 AuthTable* auth, LimitTable* limits);
 
-  // Encodes the response into `response`, unless that is null.
+  // Encodes the response into `response`, unless that is null. It may have `answer_bytes_max`.
   // Errors: an error of errors.h is the result of the request, and nothing was written. The
   //         exception is kAnswerTooLarge: the writes were made, as on every other member, but the
   //         response is missing. Any other error is a failure of this member, which must then stop
   //         applying.
   absl::Status Apply(const etcdserverpb::InternalRaftRequest& request, raft::Term term,
-                     std::string* response);
+                     uint64_t answer_bytes_max, std::string* response);
+
+  ChangeWriter* writer() { return &writer_; }
 
  private:
   // Sets caller_, access_ and auth_view_.
@@ -93,7 +95,7 @@ class RequestApplier {
   AuthTable* const auth_;
   LimitTable* const limits_;
   const KeySpace keys_;
-  AnswerBudget budget_;
+  AnswerBudget budget_{0};
   ChangeWriter writer_;
   Operations operations_;
   // For the current request.

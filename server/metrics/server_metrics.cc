@@ -49,7 +49,7 @@ void ServerMetrics::OnCommit(std::span<const store::WriteOperation> batch,
       ++deletes;
     } else if (store::DecodeDatum(operation.value, &datum).ok()) {
       ++puts;
-      put_bytes += operation.key.size() + datum.value.size();
+      put_bytes += operation.key.size() + datum.value_bytes();
     }
   }
   if (puts > 0) puts_.Add(puts);

@@ -100,8 +100,6 @@ EtcdSnapshot::EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster,
             {view_->backing->engine.get(), view_->backing->compaction.dropped_to()}),
       live_(files, spool_path) {}
 
-EtcdSnapshot::~EtcdSnapshot() { view_->backing->compaction.Release(); }
-
 absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(std::shared_ptr<const View> view,
                                                                  Cluster cluster,
                                                                  base::FileSystem* files,
@@ -259,14 +257,16 @@ absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning, int64_t*
     const Revision revision = DecodeRevision(cursor->key().data());
     RETURN_IF_ERROR(CheckNoGap(written, change.written, revision.main));
     written = change.written;
-    if (written != kWrittenUnknown) written += static_cast<int64_t>(cursor->value().size());
+    if (written != kWrittenUnknown)
+      written += static_cast<int64_t>(WrittenBytes(change, cursor->value().size()));
     kv.Clear();
     const bool tombstone = change.kind == ChangeKind::kDelete;
     *keys += tombstone ? -1 : change.creates() ? 1 : 0;
     if (tombstone) {
       kv.set_key(change.key.data(), change.key.size());
     } else {
-      FillKeyValue(change.key, change.datum, &kv);
+      RETURN_IF_ERROR(WithValue(*view_->reader, change.datum,
+                                [&](const Datum& datum) { FillKeyValue(change.key, datum, &kv); }));
     }
     const size_t bytes = kv.ByteSizeLong();
     if (!planning) value = kv.SerializeAsString();
@@ -294,9 +294,9 @@ bool EtcdSnapshot::FillLeases(TreeWriter* tree) {
 }
 
 bool EtcdSnapshot::FillAuth(TreeWriter* tree, const std::string& prefix) {
-  const std::unique_ptr<Cursor> cursor = view_->reader->NewCursor(Family::kAuth, {});
+  const std::unique_ptr<Cursor> cursor =
+      view_->reader->NewCursor(Family::kAuth, EndOfPrefix(prefix));
   for (cursor->Seek(prefix); cursor->Valid(); cursor->Next()) {
-    if (!cursor->key().starts_with(prefix)) break;
     const std::string_view name = cursor->key().substr(prefix.size());
     if (!tree->Add(name, cursor->value().size(), cursor->value())) return false;
   }

@@ -45,12 +45,10 @@ class EtcdSnapshot {
   };
 
   // Computes the layout of the file. `spool_path` is the path of a temporary file for sorting.
-  // Requires: the caller has called Compaction::Hold before it created the view.
   static absl::StatusOr<std::unique_ptr<EtcdSnapshot>> Plan(std::shared_ptr<const View> view,
                                                             Cluster cluster,
                                                             base::FileSystem* files,
                                                             const std::string& spool_path);
-  ~EtcdSnapshot();
 
   // The size of the whole file.
   uint64_t bytes() const { return bytes_; }

@@ -4,17 +4,24 @@
 
 #include <algorithm>
 
+#include "base/prefetch.h"
+
 namespace store {
 
-void Engine::WriteSorted(std::span<const WriteOperation> operations) {
+void Engine::WriteInParts(std::span<const WriteOperation> operations) {
   // Other writers wait for one part.
   constexpr size_t kPartOperationsMax = 256;
   constexpr size_t kPartBytesMax = 1 << 20;
+  constexpr size_t kPrefetchedBytesMax = 512;
   while (!operations.empty()) {
     const size_t count_max = std::min(operations.size(), kPartOperationsMax);
     size_t count = 0;
     for (size_t bytes = 0; count < count_max && bytes < kPartBytesMax; ++count) {
-      bytes += operations[count].key.size() + operations[count].value.size();
+      const WriteOperation& operation = operations[count];
+      bytes += operation.key.size() + operation.value.size();
+      // Sorted records are scattered in memory.
+      base::Prefetch(operation.key.data());
+      base::Prefetch(operation.value.data(), std::min(operation.value.size(), kPrefetchedBytesMax));
     }
     Write(operations.first(count));
     operations = operations.subspan(count);
@@ -41,6 +48,10 @@ const char* FamilyName(Family family) {
       return "auth";
     case Family::kApplied:
       return "applied";
+    case Family::kValue:
+      return "value";
+    case Family::kReplaced:
+      return "replaced";
   }
   return "?";
 }

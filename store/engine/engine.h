@@ -7,7 +7,7 @@
 //
 // Durability: a write stays in memory until the next flush, which covers all families. After a
 // crash, the engine has the state of a finished flush. That state contains the same batches in all
-// families, and perhaps the next WriteSorted. Later entries are applied again from the Raft log.
+// families. Later entries are applied again from the Raft log.
 //
 // Threads: any may read, write, flush and drop. Two threads must not write the same key at once.
 // Errors:  if the disk refuses a write or flush, the process ends. If written data is missing or
@@ -21,6 +21,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -39,8 +40,12 @@ enum class Family : uint8_t {
   kLeaseKey,
   kAuth,
   kApplied,
+  // Format 3 adds these. An engine creates them with their first write, because older releases
+  // cannot open a state that has them.
+  kValue,
+  kReplaced,
 };
-inline constexpr size_t kFamilyCount = 9;
+inline constexpr size_t kFamilyCount = 11;
 
 constexpr size_t FamilyNumber(Family family) { return static_cast<size_t>(family); }
 // The family's name on disk.
@@ -94,20 +99,27 @@ struct Scrubbed {
   bool ends_pass = true;
 };
 
+// Records with neighbouring keys that the engine stores together. To erase some, it must write the
+// others again.
+struct Extent {
+  std::string first;
+  std::string last;
+  // The size of the values, without compression.
+  uint64_t value_bytes = 0;
+};
+
 class Engine : public Reader {
  public:
   // Applies `operations` in order, all or none. They are durable after the next flush. Does nothing
   // if the engine is damaged.
   virtual void Write(std::span<const WriteOperation> operations) = 0;
 
-  // Like Write, for very many operations. It is not atomic, and other writers wait for at most
-  // one sync. None of the operations becomes durable before all earlier writes are.
-  // Requires: one family, ascending keys, and no other write to that family at the same time.
-  virtual void WriteSorted(std::span<const WriteOperation> operations);
+  // Like Write, for very many operations. It is not atomic, so other writers wait only briefly.
+  void WriteInParts(std::span<const WriteOperation> operations);
 
-  // A view of the present state. Later writes do not change it, but DropKeysBelow and
-  // DropValuesBelow may remove records from it. It may outlive the engine object, but not its
-  // directory.
+  // A view of the present state. Later writes do not change it, but DropKeysBelow,
+  // DropValuesBelow and Erase may remove records from it. It may outlive the engine object, but not
+  // its directory.
   virtual std::shared_ptr<const Reader> NewView() const = 0;
 
   // Promises: all earlier writes survive a crash, unless the engine is damaged.
@@ -135,6 +147,19 @@ class Engine : public Reader {
   // these records became unnecessary.
   virtual void DropKeysBelow(Family family, std::string_view bound) = 0;
   virtual void DropValuesBelow(Family family, std::string_view bound) = 0;
+
+  // The extents with all flushed records of `family`, ascending and without overlap.
+  virtual absl::StatusOr<std::vector<Extent>> Extents(Family family) const = 0;
+  // Removes these records durably, also from views, and frees their space. Returns false if some
+  // are still there. Requires: `keys` ascend, are not empty, and are never written again.
+  // Threads: one at a time, together with TidyStep.
+  virtual absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) = 0;
+  // Frees the space of all overwritten records of `family`, unless its files are larger than
+  // `room_bytes`. Threads: those of Erase.
+  virtual void Compact(Family family, uint64_t room_bytes) {}
+  // Frees the space of dropped and deleted records, or merges small files. Needs at most about
+  // `room_bytes` of free disk space. True if it has done something.
+  virtual bool TidyStep(uint64_t room_bytes) { return false; }
 
   // Flushes, and copies the state to `directory`, which must not exist. Reads the whole copy, and
   // returns DataLoss if it is damaged.

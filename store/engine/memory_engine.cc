@@ -348,6 +348,27 @@ void MemoryEngine::DropValuesBelow(Family family, std::string_view bound) {
   }
 }
 
+absl::StatusOr<std::vector<Extent>> MemoryEngine::Extents(Family family) const {
+  constexpr size_t kExtentRecords = 4;
+  std::lock_guard<std::mutex> lock(disk_->mutex_);
+  std::vector<Extent> extents;
+  size_t records = 0;
+  for (const auto& [key, versions] : disk_->records_[FamilyNumber(family)]) {
+    const std::string* const value = MemoryDisk::ValueAt(versions, disk_->flushed_batch_);
+    if (value == nullptr) continue;
+    if (records++ % kExtentRecords == 0) extents.push_back({key});
+    extents.back().last = key;
+    extents.back().value_bytes += value->size();
+  }
+  return extents;
+}
+
+absl::StatusOr<bool> MemoryEngine::Erase(Family family, std::span<const std::string> keys) {
+  std::lock_guard<std::mutex> lock(disk_->mutex_);
+  for (const std::string& key : keys) disk_->records_[FamilyNumber(family)].erase(key);
+  return true;
+}
+
 absl::Status MemoryEngine::Checkpoint(const std::string& directory) {
   return absl::UnimplementedError("the memory engine has no directory to copy to");
 }

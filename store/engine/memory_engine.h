@@ -97,6 +97,8 @@ class MemoryEngine final : public Engine {
                                     OnValue on_value) const override;
   void DropKeysBelow(Family family, std::string_view bound) override;
   void DropValuesBelow(Family family, std::string_view bound) override;
+  absl::StatusOr<std::vector<Extent>> Extents(Family family) const override;
+  absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) override;
   absl::Status damage() const override;
   void Retire() override;
   // Errors: Unimplemented, because there is no directory to copy to.

@@ -3,48 +3,35 @@
 #include "store/engine/rocks_engine.h"
 #include "base/log_values.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cstring>
+#include <atomic>
 #include <mutex>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
-#include "base/prefetch.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
 #include "rocksdb/cache.h"
-#include "rocksdb/compaction_filter.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
-#include "rocksdb/filter_policy.h"
 #include "rocksdb/listener.h"
 #include "rocksdb/options.h"
-#include "rocksdb/rate_limiter.h"
-#include "rocksdb/sst_file_writer.h"
-#include "rocksdb/table.h"
 #include "rocksdb/utilities/checkpoint.h"
-#include "rocksdb/utilities/table_properties_collectors.h"
-#include "rocksdb/write_buffer_manager.h"
-#include "store/engine/rocks_checksum.h"
+#include "store/engine/rocks_dropper.h"
 #include "store/engine/rocks_files.h"
+#include "store/engine/rocks_options.h"
 #include "store/engine/rocks_status.h"
+#include "store/engine/rocks_tidy.h"
+#include "store/engine/write_gate.h"
 
 namespace store {
 namespace {
 
 constexpr int kCheckpointTries = 5;
-// An older file is compacted after the next flush. This removes its dropped and deleted records.
-constexpr uint64_t kCompactionPeriodSeconds = 6 * 3600;
-constexpr size_t kManyDeletes = 4096;
-// Sorted records are scattered in memory, so they are prefetched.
-constexpr size_t kRecordsAhead = 8;
-constexpr size_t kPrefetchedBytesMax = 512;
 
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ViewOf(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -89,170 +76,30 @@ class DamageNote {
 // consistency between the families (facebook/rocksdb#11148).
 class BackgroundListener final : public rocksdb::EventListener {
  public:
-  explicit BackgroundListener(std::shared_ptr<DamageNote> note) : note_(std::move(note)) {}
+  // Both must outlive the database.
+  BackgroundListener(DamageNote* note, WriteGate* gate) : note_(note), gate_(gate) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     note_->Take("RocksDB's background work", *error);
   }
-
- private:
-  const std::shared_ptr<DamageNote> note_;
-};
-
-// The drop bounds of one family. The engine sets them; the filters of running compactions read
-// them.
-class DropBounds {
- public:
-  struct Bounds {
-    std::string keys_below;
-    std::string values_below;
-  };
-
-  Bounds Load() const {
-    std::lock_guard<std::mutex> lock(mutex_);
-    return bounds_;
-  }
-  void RaiseKeys(std::string_view bound) {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (bounds_.keys_below < bound) bounds_.keys_below = bound;
-  }
-  void RaiseValues(std::string_view bound) {
-    std::lock_guard<std::mutex> lock(mutex_);
-    if (bounds_.values_below < bound) bounds_.values_below = bound;
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
+    if (job.compaction_reason == rocksdb::CompactionReason::kManualCompaction) gate_->Open();
   }
 
  private:
-  mutable std::mutex mutex_;
-  Bounds bounds_;
-};
-
-class Dropper final : public rocksdb::CompactionFilter {
- public:
-  explicit Dropper(DropBounds::Bounds bounds) : bounds_(std::move(bounds)) {}
-
-  bool Filter(int level, const rocksdb::Slice& key, const rocksdb::Slice& value,
-              std::string* new_value, bool* value_changed) const override {
-    return ViewOf(key) < bounds_.keys_below || ViewOf(value) < bounds_.values_below;
-  }
-  const char* Name() const override { return "datum.Dropper"; }
-
- private:
-  const DropBounds::Bounds bounds_;
-};
-
-class DropperFactory final : public rocksdb::CompactionFilterFactory {
- public:
-  explicit DropperFactory(std::shared_ptr<const DropBounds> bounds) : bounds_(std::move(bounds)) {}
-
-  std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
-      const rocksdb::CompactionFilter::Context&) override {
-    DropBounds::Bounds bounds = bounds_->Load();
-    if (bounds.keys_below.empty() && bounds.values_below.empty()) return nullptr;
-    return std::make_unique<Dropper>(std::move(bounds));
-  }
-  const char* Name() const override { return "datum.DropperFactory"; }
-
- private:
-  const std::shared_ptr<const DropBounds> bounds_;
+  DamageNote* const note_;
+  WriteGate* const gate_;
 };
 
 bool LosesRecords(Family family) {
-  return family == Family::kDeleted || family == Family::kRevision || family == Family::kKept;
+  return family == Family::kDeleted || family == Family::kRevision || family == Family::kKept ||
+         family == Family::kValue;
 }
 
-rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& options,
-                                           const std::shared_ptr<rocksdb::Cache>& cache,
-                                           const std::shared_ptr<DropBounds>& bounds) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = cache;
-  table.block_size = options.block_bytes;
-  // Changes are read by their revision only if they exist, so a filter would not help.
-  if (family != Family::kRevision) table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  // Keep index and filter blocks within the cache limit. Otherwise memory use would grow with the
-  // number of keys.
-  table.cache_index_and_filter_blocks = true;
-  // The filter of a whole file can be larger than a shard of the cache. Each lookup would then read
-  // it from the disk again.
-  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-  table.partition_filters = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-
-  rocksdb::ColumnFamilyOptions family_options;
-  family_options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  family_options.write_buffer_size = options.family_write_buffer_bytes;
-  family_options.target_file_size_base = options.file_bytes;
-  family_options.max_write_buffer_number = 4;
-  family_options.level_compaction_dynamic_level_bytes = true;
-  // With one compression for all levels, files of `revision` move down without being rewritten.
-  family_options.compression = rocksdb::kLZ4Compression;
-  family_options.periodic_compaction_seconds = kCompactionPeriodSeconds;
-  if (family == Family::kDatum) {
-    // Keys are written at random, so each compaction of level 0 rewrites the whole next level.
-    family_options.level0_file_num_compaction_trigger = 10;
-    // After many deletes, the space is freed without waiting for so many files.
-    family_options.table_properties_collector_factories = {
-        rocksdb::NewCompactOnDeletionCollectorFactory(kManyDeletes * 2, kManyDeletes)};
-  }
-  if (family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence) {
-    // With this filter, a lookup of a missing key takes 1.0 us instead of 3.5 us.
-    family_options.memtable_prefix_bloom_size_ratio = 0.02;
-    family_options.memtable_whole_key_filtering = true;
-  }
-  if (LosesRecords(family)) {
-    family_options.compaction_filter_factory = std::make_shared<DropperFactory>(bounds);
-  }
-  return family_options;
-}
-
-rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
-                                   const std::shared_ptr<DamageNote>& note) {
-  rocksdb::DBOptions database_options;
-  database_options.create_if_missing = true;
-  database_options.create_missing_column_families = true;
-  database_options.atomic_flush = true;
-  database_options.avoid_flush_during_shutdown = true;
-  database_options.max_bgerror_resume_count = 0;
-  database_options.listeners = {std::make_shared<BackgroundListener>(note)};
-  database_options.file_checksum_gen_factory = NewFileChecksums();
-  // There is only one writer. This makes a record cost 0.43 us instead of 0.64 us.
-  database_options.allow_concurrent_memtable_write = false;
-  database_options.enable_write_thread_adaptive_yield = false;
-  // Nothing is ingested behind. But without this option, RocksDB rewrites each file of the last
-  // level when a view is released, only to set its sequence numbers to zero.
-  static_assert(ROCKSDB_MAJOR == 7, "later versions may keep tombstones with this option");
-  database_options.allow_ingest_behind = true;
-  database_options.max_open_files = -1;
-  database_options.max_background_jobs = options.background_jobs;
-  database_options.write_buffer_manager =
-      std::make_shared<rocksdb::WriteBufferManager>(options.write_buffers_bytes);
-  if (options.compaction_bytes_per_second > 0) {
-    database_options.rate_limiter.reset(
-        rocksdb::NewGenericRateLimiter(options.compaction_bytes_per_second));
-  }
-  database_options.bytes_per_sync = 1 << 20;
-  database_options.stats_dump_period_sec = 0;
-  database_options.stats_persist_period_sec = 0;
-  database_options.keep_log_file_num = 3;
-  database_options.info_log_level = rocksdb::WARN_LEVEL;
-  return database_options;
-}
-
-rocksdb::Status WriteFile(const rocksdb::Options& options, const std::string& path,
-                          std::span<const WriteOperation> operations) {
-  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, /*column_family=*/nullptr,
-                                /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
-  rocksdb::Status status = writer.Open(path);
-  for (size_t i = 0; i < operations.size() && status.ok(); ++i) {
-    if (i + kRecordsAhead < operations.size()) {
-      const WriteOperation& ahead = operations[i + kRecordsAhead];
-      base::Prefetch(ahead.key.data());
-      base::Prefetch(ahead.value.data(), std::min(ahead.value.size(), kPrefetchedBytesMax));
-    }
-    const WriteOperation& operation = operations[i];
-    status = operation.is_delete ? writer.Delete(SliceOf(operation.key))
-                                 : writer.Put(SliceOf(operation.key), SliceOf(operation.value));
-  }
-  return status.ok() ? writer.Finish() : status;
+std::vector<std::string> FamiliesIn(const std::string& directory) {
+  std::vector<std::string> names;
+  if (!rocksdb::DB::ListColumnFamilies({}, directory, &names).ok()) names.clear();
+  return names;
 }
 
 class RocksCursor final : public Cursor {
@@ -269,7 +116,8 @@ class RocksCursor final : public Cursor {
     // Otherwise a scan that cannot read the first block of a file skips the rest of that level,
     // without an error (facebook/rocksdb#11782). Datum never calls DeleteRange.
     read_options.ignore_range_deletions = !base::Planted("scan-swallows-damage");
-    iterator_.reset(db->NewIterator(read_options, handle));
+    iterator_.reset(handle == nullptr ? rocksdb::NewEmptyIterator()
+                                      : db->NewIterator(read_options, handle));
   }
 
   void Seek(std::string_view target) override { iterator_->Seek(SliceOf(target)); }
@@ -289,45 +137,54 @@ class RocksCursor final : public Cursor {
 
 class RocksEngine::Database {
  public:
+  explicit Database(const RocksOptions& options)
+      : options_(options), cache_(rocksdb::NewLRUCache(options.block_cache_bytes)) {
+    for (auto& dropper : droppers_) dropper = std::make_shared<Dropper>();
+  }
   ~Database() {
-    for (rocksdb::ColumnFamilyHandle* handle : handles_) {
+    for (rocksdb::ColumnFamilyHandle* handle : all_handles_) {
       if (db_ != nullptr) db_->DestroyColumnFamilyHandle(handle);
     }
   }
 
-  static absl::StatusOr<std::shared_ptr<Database>> Open(const RocksOptions& options) {
-    auto database = std::make_shared<Database>();
-    const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  absl::Status Open() {
+    const std::vector<std::string> existing = FamiliesIn(options_.directory);
+    std::vector<Family> families;
     std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
     for (size_t i = 0; i < kFamilyCount; ++i) {
       const Family family = static_cast<Family>(i);
-      database->bounds_[i] = std::make_shared<DropBounds>();
-      descriptors.emplace_back(FamilyName(family),
-                               FamilyOptions(family, options, cache, database->bounds_[i]));
+      if (family >= Family::kValue && std::ranges::count(existing, FamilyName(family)) == 0)
+        continue;
+      families.push_back(family);
+      descriptors.emplace_back(FamilyName(family), OptionsOf(family));
     }
     // RocksDB requires the default family. It stays empty.
     descriptors.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions());
+    rocksdb::DBOptions options = DatabaseOptions(options_);
+    options.listeners = {std::make_shared<BackgroundListener>(&note_, &gate_)};
     rocksdb::DB* db = nullptr;
     const rocksdb::Status status =
-        rocksdb::DB::Open(DatabaseOptions(options, database->note_), options.directory, descriptors,
-                          &database->handles_, &db);
-    database->db_.reset(db);
+        rocksdb::DB::Open(options, options_.directory, descriptors, &all_handles_, &db);
+    db_.reset(db);
     if (!status.ok()) {
       // CheckNotNewer has found no unknown family. So files that do not fit are damaged.
       const bool damage = IsDamage(status) || status.IsInvalidArgument();
       return absl::Status(
           damage ? absl::StatusCode::kDataLoss : StatusOf(status).code(),
-          absl::StrCat("cannot open the state in ", options.directory, ": ", status.ToString()));
+          absl::StrCat("cannot open the state in ", options_.directory, ": ", status.ToString()));
     }
-    database->ingested_bytes_min_ = options.ingested_bytes_min;
-    unlink(database->IngestedPath().c_str());
-    return database;
+    for (size_t i = 0; i < families.size(); ++i) {
+      handles_[FamilyNumber(families[i])] = all_handles_[i];
+    }
+    return absl::OkStatus();
   }
 
   absl::StatusOr<bool> Get(const rocksdb::ReadOptions& read_options, Family family,
                            std::string_view key, OnValue on_value) const {
+    rocksdb::ColumnFamilyHandle* const in = handle(family);
+    if (in == nullptr) return false;
     rocksdb::PinnableSlice value;
-    const rocksdb::Status status = db_->Get(read_options, handle(family), SliceOf(key), &value);
+    const rocksdb::Status status = db_->Get(read_options, in, SliceOf(key), &value);
     if (status.IsNotFound()) return false;
     if (!status.ok()) return StatusOf(status);
     on_value(ViewOf(value));
@@ -335,60 +192,95 @@ class RocksEngine::Database {
   }
 
   rocksdb::DB* db() const { return db_.get(); }
+  const RocksOptions& options() const { return options_; }
+  // Null if the family does not exist yet.
   rocksdb::ColumnFamilyHandle* handle(Family family) const {
-    return handles_[FamilyNumber(family)];
+    return handles_[FamilyNumber(family)].load(std::memory_order_acquire);
   }
   FileScrub& scrub() { return scrub_; }
-  DamageNote& note() const { return *note_; }
-  DropBounds& bounds(Family family) { return *bounds_[FamilyNumber(family)]; }
+  DamageNote& note() { return note_; }
+  WriteGate& gate() { return gate_; }
+  Dropper& dropper(Family family) { return *droppers_[FamilyNumber(family)]; }
 
-  rocksdb::Status FlushAll() {
-    rocksdb::FlushOptions flush_options;
-    flush_options.wait = true;
-    return db_->Flush(flush_options, handles_);
+  // Null if the family cannot be created, which is damage.
+  rocksdb::ColumnFamilyHandle* HandleForWrite(Family family) {
+    if (handle(family) != nullptr) return handle(family);
+    // A flush that has begun would leave out the new family.
+    std::lock_guard<std::mutex> lock(flush_mutex_);
+    if (handle(family) != nullptr) return handle(family);
+    rocksdb::ColumnFamilyHandle* created = nullptr;
+    note_.Take("the creation of a family",
+               db_->CreateColumnFamily(OptionsOf(family), FamilyName(family), &created));
+    if (created != nullptr) all_handles_.push_back(created);
+    return handles_[FamilyNumber(family)] = created;
   }
 
-  bool ShouldIngest(std::span<const WriteOperation> operations) const {
-    if (operations.empty() || operations.front().family != Family::kDatum) return false;
-    size_t bytes = 0;
-    size_t deletes = 0;
-    for (const WriteOperation& operation : operations) {
-      bytes += operation.key.size() + operation.value.size();
-      if (operation.is_delete) ++deletes;
+  void Flush() {
+    std::lock_guard<std::mutex> lock(flush_mutex_);
+    gate_.Flush([&] { note_.Take("a flush of the state", db_->Flush({}, all_handles_)); });
+  }
+
+  // Compacts all files with keys in the range.
+  void Rewrite(const FamilyRange& range) {
+    if (gate_.Close(range)) Flush();
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    const rocksdb::Slice first = SliceOf(range.first);
+    const rocksdb::Slice last = SliceOf(range.last);
+    if (note_.in_use()) {
+      note_.Take("a compaction of the state",
+                 db_->CompactRange(options, handle(range.family), &first, &last));
     }
-    // The deletes in an ingested file would not start a compaction.
-    return bytes >= ingested_bytes_min_ && deletes < kManyDeletes && note_->in_use();
+    gate_.Open();
   }
 
-  // See docs/adr/0010.
-  rocksdb::Status Ingest(std::span<const WriteOperation> datums) {
-    const std::string path = IngestedPath();
-    // A file with this name can be a hard link to a live file, so it must not be overwritten.
-    if (unlink(path.c_str()) != 0 && errno != ENOENT) {
-      return rocksdb::Status::IOError(path, strerror(errno));
+  // Removes the file that has exactly these keys, if there is one.
+  void DeleteWholeFile(Family family, std::span<const std::string> keys) {
+    const rocksdb::Slice first = SliceOf(keys.front());
+    const rocksdb::Slice last = SliceOf(keys.back());
+    // With the gate closed, no other key gets into a file of this range.
+    if (!gate_.Close({family, keys.front(), keys.back()}) &&
+        FamilyFiles(db(), handle(family)).IsWholeFile(keys)) {
+      note_.Take("the removal of a file",
+                 rocksdb::DeleteFilesInRange(db(), handle(family), &first, &last));
     }
-    rocksdb::Status status = WriteFile(db_->GetOptions(handle(Family::kDatum)), path, datums);
-    // An ingested file is durable at once, so all earlier writes must be durable first.
-    if (status.ok()) status = FlushAll();
-    rocksdb::IngestExternalFileOptions options;
-    options.move_files = true;
-    options.write_global_seqno = false;
-    // RocksDB's own flush could leave out a family (facebook/rocksdb#11148).
-    options.allow_blocking_flush = false;
-    if (status.ok()) status = db_->IngestExternalFile(handle(Family::kDatum), {path}, options);
-    unlink(path.c_str());
-    return status;
+    gate_.Open();
   }
+
+  // Removes files that have only dropped keys, except in level 0.
+  void DeleteDroppedFiles(Family family) {
+    const std::string bound = dropper(family).unwanted().keys_below;
+    if (bound.empty() || handle(family) == nullptr) return;
+    const rocksdb::Slice end = SliceOf(bound);
+    const rocksdb::Status status =
+        rocksdb::DeleteFilesInRange(db(), handle(family), nullptr, &end, /*include_end=*/false);
+    // An error only delays the release of disk space: the compaction filter will remove these
+    // records.
+    LOG_IF(ERROR, !status.ok()) << "old files of the state not removed error="
+                                << base::Quoted(status.ToString());
+  }
+
+  // The bound of DropValuesBelow for which TidyStep has last read the family.
+  std::array<std::string, kFamilyCount> tidied_values_below;
 
  private:
-  std::string IngestedPath() const { return db_->GetName() + "/ingesting"; }
+  rocksdb::ColumnFamilyOptions OptionsOf(Family family) const {
+    rocksdb::ColumnFamilyOptions options = FamilyOptions(family, options_, cache_);
+    if (LosesRecords(family)) options.compaction_filter_factory = droppers_[FamilyNumber(family)];
+    return options;
+  }
 
-  size_t ingested_bytes_min_ = 0;
-  const std::shared_ptr<DamageNote> note_ = std::make_shared<DamageNote>();
+  const RocksOptions options_;
+  const std::shared_ptr<rocksdb::Cache> cache_;
+  DamageNote note_;
+  WriteGate gate_;
+  std::array<std::shared_ptr<Dropper>, kFamilyCount> droppers_;
   std::unique_ptr<rocksdb::DB> db_;
-  // The index is the family number. The default family is the last one.
-  std::vector<rocksdb::ColumnFamilyHandle*> handles_;
-  std::array<std::shared_ptr<DropBounds>, kFamilyCount> bounds_;
+  std::array<std::atomic<rocksdb::ColumnFamilyHandle*>, kFamilyCount> handles_ = {};
+  std::mutex flush_mutex_;
+  // Protected by flush_mutex_. It includes the default family.
+  std::vector<rocksdb::ColumnFamilyHandle*> all_handles_;
   FileScrub scrub_;
 };
 
@@ -426,8 +318,7 @@ RocksEngine::RocksEngine(std::shared_ptr<Database> database) : database_(std::mo
 RocksEngine::~RocksEngine() = default;
 
 absl::Status RocksEngine::CheckNotNewer(const std::string& directory) {
-  std::vector<std::string> names;
-  if (!rocksdb::DB::ListColumnFamilies({}, directory, &names).ok()) return absl::OkStatus();
+  std::vector<std::string> names = FamiliesIn(directory);
   std::erase(names, rocksdb::kDefaultColumnFamilyName);
   for (size_t i = 0; i < kFamilyCount; ++i) std::erase(names, FamilyName(static_cast<Family>(i)));
   if (names.empty()) return absl::OkStatus();
@@ -437,9 +328,9 @@ absl::Status RocksEngine::CheckNotNewer(const std::string& directory) {
 
 absl::StatusOr<std::unique_ptr<Engine>> RocksEngine::Open(const RocksOptions& options) {
   RETURN_IF_ERROR(CheckNotNewer(options.directory));
-  auto database = Database::Open(options);
-  if (!database.ok()) return database.status();
-  return std::unique_ptr<Engine>(new RocksEngine(*std::move(database)));
+  auto database = std::make_shared<Database>(options);
+  RETURN_IF_ERROR(database->Open());
+  return std::unique_ptr<Engine>(new RocksEngine(std::move(database)));
 }
 
 absl::StatusOr<bool> RocksEngine::Get(Family family, std::string_view key, OnValue on_value) const {
@@ -460,7 +351,8 @@ void RocksEngine::Write(std::span<const WriteOperation> operations) {
   rocksdb::WriteBatch batch(bytes);
   rocksdb::Status status;
   for (const WriteOperation& operation : operations) {
-    rocksdb::ColumnFamilyHandle* handle = database_->handle(operation.family);
+    rocksdb::ColumnFamilyHandle* handle = database_->HandleForWrite(operation.family);
+    if (handle == nullptr) return;
     status = operation.is_delete
                  ? batch.Delete(handle, SliceOf(operation.key))
                  : batch.Put(handle, SliceOf(operation.key), SliceOf(operation.value));
@@ -468,26 +360,16 @@ void RocksEngine::Write(std::span<const WriteOperation> operations) {
   }
   rocksdb::WriteOptions write_options;
   write_options.disableWAL = true;
-  status = database_->db()->Write(write_options, &batch);
+  database_->gate().Pass(operations,
+                         [&] { status = database_->db()->Write(write_options, &batch); });
   database_->note().Take("a write to the state", status);
-}
-
-void RocksEngine::WriteSorted(std::span<const WriteOperation> operations) {
-  if (database_->ShouldIngest(operations)) {
-    const rocksdb::Status status = database_->Ingest(operations);
-    if (status.ok()) return;
-    LOG_IF(WARNING, database_->note().in_use())
-        << "file of datums not added error=" << base::Quoted(status.ToString())
-        << " action=\"uses the write buffer\"";
-  }
-  Engine::WriteSorted(operations);
 }
 
 std::shared_ptr<const Reader> RocksEngine::NewView() const {
   return std::make_shared<RocksView>(database_);
 }
 
-void RocksEngine::Flush() { database_->note().Take("a flush of the state", database_->FlushAll()); }
+void RocksEngine::Flush() { database_->Flush(); }
 
 absl::Status RocksEngine::damage() const { return database_->note().damage(); }
 
@@ -511,20 +393,71 @@ absl::StatusOr<bool> RocksEngine::GetPersisted(Family family, std::string_view k
 
 void RocksEngine::DropKeysBelow(Family family, std::string_view bound) {
   CHECK(LosesRecords(family)) << FamilyName(family);
-  database_->bounds(family).RaiseKeys(bound);
-  const rocksdb::Slice end = SliceOf(bound);
-  const rocksdb::Status status = rocksdb::DeleteFilesInRange(
-      database_->db(), database_->handle(family), nullptr, &end, /*include_end=*/false);
-  // An error only delays the release of disk space: the compaction filter will remove these
-  // records.
-  if (!status.ok()) {
-    LOG(ERROR) << "old files of the state not removed error=" << base::Quoted(status.ToString());
-  }
+  database_->dropper(family).RaiseKeys(bound);
 }
 
 void RocksEngine::DropValuesBelow(Family family, std::string_view bound) {
   CHECK(LosesRecords(family)) << FamilyName(family);
-  database_->bounds(family).RaiseValues(bound);
+  database_->dropper(family).RaiseValues(bound);
+}
+
+absl::StatusOr<std::vector<Extent>> RocksEngine::Extents(Family family) const {
+  if (database_->handle(family) == nullptr) return std::vector<Extent>();
+  return FamilyFiles(database_->db(), database_->handle(family)).Extents();
+}
+
+absl::StatusOr<bool> RocksEngine::Erase(Family family, std::span<const std::string> keys) {
+  CHECK(LosesRecords(family)) << FamilyName(family);
+  if (database_->handle(family) == nullptr) return true;
+  database_->DeleteWholeFile(family, keys);
+  const auto erasure = std::make_shared<Dropper::Erasure>();
+  erasure->keys.assign(keys.begin(), keys.end());
+  database_->dropper(family).SetErasure(erasure);
+  database_->Rewrite({family, keys.front(), keys.back()});
+  database_->dropper(family).SetErasure(nullptr);
+  RETURN_IF_ERROR(damage());
+  if (!database_->note().in_use()) return false;
+  if (erasure->met == keys.size()) return true;
+  // Some were gone before, or RocksDB has moved their file out of the compaction's way.
+  for (const std::string& key : keys) {
+    ASSIGN_OR_RETURN(const bool found, Get(family, key, [](std::string_view) {}));
+    if (found) return false;
+  }
+  return true;
+}
+
+void RocksEngine::Compact(Family family, uint64_t room_bytes) {
+  Flush();
+  const auto all = FamilyFiles(database_->db(), database_->handle(family)).All();
+  if (all.has_value() && all->needed_bytes <= room_bytes)
+    database_->Rewrite({family, all->first, all->last});
+}
+
+bool RocksEngine::TidyStep(uint64_t room_bytes) {
+  bool tidied = false;
+  for (size_t i = 0; i < kFamilyCount && database_->note().in_use(); ++i) {
+    const Family family = static_cast<Family>(i);
+    if (database_->handle(family) == nullptr) continue;
+    database_->DeleteDroppedFiles(family);
+    const FamilyFiles files(database_->db(), database_->handle(family));
+    const Dropper::Unwanted unwanted = database_->dropper(family).unwanted();
+    std::vector<Untidy> found;
+    std::string& tidied_below = database_->tidied_values_below[i];
+    // After an error, reads of the family report the damage.
+    if (tidied_below != unwanted.values_below &&
+        (!files.FindDroppedValues(unwanted.values_below, &found).ok() || found.empty())) {
+      tidied_below = unwanted.values_below;
+    }
+    files.FindDroppedKeys(unwanted.keys_below, &found);
+    files.FindDeletes(&found);
+    files.FindSmallFiles(database_->options().file_bytes, &found);
+    const auto fits = std::ranges::find_if(
+        found, [&](const Untidy& untidy) { return untidy.needed_bytes <= room_bytes; });
+    if (fits == found.end()) continue;
+    database_->Rewrite({family, fits->first, fits->last});
+    tidied = true;
+  }
+  return tidied;
 }
 
 absl::Status RocksEngine::Checkpoint(const std::string& directory) {
@@ -555,12 +488,14 @@ uint64_t RocksEngine::PhysicalBytes() const {
 
 uint64_t RocksEngine::EstimateRecords(Family family) const {
   uint64_t records = 0;
+  if (database_->handle(family) == nullptr) return 0;
   database_->db()->GetIntProperty(database_->handle(family), "rocksdb.estimate-num-keys", &records);
   return records;
 }
 
 uint64_t RocksEngine::EstimateBytes(Family family, std::string_view begin,
                                     std::string_view end) const {
+  if (database_->handle(family) == nullptr) return 0;
   // Keys after this one are not counted. They do not occur in practice.
   static const std::string kEnd(1 << 10, '\xff');
   const rocksdb::Range range(

@@ -9,8 +9,7 @@
 // If background work of RocksDB fails to write, the process ends, and the next start replays the
 // Raft log. Unreadable files and wrong checksums are damage.
 //
-// Old records are removed by deleting whole files, and by a compaction filter that uses the bounds
-// of DropKeysBelow and DropValuesBelow.
+// Old records are removed by deleting whole files, and by a compaction filter (rocks_dropper.h).
 //
 // docs/rocksdb.md lists the known bugs of this version, and the guards against them.
 
@@ -21,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "store/engine/engine.h"
@@ -35,16 +35,16 @@ struct RocksOptions {
   // The limit for all write buffers together. Reaching it flushes all families.
   size_t write_buffers_bytes = 256 << 20;
   // The limit for the write buffer of one family. Reaching it flushes all families.
+  // It is at most half of the limit for all.
   size_t family_write_buffer_bytes = 64 << 20;
   // The size of a block, and of a file that a compaction writes.
   size_t block_bytes = 16 << 10;
   size_t file_bytes = 64 << 20;
-  // From this size of datums on, WriteSorted makes a file itself and bypasses the write buffer.
-  size_t ingested_bytes_min = 1 << 20;
+  // If not 0, values of this size go into blob files. Only tests/bench/store sets it: checkpoints
+  // and the scrub do not know these files.
+  size_t blob_bytes_min = 0;
   // RocksDB's own threads for flushes and compactions.
   int background_jobs = 2;
-  // A limit on what RocksDB writes in flushes and compactions. 0: no limit.
-  uint64_t compaction_bytes_per_second = 0;
 };
 
 class RocksEngine final : public Engine {
@@ -63,13 +63,16 @@ class RocksEngine final : public Engine {
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override;
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override;
   void Write(std::span<const WriteOperation> operations) override;
-  void WriteSorted(std::span<const WriteOperation> operations) override;
   std::shared_ptr<const Reader> NewView() const override;
   void Flush() override;
   absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,
                                     OnValue on_value) const override;
   void DropKeysBelow(Family family, std::string_view bound) override;
   void DropValuesBelow(Family family, std::string_view bound) override;
+  absl::StatusOr<std::vector<Extent>> Extents(Family family) const override;
+  absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) override;
+  void Compact(Family family, uint64_t room_bytes) override;
+  bool TidyStep(uint64_t room_bytes) override;
   absl::Status damage() const override;
   absl::Status CheckFiles() const override;
   absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) override;

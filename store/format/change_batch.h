@@ -29,6 +29,8 @@ class ChangeBatch {
     places_.push_back({revision, bytes_.size(), encoded_change.size()});
     bytes_.append(encoded_change);
   }
+  // Adds the value of the last change, if that is stored apart.
+  void AddValue(std::string_view value) { bytes_.append(value); }
   void set_through(int64_t through) { through_ = through; }
   int64_t after() const { return after_; }
   int64_t through() const { return through_; }
@@ -39,7 +41,12 @@ class ChangeBatch {
   Revision revision(size_t i) const { return places_[i].revision; }
   // The result points into the batch. Errors: DataLoss.
   absl::StatusOr<Change> Decode(size_t i) const {
-    return DecodeChange(std::string_view(bytes_).substr(places_[i].begin, places_[i].bytes));
+    const std::string_view rest = std::string_view(bytes_).substr(places_[i].begin);
+    absl::StatusOr<Change> change = DecodeChange(rest.substr(0, places_[i].bytes));
+    if (change.ok() && change->datum.apart_bytes != 0) {
+      change->datum.value = rest.substr(places_[i].bytes, change->datum.apart_bytes);
+    }
+    return change;
   }
 
  private:

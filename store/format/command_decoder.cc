@@ -75,9 +75,15 @@ absl::Status CheckFieldsKnown(const google::protobuf::Message& command) {
       absl::StrCat("the command has the unknown field ", unknown.field(0).number()));
 }
 
-std::optional<std::string_view> KeyOfPut(std::string_view command) {
+std::optional<std::string_view> FirstKeyOf(std::string_view command) {
   auto put = TakeField(InternalRaftRequest::kPutFieldNumber, &command);
-  return put.has_value() ? TakeField(etcdserverpb::PutRequest::kKeyFieldNumber, &*put) : put;
+  if (put.has_value()) return TakeField(etcdserverpb::PutRequest::kKeyFieldNumber, &*put);
+  auto txn = TakeField(InternalRaftRequest::kTxnFieldNumber, &command);
+  auto compare = txn ? TakeField(etcdserverpb::TxnRequest::kCompareFieldNumber, &*txn) : txn;
+  if (!compare.has_value()) return std::nullopt;
+  // The result and the target precede the key. Each is a tag and a small number.
+  while (compare->size() >= 2 && (compare->front() & 7) == 0) compare->remove_prefix(2);
+  return TakeField(etcdserverpb::Compare::kKeyFieldNumber, &*compare);
 }
 
 }  // namespace store

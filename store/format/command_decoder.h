@@ -34,7 +34,8 @@ class CommandDecoder {
 // it are not checked: older releases let the unknown fields of clients into the log.
 absl::Status CheckFieldsKnown(const google::protobuf::Message& command);
 
-// The key of a command that begins with a put. It is only a hint, and validates nothing.
-std::optional<std::string_view> KeyOfPut(std::string_view command);
+// The key of a command that begins with a put, or with a Txn that begins with a compare. It is only
+// a hint, and validates nothing.
+std::optional<std::string_view> FirstKeyOf(std::string_view command);
 
 }  // namespace store

@@ -21,6 +21,9 @@ constexpr size_t kDatumHeadBytes = 36;
 constexpr size_t kLinkCountAt = 20;
 // A bit in that byte: the datum has an origin.
 constexpr uint8_t kHasOrigin = 0x80;
+// Another one: the value is stored apart.
+constexpr uint8_t kIsApart = 0x40;
+constexpr size_t kApartBytes = 4;
 constexpr int kTimestampBits = 56;
 constexpr uint64_t kTimestampMask = (uint64_t{1} << kTimestampBits) - 1;
 // The time and the length of the user's name share one number.
@@ -39,7 +42,8 @@ size_t UserBytesIn(const char* origin) {
 
 size_t EncodedDatumBytes(const Datum& datum) {
   const size_t origin = IsKnown(datum.origin) ? kOriginHeadBytes + datum.origin.user.size() : 0;
-  return kDatumHeadBytes + datum.links.size() + origin + datum.value.size();
+  const size_t value = datum.apart_bytes != 0 ? kApartBytes : datum.value.size();
+  return kDatumHeadBytes + datum.links.size() + origin + value;
 }
 
 Revision RevisionOf(std::string_view datum) { return DecodeRevision(datum.data() + 8); }
@@ -72,7 +76,8 @@ void EncodeDatum(char* out, const Datum& datum) {
   EncodeFixed64(out, static_cast<uint64_t>(datum.create_revision));
   EncodeRevision(out + 8, datum.mod_revision);
   const bool has_origin = IsKnown(datum.origin);
-  const uint64_t links = datum.links.size() / kRevisionBytes | (has_origin ? kHasOrigin : 0);
+  const uint64_t links = datum.links.size() / kRevisionBytes | (has_origin ? kHasOrigin : 0) |
+                         (datum.apart_bytes != 0 ? kIsApart : 0);
   EncodeFixed64(out + kLinkCountAt,
                 links << kTimestampBits | static_cast<uint64_t>(datum.timestamp));
   EncodeFixed64(out + 28, static_cast<uint64_t>(datum.lease));
@@ -87,6 +92,7 @@ void EncodeDatum(char* out, const Datum& datum) {
     if (!user.empty()) std::memcpy(out, user.data(), user.size());
     out += user.size();
   }
+  if (datum.apart_bytes != 0) return EncodeFixed32(out, datum.apart_bytes);
   if (!datum.value.empty()) std::memcpy(out, datum.value.data(), datum.value.size());
 }
 
@@ -107,14 +113,14 @@ absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
   datum.timestamp = static_cast<int64_t>(links_and_timestamp & kTimestampMask);
   datum.lease = static_cast<int64_t>(DecodeFixed64(bytes.data() + 28));
   bytes.remove_prefix(kDatumHeadBytes);
-  const uint64_t links_and_flag = links_and_timestamp >> kTimestampBits;
-  const uint64_t links = links_and_flag & ~uint64_t{kHasOrigin};
+  const uint64_t links_and_flags = links_and_timestamp >> kTimestampBits;
+  const uint64_t links = links_and_flags & ~uint64_t{kHasOrigin | kIsApart};
   if (links > kLinksMax || bytes.size() < links * kRevisionBytes) {
     return absl::DataLossError("a datum's record has wrong links");
   }
   datum.links = bytes.substr(0, links * kRevisionBytes);
   bytes.remove_prefix(datum.links.size());
-  if (links_and_flag != links) {
+  if ((links_and_flags & kHasOrigin) != 0) {
     if (bytes.size() < kOriginHeadBytes ||
         bytes.size() - kOriginHeadBytes < UserBytesIn(bytes.data())) {
       return absl::DataLossError("a datum's record ends within its origin");
@@ -124,6 +130,11 @@ absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
     bytes.remove_prefix(kOriginHeadBytes + datum.origin.user.size());
   }
   datum.value = bytes;
+  datum.apart_bytes = 0;
+  if ((links_and_flags & kIsApart) == 0) return absl::OkStatus();
+  if (bytes.size() == kApartBytes) datum.apart_bytes = DecodeFixed32(bytes.data());
+  if (datum.apart_bytes == 0) return absl::DataLossError("a datum's record lacks its value's size");
+  datum.value = {};
   return absl::OkStatus();
 }
 

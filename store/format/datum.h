@@ -5,6 +5,7 @@
 //   datum    | create 8 | mod main 8 | mod sub 4 | links 1 | timestamp 7 | lease 8 |
 //            | a revision of 12 bytes for each link | time 6 | user length 2 | user | value ... |
 //            (time to user are only there if the highest bit of "links" is set)
+//            (if its second highest bit is set, 4 bytes with the value's size replace the value)
 //   change   | kind 1 | written 8 | previous main 8 | previous sub 4 | key length 4 | key | datum |
 //            (a delete ends after the key; the first version of this format had no "written")
 //
@@ -47,6 +48,11 @@ struct Datum {
   // is the last version before this one whose timestamp was a multiple of 16^(i+1).
   std::string_view links;
   Origin origin;
+  // If not 0: the value has this size, and is stored apart, in the family `value` under
+  // `mod_revision`. Decoding leaves `value` empty then (store/versions/values.h).
+  uint32_t apart_bytes = 0;
+
+  size_t value_bytes() const { return apart_bytes != 0 ? apart_bytes : value.size(); }
 };
 
 inline constexpr size_t kLinksMax = 4;
@@ -88,6 +94,10 @@ struct Change {
 };
 
 size_t EncodedChangeBytes(const Change& change);
+// What the change adds to `written`.
+inline size_t WrittenBytes(const Change& change, size_t encoded_bytes) {
+  return encoded_bytes + change.datum.apart_bytes;
+}
 // Requires: EncodedChangeBytes(change) bytes at `out`.
 void EncodeChange(char* out, const Change& change);
 absl::StatusOr<Change> DecodeChange(std::string_view bytes);

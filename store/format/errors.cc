@@ -107,7 +107,15 @@ absl::Status AppliedAnswerTooLarge(uint64_t bytes_max) {
       Error::kAnswerTooLarge, absl::StatusCode::kResourceExhausted,
       absl::StrCat("datum: the request was applied, but its answer is not sent, because it "
                    "is larger than max (",
-                   bytes_max, " bytes) or would take too long to read"));
+                   bytes_max, " bytes)"));
+}
+
+absl::Status AppliedAnswerTooSlow(int64_t steps_max) {
+  return Named(
+      Error::kAnswerTooLarge, absl::StatusCode::kResourceExhausted,
+      absl::StrCat("datum: the request was applied, but its answer is not sent, because its ranges "
+                   "count more than ",
+                   steps_max, " keys, or read more than ", steps_max / 4));
 }
 
 absl::Status LimitReached(std::string_view name, std::string_view maximum) {

@@ -60,4 +60,10 @@ KeyRange KeyRangeOf(std::string_view key, std::string_view range_end) {
   return {key, range_end, false};
 }
 
+std::string EndOfPrefix(std::string_view prefix) {
+  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (!end.empty()) ++end.back();
+  return end;
+}
+
 }  // namespace store

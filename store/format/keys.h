@@ -3,7 +3,8 @@
 // keys.h: revisions, and the encoding of the keys in each column family:
 //
 //   datum, deleted, presence   user key
-//   revision, kept             | main revision, 8 bytes big endian | sub, 4 bytes big endian |
+//   revision, kept,
+//   value, replaced            | main revision, 8 bytes big endian | sub, 4 bytes big endian |
 //   lease                      | lease id, 8 bytes big endian |
 //   lease_key                  | lease id, 8 bytes big endian | user key |
 //   applied                    a name, see applied_record.h
@@ -85,6 +86,9 @@ struct KeyRange {
 
   bool empty() const { return !single && !end.empty() && end <= begin; }
 };
+
+// The first key above all that begin with `prefix`. Empty if there is none.
+std::string EndOfPrefix(std::string_view prefix);
 
 // Converts a request's key and range_end. Without range_end the range is one key. A range_end of
 // one zero byte means all keys from `key` on.

@@ -18,6 +18,8 @@
 namespace store {
 
 inline constexpr std::string_view kFormatName = "format";
+// From this format on, large values are stored apart from their datums.
+inline constexpr base::Format kFormatOfValuesApart = 3;
 
 std::string EncodeFormat(base::Format format);
 

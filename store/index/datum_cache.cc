@@ -19,8 +19,6 @@ namespace {
 
 constexpr size_t kShards = 64;
 constexpr size_t kSlots = 7;
-// The table has one bucket for this much of the memory limit.
-constexpr size_t kBytesPerBucket = 1024;
 // Larger datums are not cached, because they are copied while the shard is locked.
 constexpr size_t kItemBytesMax = 256 << 10;
 constexpr size_t kPrefetchedBytes = 384;
@@ -91,8 +89,8 @@ struct alignas(64) Bucket {
 // Callers hold `mutex`.
 class DatumCache::Shard {
  public:
-  explicit Shard(size_t bytes_max)
-      : buckets_(bytes_max / kBytesPerBucket + 1),
+  Shard(size_t bytes_max, size_t bytes_per_bucket)
+      : buckets_(bytes_max / bytes_per_bucket + 1),
         bytes_max_(bytes_max - std::min(bytes_max, buckets_.size() * sizeof(Bucket))) {}
 
   Item* Find(const HashedKey& key) {
@@ -167,8 +165,9 @@ class DatumCache::Shard {
   size_t hand_ = 0;
 };
 
-DatumCache::DatumCache(size_t bytes_max) : shards_(kShards) {
-  for (auto& shard : shards_) shard = std::make_unique<Shard>(bytes_max / kShards);
+DatumCache::DatumCache(size_t bytes_max, size_t bytes_per_bucket) : shards_(kShards) {
+  for (auto& shard : shards_)
+    shard = std::make_unique<Shard>(bytes_max / kShards, bytes_per_bucket);
 }
 
 DatumCache::~DatumCache() = default;

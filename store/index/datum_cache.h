@@ -10,6 +10,8 @@
 // A key can be in one bucket only, and a bucket fills one cache line of the CPU. So the work of a
 // lookup is bounded, whatever keys clients choose. Eviction uses the CLOCK algorithm.
 //
+// A second instance has the values that are stored apart, by their revision. They never change.
+//
 // Threads: any.
 
 #pragma once
@@ -28,8 +30,9 @@ namespace store {
 
 class DatumCache {
  public:
-  // The table takes a sixteenth of `bytes_max` at once. The rest is allocated as datums arrive.
-  explicit DatumCache(size_t bytes_max);
+  // The table takes 64 bytes for each `bytes_per_bucket` of `bytes_max` at once. A bucket has 7
+  // items. The rest is allocated as datums arrive.
+  explicit DatumCache(size_t bytes_max, size_t bytes_per_bucket = 1024);
   ~DatumCache();
 
   // Like Reader::Get, for a reader at `revision`. Returns nothing if the cache does not know the

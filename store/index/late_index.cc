@@ -23,11 +23,14 @@ namespace {
 constexpr size_t kKeysAhead = 8;
 constexpr size_t kKeyBytes = 128;
 // If the recent keys have grown to this many times their limit, the writer settles them itself.
-constexpr size_t kOverdue = 4;
+constexpr size_t kOverdue = 2;
+constexpr size_t kValueBytesPerBucket = 4096;
 
 bool IsIndex(Family family) {
   return family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence;
 }
+
+absl::Status NotInMemory() { return absl::UnavailableError(""); }
 
 // A cursor that keeps its view alive.
 class ViewCursor final : public Cursor {
@@ -81,15 +84,26 @@ std::unique_ptr<Cursor> IndexView::NewCursor(Family family, std::string_view upp
   return cursor;
 }
 
+// Not from the view: a cached datum may refer to a value that the migration has moved since.
+absl::StatusOr<bool> CachedReader::GetValue(std::string_view key, OnValue on_value) const {
+  if (index_->value_cache()->Find(key, kAnyRevision, on_value).has_value()) return true;
+  if (missing_ == Missing::kLeave) return NotInMemory();
+  return index_->Get(Family::kValue, key, [&](std::string_view value) {
+    if (missing_ == Missing::kReadAndCache) index_->value_cache()->Update(key, value, 0);
+    on_value(value);
+  });
+}
+
 absl::StatusOr<bool> CachedReader::Get(Family family, std::string_view key,
                                        OnValue on_value) const {
+  if (family == Family::kValue) return GetValue(key, on_value);
   if (family != Family::kDatum) {
-    if (missing_ == Missing::kLeave) return complete_ = false;
+    if (missing_ == Missing::kLeave) return NotInMemory();
     return view_->Get(family, key, on_value);
   }
   if (const auto found = cache_->Find(key, view_->revision_, on_value)) return *found;
   if (const auto found = view_->GetRecent(family, key, on_value)) return *found;
-  if (missing_ == Missing::kLeave) return complete_ = false;
+  if (missing_ == Missing::kLeave) return NotInMemory();
   if (missing_ == Missing::kRead) return view_->base_->Get(family, key, on_value);
   auto found = view_->base_->Get(family, key, [&](std::string_view bytes) {
     cache_->Offer(key, bytes, view_->revision_);
@@ -104,6 +118,7 @@ LateIndex::LateIndex(std::unique_ptr<Engine> base, int64_t revision,
     : base_(std::move(base)),
       options_(options),
       cache_(options.cache_bytes),
+      value_cache_(options.value_cache_bytes, kValueBytesPerBucket),
       layers_{std::make_shared<RecentKeys>(options.recent_bytes), nullptr},
       revision_(revision),
       counts_(options.counted_block_keys) {}
@@ -132,7 +147,8 @@ absl::StatusOr<std::unique_ptr<LateIndex>> LateIndex::Open(std::unique_ptr<Engin
 }
 
 absl::Status LateIndex::ReadBack(int64_t settled) {
-  const std::unique_ptr<Cursor> changes = NewCursor(Family::kRevision, {});
+  const std::unique_ptr<Cursor> changes =
+      NewCursor(Family::kRevision, RevisionKey({revision_ + 1, 0}));
   for (changes->Seek(RevisionKey({settled + 1, 0})); changes->Valid(); changes->Next()) {
     ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
     if (change.kind == ChangeKind::kPut) {
@@ -155,6 +171,8 @@ void LateIndex::UpdateCache(std::span<const WriteOperation> operations) {
     if (operation.family == Family::kRevision) {
       cached_revision_ = DecodeRevision(operation.key.data()).main;
     }
+    if (operation.family == Family::kValue) value_cache_.Update(operation.key, operation.value, 0);
+    if (operation.family == Family::kReplaced) value_cache_.Update(operation.key, {}, 0);
     if (operation.family != Family::kDatum) continue;
     if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;
     cache_.Update(operation.key, operation.value, cached_revision_);
@@ -294,11 +312,14 @@ void LateIndex::WriteKeys(const RecentKeys& keys) {
       if (key->has_tombstone) tombstones.push_back({Family::kDeleted, true, key->text, {}});
     }
   }
-  base_->WriteSorted(tombstones);
-  base_->WriteSorted(presence);
-  // The engine's own way may flush. That is too much for an early Settle, such as that for metrics.
-  if (keys.bytes() < options_.recent_bytes / 2) return base_->Engine::WriteSorted(datums);
-  base_->WriteSorted(datums);
+  base_->WriteInParts(tombstones);
+  base_->WriteInParts(presence);
+  base_->WriteInParts(datums);
+}
+
+absl::Status LateIndex::WithSettled(absl::FunctionRef<absl::Status(Engine* settled)> work) {
+  std::lock_guard<std::mutex> one(settle_mutex_);
+  return work(base_.get());
 }
 
 void LateIndex::Flush() {

@@ -26,6 +26,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "store/engine/engine.h"
 #include "store/index/datum_cache.h"
@@ -40,8 +41,9 @@ inline constexpr std::string_view kSettledName = "settled";
 struct LateIndexOptions {
   // Settle is due when the recent keys use this much memory.
   size_t recent_bytes = 64 << 20;
-  // The memory limit of the datum cache.
+  // The memory limits of the datum cache, and of the cache for values that are stored apart.
   size_t cache_bytes = 64 << 20;
+  size_t value_cache_bytes = 0;
   // Keys are counted in blocks of about this size (key_counts.h).
   int64_t counted_block_keys = 700;
 };
@@ -85,11 +87,16 @@ class LateIndex final : public Engine {
   // Settles if that is due. True if it was.
   bool SettleIfDue();
 
+  // Calls `work` with the engine below, while nothing is settled. It may replace datums by other
+  // encodings of themselves.
+  absl::Status WithSettled(absl::FunctionRef<absl::Status(Engine* settled)> work);
+
   // Counts a part of the keys if somebody has asked for counts. True if there is more to do.
   absl::StatusOr<bool> CountStep();
 
   std::shared_ptr<const IndexView> NewIndexView() const;
   DatumCache* cache() { return &cache_; }
+  DatumCache* value_cache() { return &value_cache_; }
   KeyCounts* counts() { return &counts_; }
 
   // Must be called for all changes, in order, before they are written. It is fastest directly after
@@ -120,6 +127,14 @@ class LateIndex final : public Engine {
   void DropValuesBelow(Family family, std::string_view bound) override {
     base_->DropValuesBelow(family, bound);
   }
+  absl::StatusOr<std::vector<Extent>> Extents(Family family) const override {
+    return base_->Extents(family);
+  }
+  absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) override {
+    return base_->Erase(family, keys);
+  }
+  void Compact(Family family, uint64_t room_bytes) override { base_->Compact(family, room_bytes); }
+  bool TidyStep(uint64_t room_bytes) override { return base_->TidyStep(room_bytes); }
   absl::Status Checkpoint(const std::string& directory) override;
   uint64_t PhysicalBytes() const override { return base_->PhysicalBytes(); }
   uint64_t EstimateRecords(Family family) const override;
@@ -142,6 +157,7 @@ class LateIndex final : public Engine {
   const std::unique_ptr<Engine> base_;
   const LateIndexOptions options_;
   DatumCache cache_;
+  DatumCache value_cache_;
   // The revision of the last change that UpdateCache has seen.
   int64_t cached_revision_ = 0;
 
@@ -155,20 +171,20 @@ class LateIndex final : public Engine {
   KeyCounts counts_;
 };
 
-// Reads a view, but looks for datums in the cache first. Threads: those of the view.
+// Reads a view, but looks for datums and values in the caches first. Threads: those of the view.
 class CachedReader final : public Reader {
  public:
   // What to do with datums that are not in memory.
   enum class Missing {
     kReadAndCache,
     kRead,
-    // Get returns false, and so does complete().
+    // Get fails.
     kLeave,
   };
 
   // Both must outlive this.
-  CachedReader(const IndexView* view, DatumCache* cache, Missing missing = Missing::kReadAndCache)
-      : view_(view), cache_(cache), missing_(missing) {}
+  CachedReader(const IndexView* view, LateIndex* index, Missing missing = Missing::kReadAndCache)
+      : view_(view), index_(index), cache_(index->cache()), missing_(missing) {}
 
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override;
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
@@ -176,13 +192,14 @@ class CachedReader final : public Reader {
   }
 
   void set_view(const IndexView* view) { view_ = view; }
-  bool complete() const { return complete_; }
 
  private:
+  absl::StatusOr<bool> GetValue(std::string_view key, OnValue on_value) const;
+
   const IndexView* view_;
+  LateIndex* const index_;
   DatumCache* const cache_;
   const Missing missing_;
-  mutable bool complete_ = true;
 };
 
 }  // namespace store

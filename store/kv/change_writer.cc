@@ -5,6 +5,7 @@
 #include "base/canary.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "store/versions/values.h"
 
 namespace store {
 
@@ -13,9 +14,9 @@ absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prio
   auto found = pending_->Get(Family::kDatum, key, [&](std::string_view bytes) {
     decoded = DecodeDatum(bytes, &prior->datum);
     if (!decoded.ok()) return;
-    prior->value_bytes = prior->datum.value.size();
+    prior->value_bytes = prior->datum.value_bytes();
     if (!want_value && prior->datum.mod_revision.main > numbers_->compact_revision) {
-      bytes.remove_suffix(prior->value_bytes);
+      bytes.remove_suffix(prior->datum.value.size());
     }
     prior->bytes.assign(bytes);
     decoded = DecodeDatum(prior->bytes, &prior->datum);
@@ -23,6 +24,10 @@ absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prio
   if (!found.ok()) return found.status();
   RETURN_IF_ERROR(decoded);
   prior->exists = *found;
+  if (!want_value || prior->datum.apart_bytes == 0) return absl::OkStatus();
+  RETURN_IF_ERROR(
+      WithValue(*pending_, prior->datum, [&](const Datum& whole) { prior->value = whole.value; }));
+  prior->datum.value = prior->value;
   return absl::OkStatus();
 }
 
@@ -49,6 +54,8 @@ absl::Status ChangeWriter::Put(std::string_view key, std::string_view value, int
   change.datum.lease = lease;
   change.datum.value = value;
   change.datum.origin = origin_;
+  if (value.size() >= apart_bytes_min_)
+    change.datum.apart_bytes = static_cast<uint32_t>(value.size());
   std::string links;
   if (prior.exists) links = LinksAfter(prior.datum);
   change.datum.links = links;
@@ -110,19 +117,36 @@ std::string_view ChangeWriter::Record(Revision revision, const Change& change, c
   const size_t bytes = EncodedChangeBytes(change);
   char* const encoded = pending_->Allocate(bytes);
   EncodeChange(encoded, change);
-  numbers_->written_bytes += static_cast<int64_t>(bytes);
+  numbers_->written_bytes += static_cast<int64_t>(WrittenBytes(change, bytes));
   pending_->Put(Family::kRevision, own_revision, {encoded, bytes});
+  if (change.datum.apart_bytes != 0) {
+    pending_->Put(Family::kValue, own_revision, pending_->Copy(change.datum.value));
+  }
+  // Also if the value is not apart yet, because the migration may be moving it at this moment.
+  if (prior.value_bytes >= apart_bytes_min_) {
+    const ReplacedValue replaced{revision.main, static_cast<uint32_t>(prior.value_bytes)};
+    pending_->Put(Family::kReplaced, pending_->Copy(RevisionKey(prior.datum.mod_revision)),
+                  pending_->Copy(EncodeReplaced(replaced)));
+  }
   bool keeps = prior.exists && prior.datum.mod_revision.main <= numbers_->compact_revision;
   if (base::Planted("replaced-version-not-kept")) keeps = false;
-  if (keeps) {
-    pending_->Put(Family::kKept, own_revision, pending_->Copy(prior.bytes));
-  }
+  if (keeps) Keep(own_revision, prior);
   return {encoded, bytes};
+}
+
+void ChangeWriter::Keep(std::string_view revision, const Prior& prior) {
+  constexpr size_t kPendingBytesMax = 8 << 20;
+  if (overflow_ == nullptr || pending_->bytes() < kPendingBytesMax) {
+    return pending_->Put(Family::kKept, revision, pending_->Copy(prior.bytes));
+  }
+  const WriteOperation copy{Family::kKept, false, revision, prior.bytes};
+  overflow_->Write({&copy, 1});
 }
 
 absl::Status ChangeWriter::CountCompaction(int64_t revision) {
   int64_t written = numbers_->written_bytes;
-  const std::unique_ptr<Cursor> after = pending_->NewCursor(Family::kRevision, {});
+  const std::unique_ptr<Cursor> after =
+      pending_->NewCursor(Family::kRevision, RevisionKey({numbers_->revision + 1, 0}));
   after->Seek(RevisionKey({revision + 1, 0}));
   RETURN_IF_ERROR(after->status());
   if (after->Valid()) {

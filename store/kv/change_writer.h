@@ -29,6 +29,8 @@ struct Prior {
   // The encoded datum, or parts of it, into which the views in `datum` point. So a Prior must not
   // be moved.
   std::string bytes;
+  // The value, if it is stored apart.
+  std::string value;
 
   Prior() = default;
   Prior(const Prior&) = delete;
@@ -41,6 +43,12 @@ class ChangeWriter {
   // uses in `limits`. `limits` may be null.
   ChangeWriter(PendingWrites* pending, AppliedRecord* numbers, LimitTable* limits = nullptr)
       : pending_(pending), numbers_(numbers), limits_(limits) {}
+
+  // From now on, values of at least this size are stored apart (store/versions/values.h).
+  void set_apart_bytes_min(size_t bytes) { apart_bytes_min_ = bytes; }
+  // If the pending writes are large, copies for `kept` go to `engine` at once. That is safe: a
+  // replay of the log makes the same copies, and nothing reads them before their change is written.
+  void set_overflow(Engine* engine) { overflow_ = engine; }
 
   // Reads the current datum of `key`, including pending changes.
   absl::Status ReadPrior(std::string_view key, bool want_value, Prior* prior) const;
@@ -63,6 +71,8 @@ class ChangeWriter {
   // engine's reads, DataLoss.
   absl::Status CountCompaction(int64_t revision);
 
+  // The number of changes since Begin.
+  int32_t changes() const { return changes_; }
   // The revision for the header of a response within this write.
   int64_t revision_now() const { return numbers_->revision + (changes_ > 0 ? 1 : 0); }
 
@@ -74,12 +84,15 @@ class ChangeWriter {
   // Writes the change to `revision`, and the replaced datum to `kept` if a compaction needs it.
   // Returns the encoded change.
   std::string_view Record(Revision revision, const Change& change, const Prior& prior);
+  void Keep(std::string_view revision, const Prior& prior);
   bool is_limited() const { return limits_ != nullptr && limits_->counts(); }
   void MoveLease(std::string_view key, int64_t from, int64_t to);
 
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
   LimitTable* const limits_;
+  size_t apart_bytes_min_ = SIZE_MAX;
+  Engine* overflow_ = nullptr;
   int32_t changes_ = 0;
   Origin origin_;
 };

@@ -177,17 +177,20 @@ class Sweep {
 absl::StatusOr<bool> Holds(const Compare& compare, const KeySpace& keys) {
   bool any = false;
   bool holds = true;
-  RETURN_IF_ERROR(keys.Scan(RangeOf(compare), kNewest, [&](std::string_view, const Datum& datum) {
-    any = true;
-    holds = Holds(compare, datum);
-    return holds;
-  }));
+  const KeySpace compared = keys.WithoutValues(compare.target() != Compare::VALUE);
+  RETURN_IF_ERROR(
+      compared.Scan(RangeOf(compare), kNewest, [&](std::string_view, const Datum& datum) {
+        any = true;
+        holds = Holds(compare, datum);
+        return holds;
+      }));
   return any ? holds : HoldsWithoutKeys(compare);
 }
 
 absl::StatusOr<std::vector<bool>> WhichHold(std::span<const Compare* const> compares,
                                             const KeySpace& keys) {
-  return Sweep(compares).Run(keys);
+  const auto of_value = [](const Compare* compare) { return compare->target() == Compare::VALUE; };
+  return Sweep(compares).Run(keys.WithoutValues(std::ranges::none_of(compares, of_value)));
 }
 
 }  // namespace store

@@ -13,10 +13,11 @@ namespace store {
 absl::StatusOr<Use> CountUse(const KeySpace& keys, const Limit& limit) {
   Use use;
   const std::string_view prefix = limit.prefix();
-  RETURN_IF_ERROR(
-      keys.Scan({prefix, {}, false}, kNewest, [&](std::string_view key, const Datum& datum) {
-        CountDatum(limit, {key, datum.origin.user, datum.value.size()}, 1, &use);
-        return key.starts_with(prefix);
+  const std::string end = EndOfPrefix(prefix);
+  RETURN_IF_ERROR(keys.WithoutValues().Scan(
+      {prefix, end, false}, kNewest, [&](std::string_view key, const Datum& datum) {
+        CountDatum(limit, {key, datum.origin.user, datum.value_bytes()}, 1, &use);
+        return true;
       }));
   return use;
 }
@@ -35,10 +36,10 @@ absl::StatusOr<bool> AddChanges(const Reader& records, const KeySpace& keys, con
   RETURN_IF_ERROR(cursor->status());
   for (const std::string& key : changed) {
     const auto count = [&](int64_t at, int sign) {
-      return keys
+      return keys.WithoutValues()
           .Get(key, at,
                [&](const Datum& datum) {
-                 CountDatum(limit, {key, datum.origin.user, datum.value.size()}, sign, use);
+                 CountDatum(limit, {key, datum.origin.user, datum.value_bytes()}, sign, use);
                })
           .status();
     };

@@ -15,23 +15,33 @@ using etcdserverpb::RequestOp;
 
 namespace {
 
-// Reading these takes about a second.
-constexpr int64_t kKeysReadMax = 1'000'000;
 // So many Ranges are answered however large they are.
 constexpr int kRangesAlwaysRead = 8;
 
 }  // namespace
 
+void Operations::Reset() {
+  ranges_ = 0;
+  steps_ = 0;
+  took_too_long_ = false;
+  emptied_.Clear();
+}
+
 absl::Status Operations::Range(const etcdserverpb::RangeRequest& request,
-                               etcdserverpb::RangeResponse* response) const {
-  if (response == nullptr) return absl::OkStatus();
+                               etcdserverpb::RangeResponse* response) {
+  if (response == nullptr || budget_->exceeded()) return absl::OkStatus();
   // All other writes wait until a Txn with writes has ended.
-  if (budget_->ranges_read() >= kRangesAlwaysRead && budget_->keys_read() > kKeysReadMax) {
+  if (++ranges_ > kRangesAlwaysRead && steps_ > kTxnStepsMax) {
+    took_too_long_ = true;
     budget_->Exceed();
+    return absl::OkStatus();
   }
-  if (budget_->exceeded()) return absl::OkStatus();
+  // A scan also passes the keys that this Txn has deleted.
+  if (!request.range_end().empty()) steps_ += writer_->changes();
+  KeySpace keys = *keys_;
+  keys.set_steps(&steps_);
   response->mutable_header()->set_revision(revision_now());
-  return ReadRange(*keys_, request, budget_, response);
+  return ReadRange(keys, request, budget_, response);
 }
 
 absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
@@ -44,6 +54,7 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
       request.ignore_value() ? prior.datum.value : std::string_view(request.value());
   const int64_t lease = request.ignore_lease() ? prior.datum.lease : request.lease();
   RETURN_IF_ERROR(writer_->Put(request.key(), value, lease, prior));
+  emptied_.Remove(request.key());
   if (response == nullptr) return absl::OkStatus();
   response->mutable_header()->set_revision(revision_now());
   if (answers_prior && prior.exists) {
@@ -60,7 +71,10 @@ absl::Status Operations::DeleteRange(const etcdserverpb::DeleteRangeRequest& req
   if (range.single) {
     keys.push_back(request.key());
   } else {
-    RETURN_IF_ERROR(keys_->ScanKeys(range, [&](std::string_view key) { keys.emplace_back(key); }));
+    for (const auto& [begin, end] : emptied_.Add(range)) {
+      RETURN_IF_ERROR(
+          keys_->ScanKeys({begin, end}, [&](std::string_view key) { keys.emplace_back(key); }));
+    }
   }
   int64_t deleted = 0;
   for (const std::string& key : keys) {

@@ -16,10 +16,14 @@
 #include "proto/etcd/rpc.pb.h"
 #include "store/kv/answer_budget.h"
 #include "store/kv/change_writer.h"
+#include "store/kv/emptied_ranges.h"
 #include "store/kv/txn.h"
 #include "store/versions/key_space.h"
 
 namespace store {
+
+// The limit on the work of the Ranges in a Txn with writes. It takes about two seconds.
+inline constexpr int64_t kTxnStepsMax = 10'000'000;
 
 class Operations {
  public:
@@ -27,8 +31,13 @@ class Operations {
   Operations(const KeySpace* keys, AnswerBudget* budget, ChangeWriter* writer)
       : keys_(keys), budget_(budget), writer_(writer) {}
 
+  // Must be called before each request.
+  void Reset();
+  // True if the budget is exceeded because the Ranges have taken too long.
+  bool took_too_long() const { return took_too_long_; }
+
   absl::Status Range(const etcdserverpb::RangeRequest& request,
-                     etcdserverpb::RangeResponse* response) const;
+                     etcdserverpb::RangeResponse* response);
   absl::Status Put(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse* response);
   absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
                            etcdserverpb::DeleteRangeResponse* response);
@@ -48,6 +57,11 @@ class Operations {
   const KeySpace* const keys_;
   AnswerBudget* const budget_;
   ChangeWriter* const writer_;
+  // The Ranges of the request so far, and their work (KeySpace::set_steps).
+  int ranges_ = 0;
+  int64_t steps_ = 0;
+  bool took_too_long_ = false;
+  EmptiedRanges emptied_;
 };
 
 }  // namespace store

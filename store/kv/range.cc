@@ -153,7 +153,6 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
   if (request.count_only()) {
     ASSIGN_OR_RETURN(const int64_t count, keys.Count(range, at));
     response->set_count(count);
-    budget->CountRange(count);
     return absl::OkStatus();
   }
   const bool sorted = request.sort_order() != RangeRequest::NONE;
@@ -167,7 +166,8 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
   bool fits = true;
   int64_t seen = 0;
   std::optional<std::string> stopped_at;
-  RETURN_IF_ERROR(keys.Scan(range, at, [&](std::string_view key, const Datum& datum) {
+  const KeySpace read = keys.WithoutValues(request.keys_only() && !by_value);
+  RETURN_IF_ERROR(read.Scan(range, at, [&](std::string_view key, const Datum& datum) {
     ++seen;
     if (!filtered || PassesFilter(request, datum)) {
       Datum wanted = datum;
@@ -189,7 +189,6 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
     seen += rest;
   }
   response->set_count(seen);
-  budget->CountRange(seen);
   collector.SortAndCut();
   if (request.keys_only() && by_value) {
     for (auto& kv : *response->mutable_kvs()) kv.clear_value();

@@ -86,8 +86,9 @@ absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& reque
   }
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
   const int64_t at = std::max<int64_t>(request.revision(), kNewest);
+  const KeySpace read = keys.WithoutValues(request.keys_only());
   if (range.single) {
-    RETURN_IF_ERROR(keys.Get(range.begin, at,
+    RETURN_IF_ERROR(read.Get(range.begin, at,
                              [&](const Datum& datum) {
                                AddDatum(range.begin, datum, request, &part);
                                part.set_count(1);
@@ -100,7 +101,7 @@ absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& reque
   int64_t seen = 0;
   bool leave = true;
   std::optional<std::string> last_key;
-  RETURN_IF_ERROR(keys.Scan(range, at, [&](std::string_view key, const Datum& datum) {
+  RETURN_IF_ERROR(read.Scan(range, at, [&](std::string_view key, const Datum& datum) {
     if (limit > 0 && seen == limit) {
       last_key.emplace(key);
       return false;

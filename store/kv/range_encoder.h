@@ -25,6 +25,10 @@ using Pieces = std::vector<std::string>;
 // Up to this size, `grows` is not called.
 inline constexpr uint64_t kSmallAnswerBytes = 4 << 10;
 
+// The memory that a write with values in its answer claims before it is proposed. Thousands of such
+// writes can be applied at once, so a small claim would not limit their memory.
+inline constexpr uint64_t kWriteAnswerBytes = 64 << 10;
+
 // Called before a response grows to `bytes`. If it returns false, encoding ends.
 using Grows = absl::FunctionRef<bool(uint64_t bytes)>;
 

@@ -20,8 +20,6 @@ RangePages::RangePages(std::shared_ptr<const View> view, etcdserverpb::RangeRequ
       at_(std::max<int64_t>(request_.revision(), kNewest)),
       next_key_(request_.key()) {}
 
-RangePages::~RangePages() { view_->backing->compaction.Release(); }
-
 int64_t RangePages::revision() const { return view_->numbers.revision; }
 
 absl::StatusOr<bool> RangePages::Next(int64_t keys_max, uint64_t bytes_max,
@@ -32,7 +30,8 @@ absl::StatusOr<bool> RangePages::Next(int64_t keys_max, uint64_t bytes_max,
   uint64_t bytes = 0;
   bool more = false;
   if (!request_.count_only()) {
-    RETURN_IF_ERROR(keys_.Scan(rest, at_, [&](std::string_view key, const Datum& datum) {
+    const KeySpace read = keys_.WithoutValues(request_.keys_only());
+    RETURN_IF_ERROR(read.Scan(rest, at_, [&](std::string_view key, const Datum& datum) {
       if (sent_ == limit || page->kvs_size() == keys_max || bytes >= bytes_max) {
         next_key_ = key;
         more = true;

@@ -24,10 +24,8 @@ namespace store {
 class RangePages {
  public:
   // Requires: the request's revision was checked against the view; no filters; sorted by ascending
-  // keys or not at all. The caller has called Hold on the view's compaction; the destructor
-  // releases it.
+  // keys or not at all.
   RangePages(std::shared_ptr<const View> view, etcdserverpb::RangeRequest request);
-  ~RangePages();
 
   // Reads the next datums: up to `keys_max`, up to about `bytes_max`, and at least one if there is
   // one. Returns false for the last page, which also has the count and `more`.

@@ -131,7 +131,8 @@ absl::Status CheckPut(const etcdserverpb::PutRequest& put, const CheckScope& sco
     return ErrorStatus(Error::kLeaseNotFound);
   }
   if (put.ignore_value() || put.ignore_lease()) {
-    ASSIGN_OR_RETURN(const bool found, scope.keys->Get(put.key(), kNewest, [](const Datum&) {}));
+    ASSIGN_OR_RETURN(const bool found,
+                     scope.keys->WithoutValues().Get(put.key(), kNewest, [](const Datum&) {}));
     if (!found) return ErrorStatus(Error::kKeyNotFound);
   }
   return absl::OkStatus();

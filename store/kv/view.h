@@ -24,6 +24,8 @@ struct View {
   // Who may read it.
   std::shared_ptr<const AuthView> auth;
   base::Format format = base::kUnstatedFormat;
+  // Keeps the versions from the compact revision on (Compaction::Pin).
+  std::shared_ptr<const void> pin;
 };
 
 }  // namespace store

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// backing.h: the engine of a state, with its compaction. Installing a snapshot
+// backing.h: the engine of a state, with its background work. Installing a snapshot
 // replaces all of it.
 //
 // Reads and background work keep using the Backing with which they began.
@@ -13,16 +13,23 @@
 
 #include "store/index/late_index.h"
 #include "store/versions/compaction.h"
+#include "store/versions/value_migration.h"
+#include "store/versions/value_reclaim.h"
 
 namespace store {
 
 // Threads: see the members.
 struct Backing {
   Backing(std::unique_ptr<LateIndex> state, int64_t dropped_to)
-      : engine(std::move(state)), compaction(engine.get(), dropped_to) {}
+      : engine(std::move(state)),
+        compaction(engine.get(), dropped_to),
+        reclaim(engine.get()),
+        migration(engine.get()) {}
 
   const std::unique_ptr<LateIndex> engine;
   Compaction compaction;
+  ValueReclaim reclaim;
+  ValueMigration migration;
   // See first_state.h. It is set before other threads see this object.
   uint64_t first_state = 0;
 };

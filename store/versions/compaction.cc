@@ -2,6 +2,7 @@
 
 #include "store/versions/compaction.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,23 +11,44 @@
 #include "base/status.h"
 #include "store/format/applied_record.h"
 #include "store/format/datum.h"
+#include "store/index/arena.h"
 
 namespace store {
+namespace {
+
+// What one step reads, and what it keeps in memory.
+constexpr size_t kStepBytesMax = 4 << 20;
+
+}  // namespace
 
 void Compaction::Request(int64_t compact_revision, int64_t compacted_at) {
   std::lock_guard<std::mutex> lock(mutex_);
   requested_ = Job{compact_revision, compacted_at, {compact_revision + 1, 0}, false};
 }
 
+std::shared_ptr<const void> Compaction::Pin(int64_t compact_revision) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
+  std::shared_ptr<const void> pin = pins_[compact_revision].lock();
+  if (pin == nullptr) pins_[compact_revision] = pin = std::make_shared<int64_t>(compact_revision);
+  return pin;
+}
+
+bool Compaction::IsPinnedBelow(int64_t revision) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return std::any_of(pins_.begin(), pins_.lower_bound(revision),
+                     [](const auto& pin) { return !pin.second.expired(); });
+}
+
 absl::StatusOr<bool> Compaction::Step(size_t records_max) {
+  // The engine does not remember what an earlier boot has allowed it to drop.
+  if (!std::exchange(has_begun_, true) && dropped_to_ > 0) AllowDrops(dropped_to_);
   if (!HasJob()) return false;
   if (!job_->scanned) {
     RETURN_IF_ERROR(Scan(records_max));
     return true;
   }
-  // Hold may be called after this check. That is safe, because a view created from now on has at
-  // least the compact revision of this job.
-  if (holds_.load() > 0) return false;
+  if (IsPinnedBelow(job_->compact_revision)) return false;
   engine_->Flush();
   // Without the flush, a restart would need the changes that Drop deletes.
   RETURN_IF_ERROR(engine_->damage());
@@ -48,8 +70,9 @@ absl::Status Compaction::Scan(size_t records_max) {
   const std::unique_ptr<Cursor> changes =
       engine_->NewCursor(Family::kRevision, RevisionKey({job_->compacted_at + 1, 0}));
   changes->Seek(RevisionKey(job_->next));
-  size_t seen = 0;
-  for (; changes->Valid() && seen < records_max; changes->Next(), ++seen) {
+  for (size_t seen = 0, bytes = 0; changes->Valid() && seen < records_max && bytes < kStepBytesMax;
+       changes->Next(), ++seen) {
+    bytes += changes->value().size();
     if (changes->key().size() != kRevisionBytes) {
       return absl::DataLossError("a change's key has a wrong length");
     }
@@ -69,23 +92,26 @@ absl::Status Compaction::Scan(size_t records_max) {
 }
 
 absl::Status Compaction::Copy(const std::vector<Replaced>& replaced) {
-  std::vector<std::string> keys;
-  std::vector<std::string> datums;
+  Arena copies;
+  std::vector<WriteOperation> operations;
   for (const Replaced& pair : replaced) {
-    std::string kept_key = RevisionKey(pair.successor);
+    if (copies.bytes() >= kStepBytesMax) {
+      engine_->Write(std::exchange(operations, {}));
+      copies.Clear();
+    }
+    const std::string kept_key = RevisionKey(pair.successor);
     absl::Status decoded;
     const auto on_change = [&](std::string_view bytes) {
       auto change = DecodeChange(bytes);
       decoded = change.status();
-      if (change.ok()) datums.emplace_back(DatumBytesOf(*change, bytes));
+      if (!change.ok()) return;
+      operations.push_back(
+          {Family::kKept, false, copies.Copy(kept_key), copies.Copy(DatumBytesOf(*change, bytes))});
     };
     ASSIGN_OR_RETURN(const bool found,
                      engine_->Get(Family::kRevision, RevisionKey(pair.version), on_change));
     RETURN_IF_ERROR(decoded);
-    if (found) {
-      keys.push_back(std::move(kept_key));
-      continue;
-    }
+    if (found) continue;
     // If the version is missing, an earlier boot has deleted it. That boot flushed the copy first,
     // so the copy must exist.
     ASSIGN_OR_RETURN(const bool kept,
@@ -96,24 +122,22 @@ absl::Status Compaction::Copy(const std::vector<Replaced>& replaced) {
                                               job_->compact_revision, ", is missing"));
     }
   }
-  if (keys.empty()) return absl::OkStatus();
-  std::vector<WriteOperation> operations;
-  operations.reserve(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
-    operations.push_back({Family::kKept, false, keys[i], datums[i]});
-  }
-  engine_->Write(operations);
+  if (!operations.empty()) engine_->Write(operations);
   return absl::OkStatus();
 }
 
-void Compaction::Drop() {
-  const int64_t compact_revision = job_->compact_revision;
-  dropped_to_.store(compact_revision, std::memory_order_release);
+void Compaction::AllowDrops(int64_t compact_revision) {
   const std::string at = RevisionKey({compact_revision, 0});
   const std::string above = RevisionKey({compact_revision + 1, 0});
   engine_->DropKeysBelow(Family::kRevision, at);
   engine_->DropKeysBelow(Family::kKept, above);
   engine_->DropValuesBelow(Family::kDeleted, above);
+}
+
+void Compaction::Drop() {
+  const int64_t compact_revision = job_->compact_revision;
+  dropped_to_.store(compact_revision, std::memory_order_release);
+  AllowDrops(compact_revision);
   std::string bytes;
   AppendFixed64(&bytes, static_cast<uint64_t>(compact_revision));
   const WriteOperation done{Family::kApplied, false, kDroppedToName, bytes};

@@ -12,9 +12,9 @@
 // After a crash, unfinished work is repeated. That is safe, because each copy has the same key and
 // value as before. The background work never changes the result of an apply or a read.
 //
-// Stage 3 waits while a backup or a range stream still reads old versions (Hold).
+// Stages 2 and 3 wait for the readers that began before the compaction (Pin).
 //
-// Threads: Hold, Release and dropped_to from any; Request from the apply thread; Step from one
+// Threads: dropped_to from any; Pin and Request from the apply thread; Step from one
 // background thread.
 // Errors:  those of the engine's reads; DataLoss if a version is in neither `revision` nor `kept`.
 
@@ -23,6 +23,8 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <vector>
@@ -48,10 +50,9 @@ class Compaction {
   // do.
   absl::StatusOr<bool> Step(size_t records_max);
 
-  // Delays the deletion of old versions until Release was called as often as Hold. A view that is
-  // created after Hold can then be read at every revision from its own compact revision on.
-  void Hold() { holds_.fetch_add(1); }
-  void Release() { holds_.fetch_sub(1); }
+  // Nothing that a reader needs at `compact_revision` or later is deleted while a copy of the
+  // result exists. Requires: no higher compact revision was requested.
+  std::shared_ptr<const void> Pin(int64_t compact_revision);
 
   // Changes below this revision may be deleted. The revision is raised before any are deleted.
   const std::atomic<int64_t>* dropped_to() const { return &dropped_to_; }
@@ -74,16 +75,19 @@ class Compaction {
   bool HasJob();
   absl::Status Scan(size_t records_max);
   absl::Status Copy(const std::vector<Replaced>& replaced);
+  bool IsPinnedBelow(int64_t revision);
+  void AllowDrops(int64_t compact_revision);
   void Drop();
 
   Engine* const engine_;
   std::atomic<int64_t> dropped_to_;
-  std::atomic<int> holds_{0};
   // Used by the background thread only. A newer request waits until this job is done.
   std::optional<Job> job_;
+  bool has_begun_ = false;
   std::mutex mutex_;
   // Protected by mutex_.
   std::optional<Job> requested_;
+  std::map<int64_t, std::weak_ptr<const void>> pins_;
 };
 
 }  // namespace store

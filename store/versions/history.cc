@@ -5,9 +5,16 @@
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
 #include "base/status.h"
-#include "store/format/errors.h"
 
 namespace store {
+namespace {
+
+absl::Status Missing(Revision revision) {
+  return absl::DataLossError(
+      absl::StrCat("the change at revision ", revision.main, " is missing from the state"));
+}
+
+}  // namespace
 
 const Reader& NewestHistoryReader::SourceOf(Family family) const {
   if (base::Planted("history-from-last-batch")) return *view_;
@@ -30,7 +37,7 @@ absl::StatusOr<bool> History::FindAt(Revision newest, int64_t at, OnDatum on_dat
                                                        creates = change->creates();
                                                        link = LinkAfter(change->datum, at);
                                                      }));
-    if (!found) return Missing(revision, at);
+    if (!found) return Missing(revision);
     RETURN_IF_ERROR(decoded);
     if (previous.main == 0) return false;
     if (link.main != 0 && link < previous) previous = link;
@@ -41,7 +48,7 @@ absl::StatusOr<bool> History::FindAt(Revision newest, int64_t at, OnDatum on_dat
     if (previous.main <= at) {
       // The change that precedes a creation is a delete.
       if (creates) return false;
-      return ReadVersion(previous, revision, at, on_datum);
+      return ReadVersion(previous, revision, on_datum);
     }
     revision = previous;
   }
@@ -54,10 +61,10 @@ absl::StatusOr<bool> History::FindReplaced(const Change& change, Revision revisi
   if (change.previous.main == revision.main) {
     return FindAt(change.previous, revision.main - 1, on_datum);
   }
-  return ReadVersion(change.previous, revision, revision.main - 1, on_datum);
+  return ReadVersion(change.previous, revision, on_datum);
 }
 
-absl::StatusOr<bool> History::ReadVersion(Revision wanted, Revision successor, int64_t at,
+absl::StatusOr<bool> History::ReadVersion(Revision wanted, Revision successor,
                                           OnDatum on_datum) const {
   absl::Status decoded;
   // Read `revision` first. If the version is not there, it was copied to `kept` before it was
@@ -80,7 +87,7 @@ absl::StatusOr<bool> History::ReadVersion(Revision wanted, Revision successor, i
                                                    }));
   RETURN_IF_ERROR(decoded);
   if (found) return true;
-  return Missing(wanted, at);
+  return Missing(wanted);
 }
 
 absl::Status History::ForEachChange(
@@ -92,19 +99,7 @@ absl::Status History::ForEachChange(
     ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
     visit(DecodeRevision(changes->key().data()).main, change);
   }
-  RETURN_IF_ERROR(changes->status());
-  return StillReadable(revision);
-}
-
-absl::Status History::StillReadable(int64_t at) const {
-  if (at < dropped_to_->load(std::memory_order_acquire)) return ErrorStatus(Error::kCompacted);
-  return absl::OkStatus();
-}
-
-absl::Status History::Missing(Revision revision, int64_t at) const {
-  RETURN_IF_ERROR(StillReadable(at));
-  return absl::DataLossError(
-      absl::StrCat("the change at revision ", revision.main, " is missing from the state"));
+  return changes->status();
 }
 
 }  // namespace store

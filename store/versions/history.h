@@ -19,15 +19,13 @@
 #include "absl/status/statusor.h"
 #include "store/engine/engine.h"
 #include "store/format/datum.h"
+#include "store/versions/values.h"
 
 namespace store {
 
-// The datum's value is valid only during the call.
-using OnDatum = absl::FunctionRef<void(const Datum&)>;
-
-// Reads `revision` and `kept` from the newest state, and all other families from a view. Apply
-// keeps the view of its last batch for any length of time, so it must read through this. Threads:
-// those of the view.
+// Reads `revision` and `kept` from the newest state, and all other families from a view.
+// Apply keeps the view of its last batch for any length of time, so it must read through this.
+// Threads: those of the view.
 class NewestHistoryReader final : public Reader {
  public:
   // Both must outlive this.
@@ -47,19 +45,19 @@ class NewestHistoryReader final : public Reader {
   const Reader* const newest_;
 };
 
-// Threads: any.
+// The datums that it finds lack their values if these are stored apart (values.h).
+// Threads: any. Requires: a pin keeps the revisions that are read (compaction.h).
 class History {
  public:
-  // `records` reads `revision` and `kept`. Changes below `*dropped_to` may be deleted. This
-  // revision is raised before any are deleted.
+  // `records` reads `revision` and `kept`. Changes below `*dropped_to` may be deleted.
+  // This revision is raised before any are deleted.
   History(const Reader* records, const std::atomic<int64_t>* dropped_to)
       : records_(records), dropped_to_(dropped_to) {}
 
   // Calls `on_datum` with the datum at revision `at` of the key that was changed at `newest`.
   // Returns false if the key did not exist then.
   // Requires: newest.main > at; `newest` is a change of the key and not below the compact revision.
-  // Errors: kCompacted if a compaction has deleted the datum meanwhile; DataLoss if a record is
-  //         missing or contradicts another.
+  // Errors: DataLoss if a record is missing or contradicts another.
   absl::StatusOr<bool> FindAt(Revision newest, int64_t at, OnDatum on_datum) const;
 
   // Calls `on_datum` with the datum that `change`, made at `revision`, replaced. Returns false if
@@ -73,16 +71,9 @@ class History {
       int64_t revision, int64_t through,
       absl::FunctionRef<void(int64_t revision, const Change& change)> visit) const;
 
-  // Returns kCompacted if a compaction may have deleted data that a read at `at` needs. Must be
-  // called at the end of such a read: a deleted tombstone looks like a key that never existed, so
-  // the read itself cannot notice it.
-  absl::Status StillReadable(int64_t at) const;
-
  private:
   // Reads the version `wanted`, which `successor` replaced.
-  absl::StatusOr<bool> ReadVersion(Revision wanted, Revision successor, int64_t at,
-                                   OnDatum on_datum) const;
-  absl::Status Missing(Revision revision, int64_t at) const;
+  absl::StatusOr<bool> ReadVersion(Revision wanted, Revision successor, OnDatum on_datum) const;
 
   const Reader* const records_;
   const std::atomic<int64_t>* const dropped_to_;

@@ -9,10 +9,11 @@
 #include <vector>
 
 #include "base/status.h"
-#include "store/format/errors.h"
 
 namespace store {
 namespace {
+
+constexpr int64_t kDatumSteps = 4;
 
 absl::StatusOr<Revision> DecodeTombstone(std::string_view bytes) {
   if (bytes.size() != kRevisionBytes) {
@@ -24,6 +25,16 @@ absl::StatusOr<Revision> DecodeTombstone(std::string_view bytes) {
 }  // namespace
 
 absl::StatusOr<bool> KeySpace::Get(std::string_view key, int64_t at, OnDatum on_datum) const {
+  if (!reads_values_) return Find(key, at, on_datum);
+  absl::Status read;
+  ASSIGN_OR_RETURN(const bool found, Find(key, at, [&](const Datum& datum) {
+                     read = WithValue(*state_, datum, on_datum);
+                   }));
+  RETURN_IF_ERROR(read);
+  return found;
+}
+
+absl::StatusOr<bool> KeySpace::Find(std::string_view key, int64_t at, OnDatum on_datum) const {
   absl::Status decoded;
   std::optional<Revision> changed_after;
   ASSIGN_OR_RETURN(bool found, state_->Get(Family::kDatum, key, [&](std::string_view bytes) {
@@ -49,7 +60,6 @@ absl::StatusOr<bool> KeySpace::Get(std::string_view key, int64_t at, OnDatum on_
     if (tombstone.ok()) deleted_at = *tombstone;
   }));
   RETURN_IF_ERROR(decoded);
-  RETURN_IF_ERROR(history_.StillReadable(at));
   if (!found || deleted_at.main <= at) return false;
   return history_.FindAt(deleted_at, at, on_datum);
 }
@@ -59,12 +69,21 @@ absl::Status KeySpace::Scan(const KeyRange& range, int64_t at, VisitDatum visit)
     return Get(range.begin, at, [&](const Datum& datum) { visit(range.begin, datum); }).status();
   }
   if (range.empty()) return absl::OkStatus();
-  return at == kNewest ? ScanNewest(range, visit) : ScanPast(range, at, visit);
+  absl::Status read;
+  const auto with_value = [&](std::string_view key, const Datum& datum) {
+    if (datum.apart_bytes == 0 || !reads_values_) return visit(key, datum);
+    bool go_on = false;
+    read = WithValue(*state_, datum, [&](const Datum& whole) { go_on = visit(key, whole); });
+    return go_on;
+  };
+  RETURN_IF_ERROR(at == kNewest ? ScanNewest(range, with_value) : ScanPast(range, at, with_value));
+  return read;
 }
 
 absl::Status KeySpace::ScanNewest(const KeyRange& range, VisitDatum visit) const {
   const std::unique_ptr<Cursor> live = state_->NewCursor(Family::kDatum, range.end);
   for (live->Seek(range.begin); live->Valid(); live->Next()) {
+    CountSteps(kDatumSteps);
     ASSIGN_OR_RETURN(const Datum datum, DecodeDatum(live->value()));
     if (!visit(live->key(), datum)) return absl::OkStatus();
   }
@@ -78,6 +97,7 @@ absl::Status KeySpace::ScanPast(const KeyRange& range, int64_t at, VisitDatum vi
   deleted->Seek(range.begin);
   bool go_on = true;
   while (go_on && (live->Valid() || deleted->Valid())) {
+    CountSteps(kDatumSteps);
     const int order = !deleted->Valid() ? -1
                       : !live->Valid()  ? 1
                                         : live->key().compare(deleted->key());
@@ -103,15 +123,17 @@ absl::Status KeySpace::ScanPast(const KeyRange& range, int64_t at, VisitDatum vi
     live->Next();
   }
   RETURN_IF_ERROR(live->status());
-  RETURN_IF_ERROR(deleted->status());
-  return history_.StillReadable(at);
+  return deleted->status();
 }
 
 absl::Status KeySpace::ScanKeys(const KeyRange& range,
                                 absl::FunctionRef<void(std::string_view key)> visit) const {
   if (range.empty()) return absl::OkStatus();
   const std::unique_ptr<Cursor> present = state_->NewCursor(Family::kPresence, range.end);
-  for (present->Seek(range.begin); present->Valid(); present->Next()) visit(present->key());
+  for (present->Seek(range.begin); present->Valid(); present->Next()) {
+    CountSteps(1);
+    visit(present->key());
+  }
   return present->status();
 }
 
@@ -122,10 +144,7 @@ absl::StatusOr<int64_t> KeySpace::Count(const KeyRange& range, int64_t at) const
   const int64_t revision = at == kNewest ? revision_ : at;
   auto whole = counts_->Count(range, revision);
   if (!whole.has_value()) {
-    const absl::Status recalled = RecallCounts(revision);
-    // A compaction may have overtaken the view. Its newest keys can be counted without the history.
-    if (at == kNewest && ErrorOf(recalled) == Error::kCompacted) return CountByReading(range, at);
-    RETURN_IF_ERROR(recalled);
+    RETURN_IF_ERROR(RecallCounts(revision));
     whole = counts_->Count(range, revision);
   }
   if (!whole.has_value()) return CountByReading(range, at);
@@ -136,7 +155,6 @@ absl::StatusOr<int64_t> KeySpace::Count(const KeyRange& range, int64_t at) const
     ASSIGN_OR_RETURN(const int64_t after, CountPart({whole->end, range.end, false}, at));
     count += after;
   }
-  if (at != kNewest) RETURN_IF_ERROR(history_.StillReadable(at));
   return count;
 }
 
@@ -169,7 +187,7 @@ absl::StatusOr<int64_t> KeySpace::CountByReading(const KeyRange& range, int64_t 
     RETURN_IF_ERROR(ScanKeys(range, [&](std::string_view) { ++count; }));
     return count;
   }
-  RETURN_IF_ERROR(Scan(range, at, [&](std::string_view, const Datum&) {
+  RETURN_IF_ERROR(WithoutValues().Scan(range, at, [&](std::string_view, const Datum&) {
     ++count;
     return true;
   }));

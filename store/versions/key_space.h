@@ -27,11 +27,22 @@ using VisitDatum = absl::FunctionRef<bool(std::string_view key, const Datum& dat
 // Errors:  those of History and of the engine's reads.
 class KeySpace {
  public:
-  // `state` reads `datum`, `deleted` and `presence` at one point in time. It must outlive this.
+  // `state` reads `datum`, `deleted`, `presence` and `value` at one point in time. It must outlive
+  // this.
   KeySpace(const Reader* state, History history) : state_(state), history_(history) {}
   // Counts with the help of `counts`. `revision` is that of `state`. `counts` must outlive this.
   KeySpace(const Reader* state, History history, KeyCounts* counts, int64_t revision)
       : state_(state), history_(history), counts_(counts), revision_(revision) {}
+
+  // The same keys, but values that are stored apart are not read, and seem empty.
+  KeySpace WithoutValues(bool without = true) const {
+    KeySpace keys = *this;
+    keys.reads_values_ = !without;
+    return keys;
+  }
+
+  // Scans add their work to `*steps`: 1 for a key, and 4 for a datum.
+  void set_steps(int64_t* steps) { steps_ = steps; }
 
   // `at` is kNewest, or a revision between the compact revision and the state's own.
   absl::StatusOr<bool> Get(std::string_view key, int64_t at, OnDatum on_datum) const;
@@ -43,6 +54,11 @@ class KeySpace {
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at) const;
 
  private:
+  void CountSteps(int64_t steps) const {
+    if (steps_ != nullptr) *steps_ += steps;
+  }
+  // These leave out the values that are stored apart.
+  absl::StatusOr<bool> Find(std::string_view key, int64_t at, OnDatum on_datum) const;
   absl::Status ScanNewest(const KeyRange& range, VisitDatum visit) const;
   absl::Status ScanPast(const KeyRange& range, int64_t at, VisitDatum visit) const;
   // Reads the creations and deletions since `revision`, if that helps to count.
@@ -55,6 +71,8 @@ class KeySpace {
   const History history_;
   KeyCounts* const counts_ = nullptr;
   const int64_t revision_ = 0;
+  bool reads_values_ = true;
+  int64_t* steps_ = nullptr;
 };
 
 }  // namespace store

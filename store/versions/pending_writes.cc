@@ -70,6 +70,8 @@ std::unique_ptr<Cursor> PendingWrites::NewCursor(Family family,
 
 void PendingWrites::Clear() {
   constexpr size_t kReservedKeysMax = 1024;
+  constexpr size_t kReservedOperationsMax = 32 << 10;
+  if (operations_.size() > kReservedOperationsMax) operations_ = std::vector<WriteOperation>();
   operations_.clear();
   // The next batch is probably as large as this one, so its table need not grow in steps.
   for (auto& index : by_key_) {

@@ -38,6 +38,8 @@ class PendingWrites final : public Reader {
 
   // All writes, in order.
   std::span<const WriteOperation> operations() const { return operations_; }
+  // Approximate memory use.
+  size_t bytes() const { return arena_.bytes() + operations_.size() * sizeof(WriteOperation); }
   // Removes the writes and frees their memory.
   void Clear();
 

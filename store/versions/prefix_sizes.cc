@@ -6,6 +6,8 @@
 #include <map>
 #include <memory>
 
+#include "store/format/datum.h"
+
 namespace store {
 namespace {
 
@@ -20,6 +22,18 @@ constexpr char kBehindSlash = '/' + 1;
 std::string EndOf(std::string prefix) {
   prefix.back() = kBehindSlash;
   return prefix;
+}
+
+// The size of the values that are stored apart, estimated from the first of about `keys` datums.
+uint64_t ApartBytes(const Engine& engine, const std::string& prefix, uint64_t keys) {
+  constexpr uint64_t kSamples = 100;
+  const std::unique_ptr<Cursor> datums = engine.NewCursor(Family::kDatum, EndOf(prefix));
+  uint64_t seen = 0;
+  uint64_t bytes = 0;
+  for (datums->Seek(prefix); datums->Valid() && seen < kSamples; datums->Next(), ++seen) {
+    bytes += DecodeDatum(datums->value()).value_or(Datum()).apart_bytes;
+  }
+  return datums->Valid() ? bytes / seen * std::max(keys, seen) : bytes;
 }
 
 }  // namespace
@@ -41,8 +55,10 @@ std::vector<PrefixSize> LargestPrefixes(const Engine& engine, size_t count) {
     // Keys of one store have similar lengths, so a share of their bytes is a share of the keys.
     const double share =
         all_bytes == 0 ? 0.0 : static_cast<double>(bytes) / static_cast<double>(all_bytes);
-    return {prefix, engine.EstimateBytes(Family::kDatum, prefix, end),
-            static_cast<uint64_t>(share * static_cast<double>(all_keys))};
+    const auto keys = static_cast<uint64_t>(share * static_cast<double>(all_keys));
+    return {prefix,
+            engine.EstimateBytes(Family::kDatum, prefix, end) + ApartBytes(engine, prefix, keys),
+            keys};
   };
   std::vector<PrefixSize> sizes;
   // The prefixes of one segment that were found, with the number of keys directly below them.

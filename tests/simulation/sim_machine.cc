@@ -8,6 +8,7 @@
 
 #include "base/canary.h"
 #include "google/protobuf/io/coded_stream.h"
+#include "store/format/state_format.h"
 
 namespace simulation {
 
@@ -26,6 +27,14 @@ uint64_t OperationOf(const raft::Entry& entry) {
 std::vector<raft::ApplyItem> SimMachine::Turned(std::span<const raft::ApplyItem> items) {
   std::vector<raft::ApplyItem> turned(items.begin(), items.end());
   for (raft::ApplyItem& item : turned) {
+    // The state is migrated to the newest format in the middle of a run, on all members alike.
+    if (item.entry->kind == raft::EntryKind::kLeaderStart && item.entry->term >= raft::Term(2)) {
+      auto raising = std::make_shared<raft::Entry>(*item.entry);
+      raising->kind = raft::EntryKind::kFormat;
+      raising->command = store::EncodeFormat(base::kNewestFormat);
+      item.entry = std::move(raising);
+      continue;
+    }
     etcdserverpb::InternalRaftRequest request;
     if (!stray_->wanted || OperationOf(*item.entry) == 0) continue;
     if (!request.ParseFromString(item.entry->command) || !request.has_put()) continue;
@@ -90,6 +99,10 @@ std::optional<raft::Index> SimMachine::DoBackgroundWork(base::TimePoint now) {
     if (!more.ok() && !lost()) {
       checker_->Fail("compaction: " + std::string(more.status().message()));
     }
+  }
+  if (random_->Chance(0.1)) {
+    const absl::StatusOr<bool> more = machine_->ReclaimStep({.dead_share = 0.3});
+    if (!more.ok() && !lost()) checker_->Fail("reclaim: " + std::string(more.status().message()));
   }
   if (random_->Chance(0.1)) machine_->SettleIfDue();
   if (random_->Chance(0.1)) machine_->CountStep();

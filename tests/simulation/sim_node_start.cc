@@ -40,6 +40,7 @@ store::KvMachineOptions SimNode::MachineOptions() const {
   options.cluster_id = 1;
   options.member_id = id_.value();
   options.index = settings_.index;
+  options.apart_bytes_min = 50;
   options.digest_interval = settings_.digest_interval;
   return options;
 }

@@ -67,6 +67,12 @@ func startLoad(m *mixed) *load {
 			put := linearizability.Operation{Op: linearizability.Put, Key: key, Value: key}
 			return once.Do(ctx, put).Outcome == linearizability.Ok
 		})
+		// From format 3 on, these values are stored apart, and the earlier ones are migrated.
+		l.repeat(50*time.Millisecond, func(ctx context.Context, round int) bool {
+			key := fmt.Sprintf("%slarge/%d/%d", loadPrefix, i, round*round%101)
+			_, err := client.Put(ctx, key, fmt.Sprintf("%2000d", round))
+			return err == nil
+		})
 		l.repeat(100*time.Millisecond, func(ctx context.Context, round int) bool {
 			return l.useLease(ctx, client, round) == nil
 		})

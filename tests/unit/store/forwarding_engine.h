@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "store/engine/engine.h"
 
@@ -43,6 +44,16 @@ class ForwardingEngine : public Engine {
   void DropValuesBelow(Family family, std::string_view bound) override {
     engine_->DropValuesBelow(family, bound);
   }
+  absl::StatusOr<std::vector<Extent>> Extents(Family family) const override {
+    return engine_->Extents(family);
+  }
+  absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) override {
+    return engine_->Erase(family, keys);
+  }
+  void Compact(Family family, uint64_t room_bytes) override {
+    engine_->Compact(family, room_bytes);
+  }
+  bool TidyStep(uint64_t room_bytes) override { return engine_->TidyStep(room_bytes); }
   absl::Status Checkpoint(const std::string& to) override { return engine_->Checkpoint(to); }
   uint64_t PhysicalBytes() const override { return engine_->PhysicalBytes(); }
   uint64_t EstimateRecords(Family family) const override {
@@ -52,9 +63,6 @@ class ForwardingEngine : public Engine {
                          std::string_view end) const override {
     return engine_->EstimateBytes(family, begin, end);
   }
-
- protected:
-  Engine& inner() { return *engine_; }
 
  private:
   const std::unique_ptr<Engine> engine_;
@@ -74,9 +82,6 @@ class InterruptedEngine final : public ForwardingEngine {
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
     interrupt_();
     return ForwardingEngine::NewCursor(family, upper_bound);
-  }
-  void WriteSorted(std::span<const WriteOperation> operations) override {
-    inner().WriteSorted(operations);
   }
   std::shared_ptr<const Reader> NewView() const override {
     return std::make_shared<InterruptedView>(ForwardingEngine::NewView(), interrupt_);

@@ -145,10 +145,7 @@ absl::Status ModelReads::CheckRange() const {
   const RangeRequest request = RandomRange();
   const int64_t revision = model.revision();
   RangeResponse response;
-  const absl::Status status = Read(request, &response);
-  const bool overtaken = request.revision() > 0 && request.revision() < model.compact_revision();
-  if (overtaken && ErrorOf(status) == Error::kCompacted) return absl::OkStatus();
-  RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(Read(request, &response));
   return Compare(request, revision, response);
 }
 

@@ -52,7 +52,7 @@ TEST_P(PlantedTest, IsFound) {
 
 INSTANTIATE_TEST_SUITE_P(State, PlantedTest,
                          testing::Values("history-from-last-batch", "scan-swallows-damage",
-                                         "checkpoint-not-checked"));
+                                         "checkpoint-not-checked", "value-erased-early"));
 
 #else
 
@@ -67,7 +67,7 @@ TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
   std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
   if (seeds < 6) return;
   for (const char* what : {"backup", "clean restart", "compaction", "crash", "damage reported",
-                           "interruption", "limit", "snapshot"}) {
+                           "interruption", "limit", "reclaim", "snapshot"}) {
     EXPECT_GT(happened[what], 0) << what;
   }
 }

@@ -12,6 +12,7 @@
 #include "store/engine/rocks_engine.h"
 #include "store/engine/snapshot_files.h"
 #include "store/format/errors.h"
+#include "store/format/state_format.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
 
@@ -181,6 +182,14 @@ absl::Status StateScenario::Write() {
   } else if (what < 14) {
     request.mutable_auth_role_add()->set_name(absl::StrCat("role", log_.size()));
     Append(request);
+  } else if (what < 16) {
+    // From the first of these on, large values are stored apart.
+    auto entry = std::make_shared<raft::Entry>();
+    entry->index = raft::Index(log_.size() + 1);
+    entry->term = raft::Term(kTerm);
+    entry->kind = raft::EntryKind::kFormat;
+    entry->command = EncodeFormat(kFormatOfValuesApart);
+    log_.push_back({entry});
   } else if (what < 24) {
     AppendReadOfOldest();
   } else {
@@ -234,6 +243,8 @@ absl::Status StateScenario::CatchUp() {
 }
 
 absl::Status StateScenario::Upkeep() {
+  // An interruption could wait for a lock that this work holds.
+  if (random_.Chance(0.3)) return On(Thread::kNone, [&] { return Reclaim(); });
   const uint64_t what = random_.Below(20);
   if (what < 7) return machine_->CompactStep(random_.Between(1, 30)).status();
   if (what < 11) machine_->SettleIfDue();
@@ -244,6 +255,16 @@ absl::Status StateScenario::Upkeep() {
   if (what < 17) return machine_->ScrubStep(random_.Between(1, 50'000)).status();
   machine_->Flush();
   return machine_->CheckFiles();
+}
+
+absl::Status StateScenario::Reclaim() {
+  const ReclaimLimits limits = {.dead_share = random_.Chance(0.5) ? 0.01 : 0.7};
+  bool more = true;
+  for (uint64_t steps = random_.Between(1, 12); more && steps > 0; --steps) {
+    ASSIGN_OR_RETURN(more, machine_->ReclaimStep(limits));
+  }
+  if (machine_->format() == kFormatOfValuesApart) ++happened_["reclaim"];
+  return absl::OkStatus();
 }
 
 absl::Status StateScenario::FinishCompaction() {
@@ -321,7 +342,6 @@ absl::StatusOr<std::unique_ptr<Engine>> StateScenario::OpenEngine(const std::str
   options.family_write_buffer_bytes = 64 << 10;
   options.block_bytes = 256;
   options.file_bytes = 512;
-  options.ingested_bytes_min = random_.Chance(0.5) ? 120 : 1 << 20;
   ASSIGN_OR_RETURN(std::unique_ptr<Engine> engine, RocksEngine::Open(options));
   return std::make_unique<InterruptedEngine>(std::move(engine), [this] { Interrupt(0.004); });
 }
@@ -338,6 +358,8 @@ absl::Status StateScenario::Restart() {
   }
   KvMachineOptions options;
   options.index.cache_bytes = random_.Chance(0.5) ? 0 : 1 << 20;
+  options.index.value_cache_bytes = random_.Chance(0.7) ? 0 : 1 << 20;
+  options.apart_bytes_min = sizes_.value_bytes / 2;
   options.index.recent_bytes = random_.Chance(0.3) ? 20 << 10 : 100 << 10;
   options.index.counted_block_keys = static_cast<int64_t>(random_.Between(1, 8));
   auto engine = OpenEngine(state_);

@@ -71,6 +71,7 @@ class StateScenario {
   // Applies the entries that the machine lacks, in random batches.
   absl::Status CatchUp();
   absl::Status Upkeep();
+  absl::Status Reclaim();
   absl::Status FinishCompaction();
   // No entry is applied between a compaction and the end of its background work.
   absl::Status CompactWhileIdle();

@@ -72,7 +72,6 @@ class RocksGround final : public Ground {
     RocksOptions options;
     options.directory = directory_;
     options.family_write_buffer_bytes = 64 << 10;
-    options.ingested_bytes_min = 120;
     auto engine = RocksEngine::Open(options);
     EXPECT_TRUE(engine.ok()) << engine.status();
     return *std::move(engine);

@@ -385,7 +385,7 @@ TEST(ErrorsTest, EveryStoreErrorKeepsItsCodeAndText) {
   EXPECT_EQ(FromStore(store::AppliedAnswerTooLarge(7)),
             absl::ResourceExhaustedError(
                 "datum: the request was applied, but its answer is not sent, because it is larger "
-                "than max (7 bytes) or would take too long to read"));
+                "than max (7 bytes)"));
 }
 
 TEST_F(ServicesTest, ALargeTxnWaitsForMemoryAndASmallOneDoesNot) {

@@ -29,7 +29,6 @@ inline std::unique_ptr<Engine> OpenRocks(const std::string& directory) {
   options.directory = directory;
   // Small, so that RocksDB also flushes and compacts by itself.
   options.family_write_buffer_bytes = 32 << 10;
-  options.ingested_bytes_min = 1500;
   auto engine = RocksEngine::Open(options);
   EXPECT_TRUE(engine.ok()) << engine.status();
   return engine.ok() ? *std::move(engine) : nullptr;
@@ -54,7 +53,8 @@ inline Batch MakeBatch(uint64_t seed, uint64_t number) {
     return batch.bytes.back();
   };
   for (uint64_t i = 0; i < count; ++i) {
-    const auto family = static_cast<Family>(random.Below(kFamilyCount - 1));
+    auto family = static_cast<Family>(random.Below(kFamilyCount - 1));
+    if (family == Family::kApplied) family = Family::kReplaced;
     WriteOperation operation;
     operation.family = family;
     const Revision revision{static_cast<int64_t>(number), static_cast<int32_t>(i)};

@@ -25,6 +25,10 @@ namespace {
 [[noreturn]] void WriteUntilKilled(const std::string& directory, uint64_t seed, int told_fd,
                                    uint64_t lives) {
   auto engine = OpenRocks(directory);
+  // Its compactions must not flush a part of the families.
+  std::thread([tidied = engine.get()] {
+    while (true) tidied->TidyStep(UINT64_MAX);
+  }).detach();
   base::Random random(seed + lives);
   const uint64_t last = LastBatch(*engine) + 20 + random.Below(600);
   for (uint64_t number = LastBatch(*engine) + 1; number <= last; ++number) {
@@ -75,61 +79,6 @@ TEST(EngineKillTest, AKilledProcessLeavesOnlyCompleteBatches) {
     }
     ASSERT_EQ(waitpid(checker, &status, 0), checker);
     ASSERT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0) << "life " << life;
-  }
-  std::filesystem::remove_all(directory);
-}
-
-// Gives the first `count` datums the number of a batch as their value.
-void WriteDatums(Engine* engine, int64_t count, uint64_t batch) {
-  std::vector<std::string> keys;
-  for (int64_t key = 0; key < count; ++key) keys.push_back(RevisionKey({key, 0}));
-  const std::string value = std::to_string(batch);
-  std::vector<WriteOperation> datums;
-  for (const std::string& key : keys) datums.push_back({Family::kDatum, false, key, value});
-  engine->WriteSorted(datums);
-}
-
-// Mixes ingested files with writes to the buffer, and checks what readers see.
-[[noreturn]] void WriteSortedForever(Engine* engine, base::Random random) {
-  while (true) {
-    const auto view = engine->NewView();
-    const Records before = Read(*view, Family::kDatum, "", "");
-    const uint64_t batch = LastBatch(*engine);
-    const int64_t count = 1 + static_cast<int64_t>(random.Below(400));
-    WriteDatums(engine, count, batch);
-    Records expected = before;
-    expected.resize(std::max<size_t>(expected.size(), count));
-    for (int64_t key = 0; key < count; ++key) {
-      expected[key] = {RevisionKey({key, 0}), std::to_string(batch)};
-    }
-    if (Read(*view, Family::kDatum, "", "") != before) _exit(3);
-    if (Read(*engine, Family::kDatum, "", "") != expected) _exit(4);
-  }
-}
-
-[[noreturn]] void CheckAndWriteSortedUntilKilled(const std::string& directory, uint64_t life) {
-  const auto engine = OpenRocks(directory);
-  // No datum is newer than the last batch, or than a datum that is written more often.
-  uint64_t newest = LastBatch(*engine);
-  for (const auto& [key, batch] : Read(*engine, Family::kDatum, "", "")) {
-    if (std::stoull(batch) > newest) _exit(2);
-    newest = std::stoull(batch);
-  }
-  base::Random random(life);
-  std::thread(WriteSortedForever, engine.get(), random).detach();
-  for (uint64_t left = 1 + random.Below(8000); left > 0; --left) {
-    std::string number;
-    AppendFixed64(&number, LastBatch(*engine) + 1);
-    const WriteOperation batch{Family::kApplied, false, kBatchName, number};
-    engine->Write({&batch, 1});
-  }
-  _exit(engine->damage().ok() ? 0 : 5);
-}
-
-TEST(EngineKillTest, SortedWritesAreNeverDurableBeforeEarlierWrites) {
-  const std::string directory = TestDirectory("sorted");
-  for (uint64_t life = 0; life < 25; ++life) {
-    ASSERT_EXIT(CheckAndWriteSortedUntilKilled(directory, life), ::testing::ExitedWithCode(0), "");
   }
   std::filesystem::remove_all(directory);
 }

@@ -85,6 +85,7 @@ class EnginePair {
     for (Engine* engine : {rocks_.get(), memory_.get()}) {
       engine->DropKeysBelow(Family::kRevision, bound);
       engine->DropKeysBelow(Family::kKept, bound);
+      engine->TidyStep(UINT64_MAX);
       engine->DropValuesBelow(Family::kDeleted, bound);
     }
   }

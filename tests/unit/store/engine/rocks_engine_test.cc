@@ -54,26 +54,48 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
   while (engine->EstimateBytes(Family::kDatum, "", "") > 0) std::this_thread::yield();
 }
 
-TEST(RocksEngineTest, ManySortedDatumsAreIngestedAfterAFlush) {
-  const RocksOptions options{.directory = Directory("ingested"), .ingested_bytes_min = 2};
-  std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
-  Put(engine.get(), Family::kApplied, "position", "1");
-  const WriteOperation datums[] = {{Family::kDatum, false, "a", "1"},
-                                   {Family::kDatum, false, "b", "2"}};
-  engine->WriteSorted(datums);
-  engine.reset();
-  engine = RocksEngine::Open(options).value();
-  EXPECT_EQ(ValueOf(*engine, Family::kDatum, "b"), "2");
-  EXPECT_EQ(ValueOf(*engine, Family::kApplied, "position"), "1");
+TEST(RocksEngineTest, TheFamiliesOfFormat3ExistOnlyAfterTheirFirstWrite) {
+  const std::string directory = Directory("late-families");
+  const auto has_values = [&] {
+    for (const auto& file : std::filesystem::directory_iterator(directory)) {
+      std::ifstream lines(file.path());
+      for (std::string line; std::getline(lines, line);) {
+        if (line == "[CFOptions \"value\"]") return true;
+      }
+    }
+    return false;
+  };
+  std::unique_ptr<Engine> engine = Open(directory).value();
+  const auto before = engine->NewView();
+  EXPECT_EQ(ValueOf(*engine, Family::kValue, "a"), "(none)");
+  EXPECT_TRUE(engine->Extents(Family::kValue).value().empty());
+  EXPECT_FALSE(engine->TidyStep(UINT64_MAX));
+  EXPECT_FALSE(has_values());
+  Put(engine.get(), Family::kValue, "a", "1");
+  engine->Flush();
+  EXPECT_TRUE(has_values());
+  EXPECT_EQ(ValueOf(*before, Family::kValue, "a"), "(none)");
 }
 
-TEST(RocksEngineTest, SortedDatumsAreWrittenEvenIfTheirFileIsNot) {
-  const RocksOptions options{.directory = Directory("not-ingested"), .ingested_bytes_min = 1};
-  const std::unique_ptr<Engine> engine = RocksEngine::Open(options).value();
-  std::filesystem::create_directory(options.directory + "/ingesting");
-  const WriteOperation datum{Family::kDatum, false, "a", "1"};
-  engine->WriteSorted({&datum, 1});
-  EXPECT_EQ(ValueOf(*engine, Family::kDatum, "a"), "1");
+TEST(RocksEngineTest, EraseRemovesExactlyItsKeysAndDurably) {
+  const std::string directory = Directory("erase");
+  std::unique_ptr<Engine> engine = Open(directory).value();
+  for (const std::string file : {"acd", "ghi"}) {
+    for (const char key : file)
+      Put(engine.get(), Family::kValue, {&key, 1}, std::string(1000, key));
+    engine->Flush();
+  }
+  EXPECT_EQ(engine->Extents(Family::kValue).value().at(1).value_bytes, 3000u);
+  // The first keys look like the whole of the first file: the same number, and the same bounds.
+  for (const auto& keys : {std::vector<std::string>{"a", "b", "d"}, {"g", "h", "i"}}) {
+    while (!engine->Erase(Family::kValue, keys).value()) std::this_thread::yield();
+  }
+  engine.reset();
+  engine = Open(directory).value();
+  const std::vector<Extent> left = engine->Extents(Family::kValue).value();
+  ASSERT_EQ(left.size(), 1u);
+  EXPECT_EQ(left[0].first + left[0].last, "cc");
+  EXPECT_EQ(ValueOf(*engine, Family::kValue, "c"), std::string(1000, 'c'));
 }
 
 TEST(RocksEngineTest, OnlyFlushedDataSurvivesAClose) {
@@ -158,10 +180,7 @@ int64_t CountBelow(const Engine& engine, std::string_view bound) {
   return count;
 }
 
-// Drops delete whole files only. The file that contains the bound keeps its lower part until
-// RocksDB rewrites the file. In a family that is written in key order, the periodic compaction does
-// that.
-TEST(RocksEngineTest, DropsDeleteOnlyWholeFilesBelowTheBound) {
+TEST(RocksEngineTest, DropsRemoveOnlyRecordsBelowTheBound) {
   auto opened = Open(Directory("drop"));
   ASSERT_TRUE(opened.ok()) << opened.status();
   Engine* const engine = opened->get();
@@ -178,7 +197,7 @@ TEST(RocksEngineTest, DropsDeleteOnlyWholeFilesBelowTheBound) {
   engine->DropKeysBelow(Family::kRevision, bound);
   for (int i = 0; i < 300 && CountBelow(*engine, bound) >= kFileRecords; ++i) {
     write_some();
-    engine->DropKeysBelow(Family::kRevision, bound);
+    engine->TidyStep(UINT64_MAX);
   }
   const int64_t left_below = CountBelow(*engine, bound);
   EXPECT_LT(left_below, kFileRecords);

@@ -44,8 +44,9 @@ TEST(CommandDecoderTest, TheResultIsProtobufsWhateverCameBefore) {
 }
 
 TEST(CommandDecoderTest, OnlyAPutHasAKeyToPrefetch) {
-  EXPECT_EQ(KeyOfPut(Encoded("put {key: 'a' value: 'b'} time_ms: 5")), "a");
-  EXPECT_EQ(KeyOfPut(Encoded("delete_range {key: 'a'}")), std::nullopt);
+  EXPECT_EQ(FirstKeyOf(Encoded("put {key: 'a' value: 'b'} time_ms: 5")), "a");
+  EXPECT_EQ(FirstKeyOf(Encoded("txn {compare {result: LESS target: MOD key: 'a'}}")), "a");
+  EXPECT_EQ(FirstKeyOf(Encoded("delete_range {key: 'a'}")), std::nullopt);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "gtest/gtest.h"
 #include "store/format/errors.h"
+#include "store/kv/operations.h"
 #include "tests/unit/store/machine_driver.h"
 
 namespace store {
@@ -22,16 +23,13 @@ constexpr uint64_t kBytesMax = 10'000;
 constexpr int kKeys = 30;
 const std::string kZero(1, '\0');
 
-TEST(AnswerBudgetTest, StaysExceededUntilReset) {
+TEST(AnswerBudgetTest, StaysExceeded) {
   AnswerBudget budget(10);
   budget.Take(10);
   EXPECT_FALSE(budget.exceeded());
   budget.Take(1);
   EXPECT_TRUE(budget.exceeded());
   EXPECT_EQ(budget.left(), 0u);
-  budget.Reset();
-  EXPECT_FALSE(budget.exceeded());
-  EXPECT_EQ(budget.left(), 10u);
 }
 
 class LargeAnswerTest : public ::testing::Test {
@@ -90,29 +88,35 @@ TEST_F(LargeAnswerTest, AWriteTxnIsAppliedEvenIfItsAnswerIsTooLarge) {
   EXPECT_TRUE(small_.Apply(Command(Ranges(2))).status.ok()) << "the next answer has its own budget";
 }
 
-TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotReadForLong) {
+TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotScanForLongEvenIfItFindsNothing) {
   for (int i = 0; i < 1000; ++i) ASSERT_TRUE(large_.Put(std::to_string(i), "v").ok());
-  TxnRequest txn = Ranges(1100);
+  TxnRequest txn = Ranges(2500);
   for (auto& operation : *txn.mutable_success()) {
-    operation.mutable_request_range()->set_sort_order(RangeRequest::DESCEND);
-    operation.mutable_request_range()->set_limit(1);
+    operation.mutable_request_range()->set_max_mod_revision(1);
   }
   txn.add_success()->mutable_request_put()->set_key("after");
-  EXPECT_EQ(ErrorOf(large_.Apply(Command(txn)).status), Error::kAnswerTooLarge);
+  EXPECT_EQ(large_.Apply(Command(txn)).status, AppliedAnswerTooSlow(kTxnStepsMax));
   EXPECT_EQ(large_.Get("after").kvs_size(), 1);
 }
 
-TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotCountForLong) {
-  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(large_.Put(std::to_string(i), "v").ok());
-  TxnRequest txn = Ranges(1100);
-  for (int i = 0; i < txn.success_size(); ++i) {
-    RangeRequest* const range = txn.mutable_success(i)->mutable_request_range();
-    range->set_count_only(i % 2 == 0);
-    range->set_limit(1);
+TEST_F(LargeAnswerTest, WithoutRoomWritesGetOnlySmallAnswers) {
+  ASSERT_TRUE(large_.Put("large", std::string(100'000, 'v')).ok());
+  large_->set_answer_room([] { return 150'000; });
+  std::vector<raft::ApplyItem> items;
+  for (const int ranges : {1, 1, 1, 0}) {
+    TxnRequest txn = Ranges(ranges);
+    txn.add_success()->mutable_request_put()->set_key("after");
+    auto entry =
+        std::make_shared<raft::Entry>(*large_.Item(Command(txn).SerializeAsString()).entry);
+    entry->index = entry->index + items.size();
+    items.push_back({entry, true});
   }
-  txn.add_success()->mutable_request_put()->set_key("after");
-  EXPECT_EQ(ErrorOf(large_.Apply(Command(txn)).status), Error::kAnswerTooLarge);
-  EXPECT_EQ(large_.Get("after").kvs_size(), 1);
+  std::vector<raft::ApplyResult> results;
+  large_->Apply(items, &results);
+  EXPECT_TRUE(results[1].status.ok());
+  EXPECT_EQ(results[2].status, AppliedAnswerTooLarge(kWriteAnswerBytes));
+  EXPECT_TRUE(results[3].status.ok());
+  EXPECT_EQ(large_.Get("after").kvs(0).version(), 4);
 }
 
 TEST_F(LargeAnswerTest, ATxnThatOnlyReadsAsksBeforeItGrowsAndAnswersLikeApply) {

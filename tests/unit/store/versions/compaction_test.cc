@@ -140,22 +140,26 @@ TEST_F(CompactionTest, AnOldViewCanStillRead) {
   Put("a", "a5");
   EXPECT_EQ(*ValueAt(*view, "a", 4), "a4");
   EXPECT_EQ(*ValueAt(*view, "a", 3), "a3") << "the view has neither the copy nor the original";
-  EXPECT_EQ(ErrorOf(ValueAt(*view, "a", 2).status()), Error::kCompacted)
-      << "the version was deleted while the view existed";
 }
 
-TEST_F(CompactionTest, AReadBelowACompactionIsAnErrorNotAMissingKey) {
+TEST_F(CompactionTest, ReadersKeepTheirVersionsButOverlappingOnesDoNotStopAllDrops) {
   Put("a", "a2");
   Delete("a");  // 3
   Put("b", "b4");
   const auto view = engine_.NewView();
+  auto first = compaction_.Pin(kNeverCompacted);
+  Compact(3);
+  auto second = compaction_.Pin(3);
+  Finish();
   EXPECT_EQ(*ValueAt(*view, "a", 2), "a2");
   Compact(4);
+  const auto third = compaction_.Pin(4);
+  first.reset();
   Finish();
-  EXPECT_EQ(ErrorOf(ValueAt(*view, "a", 2).status()), Error::kCompacted);
-  const KeySpace keys(view.get(), History(&engine_, compaction_.dropped_to()));
-  EXPECT_EQ(ErrorOf(keys.Count(KeyRangeOf("a", "c"), 2).status()), Error::kCompacted);
-  EXPECT_EQ(*ValueAt(*view, "a", 4), "-");
+  EXPECT_EQ(compaction_.dropped_to()->load(), 3);
+  second.reset();
+  Finish();
+  EXPECT_EQ(compaction_.dropped_to()->load(), 4);
 }
 
 TEST_F(CompactionTest, ASecondCompactionMayBeginBeforeTheFirstIsDone) {

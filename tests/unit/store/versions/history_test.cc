@@ -68,6 +68,8 @@ TEST(HistoryTest, ACountOfTheNewestKeysIsNotRefusedWhenACompactionOvertakesIt) {
     driver.FinishCompaction();
   };
   EXPECT_EQ(driver.Range(request).count(), 3);
+  EXPECT_EQ(driver->dropped_to(), kNeverCompacted) << "the compaction waits for the reader";
+  driver.FinishCompaction();
   EXPECT_EQ(driver->dropped_to(), 5);
 }
 

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/engine/rocks_options.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "rocksdb/env.h"
+#include "rocksdb/filter_policy.h"
+#include "rocksdb/slice_transform.h"
+#include "rocksdb/table.h"
+#include "rocksdb/utilities/table_properties_collectors.h"
+#include "rocksdb/write_buffer_manager.h"
+#include "store/engine/rocks_checksum.h"
+#include "store/engine/rocks_tidy.h"
+
+namespace store {
+namespace {
+
+// An older file is compacted after the next flush. This removes its dropped and deleted records.
+constexpr uint64_t kCompactionPeriodSeconds = uint64_t{6} * 3600;
+// A read of one value loads little else.
+constexpr size_t kValueBlockBytes = 4 << 10;
+constexpr int kManyFiles = 1000;
+
+// New keys are higher than all before, so files do not overlap.
+bool Ascends(Family family) { return family == Family::kRevision || family == Family::kValue; }
+
+rocksdb::BlockBasedTableOptions TableOptions(Family family, const RocksOptions& options,
+                                             const std::shared_ptr<rocksdb::Cache>& cache) {
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = cache;
+  table.block_size = options.block_bytes;
+  if (family == Family::kValue) table.block_size = std::min(options.block_bytes, kValueBlockBytes);
+  // The other families are read only for keys that exist, so a filter would not help.
+  if (!Ascends(family) && family != Family::kKept && family != Family::kReplaced) {
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  }
+  // Keep index and filter blocks within the cache limit. Otherwise memory use would grow with the
+  // number of keys.
+  table.cache_index_and_filter_blocks = true;
+  // The filter of a whole file can be larger than a shard of the cache. Each lookup would then read
+  // it from the disk again.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  return table;
+}
+
+}  // namespace
+
+rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& options,
+                                           const std::shared_ptr<rocksdb::Cache>& cache) {
+  rocksdb::ColumnFamilyOptions result;
+  result.table_factory.reset(
+      rocksdb::NewBlockBasedTableFactory(TableOptions(family, options, cache)));
+  result.write_buffer_size =
+      std::min(options.family_write_buffer_bytes, options.write_buffers_bytes / 2);
+  result.max_write_buffer_number = 4;
+  result.target_file_size_base = options.file_bytes;
+  result.level_compaction_dynamic_level_bytes = true;
+  // With one compression for all levels, files that do not overlap move down without a rewrite.
+  result.compression = rocksdb::kLZ4Compression;
+  result.periodic_compaction_seconds = kCompactionPeriodSeconds;
+  result.enable_blob_files = result.enable_blob_garbage_collection = options.blob_bytes_min != 0;
+  result.min_blob_size = options.blob_bytes_min;
+  if (Ascends(family) || family == Family::kKept) {
+    // A read looks into one of these files, however many there are.
+    result.level0_slowdown_writes_trigger = kManyFiles;
+    result.level0_stop_writes_trigger = kManyFiles;
+  } else {
+    // After many deletes, their file is compacted without waiting for more files.
+    result.table_properties_collector_factories = {
+        rocksdb::NewCompactOnDeletionCollectorFactory(2 * kManyDeletes, kManyDeletes)};
+  }
+  if (family == Family::kValue) {
+    // Erase frees the values. A rewrite by age would only copy them.
+    result.periodic_compaction_seconds = 0;
+    result.ttl = 0;
+    // A file can be deleted without being read, once it has left level 0.
+    result.table_properties_collector_factories = {NewKeyChecksums()};
+    result.level0_file_num_compaction_trigger = 1;
+  }
+  if (family == Family::kDatum) {
+    // Keys are written at random, so each compaction of level 0 rewrites the whole next level.
+    result.level0_file_num_compaction_trigger = 16;
+    result.level0_slowdown_writes_trigger = 32;
+    result.level0_stop_writes_trigger = 48;
+  }
+  if (family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence) {
+    // With this filter, a lookup of a missing key takes 1.0 us instead of 3.5 us.
+    result.memtable_prefix_bloom_size_ratio = 0.02;
+    result.memtable_whole_key_filtering = true;
+    // These keys come in order, so each search of the write buffer begins at the last one.
+    result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(0));
+  }
+  return result;
+}
+
+rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
+  rocksdb::DBOptions result;
+  result.create_if_missing = true;
+  result.create_missing_column_families = true;
+  result.atomic_flush = true;
+  result.avoid_flush_during_shutdown = true;
+  result.max_bgerror_resume_count = 0;
+  result.file_checksum_gen_factory = NewFileChecksums();
+  // There is only one writer. This makes a record cost 0.43 us instead of 0.64 us.
+  result.allow_concurrent_memtable_write = false;
+  result.enable_write_thread_adaptive_yield = false;
+  // Nothing is ingested. But without this option, RocksDB rewrites each file of the last level when
+  // a view is released, only to set its sequence numbers to zero.
+  static_assert(ROCKSDB_MAJOR == 7, "later versions may keep tombstones with this option");
+  result.allow_ingest_behind = true;
+  result.max_open_files = -1;
+  result.max_background_jobs = options.background_jobs;
+  // The compactions of Erase and TidyStep do not wait for one of RocksDB's own.
+  result.env->IncBackgroundThreadsIfNeeded(options.background_jobs, rocksdb::Env::LOW);
+  result.write_buffer_manager =
+      std::make_shared<rocksdb::WriteBufferManager>(options.write_buffers_bytes);
+  result.bytes_per_sync = 1 << 20;
+  result.stats_dump_period_sec = 0;
+  result.stats_persist_period_sec = 0;
+  result.keep_log_file_num = 3;
+  result.info_log_level = rocksdb::WARN_LEVEL;
+  return result;
+}
+
+}  // namespace store

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// value_reclaim.h: frees the space of large values that a compaction has made unreadable.
+//
+// To erase a value, the engine writes the rest of its extent again. So an extent is left alone
+// until enough of it is dead. A crash only repeats work: the record in `replaced` is deleted last.
+//
+// Threads: one background thread. Errors: those of the engine; DataLoss.
+
+#pragma once
+
+#include <cstdint>
+#include <deque>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "store/engine/engine.h"
+#include "store/format/keys.h"
+
+namespace store {
+
+struct ReclaimLimits {
+  // An extent is rewritten if this share of it is dead.
+  double dead_share = 2.0 / 3;
+  // The free disk space that a step may use.
+  uint64_t room_bytes = UINT64_MAX;
+};
+
+class ValueReclaim {
+ public:
+  // `engine` must outlive this.
+  explicit ValueReclaim(Engine* engine) : engine_(engine) {}
+
+  // Looks at one extent. `dropped_to` is that of Compaction. True if there is more to do.
+  absl::StatusOr<bool> Step(int64_t dropped_to, const ReclaimLimits& limits);
+
+ private:
+  struct Pass {
+    int64_t dropped_to = kNeverCompacted;
+    double dead_share = 0;
+    // False if the pass has left values that it should have erased.
+    bool complete = true;
+  };
+
+  absl::Status Begin(const Pass& pass);
+  absl::Status Reclaim(const Extent& extent, uint64_t room_bytes);
+
+  Engine* const engine_;
+  // The present pass, or else the last one.
+  Pass pass_;
+  // What the pass has not looked at yet.
+  std::deque<Extent> extents_;
+};
+
+}  // namespace store
