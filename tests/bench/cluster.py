@@ -11,6 +11,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -21,6 +22,8 @@ import urllib.request
 TICKS = os.sysconf("SC_CLK_TCK")
 # etcd's `benchmark` ends after a number of calls. It makes this many for each of --seconds.
 GO_CALLS_PER_SECOND = 20_000
+# The workload "txn" compacts at this interval.
+COMPACT_SECONDS = 10
 
 
 def die_with_parent():
@@ -38,11 +41,22 @@ def free_ports(count):
     return ports
 
 
+def scheme_of(tls):
+    return "https" if tls else "http"
+
+
 class Member:
-    def __init__(self, program, name, directory, client_port, peer_port, cluster):
+    def __init__(self, program, name, directory, client_port, peer_port, cluster, tls, flags):
         self.endpoint = f"127.0.0.1:{client_port}"
-        client_url = f"http://{self.endpoint}"
-        peer_url = f"http://127.0.0.1:{peer_port}"
+        self.url = client_url = f"{scheme_of(tls)}://{self.endpoint}"
+        self.tls = None
+        peer_url = f"{scheme_of(tls)}://127.0.0.1:{peer_port}"
+        if tls:
+            self.tls = ssl.create_default_context(cafile=f"{tls}/ca.pem")
+            self.tls.load_cert_chain(f"{tls}/cert.pem", f"{tls}/key.pem")
+            flags = [*flags, *(f"--{side}{flag}" for side in ("", "peer-") for flag in (
+                f"cert-file={tls}/cert.pem", f"key-file={tls}/key.pem",
+                f"trusted-ca-file={tls}/ca.pem", "client-cert-auth"))]
         self.log_path = os.path.join(directory, f"{name}.log")
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
@@ -51,7 +65,7 @@ class Member:
                  f"--listen-peer-urls={peer_url}", f"--initial-advertise-peer-urls={peer_url}",
                  f"--initial-cluster={cluster}", "--initial-cluster-state=new",
                  "--initial-cluster-token=bench", "--log-level=error",
-                 f"--quota-backend-bytes={8 << 30}"],
+                 f"--quota-backend-bytes={8 << 30}", *flags],
                 stdout=log, stderr=subprocess.STDOUT, start_new_session=True,
                 preexec_fn=die_with_parent)
 
@@ -79,9 +93,12 @@ class Member:
             return next(int(line.split()[1]) for line in file if line.startswith("write_bytes:"))
 
     def peak_rss_bytes(self):
+        return self.memory_bytes("VmHWM")
+
+    def memory_bytes(self, kind):
         with open(f"/proc/{self.process.pid}/status", encoding="ascii") as file:
             for line in file:
-                if line.startswith("VmHWM:"):
+                if line.startswith(f"{kind}:"):
                     return int(line.split()[1]) * 1024
         return 0
 
@@ -122,18 +139,20 @@ class Pauses:
 
 def post(member, path, token="", **request):
     """Calls an RPC through the JSON gateway."""
-    called = urllib.request.Request(f"http://{member.endpoint}/v3/{path}",
+    called = urllib.request.Request(f"{member.url}/v3/{path}",
                                     json.dumps(request).encode(),
                                     {"Authorization": token} if token else {})
-    with urllib.request.urlopen(called, timeout=30) as response:
+    with urllib.request.urlopen(called, timeout=30, context=member.tls) as response:
         return json.load(response)
 
 
 class Cluster:
     """A cluster with new data directories. The end of a `with` stops and deletes it."""
 
-    def __init__(self, program, size, options):
+    def __init__(self, program, size, options, tls="", flags=()):
+        """`tls` is a directory with ca.pem, cert.pem and key.pem. `flags` are for the members."""
         self.options = options
+        self.tls = tls
         self.directory = tempfile.mkdtemp(prefix="datum-bench.", dir=options.directory)
         self.has_users = False
         self.token = ""
@@ -141,13 +160,13 @@ class Cluster:
         self.seeds = itertools.count(1)
         ports = free_ports(2 * size)
         names = [f"n{number + 1}" for number in range(size)]
-        peers = ",".join(f"{name}=http://127.0.0.1:{port}"
+        peers = ",".join(f"{name}={scheme_of(tls)}://127.0.0.1:{port}"
                          for name, port in zip(names, ports[size:]))
         self.members = []
         try:
             for number, name in enumerate(names):
                 self.members.append(Member(program, name, self.directory, ports[number],
-                                           ports[size + number], peers))
+                                           ports[size + number], peers, tls, flags))
             self.wait_ready()
         except BaseException:
             self.end()
@@ -172,7 +191,8 @@ class Cluster:
              f"--keys={options.keys}", f"--key_size={options.key_size}",
              f"--value_size={options.value_size}", f"--seconds={options.seconds}",
              f"--token={self.token}", f"--seed={next(self.seeds)}",
-             f"--random_values={options.random_values}", *extra],
+             f"--random_values={options.random_values}", f"--tls={self.tls}",
+             f"--revisions={self.directory}/revisions", *extra],
             capture_output=True, text=True, timeout=options.seconds + 180, check=False,
             preexec_fn=die_with_parent)
 
@@ -274,7 +294,8 @@ class Cluster:
             return self.run("put", 1, 1)
         if workload.startswith("go-"):
             return self.run_go(workload, clients, connections)
-        ran = self.load(workload, f"--clients={clients}", f"--connections={connections}")
+        ran = self.load(workload, f"--clients={clients}", f"--connections={connections}",
+                        f"--compact_seconds={COMPACT_SECONDS}")
         if ran.returncode != 0:
             sys.exit(f"bench: {workload} failed: {ran.stderr.strip()} {ran.stdout.strip()}")
         return json.loads(ran.stdout)

@@ -23,6 +23,8 @@ constexpr int32_t kWindowBytes = 64 << 20;
 constexpr size_t kReadBytes = 256 << 10;
 constexpr size_t kGatherBytes = 256 << 10;
 
+SSL_CTX* tls_context = nullptr;
+
 nghttp2_nv Header(std::string_view name, std::string_view value) {
   nghttp2_nv header;
   header.name = reinterpret_cast<uint8_t*>(const_cast<char*>(name.data()));
@@ -52,11 +54,21 @@ absl::StatusOr<int> ConnectSocket(const std::string& endpoint) {
   }
   const int on = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK);
   return descriptor;
 }
 
 }  // namespace
+
+void UseTls(const std::string& directory) {
+  tls_context = SSL_CTX_new(TLS_client_method());
+  CHECK(SSL_CTX_load_verify_file(tls_context, (directory + "/ca.pem").c_str()) == 1 &&
+        SSL_CTX_use_certificate_chain_file(tls_context, (directory + "/cert.pem").c_str()) == 1 &&
+        SSL_CTX_use_PrivateKey_file(tls_context, (directory + "/key.pem").c_str(),
+                                    SSL_FILETYPE_PEM) == 1);
+  SSL_CTX_set_verify(tls_context, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_alpn_protos(tls_context, reinterpret_cast<const uint8_t*>("\2h2"), 3);
+  SSL_CTX_set_read_ahead(tls_context, 1);
+}
 
 std::string Framed(const std::string& message) {
   const auto size = static_cast<uint32_t>(message.size());
@@ -70,8 +82,25 @@ absl::StatusOr<std::unique_ptr<Http2Caller>> Http2Caller::Connect(const std::str
                                                                   OnMessage on_message) {
   absl::StatusOr<int> descriptor = ConnectSocket(endpoint);
   if (!descriptor.ok()) return descriptor.status();
-  return std::unique_ptr<Http2Caller>(new Http2Caller(*descriptor, endpoint, std::move(token),
+  std::unique_ptr<Http2Caller> caller(new Http2Caller(*descriptor, endpoint, std::move(token),
                                                       std::move(done), std::move(on_message)));
+  if (tls_context != nullptr) {
+    caller->tls_ = SSL_new(tls_context);
+    SSL_set_fd(caller->tls_, *descriptor);
+    if (SSL_connect(caller->tls_) != 1) return absl::UnavailableError("no TLS with " + endpoint);
+  }
+  fcntl(*descriptor, F_SETFL, fcntl(*descriptor, F_GETFL) | O_NONBLOCK);
+  return caller;
+}
+
+ssize_t Http2Caller::Read(void* bytes, size_t length) {
+  if (tls_ == nullptr) return read(descriptor_, bytes, length);
+  return SSL_read(tls_, bytes, static_cast<int>(length));
+}
+
+ssize_t Http2Caller::Write(const void* bytes, size_t length) {
+  if (tls_ == nullptr) return send(descriptor_, bytes, length, MSG_NOSIGNAL);
+  return SSL_write(tls_, bytes, static_cast<int>(length));
 }
 
 nghttp2_session_callbacks* Http2Caller::Callbacks() {
@@ -104,6 +133,7 @@ Http2Caller::Http2Caller(int descriptor, std::string authority, std::string toke
 
 Http2Caller::~Http2Caller() {
   nghttp2_session_del(session_);
+  SSL_free(tls_);
   close(descriptor_);
 }
 
@@ -191,6 +221,9 @@ int Http2Caller::OnData(nghttp2_session*, uint8_t, int32_t id, const uint8_t* by
   auto* const caller = static_cast<Http2Caller*>(self);
   Stream* const stream = caller->StreamOf(id);
   if (stream == nullptr) return 0;
+  if (const size_t had = stream->response_bytes; had < stream->head.size()) {
+    std::memcpy(&stream->head[had], bytes, std::min(length, stream->head.size() - had));
+  }
   stream->response_bytes += length;
   if (!stream->stays_open) return 0;
   stream->response.append(reinterpret_cast<const char*>(bytes), length);
@@ -217,21 +250,24 @@ int Http2Caller::OnStreamClose(nghttp2_session*, int32_t id, uint32_t, void* sel
   const Stream stream = std::move(found->second);
   caller->streams_.erase(found);
   const size_t framing = std::min(stream.response_bytes, kPrefixBytes);
-  caller->done_(stream.caller, {stream.grpc_status, stream.response_bytes - framing});
+  const std::string_view head(stream.head.data(),
+                              std::min(stream.response_bytes, stream.head.size()));
+  caller->done_(stream.caller,
+                {stream.grpc_status, stream.response_bytes - framing, head.substr(framing)});
   return 0;
 }
 
 bool Http2Caller::OnReadable() {
   static thread_local std::vector<uint8_t> buffer(kReadBytes);
   while (true) {
-    const ssize_t got = read(descriptor_, buffer.data(), buffer.size());
+    const ssize_t got = Read(buffer.data(), buffer.size());
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return errno == EAGAIN;
     if (got == 0) return false;
     if (nghttp2_session_mem_recv(session_, buffer.data(), static_cast<size_t>(got)) < 0) {
       return false;
     }
-    if (static_cast<size_t>(got) < buffer.size()) return true;
+    if (tls_ == nullptr && static_cast<size_t>(got) < buffer.size()) return true;
   }
 }
 
@@ -250,8 +286,7 @@ bool Http2Caller::Flush() {
       }
       if (outgoing_.empty()) return true;
     }
-    const ssize_t written =
-        send(descriptor_, outgoing_.data() + sent_, outgoing_.size() - sent_, MSG_NOSIGNAL);
+    const ssize_t written = Write(outgoing_.data() + sent_, outgoing_.size() - sent_);
     if (written < 0 && errno == EINTR) continue;
     if (written < 0) return errno == EAGAIN;
     sent_ += static_cast<size_t>(written);

@@ -3,7 +3,7 @@
 // http2_caller.h: an HTTP/2 connection for gRPC calls with prepared requests.
 //
 // It needs little CPU time, so that it does not slow down the measured server. It speaks h2c with
-// prior knowledge, without TLS and protobuf.
+// prior knowledge, or TLS, and does without protobuf.
 //
 // Threads: one.
 // Errors:  reported to the `done` of each call. If the connection breaks, all its calls fail.
@@ -11,7 +11,9 @@
 #pragma once
 
 #include <nghttp2/nghttp2.h>
+#include <openssl/ssl.h>
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -33,7 +35,12 @@ struct CallResult {
   int grpc_status = -1;
   // The size of the response without its prefix.
   size_t message_bytes = 0;
+  // Its first bytes. Valid only during the call of `done`.
+  std::string_view head;
 };
+
+// From now on, connections use TLS with the files ca.pem, cert.pem and key.pem in `directory`.
+void UseTls(const std::string& directory);
 
 // Adds the prefix.
 std::string Framed(const std::string& message);
@@ -73,11 +80,15 @@ class Http2Caller {
     bool stays_open = false;
     // The part of the next message that has come.
     std::string response;
+    std::array<char, 64> head;
   };
 
   Http2Caller(int descriptor, std::string authority, std::string token, Done done,
               OnMessage on_message);
   int32_t Start(const std::string& path, Stream stream);
+  // Like the system calls.
+  ssize_t Read(void* bytes, size_t length);
+  ssize_t Write(const void* bytes, size_t length);
   Stream* StreamOf(int32_t id);
   void TakeMessages(Stream* stream) const;
   static nghttp2_session_callbacks* Callbacks();
@@ -96,6 +107,8 @@ class Http2Caller {
   const std::string token_;
   const Done done_;
   const OnMessage on_message_;
+  // Null without TLS.
+  SSL* tls_ = nullptr;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<int32_t, Stream> streams_;
   std::string outgoing_;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,8 @@
 DEFINE_string(endpoints, "127.0.0.1:2379", "the members, as host:port, separated by commas");
 DEFINE_string(
     workload, "put",
-    "fill (each key once), put, range, range-serializable, mix (90 % range, 10 % put), "
+    "fill (each key once), txn (compares the revision, and puts), put, range, range-serializable, "
+    "mix (90 % range, 10 % put), "
     "page (500 keys), count (all keys from a random one), watch (all clients watch one key; "
     "counts events) or keep-alive (each client renews its lease)");
 DEFINE_uint64(clients, 64, "number of clients, with one call at a time each");
@@ -35,6 +37,9 @@ DEFINE_double(seconds, 3, "measured time");
 DEFINE_double(warmup, 0.5, "time before the measurement, in seconds");
 DEFINE_uint64(count, 0, "if not 0: end after this number of calls");
 DEFINE_string(token, "", "the token of a user, if authentication is on");
+DEFINE_string(revisions, "", "a file with the revision of each key: fill writes it, txn needs it");
+DEFINE_double(compact_seconds, 0, "if not 0: txn compacts the whole history at this interval");
+DEFINE_string(tls, "", "a directory with ca.pem, cert.pem and key.pem, for mutual TLS");
 DEFINE_uint64(seed, 1, "seed for the order of the keys");
 
 namespace bench {
@@ -108,6 +113,20 @@ std::string FillRequest(const PreparedRequest& put, uint64_t number, base::Rando
   return Framed(txn);
 }
 
+std::string TxnRequest(const PreparedRequest& put, uint64_t key, int64_t revision,
+                       base::Random* random) {
+  std::string compare;
+  AppendNumberField(2, 2, &compare);  // target: MOD
+  AppendBytesField(3, KeyText(key), &compare);
+  AppendNumberField(6, static_cast<uint64_t>(revision), &compare);
+  std::string operation;
+  AppendBytesField(2, std::string_view(put.ForKey(key, random)).substr(kPrefixBytes), &operation);
+  std::string txn;
+  AppendBytesField(1, compare, &txn);
+  AppendBytesField(2, operation, &txn);
+  return Framed(txn);
+}
+
 class Load {
  public:
   Load()
@@ -126,6 +145,9 @@ class Load {
  private:
   void Begin(uint32_t caller);
   void End(uint32_t caller, const CallResult& result);
+  // Returns false if the compare of a Txn has failed.
+  bool NoteRevision(uint32_t caller, const CallResult& result);
+  void CompactIfDue();
 
   const std::string txn_path_ = "/etcdserverpb.KV/Txn";
   const PreparedRequest put_{"put"};
@@ -138,6 +160,16 @@ class Load {
   std::vector<Clock::time_point> begun_at_{FLAGS_clients};
   // Whether the present call of each client is a range.
   std::vector<bool> ranges_ = std::vector<bool>(FLAGS_clients);
+  const bool fills_ = FLAGS_workload == "fill";
+  const bool compares_ = FLAGS_workload == "txn";
+  // The first key of the present call of each client, and the revision of each key.
+  std::vector<uint64_t> keys_ = std::vector<uint64_t>(FLAGS_clients);
+  std::vector<int64_t> revisions_ = std::vector<int64_t>(FLAGS_keys);
+  const std::string compact_path_ = "/etcdserverpb.KV/Compact";
+  // The caller after the clients compacts.
+  const uint32_t compactor_ = static_cast<uint32_t>(FLAGS_clients);
+  int64_t newest_revision_ = 0;
+  int compactions_ = 0;
   uint64_t in_flight_ = 0;
   Report report_;
 };
@@ -146,7 +178,15 @@ void Load::Begin(uint32_t caller) {
   ++report_.all;
   ++in_flight_;
   begun_at_[caller] = Clock::now();
-  if (FLAGS_workload == "fill") {
+  if (compares_) {
+    // Each client has keys of its own, so no compare fails.
+    const uint64_t key = caller + random_.Below(FLAGS_keys / FLAGS_clients) * FLAGS_clients;
+    keys_[caller] = key;
+    return connections_.Of(caller).Call(txn_path_, caller,
+                                        TxnRequest(put_, key, revisions_[key], &random_));
+  }
+  if (fills_) {
+    keys_[caller] = (report_.all - 1) * FillKeys();
     return connections_.Of(caller).Call(txn_path_, caller,
                                         FillRequest(put_, report_.all - 1, &random_));
   }
@@ -156,11 +196,37 @@ void Load::Begin(uint32_t caller) {
                                request.ForKey(random_.Below(FLAGS_keys), &random_));
 }
 
+bool Load::NoteRevision(uint32_t caller, const CallResult& result) {
+  if (!fills_ && !compares_) return true;
+  const Outcome outcome = OutcomeOf(result.head);
+  if (!outcome.succeeded) return false;
+  const uint64_t end = std::min(keys_[caller] + (fills_ ? FillKeys() : 1), FLAGS_keys);
+  for (uint64_t key = keys_[caller]; key < end; ++key) revisions_[key] = outcome.revision;
+  newest_revision_ = std::max(newest_revision_, outcome.revision);
+  return true;
+}
+
+void Load::CompactIfDue() {
+  const std::chrono::duration<double> elapsed = Clock::now() - window_.begin();
+  // The first one comes after half an interval, so the work of the last one is measured too.
+  if (FLAGS_compact_seconds == 0 || elapsed.count() < (compactions_ + 0.5) * FLAGS_compact_seconds)
+    return;
+  ++compactions_;
+  std::string request;
+  AppendNumberField(1, static_cast<uint64_t>(newest_revision_), &request);
+  connections_.Of(compactor_).Call(compact_path_, compactor_, Framed(request));
+}
+
 void Load::End(uint32_t caller, const CallResult& result) {
+  if (caller == compactor_) {
+    if (result.grpc_status != 0) ++report_.failed;
+    return;
+  }
   --in_flight_;
   const auto now = Clock::now();
+  const bool succeeded = result.grpc_status == 0 && NoteRevision(caller, result);
   if (window_.Contains(now)) {
-    if (result.grpc_status != 0) {
+    if (!succeeded) {
       ++report_.failed;
       report_.last_failure = result.grpc_status;
     } else {
@@ -168,6 +234,7 @@ void Load::End(uint32_t caller, const CallResult& result) {
       const bool has_value = FLAGS_workload == "count" || result.message_bytes >= FLAGS_value_size;
       if (ranges_[caller] && !has_value) ++report_.empty;
       report_.AddLatency(now - begun_at_[caller]);
+      report_.CountInSecond(now - window_.begin());
     }
   }
   if (FLAGS_count != 0 ? report_.all < FLAGS_count : now < window_.end()) Begin(caller);
@@ -178,15 +245,22 @@ bool Load::Run() {
   if (!connections_.Open(FLAGS_endpoints, FLAGS_connections, FLAGS_token, done, nullptr)) {
     return false;
   }
+  const auto revisions_bytes = std::ssize(revisions_) * static_cast<ptrdiff_t>(sizeof(int64_t));
+  char* const revisions = reinterpret_cast<char*>(revisions_.data());
+  if (compares_) CHECK(std::ifstream(FLAGS_revisions).read(revisions, revisions_bytes));
   const uint64_t clients =
       FLAGS_count == 0 ? FLAGS_clients : std::min<uint64_t>(FLAGS_clients, FLAGS_count);
   for (uint32_t caller = 0; caller < clients; ++caller) Begin(caller);
   const auto give_up = window_.end() + std::chrono::seconds(10);
   while (in_flight_ > 0 && Clock::now() < give_up) {
     window_.Tick();
+    if (compares_) CompactIfDue();
     if (!connections_.Turn()) return false;
   }
   window_.Finish(&report_);
+  if (!FLAGS_revisions.empty() && (fills_ || compares_)) {
+    CHECK(std::ofstream(FLAGS_revisions).write(revisions, revisions_bytes));
+  }
   if (FLAGS_count != 0) {
     report_.seconds = std::chrono::duration<double>(Clock::now() - window_.begin()).count();
   }
@@ -195,14 +269,17 @@ bool Load::Run() {
 }
 
 int Main() {
-  const std::vector<std::string> workloads = {"fill", "put",   "range", "range-serializable", "mix",
-                                              "page", "count", "watch", "keep-alive"};
+  const std::vector<std::string> workloads = {
+      "fill", "txn",  "put",   "range", "range-serializable",
+      "mix",  "page", "count", "watch", "keep-alive"};
   if (std::find(workloads.begin(), workloads.end(), FLAGS_workload) == workloads.end() ||
-      FLAGS_clients == 0 || FLAGS_connections == 0 || FLAGS_keys == 0) {
+      FLAGS_clients == 0 || FLAGS_connections == 0 || FLAGS_keys == 0 ||
+      (FLAGS_workload == "txn" && FLAGS_keys < FLAGS_clients)) {
     std::fprintf(stderr, "load: --workload, --clients, --connections or --keys is not usable\n");
     return 2;
   }
   if (FLAGS_workload == "fill") FLAGS_count = (FLAGS_keys + FillKeys() - 1) / FillKeys();
+  if (!FLAGS_tls.empty()) UseTls(FLAGS_tls);
   Report report;
   bool connected = false;
   if (FLAGS_workload == "watch" || FLAGS_workload == "keep-alive") {

@@ -2,6 +2,7 @@
 
 #include "tests/bench/messages.h"
 
+#include <algorithm>
 #include <optional>
 
 namespace bench {
@@ -37,6 +38,21 @@ void AppendBytesField(int field, std::string_view bytes, std::string* out) {
   AppendVarint(static_cast<uint64_t>(field) << 3 | kBytes, out);
   AppendVarint(bytes.size(), out);
   out->append(bytes);
+}
+
+Outcome OutcomeOf(std::string_view response) {
+  Outcome outcome;
+  if (TakeVarint(&response) != (1 << 3 | kBytes)) return outcome;
+  std::string_view header = response;
+  const size_t header_bytes =
+      std::min<size_t>(TakeVarint(&header).value_or(0), response.size() - 1);
+  outcome.succeeded = header.substr(std::min(header_bytes, header.size())).starts_with("\x10\x01");
+  header = header.substr(0, header_bytes);
+  while (const std::optional<uint64_t> tag = TakeVarint(&header)) {
+    const uint64_t number = TakeVarint(&header).value_or(0);
+    if (*tag >> 3 == 3) outcome.revision = static_cast<int64_t>(number);
+  }
+  return outcome;
 }
 
 size_t CountFields(int field, std::string_view message) {

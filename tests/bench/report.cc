@@ -8,6 +8,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/strings/str_join.h"
+
 namespace bench {
 namespace {
 
@@ -16,6 +18,14 @@ Clock::duration InSeconds(double seconds) {
 }
 
 }  // namespace
+
+void Report::CountInSecond(Clock::duration since_begin) {
+  const auto second = static_cast<size_t>(since_begin / std::chrono::seconds(1));
+  calls_by_second.resize(std::max(calls_by_second.size(), second + 1));
+  longest_us_by_second.resize(calls_by_second.size());
+  ++calls_by_second[second];
+  longest_us_by_second[second] = std::max(longest_us_by_second[second], latencies_us.back());
+}
 
 void Report::Print(const std::string& workload) const {
   std::vector<uint32_t> sorted = latencies_us;
@@ -28,10 +38,13 @@ void Report::Print(const std::string& workload) const {
       "{\"workload\": \"%s\", \"calls\": %lu, \"all_calls\": %lu, \"failed\": %lu, "
       "\"last_failure\": %d, "
       "\"empty\": %lu, \"seconds\": %.3f, \"throughput\": %.1f, \"p50_us\": %u, \"p99_us\": %u, "
-      "\"p999_us\": %u, \"max_us\": %u, \"client_cpu_seconds\": %.3f}\n",
+      "\"p999_us\": %u, \"max_us\": %u, \"client_cpu_seconds\": %.3f, "
+      "\"longest_us_by_second\": [%s], \"calls_by_second\": [%s]}\n",
       workload.c_str(), good, all, failed, last_failure, empty, seconds,
       static_cast<double>(good) / std::max(seconds, 1e-9), quantile(0.5), quantile(0.99),
-      quantile(0.999), quantile(1.0), client_cpu_seconds);
+      quantile(0.999), quantile(1.0), client_cpu_seconds,
+      absl::StrJoin(longest_us_by_second, ",").c_str(),
+      absl::StrJoin(calls_by_second, ",").c_str());
 }
 
 double CpuSeconds() {

@@ -23,6 +23,9 @@ struct Report {
   // Reads that found no value.
   uint64_t empty = 0;
   std::vector<uint32_t> latencies_us;
+  // For each second of the measured time: the longest call that ended in it, and the calls.
+  std::vector<uint32_t> longest_us_by_second;
+  std::vector<uint32_t> calls_by_second;
   double seconds = 0;
   double client_cpu_seconds = 0;
 
@@ -30,6 +33,8 @@ struct Report {
     latencies_us.push_back(static_cast<uint32_t>(
         std::chrono::duration_cast<std::chrono::microseconds>(waited).count()));
   }
+  // Counts the last latency for the second in which its call ended.
+  void CountInSecond(Clock::duration since_begin);
   // Prints one line of JSON.
   void Print(const std::string& workload) const;
 };
