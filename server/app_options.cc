@@ -2,6 +2,7 @@
 
 #include "server/app_options.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,8 @@ namespace {
 
 // Lines of the audit log that wait for the disk. More are dropped, and counted in the log.
 constexpr size_t kAuditBytesMax = 64 << 20;
+// The limit for clients also counts these requests. It should refuse them first.
+constexpr uint64_t kInboxBytesMin = 24 << 20;
 
 }  // namespace
 
@@ -25,6 +28,10 @@ raft::NodeOptions NodeOptionsOf(const Config& config, const Storage& storage) {
   if (!storage.founders.empty()) options.bootstrap_command = BootstrapCommand(storage.founders);
   options.heartbeat_interval = config.heartbeat_interval;
   options.election_timeout = config.election_timeout;
+  options.inbox_bytes_max = std::max(config.queue_bytes, kInboxBytesMin);
+  options.applying_bytes_max = config.queue_bytes;
+  options.log_cache_bytes_max = config.queue_bytes / 2;
+  options.read_threads = static_cast<int>(config.read_threads);
   options.random_seed = base::EntropySeed();
   return options;
 }
@@ -47,6 +54,7 @@ store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& st
   options.member_id = storage.identity().member_id();
   options.watchers_max = config.max_watchers;
   options.stream_bytes_max = config.watch_stream_bytes;
+  options.change_bytes_max = config.queue_bytes;
   options.sent_bytes_max = config.watch_memory_bytes;
   options.response_bytes = config.max_request_bytes + kRequestOverheadBytes;
   options.progress_interval = config.watch_progress_notify_interval;

@@ -26,7 +26,9 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
           [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
       gate(GateOptionsOf(member->config, *member->storage),
            member->metrics.node().Measure(&member->replica), &member->clock, &authenticator),
-      space_gate(&gate, &member->state, &member->quota),
+      space_gate(
+          &gate, &member->state, &member->quota,
+          [member](const auto& request) { return member->storage->CheckRoomToDelete(request); }),
       answer_memory(member->config.answer_memory_bytes, kAnswersWaitingMax),
       request_limits(&member->state, &authenticator, &member->clock),
       member_(member),
@@ -38,6 +40,12 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
              [this](absl::Time at, std::string line) {
                audit_log_->WriteLine({LogLevel::kInfo, at, std::move(line)});
              }) {
+  // The size of a write's answer is known only when it is applied. So writes may exceed the limit,
+  // but not both limits together.
+  const auto answers_max =
+      static_cast<int64_t>(member->config.answer_memory_bytes + member->config.rpc_memory_bytes);
+  member->storage->machine->set_answer_room(
+      [this, answers_max] { return answers_max - static_cast<int64_t>(answer_memory.bytes()); });
   AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
   // Only simple tokens are renewed. The times of JSON web tokens are those of the calendar.
   if (authenticator.renewal() > base::Duration::zero()) {

@@ -69,6 +69,7 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
                                  const Router& router) {
   rpc::ServerOptions options;
   options.name = "clients";
+  options.loops = static_cast<int>(config.client_threads);
   options.descriptors_percent = 60;
   options.addresses = ClientAddresses(config, tls, router);
   options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;

@@ -27,6 +27,7 @@
 #include "glog/logging.h"
 #include "server/app.h"
 #include "server/config/flags.h"
+#include "server/config/machine.h"
 #include "server/config/same_address.h"
 #include "server/config/tls_settings.h"
 #include "server/disk/data_dir.h"
@@ -130,7 +131,8 @@ void ReturnToCallersDirectory() {
 void LogFlags(const server::CommandLine& line) {
   const server::Config& config = line.config;
   LOG(INFO) << "starting version=" << base::kDatumVersion << " commit=" << base::kCommit
-            << " newest_format=" << base::kNewestFormat;
+            << " newest_format=" << base::kNewestFormat << " memory_bytes=" << config.memory_bytes
+            << " client_threads=" << config.client_threads;
   if (!line.without_effect.empty()) {
     LOG(WARNING) << "flags without effect flags="
                  << base::Quoted(absl::StrJoin(line.without_effect, ","));
@@ -189,7 +191,7 @@ int Serve(const server::Config& config) {
 int main(int argc, char** argv) {
   BlockSignals();
   ReturnToCallersDirectory();
-  const auto line = server::ParseCommandLine({argv + 1, argv + argc}, WholeEnvironment());
+  auto line = server::ParseCommandLine({argv + 1, argv + argc}, WholeEnvironment());
   if (!line.ok()) {
     std::cerr << "datum: " << line.status().message() << "\nTry --help.\n";
     return 2;
@@ -212,6 +214,10 @@ int main(int argc, char** argv) {
   }
   base::SetEndProcess(EndWithReason);
   RaiseDescriptorLimit();
+  for (std::string& warning :
+       server::FitToMachine(server::ThisMachine(), line->given, &line->config)) {
+    line->warnings.push_back(std::move(warning));
+  }
   LogFlags(*line);
   return Serve(line->config);
 }

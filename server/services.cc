@@ -16,7 +16,6 @@ constexpr size_t kHashThreads = 2;
 constexpr size_t kHashJobsMax = 64;
 // The same two numbers for backups.
 constexpr size_t kBackupsMax = 2;
-constexpr size_t kLargeReadThreads = 2;
 // --strict-reconfig-check counts a member as connected after this time, as in etcd.
 constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
 
@@ -53,7 +52,7 @@ ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
 Services::Services(LocalMember* member, ClientCalls* calls)
     : clock_(&member->clock),
       hashes_("hashes", kHashThreads, kHashJobsMax),
-      large_reads_("large reads", kLargeReadThreads, kAnswersWaitingMax),
+      large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
           &member->compactions, static_cast<int>(member->config.max_txn_ops),

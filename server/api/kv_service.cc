@@ -16,9 +16,21 @@ namespace server {
 
 namespace {
 
-// The memory that a write with values in its answer claims before it is proposed. Thousands of such
-// writes can be applied at once, so a small claim would not limit their memory.
-constexpr uint64_t kWriteAnswerBytes = 64 << 10;
+// A larger answer is read again on a thread that small reads do not wait for.
+constexpr uint64_t kQuickAnswerBytes = 256 << 10;
+
+bool MayTakeLong(const etcdserverpb::RangeRequest& /*range*/) { return false; }
+
+// Its answer may stay small, however many keys it scans.
+bool MayTakeLong(const etcdserverpb::TxnRequest& txn) {
+  const auto scans = [](const etcdserverpb::RequestOp& operation) {
+    return operation.has_request_txn() || !operation.request_range().range_end().empty();
+  };
+  const auto compares_range = [](const auto& compare) { return !compare.range_end().empty(); };
+  return std::any_of(txn.success().begin(), txn.success().end(), scans) ||
+         std::any_of(txn.failure().begin(), txn.failure().end(), scans) ||
+         std::any_of(txn.compare().begin(), txn.compare().end(), compares_range);
+}
 
 }  // namespace
 
@@ -114,12 +126,21 @@ absl::StatusOr<bool> KvService::Encode(const Read<etcdserverpb::TxnRequest>& rea
 
 template <typename Request>
 void KvService::Answer(std::shared_ptr<const Read<Request>> read) const {
+  if (MayTakeLong(read->request))
+    return ContinueOn(long_reads_, gate_, read->deadline, ToLarge(read));
   store::Pieces pieces;
-  const absl::StatusOr<bool> is_small = Encode(
-      *read, [](uint64_t) { return false; }, &pieces);
-  if (!is_small.ok()) return read->done(FromStore(is_small.status()), "");
   // A small answer keeps no claim. Otherwise the transport would limit how long it may stay unread.
-  if (*is_small) return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), nullptr));
+  std::shared_ptr<AnswerMemory::Claim> claim;
+  const auto grows = [&](uint64_t bytes) {
+    if (bytes > kQuickAnswerBytes) return false;
+    if (claim == nullptr) claim = memory_->NewClaim();
+    return claim->Grow(bytes);
+  };
+  const absl::StatusOr<bool> encoded = Encode(*read, grows, &pieces);
+  if (!encoded.ok()) return read->done(FromStore(encoded.status()), "");
+  if (*encoded)
+    return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), std::move(claim)));
+  claim.reset();
   // While the memory is full, there is no need to read again.
   if (memory_->full()) {
     return WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLarge(read));
@@ -143,9 +164,11 @@ void KvService::AnswerLarge(std::shared_ptr<const Read<Request>> read) const {
   const std::shared_ptr<AnswerMemory::Claim> claim = memory_->NewClaim();
   store::Pieces pieces;
   const absl::StatusOr<bool> encoded = Encode(
-      *read, [&](uint64_t bytes) { return claim->Grow(bytes); }, &pieces);
+      *read, [&](uint64_t bytes) { return !read->call->cancelled() && claim->Grow(bytes); },
+      &pieces);
   if (!encoded.ok()) return read->done(FromStore(encoded.status()), "");
   if (*encoded) return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), claim));
+  if (HasGone(*read->call, memory_)) return read->done(ErrorStatus(WireError::kTimeout), "");
   WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLarge(read));
 }
 
@@ -162,7 +185,7 @@ void KvService::Write(const rpc::Call& call, std::shared_ptr<const InternalRaftR
                       bool takes_space, base::TimePoint deadline, rpc::UnaryDone done) const {
   // Claimed before the proposal, because a write that was applied must be answered.
   const std::shared_ptr<AnswerMemory::Claim> claim = memory_->NewClaim();
-  if (!claim->Grow(kWriteAnswerBytes)) {
+  if (!claim->Grow(store::kWriteAnswerBytes)) {
     return WaitForMemory(deadline, done, [this, &call, command, takes_space, deadline, done] {
       if (HasGone(call, memory_)) return done(ErrorStatus(WireError::kTimeout), "");
       Write(call, command, takes_space, deadline, done);
@@ -197,6 +220,8 @@ void KvService::DeleteRange(const rpc::Call& call, etcdserverpb::DeleteRangeRequ
   const bool answers_values = request.prev_kv();
   InternalRaftRequest command;
   command.mutable_delete_range()->Swap(&request);
+  if (const absl::Status room = space_->CheckDeletes(call, command); !room.ok())
+    return done(room, "");
   if (!answers_values) return gate_->Publish(call, command, std::move(done));
   Write(call, std::make_shared<const InternalRaftRequest>(std::move(command)),
         /*takes_space=*/false, gate_->DeadlineOf(call), std::move(done));
@@ -211,6 +236,8 @@ void KvService::Txn(const rpc::Call& call, etcdserverpb::TxnRequest request,
     const bool answers_values = AnswersValues(request);
     InternalRaftRequest command;
     command.mutable_txn()->Swap(&request);
+    if (const absl::Status room = space_->CheckDeletes(call, command); !room.ok())
+      return done(room, "");
     if (answers_values) {
       return Write(call, std::make_shared<const InternalRaftRequest>(std::move(command)),
                    takes_space, gate_->DeadlineOf(call), std::move(done));

@@ -87,6 +87,9 @@ class Adjuster {
                           std::chrono::hours(24 * 24));
     Limit<base::Duration>("watch-progress-notify-interval", &config_.watch_progress_notify_interval,
                           milliseconds(100), base::Duration::max());
+    Limit<uint64_t>("client-threads", &config_.client_threads, 0, kThreadsMax);
+    Limit<uint64_t>("read-threads", &config_.read_threads, 0, kThreadsMax);
+    Limit<uint64_t>("rocksdb-threads", &config_.rocksdb_threads, 0, kThreadsMax);
     Limit<uint64_t>("max-txn-ops", &config_.max_txn_ops, 0, kTxnOpsMax);
     Limit<uint64_t>("max-request-bytes", &config_.max_request_bytes, 0, kRequestBytesMax);
     Limit<uint64_t>("auth-token-ttl", &config_.auth_token_ttl_s, 0, 10 * 365 * 24 * 3600);

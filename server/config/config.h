@@ -27,6 +27,10 @@ inline constexpr uint64_t kRequestBytesMax = 128 << 20;
 // The same for the members that know only format 1.
 inline constexpr uint64_t kRequestBytesOfFormat1 = 32 << 20;
 inline constexpr uint64_t kTxnOpsMax = 1'000'000;
+inline constexpr uint64_t kThreadsMax = 64;
+// The largest default of --memory-bytes, and the least with which a member can bear any load.
+inline constexpr uint64_t kUsualMemoryBytes = uint64_t{4} << 30;
+inline constexpr uint64_t kMemoryBytesMin = 256 << 20;
 
 // The registry of members of a new cluster.
 struct DiscoveryConfig {
@@ -114,9 +118,17 @@ struct Config {
   // The NOSPACE alarm is raised when less disk space than this is free.
   uint64_t min_free_bytes = 256 << 20;
   uint64_t datum_cache_bytes = 400 << 20;
+  uint64_t value_cache_bytes = 1 << 30;
   uint64_t block_cache_bytes = 128 << 20;
   uint64_t write_buffer_bytes = 128 << 20;
   uint64_t rpc_memory_bytes = 1 << 30;
+  // The limit of each queue of entries, recent keys or changes. It has no flag of its own.
+  uint64_t queue_bytes = 64 << 20;
+  // FitToMachine (machine.h) replaces each 0.
+  uint64_t memory_bytes = 0;
+  uint64_t client_threads = 0;
+  uint64_t read_threads = 0;
+  uint64_t rocksdb_threads = 0;
 
   ClientTls client_tls;
   PeerTls peer_tls;

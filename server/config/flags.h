@@ -11,6 +11,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,8 @@ struct CommandLine {
   enum class Action { kServe, kHelp, kVersion };
   Action action = Action::kServe;
   Config config;
+  // The names of the flags that were given.
+  std::set<std::string> given;
   // The given flags that are accepted but have no effect.
   std::vector<std::string> without_effect;
   // Log lines about other settings that are ignored or replaced. They contain no secret.

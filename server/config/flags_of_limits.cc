@@ -61,6 +61,22 @@ std::vector<Flag> LimitFlags() {
 std::vector<Flag> MemoryFlags() {
   const std::string kGroup = kLimits;
   return {
+      {"memory-bytes", kGroup, "bytes", "0",
+       "The memory from which all caches and buffers get their share. 0 means the limit of the "
+       "cgroup or of the machine, but at most 4 GiB. The defaults of the other memory flags are "
+       "their shares of 4 GiB.",
+       SetNumber(&Config::memory_bytes)},
+      {"client-threads", kGroup, "number", "0",
+       "The event loops that serve clients. 0 means a third of the usable cores, from 1 to 16.",
+       SetNumber(&Config::client_threads)},
+      {"read-threads", kGroup, "number", "0",
+       "The threads for small reads. Large reads have as many. 0 means a third of the usable "
+       "cores, from 2 to 16.",
+       SetNumber(&Config::read_threads)},
+      {"rocksdb-threads", kGroup, "number", "0",
+       "RocksDB's jobs that flush and compact at a time. 0 means a quarter of the usable cores, "
+       "from 2 to 8.",
+       SetNumber(&Config::rocksdb_threads)},
       {"max-watchers", kGroup, "number", "1000000",
        "The maximum number of watchers on this member.", SetNumber(&Config::max_watchers)},
       {"watch-stream-bytes", kGroup, "bytes", "4194304",
@@ -107,9 +123,13 @@ std::vector<Flag> MemoryFlags() {
        "is less.",
        SetNumber(&Config::min_free_bytes)},
       {"datum-cache-bytes", kGroup, "bytes", "419430400",
-       "The memory limit of the cache for current keys and values. The default holds a million "
-       "keys with values of 256 bytes.",
+       "The memory limit of the cache for current keys and their values below 1 KiB. 400 MiB hold "
+       "a million keys with values of 256 bytes.",
        SetNumber(&Config::datum_cache_bytes)},
+      {"value-cache-bytes", kGroup, "bytes", "1073741824",
+       "The memory limit of the cache for current values from 1 KiB to 256 KiB. If "
+       "--datum-cache-bytes is given, that is the default.",
+       SetNumber(&Config::value_cache_bytes)},
       {"block-cache-bytes", kGroup, "bytes", "134217728",
        "The size of the cache for blocks of the state's files.",
        SetNumber(&Config::block_cache_bytes)},

@@ -59,7 +59,6 @@ std::string TrimmedValue(const Setting& setting) {
 
 absl::StatusOr<CommandLine> ApplySettings(const std::vector<Setting>& settings) {
   CommandLine line;
-  std::set<std::string> given;
   std::map<const Flag*, const Setting*> last;
   for (const Setting& setting : settings) last[setting.flag] = &setting;
   for (const Setting& setting : settings) {
@@ -76,12 +75,12 @@ absl::StatusOr<CommandLine> ApplySettings(const std::vector<Setting>& settings) 
                                         : absl::StrCat(counting.shown_name, " overrides it"))));
       continue;
     }
-    if (!value.empty()) given.insert(flag.name);
+    if (!value.empty()) line.given.insert(flag.name);
     if (!IsUsed(flag) && !AsksForNothing(flag, value)) {
       line.without_effect.push_back(setting.shown_name);
     }
   }
-  for (std::string& warning : AdjustConfig(given, &line.config)) {
+  for (std::string& warning : AdjustConfig(line.given, &line.config)) {
     line.warnings.push_back(std::move(warning));
   }
   return line;

@@ -2,8 +2,6 @@
 
 #include "server/disk/storage.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -18,24 +16,13 @@
 #include "glog/logging.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/space_watch.h"
 #include "store/auth/auth_change.h"
 #include "store/backup/first_state.h"
 #include "store/engine/rocks_engine.h"
 #include "store/format/state_format.h"
 
 namespace server {
-namespace {
-
-// The cache allocates its table at the start, which fails for a size far beyond the machine's.
-uint64_t CacheBytes(const Config& config) {
-  const auto memory = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
-  LOG_IF(WARNING, config.datum_cache_bytes > memory)
-      << "value replaced flag=--datum-cache-bytes in_use=" << memory
-      << " cause=\"this is all the memory of the machine\"";
-  return std::min(config.datum_cache_bytes, memory);
-}
-
-}  // namespace
 
 Config ConfigOfFirstStart(const Config& config, const datum::disk::Identity& directory) {
   Config first_start = config;
@@ -252,12 +239,17 @@ absl::StatusOr<std::unique_ptr<store::Engine>> Storage::OpenEngine(const std::st
   options.directory = path;
   options.block_cache_bytes = config_.block_cache_bytes;
   options.write_buffers_bytes = config_.write_buffer_bytes;
+  options.background_jobs = std::max(static_cast<int>(config_.rocksdb_threads), 1);
   return store::RocksEngine::Open(options);
 }
 
 absl::Status Storage::OpenState() {
   directory->RemoveOtherStates(promises->state_number());
-  machine_options_.index.cache_bytes = CacheBytes(config_);
+  machine_options_.index.cache_bytes = config_.datum_cache_bytes;
+  machine_options_.index.value_cache_bytes = config_.value_cache_bytes;
+  machine_options_.index.recent_bytes = config_.queue_bytes;
+  // A start keeps the commands in memory that were not flushed.
+  machine_options_.flush_bytes = std::min(machine_options_.flush_bytes, 8 * config_.queue_bytes);
   machine_options_.cluster_id = identity().cluster_id();
   machine_options_.member_id = identity().member_id();
   const bool must_exist = promises->boots() > 0;
@@ -318,6 +310,20 @@ absl::StatusOr<base::Format> Storage::Checkpoint(const std::string& copy) const 
   // The directory's format rises before the entry is applied, so it is never below that of the
   // copy.
   return directory->format();
+}
+
+absl::Status Storage::CheckRoomToDelete(const etcdserverpb::DeleteRangeRequest& request) const {
+  const store::KeyRange range = store::KeyRangeOf(request.key(), request.range_end());
+  if (range.single) return absl::OkStatus();
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(directory->path());
+  // The estimate may have to read from the disk, so it is left out if no delete can be too large.
+  if (!space.ok() || space->free_bytes / 8 > machine->size_bytes()) return absl::OkStatus();
+  const uint64_t needed = machine->BytesToDelete(range) / 4 * 5;
+  if (needed <= space->free_bytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "datum: this delete needs about ", base::MebiBytes(needed),
+      " MiB of disk space until the next compaction, but ", base::MebiBytes(space->free_bytes),
+      " MiB are free; delete a smaller range, compact, and repeat"));
 }
 
 absl::StatusOr<raft::LogPosition> Storage::Inspect(const std::string& state_directory) const {

@@ -80,6 +80,9 @@ struct Storage {
   void KeepTaken(raft::LogPosition position);
   // Copies the state to `copy`, and returns its format. Errors: those of KvMachine::Checkpoint.
   absl::StatusOr<base::Format> Checkpoint(const std::string& copy) const;
+  // ResourceExhausted if the disk would probably fill up before the delete frees space. Threads:
+  // any.
+  absl::Status CheckRoomToDelete(const etcdserverpb::DeleteRangeRequest& request) const;
   // Deletes the states that are no longer used.
   void RemoveOtherStates() const { directory->RemoveOtherStates(promises->state_number()); }
   // Returns the applied position of the state in `state_directory`. Fails if it cannot be read.

@@ -20,6 +20,10 @@ constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
 // The free space is checked often, because a disk can fill at hundreds of MiB per second.
 constexpr base::Duration kSpaceLookInterval = std::chrono::milliseconds(50);
 
+constexpr base::Duration kReclaimPause = std::chrono::milliseconds(250);
+// While compactions follow each other more closely, more values of a file will die soon.
+constexpr base::Duration kCalmAfter = std::chrono::seconds(30);
+
 constexpr size_t kPrefixesMax = 20;
 constexpr base::Duration kPrefixesPause = std::chrono::minutes(1);
 
@@ -37,6 +41,7 @@ void PrepareSegment(Storage* storage) {
 Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpaceAlarm* alarm,
                CompactionWaiters* compactions)
     : request_timeout_(config.RequestTimeout()),
+      min_free_bytes_(config.min_free_bytes),
       storage_(storage),
       node_(node),
       compactions_(compactions),
@@ -48,6 +53,7 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
 void Upkeep::Start(const base::Clock* clock) {
   rounds_.Repeat("upkeep", [this, clock] { return Once(clock->Now()); });
   space_checks_.Repeat("space", [this, clock] { return CheckSpace(clock->Now()); });
+  reclaims_.Repeat("reclaim", [this, clock] { return Reclaim(clock->Now()); });
   prefix_measures_.Repeat("prefixes", [this] {
     MeasurePrefixes();
     return kPrefixesPause;
@@ -55,11 +61,13 @@ void Upkeep::Start(const base::Clock* clock) {
 }
 
 void Upkeep::Stop() {
-  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_}) worker->Stop();
+  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_, &reclaims_})
+    worker->Stop();
 }
 
 void Upkeep::Join() {
-  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_}) worker->Join();
+  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_, &reclaims_})
+    worker->Join();
 }
 
 base::Duration Upkeep::Once(base::TimePoint now) {
@@ -87,6 +95,21 @@ base::Duration Upkeep::Once(base::TimePoint now) {
 base::Duration Upkeep::CheckSpace(base::TimePoint now) {
   if (state_is_current_ && !storage_->machine->lost()) alarm_->Update(now);
   return kSpaceLookInterval;
+}
+
+base::Duration Upkeep::Reclaim(base::TimePoint now) {
+  const int64_t dropped_to = storage_->machine->dropped_to();
+  if (std::exchange(dropped_to_, dropped_to) != dropped_to) dropped_at_ = now;
+  store::ReclaimLimits limits;
+  if (now >= dropped_at_ + kCalmAfter) limits.dead_share = 1.0 / 3;
+  if (const auto space = ReadDiskSpace(storage_->directory->path()); space.ok()) {
+    // The rest is for flushes and the log.
+    limits.room_bytes = space->free_bytes / 4 * 3;
+    if (space->free_bytes < 2 * min_free_bytes_) limits.dead_share = 1.0 / 16;
+  }
+  const auto more = storage_->machine->ReclaimStep(limits);
+  LOG_IF(ERROR, !more.ok()) << "space not freed error=" << base::Quoted(more.status().message());
+  return more.ok() && *more ? base::Duration::zero() : kReclaimPause;
 }
 
 void Upkeep::MeasurePrefixes() {

@@ -3,7 +3,7 @@
 // upkeep.h: regular work in the background: compaction, flushes, preparing the next log segment,
 // releasing old log segments, the scrub, and checking the free space.
 //
-// Threads: three of its own, which may wait for the disk.
+// Threads: four of its own, which may wait for the disk.
 
 #pragma once
 
@@ -53,11 +53,14 @@ class Upkeep {
   // Finds the prefixes whose keys need most space. It has its own thread, because Once must prepare
   // log segments in time.
   void MeasurePrefixes();
+  // Frees disk space. It has its own thread, because a step may take seconds.
+  base::Duration Reclaim(base::TimePoint now);
   void ReleaseLog();
   // Proposes the next automatic compaction if it is due.
   void CompactIfDue(base::TimePoint now);
 
   const base::Duration request_timeout_;
+  const uint64_t min_free_bytes_;
   Storage* const storage_;
   raft::Node* const node_;
   CompactionWaiters* const compactions_;
@@ -66,12 +69,16 @@ class Upkeep {
   store::Scrub scrub_;
   std::atomic<bool> state_is_current_{false};
   base::TimePoint look_due_;
+  // Used by Reclaim: the last compaction that has ended, and when it saw that.
+  int64_t dropped_to_ = 0;
+  base::TimePoint dropped_at_;
   mutable std::mutex mutex_;
   std::vector<store::PrefixSize> prefixes_;  // guarded by mutex_
 
   base::Worker rounds_;
   base::Worker space_checks_;
   base::Worker prefix_measures_;
+  base::Worker reclaims_;
 };
 
 }  // namespace server

@@ -19,8 +19,32 @@ absl::Status SpaceGate::CheckRights(const store::Caller& caller,
   const store::Access access(*view, caller);
   const store::Rights rights(access, keys_of_lease);
   if (request.has_put()) return rights.Check(request.put());
+  if (request.has_delete_range()) return rights.Check(request.delete_range());
   if (request.has_txn()) return rights.Check(request.txn());
   return absl::OkStatus();
+}
+
+absl::Status SpaceGate::CheckRoomFor(const etcdserverpb::TxnRequest& txn) const {
+  for (const auto* operations : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *operations) {
+      if (operation.has_request_txn()) RETURN_IF_ERROR(CheckRoomFor(operation.request_txn()));
+      if (operation.has_request_delete_range())
+        RETURN_IF_ERROR(check_room_(operation.request_delete_range()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SpaceGate::CheckDeletes(const rpc::Call& call,
+                                     const etcdserverpb::InternalRaftRequest& request) const {
+  if (!check_room_) return absl::OkStatus();
+  absl::Status room =
+      request.has_txn() ? CheckRoomFor(request.txn()) : check_room_(request.delete_range());
+  if (room.ok()) return room;
+  // The error tells the size of the range.
+  ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+  RETURN_IF_ERROR(FromStore(CheckRights(caller, request)));
+  return room;
 }
 
 void SpaceGate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,

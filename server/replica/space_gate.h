@@ -6,6 +6,9 @@
 
 #pragma once
 
+#include <functional>
+#include <utility>
+
 #include "proto/etcd/raft_internal.pb.h"
 #include "rpc/handler.h"
 #include "server/replica/gate.h"
@@ -16,9 +19,17 @@ namespace server {
 
 class SpaceGate {
  public:
+  // Returns an error if this member's disk has no room for the delete.
+  using CheckRoom = std::function<absl::Status(const etcdserverpb::DeleteRangeRequest&)>;
+
   // All must outlive this object.
-  SpaceGate(const Gate* gate, const State* state, Quota* quota)
-      : gate_(gate), state_(state), quota_(quota) {}
+  SpaceGate(const Gate* gate, const State* state, Quota* quota, CheckRoom check_room = nullptr)
+      : gate_(gate), state_(state), quota_(quota), check_room_(std::move(check_room)) {}
+
+  // Refuses a delete, also in a Txn, that would fill the disk. It would end the process at each
+  // start, because a committed entry must be applied.
+  absl::Status CheckDeletes(const rpc::Call& call,
+                            const etcdserverpb::InternalRaftRequest& request) const;
 
   // Like Gate::Publish, for a command that needs space. Errors: also kNoSpace. If the quota is the
   // reason, the alarm is raised before `done` is called.
@@ -26,12 +37,14 @@ class SpaceGate {
                rpc::UnaryDone done) const;
 
  private:
+  absl::Status CheckRoomFor(const etcdserverpb::TxnRequest& txn) const;
   absl::Status CheckRights(const store::Caller& caller,
                            const etcdserverpb::InternalRaftRequest& request) const;
 
   const Gate* const gate_;
   const State* const state_;
   Quota* const quota_;
+  const CheckRoom check_room_;
 };
 
 }  // namespace server

@@ -4,6 +4,8 @@ package fault
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -99,6 +102,65 @@ func TestAFullDisk(t *testing.T) {
 	d.must(waitNoAlarm(ctx, rig))
 	d.put(20)
 	d.whole()
+}
+
+// Compact, delete, compact: the way out of NOSPACE. Small values must be copied for that.
+func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
+	d, rig := onDisks(t)
+	member := d.Members[0]
+	d.said(member, `cluster format in use format=3`)
+	client, err := launcher.Connect(member.Endpoint())
+	d.must(err)
+	defer client.Close()
+	ctx := within(t, 5*time.Minute)
+	const bytesOfEach = 30 << 20
+	var revision int64
+	for prefix, size := range map[string]int{"large/": 8000, "small/": 1000} {
+		for first := 0; first < bytesOfEach/size; first += 100 {
+			var puts []clientv3.Op
+			for key := first; key < first+100; key++ {
+				value := make([]byte, size)
+				_, _ = rand.Read(value)
+				puts = append(puts, clientv3.OpPut(fmt.Sprintf("%s%05d", prefix, key), string(value)))
+			}
+			d.must(untilDone(ctx, func(ctx context.Context) error {
+				written, err := client.Txn(ctx).Then(puts...).Commit()
+				if err == nil {
+					revision = written.Header.Revision
+				}
+				return err
+			}))
+		}
+	}
+	_, err = client.Compact(ctx, revision, clientv3.WithCompactPhysical())
+	d.must(err)
+	d.must(rig.disks[0].Fill(20 << 20))
+	if _, err := client.Delete(ctx, "small/", clientv3.WithPrefix()); err == nil ||
+		!strings.Contains(err.Error(), "delete a smaller range") {
+		t.Fatalf("a delete that does not fit: %v", err)
+	}
+	for _, prefix := range []string{"large/", "small/0"} {
+		d.must(untilDone(ctx, func(ctx context.Context) error {
+			deleted, err := client.Delete(ctx, prefix, clientv3.WithPrefix())
+			if err == nil {
+				_, err = client.Compact(ctx, deleted.Header.Revision)
+			}
+			// The member hands over its leadership meanwhile, so a call may be repeated.
+			if errors.Is(err, rpctypes.ErrCompacted) {
+				return nil
+			}
+			return err
+		}))
+	}
+	d.must(untilDone(ctx, func(context.Context) error {
+		if free, err := rig.disks[0].Free(); err != nil || free < 45<<20 {
+			return fmt.Errorf("%d bytes are free: %v", free, err)
+		}
+		return nil
+	}))
+	if !member.Running() {
+		t.Error("the member has ended")
+	}
 }
 
 // A member with a full disk restarts. It still knows that it has raised the alarm, and clears the

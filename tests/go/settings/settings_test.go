@@ -127,7 +127,7 @@ func TestAServerRunsWithHugeValues(t *testing.T) {
 	for _, name := range strings.Fields(`quota-backend-bytes max-request-bytes max-txn-ops
 			max-concurrent-streams max-watchers watch-stream-bytes watch-memory-bytes answer-memory-bytes
 			log-reserve-bytes snapshot-catchup-entries scrub-rate-bytes min-free-bytes block-cache-bytes
-			write-buffer-bytes rpc-memory-bytes auth-token-ttl`) {
+			write-buffer-bytes rpc-memory-bytes memory-bytes client-threads read-threads rocksdb-threads auth-token-ttl`) {
 		flags = append(flags, "--"+name+"=18446744073709551615")
 	}
 	for _, name := range strings.Fields(`grpc-keepalive-min-time grpc-keepalive-interval
