@@ -62,6 +62,17 @@ bool Core::DiskStalls() const {
 // example because they share a machine, a transfer would only add an election.
 bool Core::DiskLagsBehindOthers() const {
   if (!DiskStalls()) return false;
+  // A disk that has much to write may only be busy, and the successor's would be as busy.
+  constexpr size_t kBulkBytes = 1 << 20;
+  constexpr int kBulkTimeouts = 5;
+  if (now_ < *oldest_write_at() + kBulkTimeouts * options_.election_timeout) {
+    size_t bytes = 0;
+    for (Index index = log_.last().index; index > persisted_index_ && log_.InMemory(index);
+         index = index - 1) {
+      bytes += EntryBytes(*log_.At(index));
+      if (bytes >= kBulkBytes) return false;
+    }
+  }
   const NodeId other = BestSuccessor(true);
   return other != kNobody && leading_->progress.at(other).match_index > persisted_index_;
 }

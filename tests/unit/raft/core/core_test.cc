@@ -102,6 +102,23 @@ TEST_F(CoreTest, PublishesWaitForASlowApplyAndAreRefusedOnlyIfTooManyWait) {
   EXPECT_EQ(effects.append[0]->publish_id, PublishId(2));
 }
 
+TEST_F(CoreTest, ALeaderWithMuchToWriteGivesItsDiskMoreTime) {
+  for (const auto& [bytes, timeouts] : {std::pair(100, 1), std::pair(2 << 20, 5)}) {
+    Core core = MakeCore({kSelf, kPeer, kOther});
+    Step(&core, From(kPeer, 1, Heartbeat{}));
+    Step(&core, Persisted{Step(&core, From(kPeer, 1, TimeoutNow{})).write});
+    Step(&core, From(kPeer, 2, RequestVoteReply{false, Term(2), true}));
+    ASSERT_EQ(core.role(), Role::kLeader);
+    const base::TimePoint began = now_;
+    Step(&core, Publish{{{PublishId(1), std::string(bytes, 'c')}}});
+    while (!core.transferring() && now_ < began + 10 * options_.election_timeout) {
+      Step(&core, From(kPeer, 2, AppendEntriesReply{true, core.log().last().index}));
+      PastLeaderDue(&core);
+    }
+    EXPECT_EQ((now_ - began) / options_.election_timeout, timeouts);
+  }
+}
+
 TEST_F(CoreTest, ASingleVoterLeadsWithoutWaiting) {
   Core core = MakeCore({kSelf});
   EXPECT_EQ(core.next_due(), now_);
