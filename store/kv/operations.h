@@ -22,7 +22,7 @@
 
 namespace store {
 
-// The limit on the work of the Ranges in a Txn with writes. It takes about two seconds.
+// The limit on the work of the Ranges in a Txn with writes. It takes some seconds.
 inline constexpr int64_t kTxnStepsMax = 10'000'000;
 
 class Operations {
