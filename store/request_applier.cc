@@ -155,7 +155,9 @@ template <typename Message>
 absl::Status RequestApplier::Answer(Message* message) {
   if (response_ == nullptr) return absl::OkStatus();
   FillHeader(message->mutable_header());
-  if (operations_.took_too_long()) return AppliedAnswerTooSlow(kTxnStepsMax);
+  if (operations_.took_too_long()) {
+    return AppliedAnswerTooSlow(kTxnStepsMax, kTxnStepsMax / kDatumSteps);
+  }
   // Check the real size too, because the budget does not count a few bytes for each operation.
   if (budget_.exceeded() || message->ByteSizeLong() > budget_.bytes_max()) {
     return AppliedAnswerTooLarge(budget_.bytes_max());

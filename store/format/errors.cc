@@ -110,12 +110,12 @@ absl::Status AppliedAnswerTooLarge(uint64_t bytes_max) {
                    bytes_max, " bytes)"));
 }
 
-absl::Status AppliedAnswerTooSlow(int64_t steps_max) {
+absl::Status AppliedAnswerTooSlow(int64_t counted_max, int64_t read_max) {
   return Named(
       Error::kAnswerTooLarge, absl::StatusCode::kResourceExhausted,
       absl::StrCat("datum: the request was applied, but its answer is not sent, because its ranges "
                    "count more than ",
-                   steps_max, " keys, or read more than ", steps_max / 4));
+                   counted_max, " keys, or read more than ", read_max));
 }
 
 absl::Status LimitReached(std::string_view name, std::string_view maximum) {

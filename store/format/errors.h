@@ -71,7 +71,7 @@ absl::Status ErrorStatus(Error error);
 // kAnswerTooLarge for a read, and for a command that was applied nevertheless.
 absl::Status ReadAnswerTooLarge(uint64_t bytes_max);
 absl::Status AppliedAnswerTooLarge(uint64_t bytes_max);
-absl::Status AppliedAnswerTooSlow(int64_t steps_max);
+absl::Status AppliedAnswerTooSlow(int64_t counted_max, int64_t read_max);
 
 // kLimitReached for the limit `name`. `maximum` is for example "100 keys".
 absl::Status LimitReached(std::string_view name, std::string_view maximum);

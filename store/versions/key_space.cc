@@ -13,8 +13,6 @@
 namespace store {
 namespace {
 
-constexpr int64_t kDatumSteps = 4;
-
 absl::StatusOr<Revision> DecodeTombstone(std::string_view bytes) {
   if (bytes.size() != kRevisionBytes) {
     return absl::DataLossError("a tombstone's record has a wrong length");

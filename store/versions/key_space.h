@@ -20,6 +20,9 @@ namespace store {
 // The value of `at` that reads the newest datums.
 inline constexpr int64_t kNewest = 0;
 
+// The work of reading a datum, if that of reading a key is 1.
+inline constexpr int64_t kDatumSteps = 4;
+
 // Called for each datum. If it returns false, the scan ends.
 using VisitDatum = absl::FunctionRef<bool(std::string_view key, const Datum& datum)>;
 
@@ -41,7 +44,7 @@ class KeySpace {
     return keys;
   }
 
-  // Scans add their work to `*steps`: 1 for a key, and 4 for a datum.
+  // Scans add their work to `*steps`.
   void set_steps(int64_t* steps) { steps_ = steps; }
 
   // `at` is kNewest, or a revision between the compact revision and the state's own.

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "store/format/datum.h"
+#include "store/format/keys.h"
 
 namespace store {
 namespace {
@@ -16,18 +17,10 @@ constexpr size_t kSearchesMax = 1000;
 constexpr int kDirectMax = 50;
 // Longer prefixes are not of interest, and keys can be long.
 constexpr size_t kPrefixBytesMax = 128;
-// The byte behind '/'. So "a0" is the first key behind all that begin with "a/".
-constexpr char kBehindSlash = '/' + 1;
-
-std::string EndOf(std::string prefix) {
-  prefix.back() = kBehindSlash;
-  return prefix;
-}
-
 // The size of the values that are stored apart, estimated from the first of about `keys` datums.
 uint64_t ApartBytes(const Engine& engine, const std::string& prefix, uint64_t keys) {
   constexpr uint64_t kSamples = 100;
-  const std::unique_ptr<Cursor> datums = engine.NewCursor(Family::kDatum, EndOf(prefix));
+  const std::unique_ptr<Cursor> datums = engine.NewCursor(Family::kDatum, EndOfPrefix(prefix));
   uint64_t seen = 0;
   uint64_t bytes = 0;
   for (datums->Seek(prefix); datums->Valid() && seen < kSamples; datums->Next(), ++seen) {
@@ -50,7 +43,7 @@ std::vector<PrefixSize> LargestPrefixes(const Engine& engine, size_t count) {
   const uint64_t all_bytes = engine.EstimateBytes(Family::kPresence, "", "");
   const uint64_t all_keys = engine.EstimateRecords(Family::kPresence);
   const auto measure = [&](const std::string& prefix) -> PrefixSize {
-    const std::string end = EndOf(prefix);
+    const std::string end = EndOfPrefix(prefix);
     const uint64_t bytes = engine.EstimateBytes(Family::kPresence, prefix, end);
     // Keys of one store have similar lengths, so a share of their bytes is a share of the keys.
     const double share =
@@ -71,7 +64,7 @@ std::vector<PrefixSize> LargestPrefixes(const Engine& engine, size_t count) {
         std::count(prefix.begin() + !prefix.empty(), prefix.end(), '/') > 1;
     if (has_two_segments) {
       sizes.push_back(measure(prefix));
-      cursor->Seek(EndOf(prefix));
+      cursor->Seek(EndOfPrefix(prefix));
       continue;
     }
     if (prefix.empty()) {
@@ -83,7 +76,7 @@ std::vector<PrefixSize> LargestPrefixes(const Engine& engine, size_t count) {
     if (passed < kDirectMax) {
       cursor->Next();
     } else {
-      cursor->Seek(EndOf(prefix));
+      cursor->Seek(EndOfPrefix(prefix));
     }
   }
   std::sort(sizes.begin(), sizes.end(),

@@ -95,7 +95,7 @@ TEST_F(LargeAnswerTest, ATxnWithWritesDoesNotScanForLongEvenIfItFindsNothing) {
     operation.mutable_request_range()->set_max_mod_revision(1);
   }
   txn.add_success()->mutable_request_put()->set_key("after");
-  EXPECT_EQ(large_.Apply(Command(txn)).status, AppliedAnswerTooSlow(kTxnStepsMax));
+  EXPECT_EQ(large_.Apply(Command(txn)).status, AppliedAnswerTooSlow(10'000'000, 2'500'000));
   EXPECT_EQ(large_.Get("after").kvs_size(), 1);
 }
 
