@@ -19,7 +19,7 @@ using std::chrono::seconds;
 // kElectionTimeoutMax.
 constexpr int kHeartbeatsPerElection = 8;
 constexpr base::Duration kElectionTimeoutMax = seconds(50);
-// Heartbeats wait while the leader sends an entry. This is the time for two followers at 1 Gbit/s.
+// Heartbeats wait while the raft thread copies an entry for each follower.
 constexpr base::Duration kSendTimePerMib = milliseconds(20);
 
 std::string TextOf(uint64_t number) { return absl::StrCat(number); }

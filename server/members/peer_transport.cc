@@ -215,10 +215,7 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
                  << " error=" << base::Quoted(url.status().message());
     return peer;
   }
-  rpc::SendStreamOptions options;
-  options.address = url->DialAddress();
-  options.method = kMethod;
-  options.fresh_metadata = [this, id] { return MetadataFor(id); };
+  rpc::SendStreamOptions options = StreamOptionsOf(*peer);
   options.on_round_trip = [traffic = peer->traffic](base::Duration duration) {
     traffic->round_trip.Add(duration);
   };
@@ -228,6 +225,31 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
         Report(raw, connected, why);
       });
   return peer;
+}
+
+rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
+  rpc::SendStreamOptions options;
+  options.address = ParseUrl(peer.address.peer_urls.at(0))->DialAddress();
+  options.method = kMethod;
+  options.fresh_metadata = [this, id = peer.id] { return MetadataFor(id); };
+  return options;
+}
+
+rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent) const {
+  // Above any batch of usual requests.
+  constexpr size_t kLargeBytes = 4 << 20;
+  // A large message may wait in the buffers of the network, so nobody knows when it has arrived.
+  constexpr base::Duration kLargeTime = std::chrono::minutes(1);
+  if (bytes > kLargeBytes) {
+    std::call_once(peer->opens_beside, [&] {
+      peer->beside = std::make_unique<rpc::SendStream>(dialer_, StreamOptionsOf(*peer),
+                                                       [](bool, const std::string&) {});
+    });
+    peer->large_until = clock_->Now() + kLargeTime;
+  }
+  const bool goes_beside =
+      urgent && clock_->Now() < peer->large_until.load() && peer->beside->connected();
+  return goes_beside ? peer->beside.get() : peer->stream.get();
 }
 
 void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) const {
@@ -278,7 +300,7 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
       place = std::move(peer);
     }
   }
-  for (const std::shared_ptr<Peer>& peer : gone) peer->stream = nullptr;
+  for (const std::shared_ptr<Peer>& peer : gone) peer->Close();
   EndUnwantedStreams();
 }
 
@@ -304,7 +326,7 @@ void PeerTransport::Disconnect() {
     std::unique_lock lock(mutex_);
     gone.swap(peers_);
   }
-  for (auto& [id, peer] : gone) peer->stream = nullptr;
+  for (auto& [id, peer] : gone) peer->Close();
 }
 
 void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
@@ -316,7 +338,7 @@ void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
   if (found == peers_.end() || found->second->stream == nullptr) return;
   PeerTraffic& traffic = *found->second->traffic;
   const size_t size = bytes.size();
-  if (may_send && found->second->stream->Send(std::move(bytes), urgent)) {
+  if (may_send && StreamFor(found->second.get(), size, urgent)->Send(std::move(bytes), urgent)) {
     traffic.sent_bytes.Add(size);
   } else {
     traffic.sent_failures.Add();

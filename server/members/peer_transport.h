@@ -135,6 +135,16 @@ class PeerTransport final : public raft::Transport {
     std::atomic<base::Duration::rep> connected_since{0};
     std::shared_ptr<PeerTraffic> traffic;
     std::unique_ptr<rpc::SendStream> stream;
+    // A second connection, which the first large message opens. Urgent messages take it until
+    // `large_until`, because they cannot pass a message that has begun.
+    std::once_flag opens_beside;
+    std::unique_ptr<rpc::SendStream> beside;
+    std::atomic<base::TimePoint> large_until{base::TimePoint::min()};
+
+    void Close() {
+      stream = nullptr;
+      beside = nullptr;
+    }
   };
   struct Incoming {
     uint64_t from = 0;
@@ -145,6 +155,10 @@ class PeerTransport final : public raft::Transport {
   class Receiver;
 
   std::shared_ptr<Peer> Open(uint64_t id, const PeerPlace& address);
+  // Requires: the peer has a usable URL.
+  rpc::SendStreamOptions StreamOptionsOf(const Peer& peer) const;
+  // The stream that a message of this size must take.
+  rpc::SendStream* StreamFor(Peer* peer, size_t bytes, bool urgent) const;
   std::shared_ptr<PeerTraffic> TrafficWith(uint64_t id);
   absl::Status CheckCertificate(const rpc::Call& call) const;
   // True if the member has said on an open stream that it knows this member's format.
