@@ -18,8 +18,13 @@ import lint
 import tidy
 
 RUFF_VERSION = "0.17.5"
+CHECKSTYLE_VERSION = "12.3.1"
 MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
+CHECKSTYLE_POM = f"""<project><modelVersion>4.0.0</modelVersion>
+<groupId>dev.datum</groupId><artifactId>lint</artifactId><version>1</version>
+<dependencies><dependency><groupId>com.puppycrawl.tools</groupId><artifactId>checkstyle</artifactId>
+<version>{CHECKSTYLE_VERSION}</version></dependency></dependencies></project>"""
 
 # Gets the root and paths below it. Returns the findings, or "" if the files are good.
 Linter = Callable[[Path, list[str]], str]
@@ -105,6 +110,22 @@ def mypy(root: Path, paths: list[str]) -> str:
         for folder in sorted({Path(path).parent for path in sources}))
 
 
+def checkstyle(root: Path, paths: list[str]) -> str:
+    home = CACHE / f"checkstyle-{CHECKSTYLE_VERSION}"
+    if not (home / "complete").exists():
+        home.mkdir(parents=True, exist_ok=True)
+        (home / "pom.xml").write_text(CHECKSTYLE_POM)
+        # A repository of its own, because Maven does not lock the one that other tests use.
+        subprocess.run(["mvn", "--quiet", "--batch-mode", "-Dmaven.repo.local=repository",
+                        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"],
+                       cwd=home, check=True)
+        (home / "complete").touch()
+    # Google's rules are warnings by default.
+    return complaint(run(root, "java", "-cp", home / "target/dependency/*",
+                         "-XX:TieredStopAtLevel=1", "-Dorg.checkstyle.google.severity=error",
+                         "com.puppycrawl.tools.checkstyle.Main", "-c", "google_checks.xml", *paths))
+
+
 def typescript(root: Path, paths: list[str]) -> str:
     return "".join(f"{path}:1: nothing checks TypeScript yet. Add ESLint, and tsc for files that "
                    "are not tests, to tests/lint/new_files.py\n" for path in paths)
@@ -120,6 +141,7 @@ LINTERS: dict[str, list[Linter]] = {
     ".sh": [shellcheck],
     ".cc": [clang_format, clang_tidy],
     ".h": [clang_format, clang_tidy],
+    ".java": [checkstyle],
     ".py": [ruff, mypy],
     ".ts": [typescript],
     ".tsx": [typescript],

@@ -19,6 +19,7 @@ GO = 'package p\n\nimport "fmt"\n\nfunc  init() { fmt.Printf("%d", "text") }\n'
 PYTHON = "import os\nimport stale\ndef untyped(): pass\nstale.untyped()\n"
 SHELL = "#!/bin/sh\necho $1\n"
 PLANTED = {
+    "checkstyle": ["{}.java"],
     "clang_format": ["base/{}.cc", "base/{}.h"],
     "clang_tidy": ["base/{}.cc", "base/{}.h", "base/{}_alone.h"],
     "go_vet": ["{}.go"],
@@ -37,6 +38,7 @@ def plant(root, name):
         f"base/{name}.h": CPP.replace("Nothing", name),
         f"base/{name}_alone.h": CPP,
         f"{name}.go": GO,
+        f"{name}.java": "class lower_case {}\n",
         f"{name}.py": PYTHON,
         f"{name}_test.py": "def test(): pass\n",
         f"{name}.cpp": "",
@@ -110,7 +112,8 @@ class NewFilesTest(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, PATH=str(tools / "bin")))
         self.enterContext(mock.patch.object(new_files, "from_pypi", return_value=tools))
         missing = new_files.check(self.root, self.old)
-        for name in ("clang-format-14", "clang-tidy-14", "go", "gofmt", "ruff", "shellcheck"):
+        for name in ("clang-format-14", "clang-tidy-14", "go", "gofmt", "java", "ruff",
+                     "shellcheck"):
             (tools / "bin" / name).write_text("#!/bin/sh\nexit 3\n")
             (tools / "bin" / name).chmod(0o755)
         (tools / "mypy.py").write_text("raise SystemExit(3)\n")
