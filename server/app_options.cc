@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/calendar.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "server/configuration/edits.h"
 #include "server/log/log_file.h"
 
 namespace server {
@@ -36,13 +36,14 @@ raft::NodeOptions NodeOptionsOf(const Config& config, const Storage& storage) {
   return options;
 }
 
-GateOptions GateOptionsOf(const Config& config, const Storage& storage) {
+GateOptions GateOptionsOf(const Config& config, const Storage& storage,
+                          std::function<int64_t()> calendar_ms) {
   return {.cluster_id = storage.identity().cluster_id(),
           .member_id = storage.identity().member_id(),
           .max_request_bytes = config.max_request_bytes,
           .request_timeout = config.RequestTimeout(),
           .election_timeout = config.election_timeout,
-          .calendar_ms = base::CalendarMs,
+          .calendar_ms = std::move(calendar_ms),
           .format = [&storage] { return storage.machine->format(); },
           .new_fields = NewFields(),
           .just_restored = storage.machine->just_restored()};
@@ -73,8 +74,13 @@ PeerIdentity IdentityOf(const Storage& storage) {
           storage.identity().data_dir_uuid(), storage.peer_urls, storage.began_cluster};
 }
 
+rpc::LargerLimits LargerRequests() {
+  return {{kApplyMethod, datum::config::ApplyRequest::ENCODED_BYTES_MAX}};
+}
+
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work) {
   return {.request_bytes_max = config.max_request_bytes + kRequestOverheadBytes,
+          .larger_limits = LargerRequests(),
           .names_are_users =
               [state, certificates = config.client_tls.client_cert_auth] {
                 return certificates && state->auth_enabled();

@@ -26,11 +26,14 @@ namespace server {
 inline constexpr size_t kRequestOverheadBytes = 512 << 10;
 
 raft::NodeOptions NodeOptionsOf(const Config& config, const Storage& storage);
-GateOptions GateOptionsOf(const Config& config, const Storage& storage);
+GateOptions GateOptionsOf(const Config& config, const Storage& storage,
+                          std::function<int64_t()> calendar_ms);
 store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& storage);
 SpaceWatch WatchedSpace(const Config& config, const Storage& storage);
 PeerIdentity IdentityOf(const Storage& storage);
 // `state` must outlive the gateway.
+// The methods whose requests may be larger than --max-request-bytes.
+rpc::LargerLimits LargerRequests();
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work);
 // Null if there is none. Errors: InvalidArgument if the file cannot be opened.
 absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config);

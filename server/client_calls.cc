@@ -14,17 +14,17 @@ namespace server {
 
 ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
                          std::unique_ptr<Logger> audit_log)
-    : cluster_time(&member->clock),
-      authenticator(
+    : authenticator(
           {std::move(tokens), member->config.client_tls.client_cert_auth,
            KnowsRights(member->storage->start), static_cast<int>(member->config.bcrypt_cost),
            member->config.min_password_length,
-           [this] {
-             return absl::ToUnixSeconds(cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));
+           [member] {
+             return absl::ToUnixSeconds(
+                 member->cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));
            }},
           &member->state, &member->clock,
           [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
-      gate(GateOptionsOf(member->config, *member->storage),
+      gate(GateOptionsOf(member->config, *member->storage, member->CalendarMs()),
            member->metrics.node().Measure(&member->replica), &member->clock, &authenticator),
       space_gate(
           &gate, &member->state, &member->quota,
@@ -34,7 +34,7 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
       member_(member),
       token_reporter_(&authenticator, &member->replica),
       clocks_(&member->peers, &member->dialer, &member->peer_registry,
-              [this](uint64_t peer, absl::Time time) { cluster_time.Note(peer, time); }),
+              [member](uint64_t peer, absl::Time time) { member->cluster_time.Note(peer, time); }),
       audit_log_(std::move(audit_log)),
       audit_({member->config.audit_log_methods, member->config.audit_log_prefixes}, &authenticator,
              [this](absl::Time at, std::string line) {
@@ -47,10 +47,7 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
   member->storage->machine->set_answer_room(
       [this, answers_max] { return answers_max - static_cast<int64_t>(answer_memory.bytes()); });
   AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
-  // Only simple tokens are renewed. The times of JSON web tokens are those of the calendar.
-  if (authenticator.renewal() > base::Duration::zero()) {
-    AddCheck([this] { clocks_.AskIfDue(member_->clock.Now()); });
-  }
+  AddCheck([this] { clocks_.AskIfDue(member_->clock.Now()); });
 }
 
 void ClientCalls::Seal() {

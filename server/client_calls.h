@@ -19,7 +19,6 @@
 #include "server/api/answer_memory.h"
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
-#include "server/auth/cluster_time.h"
 #include "server/auth/token_reporter.h"
 #include "server/limits/request_limits.h"
 #include "server/local_member.h"
@@ -54,7 +53,6 @@ class ClientCalls {
   void DrainAuditLog(base::Duration within);
 
   rpc::Registry registry;
-  ClusterTime cluster_time;
   Authenticator authenticator;
   Gate gate;
   SpaceGate space_gate;

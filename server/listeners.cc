@@ -74,6 +74,12 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
   options.addresses = ClientAddresses(config, tls, router);
   options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;
   options.http_body_bytes_max = kJsonGrowthMax * options.receive_bytes_max;
+  options.larger_limits = LargerRequests();
+  for (const ApiMethod& method : ApiMethods()) {
+    const size_t bytes = rpc::SizeLimitOf(method.rpc_path, 0, &options.larger_limits);
+    // These requests are mostly values, which base64 makes a third longer.
+    if (bytes != 0) options.larger_limits[method.http_path] = bytes / 2 * 3;
+  }
   options.concurrent_streams_max =
       static_cast<uint32_t>(std::min<uint64_t>(config.max_concurrent_streams, kClientStreamsMax));
   options.ping_interval_min = config.grpc_keepalive_min_time;

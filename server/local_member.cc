@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "base/calendar.h"
 #include "base/end_process.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -49,7 +50,8 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
       watch_hub(WatchHubOptionsOf(config, *storage), storage->machine.get(),
                 [this] { return node.status().term.value(); }),
       lease_file(&storage->files, storage->directory->path()),
-      leases({&replica, &state, &peers, &clock, config.election_timeout, &lease_file, &dialer}),
+      leases({&replica, &state, &peers, &clock, config.election_timeout, &lease_file, &dialer,
+              CalendarMs()}),
       node(NodeOptionsOf(config, *storage), storage->start,
            metrics.node().Measure({&clock, &log, storage->promises.get(), storage->machine.get(),
                                    &peers, &snapshots_out, &raft_runner}),
@@ -260,6 +262,10 @@ void LocalMember::FinishStop() {
   leases.FileLast();
   // After this, the next boot need not apply any entry again.
   storage->machine->Flush();
+}
+
+std::function<int64_t()> LocalMember::CalendarMs() const {
+  return [this] { return cluster_time.TimeOfChange(base::CalendarMs()); };
 }
 
 }  // namespace server

@@ -21,6 +21,7 @@
 #include "rpc/client/dialer.h"
 #include "rpc/handler.h"
 #include "rpc/net/loop_runner.h"
+#include "server/auth/cluster_time.h"
 #include "server/config/config.h"
 #include "server/disk/no_space_alarm.h"
 #include "server/disk/storage.h"
@@ -72,8 +73,12 @@ class LocalMember {
   // The reason why the member ended by itself. Otherwise empty. Threads: any.
   std::string why_ended() const;
 
+  // A function that returns the time for a change. It may be called on any thread.
+  std::function<int64_t()> CalendarMs() const;
+
   const Config config;
   const base::SystemClock clock;
+  ClusterTime cluster_time{&clock};
   const std::unique_ptr<Storage> storage;
   const TlsContexts tls;
   ServerMetrics metrics;

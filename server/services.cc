@@ -73,6 +73,10 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       elections_(&session_queue_, &calls->answer_memory),
       members_(&calls->gate, &member->state, &member->changer, ClusterOptionsOf(member)),
       limits_(&calls->gate, &member->state, hashes_.Poster()),
+      configuration_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+                     large_reads_.Poster()),
+      retention_(&calls->gate, &member->state),
+      retention_keeper_(&calls->gate, &member->state, member->quota.bytes_max()),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster) {
   rpc::Registry* const registry = &calls->registry;
   range_streams_.Register(registry);
@@ -86,11 +90,21 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   members_.Register(registry);
   auth_.Register(registry);
   limits_.Register(registry);
+  configuration_.Register(registry);
+  retention_.Register(registry);
   formats_.Register(registry);
   health_.Register(registry);
   member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
                    .on_installed = [this] { waiters_.WakeAll(); }});
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
+}
+
+void Services::Start() {
+  formats_.Start(clock_);
+  retention_worker_.Repeat("retention", [this] {
+    retention_.EndWaits();
+    return retention_keeper_.Step();
+  });
 }
 
 void Services::BeginStop() {
@@ -104,6 +118,9 @@ void Services::FinishStop() {
   large_reads_.Stop();
   backup_threads_.Stop();
   formats_.Join();
+  // Only now, because it ends the calls that wait.
+  retention_worker_.Stop();
+  retention_worker_.Join();
 }
 
 }  // namespace server

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "base/thread_pool.h"
+#include "base/worker.h"
 #include "rpc/grpc/health.h"
 #include "server/api/auth_service.h"
 #include "server/api/backup_service.h"
@@ -23,6 +24,9 @@
 #include "server/api/session_queue.h"
 #include "server/api/watch_service.h"
 #include "server/client_calls.h"
+#include "server/configuration/configuration_service.h"
+#include "server/configuration/retention_keeper.h"
+#include "server/configuration/retention_service.h"
 #include "server/limits/limit_service.h"
 #include "server/local_member.h"
 #include "server/members/cluster_format.h"
@@ -34,7 +38,7 @@ class Services {
   // Adds their methods to `calls`. Both arguments must outlive this object.
   Services(LocalMember* member, ClientCalls* calls);
 
-  void Start() { formats_.Start(clock_); }
+  void Start();
   void BeginStop();
   // Requires: the node has stopped.
   void FinishStop();
@@ -62,8 +66,12 @@ class Services {
   ElectionService elections_;
   ClusterService members_;
   LimitService limits_;
+  ConfigurationService configuration_;
+  RetentionService retention_;
+  RetentionKeeper retention_keeper_;
   ClusterFormat formats_;
   rpc::HealthService health_;
+  base::Worker retention_worker_;
 };
 
 }  // namespace server

@@ -76,7 +76,8 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
 // other families repeat the same data, or depend on the progress of background work.
 bool IsHashed(Family family) {
   return family == Family::kRevision || family == Family::kLease || family == Family::kLeaseKey ||
-         family == Family::kAuth || family == Family::kApplied || family == Family::kValue;
+         family == Family::kAuth || family == Family::kApplied || family == Family::kValue ||
+         family == Family::kRetained;
 }
 
 // A batch ends when its writes have this size.
@@ -127,6 +128,7 @@ struct KvMachine::Workbench {
   void SetFormat(base::Format to, const KvMachineOptions& options) {
     format = to;
     if (to >= kFormatOfValuesApart) requests.writer()->set_apart_bytes_min(options.apart_bytes_min);
+    if (to >= kFormatOfHistory) requests.writer()->RecordOrigins();
   }
 
   const std::shared_ptr<Backing> backing;
@@ -177,6 +179,9 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   bench->SetFormat(format, options_);
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
+  RETURN_IF_ERROR(bench->requests.retention()->Load());
+  backing->purged_edition = bench->requests.retention()->state()->purged_edition();
+  RETURN_IF_ERROR(bench->requests.writer()->LoadTime());
   ClusterRecord cluster;
   RETURN_IF_ERROR(cluster.Load(*backing->engine));
   AuthTable auth;
@@ -380,9 +385,10 @@ void KvMachine::PublishView() {
   Workbench& bench = *bench_;
   bench.view = bench.backing->engine->NewIndexView();
   bench.newest.set_view(bench.view.get());
-  Publish(std::make_shared<View>(
-              View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format,
-                   bench.backing->compaction.Pin(bench.numbers.compact_revision)}),
+  Publish(std::make_shared<View>(View{bench.backing, bench.view, bench.numbers, auth_.view(),
+                                      bench.format,
+                                      bench.backing->compaction.Pin(bench.numbers.compact_revision),
+                                      bench.requests.retention()->state()}),
           &auth_);
 }
 
@@ -459,7 +465,12 @@ absl::StatusOr<bool> KvMachine::ReclaimStep(const ReclaimLimits& limits) {
   std::shared_ptr<const View> now = view();
   const base::Format format = now->format;
   const std::shared_ptr<Backing> backing = now->backing;
+  const int64_t purged_edition = now->retention->purged_edition();
   now.reset();
+  // RocksDB would keep the space of a few large values for hours.
+  if (std::exchange(backing->purged_edition, purged_edition) != purged_edition) {
+    backing->engine->Compact(Family::kRetained, limits.room_bytes);
+  }
   absl::StatusOr<bool> more = backing->reclaim.Step(*backing->compaction.dropped_to(), limits);
   if (more.ok() && !*more) more = backing->engine->TidyStep(limits.room_bytes);
   if (more.ok() && !*more && format >= kFormatOfValuesApart) {
@@ -489,7 +500,9 @@ uint64_t KvMachine::BytesToDelete(const KeyRange& range) const {
   };
   // A key gets a change, a tombstone and two deletes. A compacted datum is copied to `kept`.
   const uint64_t copies = now->numbers.compact_revision > 0 ? bytes_in(Family::kDatum) : 0;
-  return 5 * bytes_in(Family::kPresence) + copies;
+  // A retained change has the key twice more, and its origin.
+  const uint64_t records = now->retention->rules().empty() ? 5 : 10;
+  return records * bytes_in(Family::kPresence) + copies;
 }
 
 std::vector<PrefixSize> KvMachine::LargestPrefixes(size_t count) const {

@@ -135,6 +135,8 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   uint64_t logical_bytes() const;
   // The size that the quota limits (AppliedRecord::size_bytes). Equal on all members.
   uint64_t size_bytes() const { return static_cast<uint64_t>(view()->numbers.size_bytes()); }
+  // The part of it that is retained history.
+  uint64_t retained_bytes() const { return static_cast<uint64_t>(view()->numbers.retained_bytes); }
   uint64_t physical_bytes() const { return view()->backing->engine->PhysicalBytes(); }
   // For metrics. The number of keys is approximate.
   uint64_t keys_estimate() const {

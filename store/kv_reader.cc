@@ -264,8 +264,7 @@ absl::StatusOr<KvReader::Hash> KvReader::HashKv(int64_t revision) const {
   RETURN_IF_ERROR(CheckReadRevision(revision, numbers.revision, numbers.compact_revision));
   const int64_t at = revision > 0 ? revision : numbers.revision;
   // Read the data on disk, not the cache, because the hash is meant to check it.
-  const absl::StatusOr<uint32_t> hash =
-      HashKeySpace(KeySpace(view->reader.get(), NewestHistory(*view)), at);
+  const absl::StatusOr<uint32_t> hash = HashKeySpace(view->keys(), at);
   RETURN_IF_ERROR(Checked(hash.status(), *view->backing));
   return Hash{*hash, at, numbers.compact_revision, numbers.revision};
 }
@@ -298,6 +297,12 @@ absl::StatusOr<datum::limits::LimitSetRequest> KvReader::CountFor(const Limit& l
   request.set_keys(use->keys);
   request.set_bytes(use->bytes);
   return request;
+}
+
+absl::Status KvReader::WithView(ReadView read) const {
+  RETURN_IF_ERROR(CheckNotLost());
+  const std::shared_ptr<const View> view = this->view();
+  return Checked(read(view), *view->backing);
 }
 
 }  // namespace store

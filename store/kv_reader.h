@@ -91,6 +91,11 @@ class KvReader : public ChangeReader {
   // meanwhile.
   absl::StatusOr<datum::limits::LimitSetRequest> CountFor(const Limit& limit) const;
 
+  // Calls `read` with the newest view, for the functions of store/history. Errors: those of `read`;
+  // Unavailable if the state is lost.
+  using ReadView = absl::FunctionRef<absl::Status(const std::shared_ptr<const View>& view)>;
+  absl::Status WithView(ReadView read) const;
+
   int64_t revision() const override { return view()->numbers.revision; }
   // kNeverCompacted if the store was never compacted.
   int64_t compact_revision() const override { return view()->numbers.compact_revision; }

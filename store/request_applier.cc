@@ -54,8 +54,11 @@ RequestApplier::RequestApplier(const Identity& identity, PendingWrites* pending,
       auth_(auth),
       limits_(limits),
       keys_(pending, history),
+      retention_(pending, numbers),
       writer_(pending, numbers, limits),
-      operations_(&keys_, &budget_, &writer_) {}
+      operations_(&keys_, &budget_, &writer_) {
+  writer_.set_retention(&retention_);
+}
 
 absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
                                    raft::Term term, uint64_t answer_bytes_max,
@@ -73,7 +76,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   time_ms_ = static_cast<int64_t>(request.time_ms());
   unlimited_ = caller_.is_server || request.unlimited();
   if (request.has_put()) return Put(request.put());
-  if (request.has_txn()) return Txn(request.txn());
+  if (request.has_txn()) return Txn(request);
   if (request.has_delete_range()) return DeleteRange(request.delete_range());
   if (request.has_range()) return Range(request.range());
   if (request.has_compaction()) return Compact(request.compaction());
@@ -83,6 +86,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (AuthChange::Handles(request)) return ChangeAuth(request);
   if (request.has_limit_set()) return SetLimit(request.limit_set());
   if (request.has_limit_remove()) return RemoveLimit(request.limit_remove());
+  if (request.has_retention()) return ChangeRetention(request.retention());
   return base::NewerDataError("the command is unknown");
 }
 
@@ -136,6 +140,12 @@ absl::Status RequestApplier::SetLimit(const datum::limits::LimitSetRequest& requ
 absl::Status RequestApplier::RemoveLimit(const datum::limits::LimitRemoveRequest& request) {
   RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
   return limits_->Remove(request.name(), pending_);
+}
+
+absl::Status RequestApplier::ChangeRetention(const datum::retention::Command& command) {
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
+  RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/!command.step().adds().empty()));
+  return retention_.Apply(command, time_ms_);
 }
 
 template <typename... Writes>
@@ -201,13 +211,14 @@ absl::Status RequestApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest&
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/false));
   RETURN_IF_ERROR(CheckRights(delete_range));
   etcdserverpb::DeleteRangeResponse answer;
-  writer_.Begin();
+  writer_.Begin({time_ms_, caller_.user});
   RETURN_IF_ERROR(operations_.DeleteRange(delete_range, Wanted(&answer)));
   writer_.End();
   return Answer(&answer);
 }
 
-absl::Status RequestApplier::Txn(const etcdserverpb::TxnRequest& txn) {
+absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& request) {
+  const etcdserverpb::TxnRequest& txn = request.txn();
   RETURN_IF_ERROR(CheckAlarms(HasPut(txn)));
   RETURN_IF_ERROR(CheckRights(txn));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(txn, keys_));
@@ -216,8 +227,10 @@ absl::Status RequestApplier::Txn(const etcdserverpb::TxnRequest& txn) {
   RETURN_IF_ERROR(checked);
   RETURN_IF_ERROR(CheckLimits(txn, branches));
   etcdserverpb::TxnResponse answer;
-  writer_.Begin({time_ms_, caller_.user});
-  RETURN_IF_ERROR(operations_.Txn(txn, branches, Wanted(&answer)));
+  answer.set_succeeded(branches.front());
+  writer_.Begin({time_ms_, caller_.user}, request.apply_message());
+  RETURN_IF_ERROR(
+      operations_.Txn(txn, branches, request.has_apply_message() ? nullptr : Wanted(&answer)));
   writer_.End();
   return Answer(&answer);
 }
@@ -248,7 +261,7 @@ absl::Status RequestApplier::RevokeLease(const etcdserverpb::LeaseRevokeRequest&
   if (!leases_->Exists(revoke.id())) return ErrorStatus(Error::kLeaseNotFound);
   ASSIGN_OR_RETURN(const std::vector<std::string> keys, LeaseTable::KeysOf(revoke.id(), *pending_));
   for (const std::string& key : keys) RETURN_IF_ERROR(access_->CheckWrite(key, ""));
-  writer_.Begin();
+  writer_.Begin({time_ms_, caller_.user});
   for (const std::string& key : keys) {
     Prior prior;
     RETURN_IF_ERROR(writer_.ReadPrior(key, /*want_value=*/false, &prior));

@@ -50,6 +50,7 @@ class RequestApplier {
                      uint64_t answer_bytes_max, std::string* response);
 
   ChangeWriter* writer() { return &writer_; }
+  RetentionWriter* retention() { return &retention_; }
 
  private:
   // Sets caller_, access_ and auth_view_.
@@ -57,13 +58,14 @@ class RequestApplier {
   absl::Status Range(const etcdserverpb::RangeRequest& range);
   absl::Status Put(const etcdserverpb::PutRequest& put);
   absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& delete_range);
-  absl::Status Txn(const etcdserverpb::TxnRequest& txn);
+  absl::Status Txn(const etcdserverpb::InternalRaftRequest& request);
   absl::Status Compact(const etcdserverpb::CompactionRequest& compaction);
   absl::Status GrantLease(const etcdserverpb::LeaseGrantRequest& grant);
   absl::Status RevokeLease(const etcdserverpb::LeaseRevokeRequest& revoke);
   absl::Status ChangeAuth(const etcdserverpb::InternalRaftRequest& request);
   absl::Status SetLimit(const datum::limits::LimitSetRequest& request);
   absl::Status RemoveLimit(const datum::limits::LimitRemoveRequest& request);
+  absl::Status ChangeRetention(const datum::retention::Command& command);
   // kPermissionDenied, kUserEmpty, or an error of a read, unless the sender may do this.
   template <typename Request>
   absl::Status CheckRights(const Request& request) const;
@@ -96,6 +98,7 @@ class RequestApplier {
   LimitTable* const limits_;
   const KeySpace keys_;
   AnswerBudget budget_{0};
+  RetentionWriter retention_;
   ChangeWriter writer_;
   Operations operations_;
   // For the current request.

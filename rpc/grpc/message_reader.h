@@ -31,6 +31,8 @@ class MessageReader {
  public:
   // A longer message, compressed or not, is an error.
   explicit MessageReader(size_t bytes_max) : bytes_max_(bytes_max) {}
+  // Requires: Add was not called yet.
+  void set_bytes_max(size_t bytes_max) { bytes_max_ = bytes_max; }
 
   // `encoding` is the value of the header "grpc-encoding".
   // Errors: Unimplemented if it is not known.
@@ -56,7 +58,7 @@ class MessageReader {
   absl::Status Begin();
   absl::Status Finish(const std::function<void(std::string)>& take);
 
-  const size_t bytes_max_;
+  size_t bytes_max_;
   bool gzip_ = false;
   // The prefix or the message that has come so far.
   std::string pending_;

@@ -147,7 +147,7 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   void NewParser() {
     input_timer_.Set(loop_.now() + options_.request_timeout);
     parser_ = std::make_unique<Http1Parser>(
-        options_.header_bytes_max, options_.body_bytes_max,
+        options_.header_bytes_max, options_.body_bytes_max, options_.larger_limits,
         Http1Parser::Callbacks{[this](Http1Parser::Head head) { OnHead(std::move(head)); },
                                [this](std::string_view piece) {
                                  if (exchange_ != nullptr) exchange_->OnBody(std::string(piece));

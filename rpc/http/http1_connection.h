@@ -17,6 +17,7 @@
 #include "rpc/http_handler.h"
 #include "rpc/net/loop.h"
 #include "rpc/net/socket.h"
+#include "rpc/size_limit.h"
 
 namespace rpc {
 
@@ -24,6 +25,8 @@ struct Http1Options {
   size_t header_bytes_max = 1 << 20;
   // A longer body ends with 413.
   size_t body_bytes_max = 4 << 20;
+  // May be null.
+  const LargerLimits* larger_limits = nullptr;
   // The time limit for receiving a request, and for the pause between two requests.
   base::Duration request_timeout = std::chrono::minutes(5);
   base::Duration idle_timeout = std::chrono::minutes(5);

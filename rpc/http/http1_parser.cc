@@ -78,13 +78,14 @@ Http1Parser::Refusal Malformed(const std::string& why) {
 
 class Http1Parser::Impl final : public http::basic_parser<true> {
  public:
-  Impl(size_t header_bytes_max, size_t body_bytes_max, Callbacks callbacks)
+  Impl(size_t header_bytes_max, size_t body_bytes_max, const LargerLimits* larger_limits,
+       Callbacks callbacks)
       : header_bytes_max_(header_bytes_max),
         body_bytes_max_(body_bytes_max),
+        larger_limits_(larger_limits),
         callbacks_(std::move(callbacks)) {
     // PutHead checks the limit.
     header_limit(std::numeric_limits<uint32_t>::max());
-    body_limit(body_bytes_max);
     eager(true);
   }
 
@@ -155,6 +156,8 @@ class Http1Parser::Impl final : public http::basic_parser<true> {
     head_.request.path = target_text.substr(0, question);
     if (question != target_text.npos) head_.request.query = target_text.substr(question + 1);
     head_.is_http10 = version == 10;
+    body_bytes_max_ = SizeLimitOf(head_.request.path, body_bytes_max_, larger_limits_);
+    body_limit(body_bytes_max_);
   }
   void on_response_impl(int, string_view, int, error_code&) override {}
   void on_field_impl(http::field, string_view name, string_view value, error_code&) override {
@@ -194,7 +197,8 @@ class Http1Parser::Impl final : public http::basic_parser<true> {
   void on_finish_impl(error_code&) override { callbacks_.on_end(); }
 
   const size_t header_bytes_max_;
-  const size_t body_bytes_max_;
+  size_t body_bytes_max_;
+  const LargerLimits* const larger_limits_;
   const Callbacks callbacks_;
   // The end of the head is not before this place.
   size_t searched_ = 0;
@@ -203,8 +207,10 @@ class Http1Parser::Impl final : public http::basic_parser<true> {
   bool wrong_hosts_ = false;
 };
 
-Http1Parser::Http1Parser(size_t header_bytes_max, size_t body_bytes_max, Callbacks callbacks)
-    : impl_(std::make_unique<Impl>(header_bytes_max, body_bytes_max, std::move(callbacks))) {}
+Http1Parser::Http1Parser(size_t header_bytes_max, size_t body_bytes_max,
+                         const LargerLimits* larger_limits, Callbacks callbacks)
+    : impl_(std::make_unique<Impl>(header_bytes_max, body_bytes_max, larger_limits,
+                                   std::move(callbacks))) {}
 
 Http1Parser::~Http1Parser() = default;
 

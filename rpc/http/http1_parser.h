@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "rpc/http_handler.h"
+#include "rpc/size_limit.h"
 
 namespace rpc {
 
@@ -43,7 +44,9 @@ class Http1Parser {
     std::string text;
   };
 
-  Http1Parser(size_t header_bytes_max, size_t body_bytes_max, Callbacks callbacks);
+  // `larger_limits` may be null.
+  Http1Parser(size_t header_bytes_max, size_t body_bytes_max, const LargerLimits* larger_limits,
+              Callbacks callbacks);
   ~Http1Parser();
 
   // Returns how many of the bytes were used. The caller must pass the others again, followed by

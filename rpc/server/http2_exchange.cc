@@ -21,6 +21,8 @@ constexpr std::array<std::string_view, 5> kOfHttp1 = {
 void Http2Exchange::Start(const ServerState& server, StreamConnection* connection, int32_t id,
                           HttpRequest request, bool ended, const HttpHandler& handler) {
   auto* const stream = new Http2Exchange(server, connection, id);
+  stream->body_bytes_max_ =
+      SizeLimitOf(request.path, server.options.http_body_bytes_max, &server.options.larger_limits);
   connection->session().Replace(id, stream);
   stream->exchange_ =
       ServedExchange::Start(&connection->loop(), std::move(request), connection->peer(),
@@ -49,7 +51,7 @@ void Http2Exchange::OnHeadersEnd(bool ended) {
 void Http2Exchange::OnData(std::string_view bytes) {
   if (exchange_ == nullptr) return;
   received_bytes_ += bytes.size();
-  if (received_bytes_ > server_.options.http_body_bytes_max) return RefuseBody();
+  if (received_bytes_ > body_bytes_max_) return RefuseBody();
   exchange_->OnBody(std::string(bytes));
 }
 
@@ -61,7 +63,7 @@ void Http2Exchange::OnEnd() {
 void Http2Exchange::RefuseBody() {
   std::exchange(exchange_, nullptr)->Close();
   if (head_sent_) return Cancel();
-  std::string text = BodyTooLarge(server_.options.http_body_bytes_max);
+  std::string text = BodyTooLarge(body_bytes_max_);
   SendHead(413, {{"content-type", "text/plain; charset=utf-8"}}, text.size());
   SendBody(std::move(text));
   EndResponse(/*complete=*/true);

@@ -60,6 +60,7 @@ class Http2Exchange final : public ServerStream, private ServedExchange::Output 
   const int32_t id_;
   // Null after the request was refused.
   std::shared_ptr<ServedExchange> exchange_;
+  size_t body_bytes_max_ = 0;
   size_t received_bytes_ = 0;
   bool head_sent_ = false;
   bool complete_ = false;

@@ -229,6 +229,7 @@ class ServerImpl final : public Server {
                 std::shared_ptr<MemoryAccount> account, std::string bytes,
                 const HttpHandler* handler) {
     const Http1Options options = {.body_bytes_max = state_.options.http_body_bytes_max,
+                                  .larger_limits = &state_.options.larger_limits,
                                   .unread_max = state_.options.unread_max,
                                   .account = std::move(account)};
     to->http1.Add(Http1Connection::New(&to->loop, std::move(socket), std::move(bytes), options,

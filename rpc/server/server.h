@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
+#include "rpc/size_limit.h"
 #include "rpc/tls/tls.h"
 
 namespace rpc {
@@ -56,6 +57,8 @@ struct ServerOptions {
   size_t receive_bytes_max = 2 << 20;
   // A plain HTTP request with a larger body is refused (413).
   size_t http_body_bytes_max = 4 << 20;
+  // Exceptions from both.
+  LargerLimits larger_limits;
   uint32_t concurrent_streams_max = 10'000;
   // A client that pings more often is disconnected (GOAWAY too_many_pings).
   base::Duration ping_interval_min = std::chrono::seconds(5);

@@ -73,6 +73,8 @@ void ServerCall::OnHeadersEnd(bool ended) {
     }
     if (!refusal) {
       unary_ = std::get_if<UnaryHandler>(method);
+      reader_.set_bytes_max(SizeLimitOf(headers_.path(), server_.options.receive_bytes_max,
+                                        &server_.options.larger_limits));
       const absl::Status claimed = memory_.TrySet(MemoryBytes());
       if (!claimed.ok()) refusal = {"200", claimed};
     }

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
+#include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/audit/json_text.h"
 #include "server/replica/key_prefix.h"
@@ -37,6 +38,9 @@ bool MayBeLogged(const std::string& field) {
       "name", "user", "role", "options", "no_password", "perm", "permType",
       // Limits.
       "limit", "prefix", "keys_max", "bytes_max", "requests_per_second",
+      // Configuration. The text of a search may be a secret.
+      "edits", "mod_revision", "unchanged_since", "message", "at", "time_ms", "ago_ms", "rule",
+      "versions", "age_seconds", "with_values",
       // Members and maintenance.
       "peerURLs", "isLearner", "targetID", "action", "alarm", "memberID", "version"};
   return kFields->contains(field);
@@ -149,10 +153,15 @@ class PrefixSearch {
     if (type == etcdserverpb::TxnRequest::descriptor()) {
       return FindsInTxn(static_cast<const etcdserverpb::TxnRequest&>(message));
     }
+    if (type == datum::config::ApplyRequest::descriptor()) {
+      const auto& edits = static_cast<const datum::config::ApplyRequest&>(message).edits();
+      return std::any_of(edits.begin(), edits.end(),
+                         [this](const auto& edit) { return FindsKeys(edit.key(), ""); });
+    }
     if (FindsKeys(TextOf(message, "key"), TextOf(message, "range_end"))) return true;
     const Reflection& read = *message.GetReflection();
     for (int i = 0; i < type->field_count(); ++i) {
-      // Only a Txn has a list of messages.
+      // Only a Txn and an Apply have lists of messages.
       const FieldDescriptor* const field = type->field(i);
       if (field->message_type() != nullptr && !field->is_repeated() &&
           read.HasField(message, field) && FindsIn(read.GetMessage(message, field))) {

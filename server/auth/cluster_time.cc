@@ -3,7 +3,9 @@
 #include "server/auth/cluster_time.h"
 
 #include <algorithm>
-#include <vector>
+#include <cstdlib>
+
+#include "absl/container/inlined_vector.h"
 
 namespace server {
 namespace {
@@ -22,7 +24,7 @@ void ClusterTime::Note(uint64_t member, absl::Time time) {
 
 absl::Time ClusterTime::Now(absl::Time own) const {
   if (!has_readings_) return own;
-  std::vector<absl::Time> times = {own};
+  absl::InlinedVector<absl::Time, 8> times = {own};
   std::lock_guard lock(mutex_);
   const base::TimePoint now = clock_->Now();
   for (const auto& [member, reading] : readings_) {
@@ -31,6 +33,13 @@ absl::Time ClusterTime::Now(absl::Time own) const {
   }
   std::sort(times.begin(), times.end());
   return times[(times.size() - 1) / 2];
+}
+
+int64_t ClusterTime::TimeOfChange(int64_t own_ms) const {
+  // A reading lags by less than the timeout of its call.
+  constexpr int64_t kLagMaxMs = 2000;
+  const int64_t median_ms = absl::ToUnixMillis(Now(absl::FromUnixMillis(own_ms)));
+  return std::abs(median_ms - own_ms) <= kLagMaxMs ? own_ms : median_ms;
 }
 
 }  // namespace server

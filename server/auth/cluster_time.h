@@ -3,7 +3,7 @@
 // cluster_time.h: the calendar time on which the members agree: the median of their clocks.
 //
 // One member issues a simple token, and another one decides whether it has expired. By this time
-// they decide alike, even if the clock of one of them is wrong.
+// they decide alike, even if the clock of one of them is wrong. Changes get their time here too.
 //
 // Threads: any.
 
@@ -28,6 +28,9 @@ class ClusterTime {
   void Note(uint64_t member, absl::Time time);
   // `own`: what this member's clock shows. Members that have been silent for a while do not count.
   absl::Time Now(absl::Time own) const;
+  // The time for a change, in milliseconds since 1970. It is `own_ms` unless that clock is wrong,
+  // because the readings of other clocks lag by their way through the network.
+  int64_t TimeOfChange(int64_t own_ms) const;
 
  private:
   struct Reading {
@@ -36,7 +39,7 @@ class ClusterTime {
   };
 
   const base::Clock* const clock_;
-  // With JSON web tokens, nothing is noted, and each request asks for the time.
+  // A single member notes nothing, and each request asks for the time.
   std::atomic<bool> has_readings_ = false;
   mutable std::mutex mutex_;
   std::map<uint64_t, Reading> readings_;  // guarded by mutex_

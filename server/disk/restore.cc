@@ -192,6 +192,7 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
     ASSIGN_OR_RETURN(imported,
                      store::ImportSnapshot(file, ImportOptionsOf(options, cluster), engine.get()));
   }
+  RETURN_IF_ERROR(directory->RaiseFormat(imported.format));
   RETURN_IF_ERROR(BeginLog(&files, directory->log()));
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   RETURN_IF_ERROR(BeginPromises(*directory, config, cluster));

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
 #include "google/protobuf/descriptor.h"
+#include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
@@ -17,9 +18,10 @@ namespace {
 
 constexpr std::string_view kPrefix = "/v3/";
 constexpr std::string_view kOldPrefix = "/v3beta/";
+constexpr std::string_view kOwnPrefix = "/datum/v1/";
 
 struct Route {
-  // The part of the path after "/v3/".
+  // The part of the path after the prefix.
   const char* path;
   const char* service;
   const char* method;
@@ -79,11 +81,23 @@ constexpr Route kRoutes[] = {
     {"election/resign", "Election", "Resign"},
 };
 
+constexpr Route kOwnRoutes[] = {
+    {"history", "Configuration", "History"},
+    {"read", "Configuration", "Read"},
+    {"search", "Configuration", "Search"},
+    {"apply", "Configuration", "Apply"},
+    {"retention/set", "Configuration", "RetentionSet"},
+    {"retention/remove", "Configuration", "RetentionRemove"},
+    {"retention/purge", "Configuration", "RetentionPurge"},
+    {"retention/list", "Configuration", "RetentionList"},
+};
+
 const google::protobuf::MethodDescriptor* Describe(const Route& route) {
   // A message of each file, because the linker drops files that nothing refers to.
   const std::array files = {etcdserverpb::RangeRequest::descriptor()->file(),
                             v3lockpb::LockRequest::descriptor()->file(),
-                            v3electionpb::CampaignRequest::descriptor()->file()};
+                            v3electionpb::CampaignRequest::descriptor()->file(),
+                            datum::config::Change::descriptor()->file()};
   for (const google::protobuf::FileDescriptor* file : files) {
     const google::protobuf::ServiceDescriptor* service = file->FindServiceByName(route.service);
     if (service != nullptr) return service->FindMethodByName(route.method);
@@ -93,14 +107,16 @@ const google::protobuf::MethodDescriptor* Describe(const Route& route) {
 
 std::vector<ApiMethod> Describe() {
   std::vector<ApiMethod> methods;
-  for (const Route& route : kRoutes) {
+  const auto add = [&](std::string_view prefix, const Route& route) {
     const google::protobuf::MethodDescriptor* method = Describe(route);
     CHECK(method != nullptr) << "no RPC for " << route.path;
-    methods.push_back({std::string(kPrefix) + route.path,
+    methods.push_back({std::string(prefix) + route.path,
                        absl::StrCat("/", method->service()->full_name(), "/", method->name()),
                        method->input_type()->full_name(), method->output_type()->full_name(),
                        method->client_streaming(), method->server_streaming()});
-  }
+  };
+  for (const Route& route : kRoutes) add(kPrefix, route);
+  for (const Route& route : kOwnRoutes) add(kOwnPrefix, route);
   std::sort(methods.begin(), methods.end(), [](const ApiMethod& left, const ApiMethod& right) {
     return left.http_path < right.http_path;
   });

@@ -43,6 +43,8 @@ class Gateway::Request final : public rpc::QueueableHandler {
         opener_(std::get_if<rpc::StreamOpener>(handler)),
         call_(std::move(call)),
         websocket_(websocket),
+        bytes_max_(rpc::SizeLimitOf(method->rpc_path, gateway->options_.request_bytes_max,
+                                    &gateway->options_.larger_limits)),
         memory_(call_->account()) {}
 
   bool IsQuick(size_t piece_bytes) const override {
@@ -55,7 +57,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
     absl::Status status = values_.Add(bytes, [this](const std::string& json) {
       if (Reads()) Take(json);
     });
-    const size_t json_bytes_max = kJsonGrowthMax * gateway_.options_.request_bytes_max;
+    const size_t json_bytes_max = kJsonGrowthMax * bytes_max_;
     if (status.ok() && values_.bytes() > json_bytes_max) {
       status = rpc::MessageTooLarge(values_.bytes(), json_bytes_max);
     }
@@ -102,9 +104,9 @@ class Gateway::Request final : public rpc::QueueableHandler {
   void Take(const std::string& json) {
     absl::StatusOr<std::string> message = MessageOfJson(method_.request_type, json);
     if (!message.ok()) return call_->Finish(message.status());
-    const size_t bytes_max = gateway_.options_.request_bytes_max;
-    if (message->size() > bytes_max)
-      return call_->Finish(rpc::MessageTooLarge(message->size(), bytes_max));
+    if (message->size() > bytes_max_) {
+      return call_->Finish(rpc::MessageTooLarge(message->size(), bytes_max_));
+    }
     Deliver(*std::move(message));
   }
 
@@ -154,6 +156,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
   const rpc::StreamOpener* const opener_;
   const std::shared_ptr<GatewayCall> call_;
   const bool websocket_;
+  const size_t bytes_max_;
   JsonValues values_;
   // For values_.
   rpc::MemoryClaim memory_;

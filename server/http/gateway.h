@@ -21,6 +21,7 @@
 #include "base/time.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
+#include "rpc/size_limit.h"
 #include "server/http/gateway_call.h"
 
 namespace server {
@@ -31,6 +32,8 @@ inline constexpr size_t kJsonGrowthMax = 4;
 struct GatewayOptions {
   // A request that is larger, when encoded for gRPC, is refused with ResourceExhausted.
   size_t request_bytes_max = 2 << 20;
+  // Exceptions, by gRPC method.
+  rpc::LargerLimits larger_limits;
   // Returns true while the common name of a client's certificate is a user. As in etcd, clients
   // with such a name must then use gRPC.
   std::function<bool()> names_are_users;

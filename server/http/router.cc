@@ -87,7 +87,7 @@ Router::Router(RouterOptions options, const HealthHandlers* health, Gateway* gat
   Add("/version", {Port::kClient, Port::kPeer}, Methods::kGet,
       [health](Exchange exchange) { return health->Version(std::move(exchange)); });
   if (gateway == nullptr) return;
-  for (const char* path : {"/v3/", "/v3beta/"}) {
+  for (const char* path : {"/v3/", "/v3beta/", "/datum/v1/"}) {
     Add(path, {Port::kClient}, Methods::kAny,
         [gateway](Exchange exchange) { return gateway->Open(std::move(exchange)); });
   }

@@ -270,6 +270,7 @@ void LeaseKeeper::ProposeEnd(int64_t lease, raft::Term term) {
   // A later leader may have acknowledged renewals that are unknown here. So this command has no
   // effect in a later term.
   request.set_in_term(term.value());
+  if (parts_.calendar_ms) request.set_time_ms(static_cast<uint64_t>(parts_.calendar_ms()));
   parts_.replica->Publish(request.SerializeAsString(),
                           parts_.clock->Now() + 5 * parts_.election_timeout,
                           [this, lease, term](const raft::PublishOutcome&) {

@@ -56,6 +56,8 @@ class LeaseKeeper final : public LeaseClock {
     LeaseFile* file = nullptr;
     // For calls to the leader. Null: there are no other members.
     rpc::Dialer* dialer = nullptr;
+    // As in GateOptions.
+    std::function<int64_t()> calendar_ms;
   };
 
   // All parts must outlive this object.

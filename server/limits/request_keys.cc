@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/typed.h"
 
@@ -37,6 +38,22 @@ void RequestKeys::Add(const TxnRequest& txn) {
   }
 }
 
+void RequestKeys::AddPrefix(const std::string& prefix) {
+  ranges_.push_back(
+      {prefix, *google::protobuf::Arena::Create<std::string>(&arena_, store::EndOfPrefix(prefix))});
+}
+
+template <>
+void RequestKeys::Add(const datum::config::SearchRequest& search) {
+  AddPrefix(search.prefix());
+}
+
+template <>
+void RequestKeys::Add(const datum::config::ApplyRequest& apply) {
+  for (const auto& edit : apply.edits()) ranges_.push_back(store::KeyRangeOf(edit.key(), ""));
+  if (apply.unchanged_since() > 0) AddPrefix(apply.prefix());
+}
+
 template <typename Request>
 void RequestKeys::Decode(const std::string& request) {
   auto* const decoded = google::protobuf::Arena::CreateMessage<Request>(&arena_);
@@ -52,6 +69,14 @@ RequestKeys::RequestKeys(std::string_view method, const std::string& request) {
     Decode<etcdserverpb::DeleteRangeRequest>(request);
   } else if (method.ends_with("/Txn")) {
     Decode<TxnRequest>(request);
+  } else if (method.ends_with("/History")) {
+    Decode<datum::config::HistoryRequest>(request);
+  } else if (method.ends_with("/Read")) {
+    Decode<datum::config::ReadRequest>(request);
+  } else if (method.ends_with("/Search")) {
+    Decode<datum::config::SearchRequest>(request);
+  } else if (method.ends_with("/Apply")) {
+    Decode<datum::config::ApplyRequest>(request);
   }
   Sort();
 }

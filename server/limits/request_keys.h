@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// request_keys.h: which keys an encoded request of the KV service reads or writes.
+// request_keys.h: which keys an encoded request of KV or Configuration reads or writes.
 
 #pragma once
 
@@ -26,6 +26,7 @@ class RequestKeys {
   void Decode(const std::string& request);
   template <typename Request>
   void Add(const Request& request);
+  void AddPrefix(const std::string& prefix);
   void Sort();
 
   // Has the request, into which the ranges point.

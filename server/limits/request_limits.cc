@@ -54,7 +54,10 @@ class RequestLimits::LimitedStream final : public rpc::StreamHandler {
 
 void RequestLimits::Guard(rpc::Registry* registry) {
   registry->Wrap([this](const std::string& path, rpc::Registry::Method method) {
-    if (!path.starts_with("/etcdserverpb.KV/")) return method;
+    const bool uses_keys =
+        path.starts_with("/etcdserverpb.KV/") ||
+        (path.starts_with("/datum.config.") && path.find("/Retention") == std::string::npos);
+    if (!uses_keys) return method;
     if (auto* const opener = std::get_if<rpc::StreamOpener>(&method)) {
       return rpc::Registry::Method(
           [this, path, opener = std::move(*opener)](

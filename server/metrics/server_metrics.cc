@@ -140,6 +140,10 @@ void ServerMetrics::WriteState(MetricsPage* page) const {
   MetricsPage::Metric format = page->Gauge(
       "datum_cluster_format", "The format of the cluster. `datumctl cluster upgrade` raises it.");
   if (parts_.machine != nullptr) format.Add(parts_.machine->format());
+  MetricsPage::Metric retained = page->Gauge(
+      "datum_retained_bytes", "The part of the store's size that retention rules keep.");
+  if (parts_.machine != nullptr)
+    retained.Add(static_cast<double>(parts_.machine->retained_bytes()));
   MetricsPage::Metric auth =
       page->Gauge("etcd_debugging_auth_revision",
                   "How often users, roles or authentication have changed, plus 1.");

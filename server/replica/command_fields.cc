@@ -8,6 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "store/format/state_format.h"
 
 namespace server {
 namespace {
@@ -45,6 +46,16 @@ bool HasOwnField(const Message& message, std::string_view full_name) {
                      [&](const FieldDescriptor* field) { return field->full_name() == full_name; });
 }
 
+bool HasField(const etcdserverpb::InternalRaftRequest& command, std::string_view full_name) {
+  // Until a cluster is raised, each write asks. A field of the command itself needs no walk.
+  const google::protobuf::Descriptor& type = *etcdserverpb::InternalRaftRequest::descriptor();
+  for (int i = type.field_count() - 1; i >= 0; --i) {
+    if (type.field(i)->full_name() != full_name) continue;
+    return etcdserverpb::InternalRaftRequest::GetReflection()->HasField(command, type.field(i));
+  }
+  return AnyMessage(command, [&](const Message& part) { return HasOwnField(part, full_name); });
+}
+
 }  // namespace
 
 bool HasUnknownFields(const etcdserverpb::InternalRaftRequest& command) {
@@ -54,13 +65,18 @@ bool HasUnknownFields(const etcdserverpb::InternalRaftRequest& command) {
   return AnyMessage(command, HasOwnUnknownFields);
 }
 
-std::span<const NewField> NewFields() { return {}; }
+std::span<const NewField> NewFields() {
+  static constexpr NewField kFields[] = {
+      {"etcdserverpb.InternalRaftRequest.apply_message", store::kFormatOfHistory},
+      {"etcdserverpb.InternalRaftRequest.retention", store::kFormatOfHistory},
+  };
+  return kFields;
+}
 
 absl::Status CheckFormatOfFields(const etcdserverpb::InternalRaftRequest& command,
                                  std::span<const NewField> fields, base::Format format) {
   for (const NewField& field : fields) {
-    const auto has_it = [&](const Message& part) { return HasOwnField(part, field.full_name); };
-    if (field.format <= format || !AnyMessage(command, has_it)) continue;
+    if (field.format <= format || !HasField(command, field.full_name)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("datum: ", std::string(field.full_name), " needs format ", field.format,
                      ", but the cluster has format ", format,

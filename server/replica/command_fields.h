@@ -26,7 +26,7 @@ struct NewField {
   base::Format format;
 };
 
-// All such fields. Format 2 adds none. A test fails if a field is missing here.
+// All such fields, without those inside them. A test fails if a field is missing here.
 std::span<const NewField> NewFields();
 
 // FailedPrecondition if `command` has one of `fields` that a cluster of `format` cannot apply. The

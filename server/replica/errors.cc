@@ -165,6 +165,10 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kLimitNotFound:
     case store::Error::kTooManyLimits:
     case store::Error::kCountOutdated:
+    case store::Error::kRuleNotFound:
+    case store::Error::kTooManyRules:
+    case store::Error::kRetentionBusy:
+    case store::Error::kStepOutdated:
       break;  // clients get the code and text of store/format/errors.cc
     case store::Error::kUnknownRequest:
     case store::Error::kUndecodable:

@@ -135,7 +135,8 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   const absl::Status served = Check(call, /*is_local=*/false);
   if (!served.ok()) return done(served, "");
   const size_t bytes = request.ByteSizeLong();
-  if (bytes + header_bytes_ > options_.max_request_bytes) {
+  // An Apply has limits of its own.
+  if (bytes + header_bytes_ > options_.max_request_bytes && !request.has_apply_message()) {
     return done(ErrorStatus(WireError::kRequestTooLarge), "");
   }
   if (bytes > kRequestBytesOfFormat1 && options_.format() < kFormatOfLargeRequests) {
@@ -164,7 +165,9 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   if (options_.calendar_ms != nullptr) AddTime(options_.calendar_ms(), &command);
   const base::TimePoint began = clock_->Now();
   const base::Duration more_time =
-      kTimePerMib * static_cast<int64_t>(bytes > kRequestBytesOfFormat1 ? bytes >> 20 : 0);
+      kTimePerMib *
+      static_cast<int64_t>(
+          bytes > kRequestBytesOfFormat1 || request.has_apply_message() ? bytes >> 20 : 0);
   const base::TimePoint deadline =
       std::min(call.deadline(), began + options_.request_timeout + more_time);
   replica_->Publish(

@@ -28,7 +28,7 @@ struct GateOptions {
   base::Duration request_timeout = std::chrono::seconds(7);
   base::Duration election_timeout = std::chrono::seconds(1);
   // Returns the milliseconds since 1970. If it is null, writes are stored without their time.
-  int64_t (*calendar_ms)() = nullptr;
+  std::function<int64_t()> calendar_ms;
   // Returns the format of the cluster. It is called only for `new_fields` and large requests.
   std::function<base::Format()> format;
   std::span<const NewField> new_fields;
@@ -84,6 +84,7 @@ class Gate {
 
   base::TimePoint DeadlineOf(const rpc::Call& call) const;
   base::TimePoint Now() const { return clock_->Now(); }
+  int64_t CalendarMs() const { return options_.calendar_ms ? options_.calendar_ms() : 0; }
 
   const GateOptions& options() const { return options_; }
   Replica& replica() const { return *replica_; }

@@ -71,6 +71,7 @@ class MachineState : public State {
       const std::string& spool_path) const override {
     return machine_->PlanEtcdSnapshot(version, files, spool_path);
   }
+  absl::Status WithView(ReadView read) const override { return machine_->WithView(read); }
   absl::Status HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const override;
   uint64_t state_hash() const override { return machine_->state_hash(); }
   int64_t revision() const override { return machine_->revision(); }

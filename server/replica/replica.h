@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/file.h"
@@ -24,6 +25,7 @@
 #include "store/kv/limit_table.h"
 #include "store/kv/range_encoder.h"
 #include "store/kv/range_pages.h"
+#include "store/kv/view.h"
 
 namespace server {
 
@@ -68,6 +70,9 @@ class State {
                                          const etcdserverpb::TxnRequest& request,
                                          uint64_t raft_term, store::Grows grows,
                                          store::Pieces* pieces) const = 0;
+  // Calls `read` with the newest view, for the functions of store/history.
+  using ReadView = absl::FunctionRef<absl::Status(const std::shared_ptr<const store::View>& view)>;
+  virtual absl::Status WithView(ReadView read) const = 0;
   // The whole state as an etcd snapshot file (store/backup/etcd_snapshot.h).
   virtual absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string& version, base::FileSystem* files, const std::string& spool_path) const = 0;

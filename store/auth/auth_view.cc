@@ -66,4 +66,13 @@ absl::Status Access::CheckKeys(KeySet UserKeys::Sets::*set, std::string_view key
   return has_right ? absl::OkStatus() : ErrorStatus(Error::kPermissionDenied);
 }
 
+absl::StatusOr<const KeySet*> Access::Readable() const {
+  static const auto* const kAll = new KeySet({KeySpan{.open = true}});
+  if (token_is_stale_ && user_ != nullptr) return ErrorStatus(Error::kTokenInvalid);
+  if (has_all_keys_) return kAll;
+  if (!has_name_) return ErrorStatus(Error::kUserEmpty);
+  if (user_ == nullptr) return ErrorStatus(Error::kPermissionDenied);
+  return &user_->keys->sets().reads;
+}
+
 }  // namespace store

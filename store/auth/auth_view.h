@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "proto/etcd/auth.pb.h"
 #include "store/auth/key_set.h"
 #include "store/auth/user_keys.h"
@@ -99,6 +100,8 @@ class Access {
   absl::Status CheckWrite(std::string_view key, std::string_view range_end) const {
     return CheckKeys(&UserKeys::Sets::writes, key, range_end);
   }
+  // The keys that the caller may read. Errors: those of AuthView::CheckRead.
+  absl::StatusOr<const KeySet*> Readable() const;
 
  private:
   absl::Status CheckKeys(KeySet UserKeys::Sets::*set, std::string_view key,

@@ -33,12 +33,13 @@ class KeySet {
   bool Covers(const KeySpan& span) const;
   // The same for one key. Allocates nothing, because most requests have one key.
   bool Covers(std::string_view key) const;
+  // Sorted. They neither overlap nor touch.
+  const std::vector<KeySpan>& spans() const { return spans_; }
 
  private:
   // The only span that can contain the key. Null if there is none.
   const KeySpan* SpanOf(std::string_view key) const;
 
-  // Sorted. They neither overlap nor touch.
   std::vector<KeySpan> spans_;
 };
 

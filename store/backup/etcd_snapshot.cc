@@ -13,6 +13,8 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/backup/retained_buckets.h"
+#include "store/format/state_format.h"
 #include "store/kv/range.h"
 
 namespace store {
@@ -22,7 +24,6 @@ using bolt::TreeWriter;
 
 // The format of a backup. etcd's tools ignore this record of the bucket `meta`.
 constexpr char kBackupFormatName[] = "datumFormat";
-constexpr char kBackupFormat[] = "1";
 
 // The contents of a small bucket, by key.
 using SmallBucket = std::map<std::string, std::string>;
@@ -96,8 +97,7 @@ EtcdSnapshot::EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster,
                            base::FileSystem* files, const std::string& spool_path)
     : view_(std::move(view)),
       cluster_(std::move(cluster)),
-      keys_(view_->reader.get(),
-            {view_->backing->engine.get(), view_->backing->compaction.dropped_to()}),
+      keys_(view_->keys()),
       live_(files, spool_path) {}
 
 absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(std::shared_ptr<const View> view,
@@ -166,6 +166,14 @@ void EtcdSnapshot::AddBuckets() {
   file_.AddBucket("authRoles", [this](TreeWriter* tree, bool) {
     return FillAuth(tree, std::string(kAuthRolePrefix));
   });
+  if (has_rules()) {
+    file_.AddBucket(kRetentionBucket, FillWith(RetentionBucketOf(*view_)));
+    file_.AddBucket(kRetainedBucket, [this](TreeWriter* tree, bool) {
+      const absl::Status filled = FillRetainedBucket(*view_, tree);
+      if (!filled.ok() && !absl::IsCancelled(filled)) failed_ = filled;
+      return filled.ok();
+    });
+  }
   AddMeta();
 }
 
@@ -188,7 +196,7 @@ void EtcdSnapshot::AddMeta() {
       {"confState",
        absl::StrCat("{\"voters\":[", absl::StrJoin(voters, ","), "],\"auto_leave\":false}")},
       {"storageVersion", cluster_.version},
-      {kBackupFormatName, kBackupFormat},
+      {kBackupFormatName, absl::StrCat(has_rules() ? kFormatOfHistory : base::kUnstatedFormat)},
   };
   if (numbers.compact_revision > 0) {
     const std::string compacted = BucketKey({numbers.compact_revision, 0}, false);

@@ -64,6 +64,7 @@ class EtcdSnapshot {
   EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster, base::FileSystem* files,
                const std::string& spool_path);
 
+  bool has_rules() const { return !view_->retention->rules().empty(); }
   absl::Status SortLive();
   void AddBuckets();
   bool FillKeys(bolt::TreeWriter* tree, bool planning);

@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "store/format/state_hash.h"
+#include "store/retention/rules.h"
 #include "store/versions/key_space.h"
 #include "store/versions/kv_hash.h"
 
@@ -32,7 +33,7 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
   };
   RETURN_IF_ERROR(history.ForEachChange(std::max<int64_t>(numbers.compact_revision, 0),
                                         numbers.revision, fold_change));
-  for (const Family family : {Family::kLease, Family::kAuth}) {
+  for (const Family family : {Family::kLease, Family::kAuth, Family::kRetained}) {
     const std::unique_ptr<Cursor> records = state.NewCursor(family, {});
     for (records->Seek({}); records->Valid(); records->Next()) {
       hash.Fold(records->key());
@@ -40,6 +41,8 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
     }
     RETURN_IF_ERROR(records->status());
   }
+  const auto fold = [&](std::string_view rules) { hash.Fold(rules); };
+  RETURN_IF_ERROR(state.Get(Family::kApplied, kRetentionName, fold).status());
   return std::max(hash.value(), kEmptyFirstState + 1);
 }
 

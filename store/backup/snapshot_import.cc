@@ -15,7 +15,9 @@
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/backup/retained_buckets.h"
 #include "store/format/applied_record.h"
+#include "store/format/state_format.h"
 #include "store/kv/change_writer.h"
 #include "store/kv/lease.h"
 #include "store/versions/pending_writes.h"
@@ -92,6 +94,7 @@ class Importer {
     }));
     EndRevision();
     EndBase();
+    RETURN_IF_ERROR(TakeRetained());
     FinishRevisions();
     TakeCluster();
     Write();
@@ -153,9 +156,7 @@ class Importer {
     }
     if (open_revision_ != at.revision.main) {
       EndRevision();
-      if (pending_bytes_ >= kBatchBytes || pending_.operations().size() >= kBatchOperations) {
-        Write();
-      }
+      WriteIfLarge();
     }
     pending_bytes_ += value.size();
     if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv);
@@ -243,6 +244,20 @@ class Importer {
     }
   }
 
+  absl::Status TakeRetained() {
+    RetentionWriter retention(&pending_, &numbers_);
+    const auto on_added = [this](size_t bytes) {
+      pending_bytes_ += bytes;
+      WriteIfLarge();
+    };
+    ASSIGN_OR_RETURN(const bool has_rules,
+                     ImportRetained(file_, numbers_.revision, &retention, on_added));
+    if (!has_rules) return absl::OkStatus();
+    imported_.format = kFormatOfHistory;
+    Put(Family::kApplied, kFormatName, EncodeFormat(imported_.format));
+    return absl::OkStatus();
+  }
+
   void FinishRevisions() {
     numbers_.revision += options_.bump_revision;
     if (!options_.mark_compacted) return;
@@ -263,6 +278,10 @@ class Importer {
     pending_.Put(family, pending_.Copy(key), pending_.Copy(value));
   }
   void Delete(Family family, std::string_view key) { pending_.Delete(family, pending_.Copy(key)); }
+
+  void WriteIfLarge() {
+    if (pending_bytes_ >= kBatchBytes || pending_.operations().size() >= kBatchOperations) Write();
+  }
 
   void Write() {
     engine_->Write(pending_.operations());

@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/version.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/engine/engine.h"
 #include "store/members/cluster_record.h"
@@ -47,6 +48,8 @@ struct Imported {
   uint64_t leases = 0;
   uint64_t users = 0;
   uint64_t roles = 0;
+  // That of the new state.
+  base::Format format = base::kUnstatedFormat;
 };
 
 // Writes the state into `engine`, which must be empty, and flushes it.

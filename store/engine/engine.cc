@@ -52,6 +52,8 @@ const char* FamilyName(Family family) {
       return "value";
     case Family::kReplaced:
       return "replaced";
+    case Family::kRetained:
+      return "retained";
   }
   return "?";
 }

@@ -44,8 +44,10 @@ enum class Family : uint8_t {
   // cannot open a state that has them.
   kValue,
   kReplaced,
+  // Format 4 adds this one.
+  kRetained,
 };
-inline constexpr size_t kFamilyCount = 11;
+inline constexpr size_t kFamilyCount = 12;
 
 constexpr size_t FamilyNumber(Family family) { return static_cast<size_t>(family); }
 // The family's name on disk.

@@ -427,6 +427,7 @@ absl::StatusOr<bool> RocksEngine::Erase(Family family, std::span<const std::stri
 }
 
 void RocksEngine::Compact(Family family, uint64_t room_bytes) {
+  if (database_->handle(family) == nullptr) return;
   Flush();
   const auto all = FamilyFiles(database_->db(), database_->handle(family)).All();
   if (all.has_value() && all->needed_bytes <= room_bytes)

@@ -10,6 +10,7 @@ namespace {
 
 constexpr size_t kOldBytes = 9 * 8;
 constexpr size_t kBytes = 11 * 8;
+constexpr size_t kBytesWithRetained = 12 * 8;
 
 }  // namespace
 
@@ -27,16 +28,25 @@ std::string EncodeAppliedRecord(const AppliedRecord& record) {
   AppendFixed64(&bytes, record.digest.hash);
   AppendFixed64(&bytes, static_cast<uint64_t>(record.written_bytes));
   AppendFixed64(&bytes, static_cast<uint64_t>(record.size_offset));
+  if (record.retained_bytes != 0) {
+    AppendFixed64(&bytes, static_cast<uint64_t>(record.retained_bytes));
+  }
   return bytes;
 }
 
 absl::StatusOr<AppliedRecord> DecodeAppliedRecord(std::string_view bytes) {
-  if (bytes.size() > kBytes) return base::NewerDataError("the applied record has unknown fields");
+  if (bytes.size() > kBytesWithRetained) {
+    return base::NewerDataError("the applied record has unknown fields");
+  }
+  AppliedRecord record;
+  if (bytes.size() == kBytesWithRetained) {
+    record.retained_bytes = static_cast<int64_t>(DecodeFixed64(bytes.data() + kBytes));
+    bytes = bytes.substr(0, kBytes);
+  }
   if (bytes.size() != kBytes && bytes.size() != kOldBytes) {
     return absl::DataLossError("the applied record has a wrong length");
   }
   const char* at = bytes.data();
-  AppliedRecord record;
   record.applied.index = raft::Index(DecodeFixed64(at));
   record.applied.term = raft::Term(DecodeFixed64(at + 8));
   record.revision = static_cast<int64_t>(DecodeFixed64(at + 16));

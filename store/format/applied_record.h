@@ -4,8 +4,8 @@
 //
 // Family `applied`, name "position":
 //   | index 8 | term 8 | revision 8 | compact revision 8 | compacted at 8 | live bytes 8 | hash 8 |
-//   | digest index 8 | digest hash 8 | written 8 | size offset 8 |
-//   (The first version ended before "written".)
+//   | digest index 8 | digest hash 8 | written 8 | size offset 8 | retained bytes 8 |
+//   (The first version ended before "written". "Retained bytes" is left out if it is 0.)
 
 #pragma once
 
@@ -34,9 +34,11 @@ struct AppliedRecord {
   int64_t live_bytes = 0;
   // The size of all changes since the store was empty.
   int64_t written_bytes = 0;
-  // size_bytes() minus written_bytes. A compaction sets it to live_bytes at that time, minus the
-  // size of all changes up to the compact revision.
+  // What size_bytes() adds to written_bytes and retained_bytes. A compaction sets it to live_bytes
+  // at that time, minus the size of all changes up to the compact revision.
   int64_t size_offset = 0;
+  // The size of the retained history (store/retention).
+  int64_t retained_bytes = 0;
   // A hash of everything applied since the store was empty. Equal on all members at the same index.
   uint64_t state_hash = 0;
   // The state hash at the newest multiple of raft::kDigestInterval.
@@ -45,7 +47,7 @@ struct AppliedRecord {
   // The logical size of the store: the versions above the compact revision, and the older ones that
   // are still needed. (All versions that were live when the store was compacted count as needed.)
   // It does not depend on the files on disk, so it is equal on all members.
-  int64_t size_bytes() const { return written_bytes + size_offset; }
+  int64_t size_bytes() const { return written_bytes + size_offset + retained_bytes; }
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };

@@ -2,6 +2,7 @@
 
 #include "store/format/datum.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "absl/status/status.h"
@@ -14,7 +15,10 @@ constexpr size_t kOldHeadBytes = 1 + kRevisionBytes + 4;
 constexpr size_t kHeadBytes = kOldHeadBytes + kWrittenBytes;
 // A bit in the byte `kind`: the change has the field `written`.
 constexpr uint8_t kHasWritten = 2;
-constexpr uint8_t kKindsEnd = 4;
+// Another one: the change has a note, which is an origin and a message.
+constexpr uint8_t kHasNote = 4;
+constexpr uint8_t kKindsEnd = 8;
+constexpr size_t kNoteHeadBytes = 10;
 
 constexpr size_t kDatumHeadBytes = 36;
 // The position of the byte that has the number of links.
@@ -36,6 +40,35 @@ bool IsKnown(const Origin& origin) { return origin.time_ms != 0 || !origin.user.
 
 size_t UserBytesIn(const char* origin) {
   return DecodeFixed64(origin) & ((uint64_t{1} << kUserLengthBits) - 1);
+}
+
+// 0 if the change has no note.
+size_t NoteBytes(const Change& change) {
+  if (!IsKnown(change.delete_origin) && change.message.empty()) return 0;
+  return kNoteHeadBytes + change.delete_origin.user.size() + change.message.size();
+}
+
+// Returns the end of the note.
+char* EncodeNote(char* out, const Change& change) {
+  const auto [time_ms, user] = change.delete_origin;
+  EncodeFixed64(out, static_cast<uint64_t>(time_ms) << kUserLengthBits | user.size());
+  out += kOriginHeadBytes;
+  *out++ = static_cast<char>(change.message.size() >> 8);
+  *out++ = static_cast<char>(change.message.size());
+  return std::ranges::copy(change.message, std::ranges::copy(user, out).out).out;
+}
+
+// Removes the note from the front of `bytes`. False if it is cut.
+bool TakeNote(std::string_view* bytes, Change* change) {
+  if (bytes->size() < kNoteHeadBytes) return false;
+  const size_t user_bytes = UserBytesIn(bytes->data());
+  const size_t message_bytes = DecodeFixed32(bytes->data() + kNoteHeadBytes - 4) & UINT16_MAX;
+  if (bytes->size() < kNoteHeadBytes + user_bytes + message_bytes) return false;
+  change->delete_origin = {static_cast<int64_t>(DecodeFixed64(bytes->data()) >> kUserLengthBits),
+                           bytes->substr(kNoteHeadBytes, user_bytes)};
+  change->message = bytes->substr(kNoteHeadBytes + user_bytes, message_bytes);
+  bytes->remove_prefix(kNoteHeadBytes + user_bytes + message_bytes);
+  return true;
 }
 
 }  // namespace
@@ -139,18 +172,20 @@ absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
 }
 
 size_t EncodedChangeBytes(const Change& change) {
-  const size_t head = kHeadBytes + change.key.size();
+  const size_t head = kHeadBytes + NoteBytes(change) + change.key.size();
   return change.kind == ChangeKind::kDelete ? head : head + EncodedDatumBytes(change.datum);
 }
 
 void EncodeChange(char* out, const Change& change) {
-  *out++ = static_cast<char>(static_cast<uint8_t>(change.kind) | kHasWritten);
+  const uint8_t has_note = NoteBytes(change) != 0 ? kHasNote : 0;
+  *out++ = static_cast<char>(static_cast<uint8_t>(change.kind) | kHasWritten | has_note);
   EncodeFixed64(out, static_cast<uint64_t>(change.written));
   out += kWrittenBytes;
   EncodeRevision(out, change.previous);
   out += kRevisionBytes;
   EncodeFixed32(out, static_cast<uint32_t>(change.key.size()));
   out += 4;
+  if (has_note != 0) out = EncodeNote(out, change);
   if (!change.key.empty()) std::memcpy(out, change.key.data(), change.key.size());
   if (change.kind == ChangeKind::kPut) EncodeDatum(out + change.key.size(), change.datum);
 }
@@ -163,7 +198,7 @@ absl::StatusOr<Change> DecodeChange(std::string_view bytes) {
     return absl::DataLossError("a change's record is too short");
   }
   Change change;
-  change.kind = static_cast<ChangeKind>(kind & ~kHasWritten);
+  change.kind = static_cast<ChangeKind>(kind & ~(kHasWritten | kHasNote));
   bytes.remove_prefix(1);
   if (has_written) {
     change.written = static_cast<int64_t>(DecodeFixed64(bytes.data()));
@@ -172,6 +207,9 @@ absl::StatusOr<Change> DecodeChange(std::string_view bytes) {
   change.previous = DecodeRevision(bytes.data());
   const size_t key_bytes = DecodeFixed32(bytes.data() + kRevisionBytes);
   bytes.remove_prefix(kRevisionBytes + 4);
+  if ((kind & kHasNote) != 0 && !TakeNote(&bytes, &change)) {
+    return absl::DataLossError("a change's record ends within its note");
+  }
   if (bytes.size() < key_bytes) return absl::DataLossError("a change's record ends within its key");
   change.key = bytes.substr(0, key_bytes);
   bytes.remove_prefix(key_bytes);

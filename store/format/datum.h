@@ -6,7 +6,9 @@
 //            | a revision of 12 bytes for each link | time 6 | user length 2 | user | value ... |
 //            (time to user are only there if the highest bit of "links" is set)
 //            (if its second highest bit is set, 4 bytes with the value's size replace the value)
-//   change   | kind 1 | written 8 | previous main 8 | previous sub 4 | key length 4 | key | datum |
+//   change   | kind 1 | written 8 | previous main 8 | previous sub 4 | key length 4 |
+//            | time 6 | user length 2 | message length 2 | user | message | key | datum |
+//            (time to message are only there if bit 2 of "kind" is set)
 //            (a delete ends after the key; the first version of this format had no "written")
 //
 // Numbers are big endian. The encoded change of a put ends with the encoded datum, so one encoding
@@ -29,7 +31,7 @@ using Timestamp = int64_t;
 
 // When and by whom a value was written. Older versions of this format did not store it.
 struct Origin {
-  // In milliseconds since 1970, by the clock of the member that took the request. 0: not known.
+  // In milliseconds since 1970. 0: not known.
   int64_t time_ms = 0;
   // Empty: a client without a name.
   std::string_view user;
@@ -88,11 +90,19 @@ struct Change {
   std::string_view key;
   // The new datum. Only for a put.
   Datum datum;
+  // From format 4 on, the first change of a revision has these two for the whole revision. A put
+  // has the origin in its datum instead.
+  Origin delete_origin;
+  std::string_view message;
 
+  const Origin& origin() const { return kind == ChangeKind::kPut ? datum.origin : delete_origin; }
   // True if this change creates the key: the key did not exist directly before the change.
   bool creates() const { return kind == ChangeKind::kPut && datum.timestamp == 1; }
 };
 
+inline constexpr size_t kMessageBytesMax = 1024;
+
+// Requires: the message has at most kMessageBytesMax bytes. The same for EncodeChange.
 size_t EncodedChangeBytes(const Change& change);
 // What the change adds to `written`.
 inline size_t WrittenBytes(const Change& change, size_t encoded_bytes) {

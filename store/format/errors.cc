@@ -74,6 +74,13 @@ constexpr Row kTable[] = {
     {Error::kCountOutdated, StatusCode::kAborted,
      "datum: too much was written while the keys of the limit were counted; try again"},
     {Error::kTokenInvalid, StatusCode::kUnauthenticated, "etcdserver: invalid auth token"},
+    {Error::kRuleNotFound, StatusCode::kNotFound,
+     "datum: there is no retention rule with this prefix"},
+    {Error::kTooManyRules, StatusCode::kFailedPrecondition,
+     "datum: there are 256 retention rules; remove one first"},
+    {Error::kRetentionBusy, StatusCode::kAborted,
+     "datum: retained history is still being dropped; try again"},
+    {Error::kStepOutdated, StatusCode::kAborted, "datum: the retention rules have changed"},
 };
 static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
 

@@ -63,8 +63,14 @@ enum class Error : uint8_t {
   kCountOutdated,
   // The sender's token became invalid before the command was applied.
   kTokenInvalid,
+  // Retention rules.
+  kRuleNotFound,
+  kTooManyRules,
+  kRetentionBusy,
+  // The rules have changed since the leader made a step of its pass.
+  kStepOutdated,
 };
-inline constexpr int kErrorCount = 36;
+inline constexpr int kErrorCount = 40;
 
 absl::Status ErrorStatus(Error error);
 

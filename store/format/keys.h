@@ -85,6 +85,9 @@ struct KeyRange {
   bool single = false;
 
   bool empty() const { return !single && !end.empty() && end <= begin; }
+  bool Contains(std::string_view key) const {
+    return single ? key == begin : key >= begin && (end.empty() || key < end);
+  }
 };
 
 // The first key above all that begin with `prefix`. Empty if there is none.

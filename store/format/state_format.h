@@ -20,6 +20,8 @@ namespace store {
 inline constexpr std::string_view kFormatName = "format";
 // From this format on, large values are stored apart from their datums.
 inline constexpr base::Format kFormatOfValuesApart = 3;
+// From this format on, each revision has an origin and may have a message, and history is retained.
+inline constexpr base::Format kFormatOfHistory = 4;
 
 std::string EncodeFormat(base::Format format);
 

@@ -2,12 +2,42 @@
 
 #include "store/kv/change_writer.h"
 
+#include <algorithm>
+
 #include "base/canary.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/versions/values.h"
 
 namespace store {
+namespace {
+
+// A time that is further behind is taken as it is. Otherwise one clock that was a year ahead would
+// stop the time for a year.
+constexpr int64_t kClockSkewMaxMs = 3'600'000;
+
+}  // namespace
+
+absl::Status ChangeWriter::LoadTime() {
+  absl::Status decoded;
+  const auto take = [&](std::string_view bytes) {
+    const absl::StatusOr<Change> change = DecodeChange(bytes);
+    decoded = change.status();
+    if (change.ok()) time_ms_ = change->origin().time_ms;
+  };
+  RETURN_IF_ERROR(
+      pending_->Get(Family::kRevision, RevisionKey({numbers_->revision, 0}), take).status());
+  return decoded;
+}
+
+void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
+  changes_ = 0;
+  origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
+  message_ = message.substr(0, kMessageBytesMax);
+  if (records_origins_ && (origin.time_ms == 0 || time_ms_ - origin.time_ms <= kClockSkewMaxMs)) {
+    origin_.time_ms = std::max(origin.time_ms, time_ms_);
+  }
+}
 
 absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prior* prior) const {
   absl::Status decoded;
@@ -110,7 +140,13 @@ absl::StatusOr<Revision> ChangeWriter::TakeTombstone(std::string_view key) {
   return tombstone;
 }
 
-std::string_view ChangeWriter::Record(Revision revision, const Change& change, const Prior& prior) {
+std::string_view ChangeWriter::Record(Revision revision, Change& change, const Prior& prior) {
+  if (revision.sub == 0) {
+    if (records_origins_ && change.kind == ChangeKind::kDelete) change.delete_origin = origin_;
+    change.message = message_;
+    time_ms_ = change.origin().time_ms;
+  }
+  if (retention_ != nullptr) retention_->OnChange(revision, change, origin_, message_);
   char* const revision_key = pending_->Allocate(kRevisionBytes);
   EncodeRevision(revision_key, revision);
   const std::string_view own_revision(revision_key, kRevisionBytes);

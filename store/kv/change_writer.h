@@ -16,6 +16,7 @@
 #include "store/format/applied_record.h"
 #include "store/format/datum.h"
 #include "store/kv/limit_table.h"
+#include "store/retention/retention_writer.h"
 #include "store/versions/pending_writes.h"
 
 namespace store {
@@ -50,15 +51,19 @@ class ChangeWriter {
   // replay of the log makes the same copies, and nothing reads them before their change is written.
   void set_overflow(Engine* engine) { overflow_ = engine; }
 
+  // Each change is passed to `retention`, which must outlive this.
+  void set_retention(RetentionWriter* retention) { retention_ = retention; }
+  // From now on, deletes have their origin too, and the times of revisions do not go back.
+  void RecordOrigins() { records_origins_ = true; }
+  // Reads the time of the newest revision. Errors: those of the engine's reads, DataLoss.
+  absl::Status LoadTime();
+
   // Reads the current datum of `key`, including pending changes.
   absl::Status ReadPrior(std::string_view key, bool want_value, Prior* prior) const;
 
-  // Begins a write. All its changes get the revision after numbers->revision. Its puts get this
-  // origin, whose user must be valid until End. A longer name than kUserBytesMax is cut.
-  void Begin(const Origin& origin = {}) {
-    changes_ = 0;
-    origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
-  }
+  // Begins a write. All its changes get the revision after numbers->revision, this origin and this
+  // message. The texts must be valid until End. They are cut at kUserBytesMax and kMessageBytesMax.
+  void Begin(const Origin& origin = {}, std::string_view message = {});
   // Ends the write. The store's revision increases by one if there was a change, as in etcd.
   void End();
 
@@ -83,7 +88,7 @@ class ChangeWriter {
   absl::StatusOr<Revision> TakeTombstone(std::string_view key);
   // Writes the change to `revision`, and the replaced datum to `kept` if a compaction needs it.
   // Returns the encoded change.
-  std::string_view Record(Revision revision, const Change& change, const Prior& prior);
+  std::string_view Record(Revision revision, Change& change, const Prior& prior);
   void Keep(std::string_view revision, const Prior& prior);
   bool is_limited() const { return limits_ != nullptr && limits_->counts(); }
   void MoveLease(std::string_view key, int64_t from, int64_t to);
@@ -93,8 +98,13 @@ class ChangeWriter {
   LimitTable* const limits_;
   size_t apart_bytes_min_ = SIZE_MAX;
   Engine* overflow_ = nullptr;
+  RetentionWriter* retention_ = nullptr;
+  bool records_origins_ = false;
+  // What the newest revision has recorded.
+  int64_t time_ms_ = 0;
   int32_t changes_ = 0;
   Origin origin_;
+  std::string_view message_;
 };
 
 }  // namespace store

@@ -10,7 +10,9 @@
 #include "store/auth/auth_view.h"
 #include "store/engine/engine.h"
 #include "store/format/applied_record.h"
+#include "store/retention/rules.h"
 #include "store/versions/backing.h"
+#include "store/versions/key_space.h"
 
 namespace store {
 
@@ -26,6 +28,12 @@ struct View {
   base::Format format = base::kUnstatedFormat;
   // Keeps the versions from the compact revision on (Compaction::Pin).
   std::shared_ptr<const void> pin;
+  std::shared_ptr<const RetentionState> retention;
+
+  // Reads without the caches, so a long scan does not evict what others need.
+  KeySpace keys() const {
+    return {reader.get(), {backing->engine.get(), backing->compaction.dropped_to()}};
+  }
 };
 
 }  // namespace store

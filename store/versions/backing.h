@@ -32,6 +32,9 @@ struct Backing {
   ValueMigration migration;
   // See first_state.h. It is set before other threads see this object.
   uint64_t first_state = 0;
+  // The purge after which the files of retained history were last rewritten. Threads: that of
+  // `reclaim`.
+  int64_t purged_edition = 0;
 };
 
 }  // namespace store

@@ -5,6 +5,7 @@ package versions
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -18,6 +19,9 @@ import (
 
 // Almost four of the default heartbeat intervals.
 const roundTrip = 190 * time.Millisecond
+
+// Of each connection.
+const bytesPerSecond = 4 << 20
 
 // copyLate copies one direction of a connection. Each byte arrives half a round trip later.
 func copyLate(to, from net.Conn) {
@@ -37,7 +41,7 @@ func copyLate(to, from net.Conn) {
 		}
 	}()
 	for next := range pieces {
-		time.Sleep(time.Until(next.due))
+		time.Sleep(max(time.Until(next.due), time.Duration(len(next.bytes))*time.Second/bytesPerSecond))
 		if _, err := to.Write(next.bytes); err != nil {
 			from.Close()
 		}
@@ -171,4 +175,31 @@ func TestANewVoterVotesWhenItIsReady(t *testing.T) {
 	})
 	must(t, members[1].Kill9())
 	useAllTimers(t, added)
+}
+
+// The entry needs five seconds, which is more than two election timeouts.
+func TestALargeApplyOnASlowLinkCausesNoElection(t *testing.T) {
+	t.Parallel()
+	var edits []string
+	for i := range 20 {
+		edits = append(edits, fmt.Sprintf(`{"key":"a%03d","value":"%s"}`, i, strings.Repeat("AAAA", 340_000)))
+	}
+	for _, member := range farCluster(t, 2) {
+		if !useAllTimers(t, member) {
+			continue
+		}
+		before, err := clientOf(t, member).Status(within(t, time.Minute), member.Endpoint())
+		must(t, err)
+		response, err := http.Post(member.ClientURL+"/datum/v1/apply", "application/json",
+			strings.NewReader(`{"edits":[`+strings.Join(edits, ",")+"]}"))
+		must(t, err)
+		defer response.Body.Close()
+		answer, err := io.ReadAll(response.Body)
+		must(t, err)
+		if !strings.Contains(string(answer), fmt.Sprintf(`"raft_term":"%d"`, before.RaftTerm)) {
+			t.Fatalf("%s, want term %d", answer, before.RaftTerm)
+		}
+		return
+	}
+	t.Fatal("no member leads")
 }

@@ -52,7 +52,8 @@ TEST_P(PlantedTest, IsFound) {
 
 INSTANTIATE_TEST_SUITE_P(State, PlantedTest,
                          testing::Values("history-from-last-batch", "scan-swallows-damage",
-                                         "checkpoint-not-checked", "value-erased-early"));
+                                         "checkpoint-not-checked", "value-erased-early",
+                                         "retained-key-forgotten-silently"));
 
 #else
 
@@ -66,8 +67,9 @@ TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
   }
   std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
   if (seeds < 6) return;
-  for (const char* what : {"backup", "clean restart", "compaction", "crash", "damage reported",
-                           "interruption", "limit", "reclaim", "snapshot"}) {
+  for (const char* what :
+       {"backup", "clean restart", "compaction", "crash", "damage reported", "interruption",
+        "limit", "reclaim", "retained copy", "retained drop", "snapshot"}) {
     EXPECT_GT(happened[what], 0) << what;
   }
 }

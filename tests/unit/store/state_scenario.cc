@@ -13,6 +13,7 @@
 #include "store/engine/snapshot_files.h"
 #include "store/format/errors.h"
 #include "store/format/state_format.h"
+#include "store/history/retention_pass.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
 
@@ -54,10 +55,12 @@ StateScenario::StateScenario(uint64_t seed, std::string directory, Happened* hap
       happened_(*happened),
       // With flipped bits, a false report of damage could go unnoticed.
       flips_bits_(seed % 3 != 0),
+      retains_(seed % 2 == 0),
       sizes_(RandomSizes(&random_)),
       requests_(&random_, &model_, sizes_) {
   std::filesystem::create_directories(root_ + "/last-snapshot");
   state_ = NewStatePath();
+  if (retains_) AppendFormat(kFormatOfHistory);
 }
 
 StateScenario::~StateScenario() {
@@ -108,6 +111,11 @@ absl::Status StateScenario::Step() {
     // Scans come first, because other reads are more likely to notice the damage.
     RETURN_IF_ERROR(Reads().CheckWholeStore());
   }
+  if (retains_ && what >= 190) return Retain();
+  if (retains_ && what >= 175) {
+    RETURN_IF_ERROR(retention_.CheckHistory(*machine_));
+    for (int i = 0; i < 4; ++i) RETURN_IF_ERROR(retention_.CheckMoment(*machine_));
+  }
   for (int i = 0; i < 8 && !machine_->lost(); ++i) {
     RETURN_IF_ERROR(On(Thread::kRead, [&] { return Read(); }));
   }
@@ -142,14 +150,26 @@ void StateScenario::Append(const InternalRaftRequest& request) {
   auto entry = std::make_shared<raft::Entry>();
   entry->index = raft::Index(log_.size() + 1);
   entry->term = raft::Term(kTerm);
-  entry->command = request.SerializeAsString();
+  InternalRaftRequest timed = request;
+  if (retains_) timed.set_time_ms(static_cast<uint64_t>(NowMs()));
+  entry->command = timed.SerializeAsString();
   Logged& logged = log_.emplace_back(Logged{entry, request});
   if (request.has_limit_set()) {
     if (request.limit_set().counted_at() >= model_.compact_revision()) return;
     logged.refusal = std::string(ErrorStatus(Error::kCountOutdated).message());
-  } else if (!request.has_auth_role_add()) {
+  } else if (!request.has_auth_role_add() && !request.has_retention()) {
     logged.answer = model_.Apply(request, &logged.refusal);
+    retention_.NoteTime(static_cast<int64_t>(timed.time_ms()));
   }
+}
+
+void StateScenario::AppendFormat(base::Format format) {
+  auto entry = std::make_shared<raft::Entry>();
+  entry->index = raft::Index(log_.size() + 1);
+  entry->term = raft::Term(kTerm);
+  entry->kind = raft::EntryKind::kFormat;
+  entry->command = EncodeFormat(format);
+  log_.push_back({entry});
 }
 
 void StateScenario::AppendCompaction(int64_t revision) {
@@ -184,12 +204,7 @@ absl::Status StateScenario::Write() {
     Append(request);
   } else if (what < 16) {
     // From the first of these on, large values are stored apart.
-    auto entry = std::make_shared<raft::Entry>();
-    entry->index = raft::Index(log_.size() + 1);
-    entry->term = raft::Term(kTerm);
-    entry->kind = raft::EntryKind::kFormat;
-    entry->command = EncodeFormat(kFormatOfValuesApart);
-    log_.push_back({entry});
+    AppendFormat(random_.Chance(0.7) ? kFormatOfValuesApart : kFormatOfHistory);
   } else if (what < 24) {
     AppendReadOfOldest();
   } else {
@@ -214,6 +229,39 @@ absl::Status StateScenario::SetLimit() {
   ++happened_["limit"];
   Append(request);
   return On(Thread::kApply, [&] { return CatchUp(); });
+}
+
+absl::Status StateScenario::Retain() {
+  InternalRaftRequest request;
+  if (retention_.is_finished() && random_.Chance(0.6)) {
+    *request.mutable_retention() = retention_.NextCommand();
+    Append(request);
+    RETURN_IF_ERROR(random_.Chance(0.5) ? Write() : CatchUp());
+  }
+  std::optional<RetentionPass> pass;
+  RETURN_IF_ERROR(machine_->WithView([&](const std::shared_ptr<const View>& view) {
+    pass.emplace(view, NowMs(), static_cast<int>(random_.Between(2, 40)));
+    return absl::OkStatus();
+  }));
+  const RetentionModel::Counts dropped = retention_.BeginPass(NowMs());
+  while (!pass->done()) {
+    // The leader has changed.
+    if (random_.Chance(0.01)) return absl::OkStatus();
+    if (random_.Chance(0.1)) RETURN_IF_ERROR(Write());
+    RETURN_IF_ERROR(machine_->WithView([&](const auto& /*view*/) {
+      ASSIGN_OR_RETURN(const auto step, pass->Next());
+      if (!step.has_value()) return absl::OkStatus();
+      *request.mutable_retention()->mutable_step() = *step;
+      Append(request);
+      happened_["retained copy"] += step->adds_size();
+      happened_["retained drop"] += step->drops_size();
+      // The log has the step, so it is applied even if this state is lost before that.
+      if (step->has_finishes()) retention_.NoteFinished();
+      return absl::OkStatus();
+    }));
+    RETURN_IF_ERROR(CatchUp());
+  }
+  return retention_.CheckDropped(*machine_, dropped);
 }
 
 absl::Status StateScenario::CatchUp() {
@@ -263,7 +311,7 @@ absl::Status StateScenario::Reclaim() {
   for (uint64_t steps = random_.Between(1, 12); more && steps > 0; --steps) {
     ASSIGN_OR_RETURN(more, machine_->ReclaimStep(limits));
   }
-  if (machine_->format() == kFormatOfValuesApart) ++happened_["reclaim"];
+  if (machine_->format() >= kFormatOfValuesApart) ++happened_["reclaim"];
   return absl::OkStatus();
 }
 

@@ -2,8 +2,9 @@
 //
 // state_scenario.h: one random life of a KvMachine on RocksDB with tiny buffers, blocks and files.
 //
-// It mixes requests, reads, background work, snapshots, backups, restarts and flipped bits. It has
-// one thread. But at any read of the engine, it may do the work of the server's other threads.
+// It mixes requests, reads, background work, retention, snapshots, backups, restarts and flipped
+// bits. It has one thread. But at any read of the engine, it may do the work of the server's other
+// threads.
 //
 // Each answer must equal that of VersionModel. The only exception is damage, and only if a bit of
 // this state was flipped and the state then counts as lost.
@@ -26,6 +27,7 @@
 #include "store/kv_machine.h"
 #include "tests/unit/store/model_reads.h"
 #include "tests/unit/store/random_requests.h"
+#include "tests/unit/store/retention_model.h"
 #include "tests/unit/store/version_model.h"
 
 namespace store {
@@ -64,10 +66,14 @@ class StateScenario {
   absl::Status Judge(const absl::Status& result);
 
   void Append(const etcdserverpb::InternalRaftRequest& request);
+  void AppendFormat(base::Format format);
   void AppendCompaction(int64_t revision);
   void AppendReadOfOldest();
   absl::Status Write();
   absl::Status SetLimit();
+  // Perhaps changes a rule, and runs the leader's pass with writes between its steps.
+  absl::Status Retain();
+  int64_t NowMs() const { return static_cast<int64_t>(log_.size()) * 500; }
   // Applies the entries that the machine lacks, in random batches.
   absl::Status CatchUp();
   absl::Status Upkeep();
@@ -93,7 +99,10 @@ class StateScenario {
   const std::string root_;
   Happened& happened_;
   const bool flips_bits_;
+  // The cluster has the newest format from the start, and uses retention.
+  const bool retains_;
   VersionModel model_;
+  RetentionModel retention_{&model_, &random_};
   const RandomRequests::Sizes sizes_;
   RandomRequests requests_;
   std::vector<Logged> log_;

@@ -121,6 +121,7 @@ class FakeState : public State {
       const std::string&, base::FileSystem*, const std::string&) const override {
     return absl::UnimplementedError("not here");
   }
+  absl::Status WithView(ReadView) const override { return absl::UnimplementedError("not here"); }
   absl::Status HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const override {
     if (revision > newest) return store::ErrorStatus(store::Error::kFutureRevision);
     response->set_hash(77);

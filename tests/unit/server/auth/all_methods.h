@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
 #include "proto/cluster_format.pb.h"
+#include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
@@ -22,11 +23,12 @@ using Methods = std::map<std::string, const google::protobuf::MethodDescriptor*>
 // All RPCs for clients by their paths, except those of gRPC itself.
 inline Methods ListMethods() {
   Methods methods;
-  for (const auto* file : {etcdserverpb::RangeRequest::descriptor()->file(),
-                           v3lockpb::LockRequest::descriptor()->file(),
-                           v3electionpb::LeaderRequest::descriptor()->file(),
-                           datum::limits::Limit::descriptor()->file(),
-                           datum::format::MemberBuild::descriptor()->file()}) {
+  for (const auto* file :
+       {etcdserverpb::RangeRequest::descriptor()->file(),
+        v3lockpb::LockRequest::descriptor()->file(),
+        v3electionpb::LeaderRequest::descriptor()->file(),
+        datum::limits::Limit::descriptor()->file(), datum::config::Change::descriptor()->file(),
+        datum::format::MemberBuild::descriptor()->file()}) {
     for (int i = 0; i < file->service_count(); ++i) {
       const auto* service = file->service(i);
       for (int j = 0; j < service->method_count(); ++j) {

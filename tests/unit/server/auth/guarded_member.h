@@ -21,6 +21,8 @@
 #include "server/auth/authenticator.h"
 #include "server/auth/guard.h"
 #include "server/auth/simple_tokens.h"
+#include "server/configuration/configuration_service.h"
+#include "server/configuration/retention_service.h"
 #include "server/limits/limit_service.h"
 #include "server/members/cluster_format.h"
 #include "server/replica/configuration_changer.h"
@@ -65,6 +67,8 @@ class GuardedMember {
     cluster.Register(&registry);
     auth.Register(&registry);
     limits.Register(&registry);
+    configuration.Register(&registry);
+    retention.Register(&registry);
     formats.Register(&registry);
     registry.AddStream("/etcdserverpb.Maintenance/Snapshot", [](std::shared_ptr<rpc::Stream>) {
       return std::make_unique<EmptySnapshot>();
@@ -198,6 +202,8 @@ class GuardedMember {
                                                    }}};
   AuthService auth{&gate, &state, &authenticator};
   LimitService limits{&gate, &state, RunNow};
+  ConfigurationService configuration{&gate, &space, &state, &memory, RunNow};
+  RetentionService retention{&gate, &state};
   ClusterFormat formats{{.gate = &gate,
                          .format = [] { return base::kNewestFormat; },
                          .membership = [] { return Membership(); },

@@ -63,9 +63,13 @@ bool RandomClients::Call(const Client& client, const std::string& path, const st
 bool RandomClients::SendOther(const Client& client) {
   const Answer admin = model_.JudgeAdmin(client.token);
   const Answer user = model_.JudgeUser(client.token);
+  const std::string key = Key();
+  const Answer reads = model_.JudgeKeys(client.token, true, false, key, "");
+  const Answer edits =
+      user == Answer::kAllowed ? model_.JudgeKeys(client.token, true, true, key, "") : user;
   const struct {
     const char* path;
-    const char* request;
+    std::string request;
     Answer wanted;
   } calls[] = {
       {"/etcdserverpb.KV/Compact", "", admin},
@@ -88,6 +92,16 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.limits.Limits/Set", "limit { name: 'z' prefix: 'z' keys_max: 1 }", admin},
       {"/datum.limits.Limits/Remove", "name: 'z'", admin},
       {"/datum.limits.Limits/List", "", admin},
+      // docs/api/configuration.md. The edit's compare fails, so it writes nothing.
+      {"/datum.config.Configuration/History", Field("key", key), reads},
+      {"/datum.config.Configuration/Read", Field("key", key), reads},
+      {"/datum.config.Configuration/Search", "text: 'a'", user},
+      {"/datum.config.Configuration/Apply", "edits { mod_revision: 1 " + Field("key", key) + "}",
+       edits},
+      {"/datum.config.Configuration/RetentionSet", "", admin},
+      {"/datum.config.Configuration/RetentionRemove", "", admin},
+      {"/datum.config.Configuration/RetentionPurge", "", admin},
+      {"/datum.config.Configuration/RetentionList", "", admin},
       {"/datum.format.ClusterFormat/Status", "", user},
       {"/datum.format.ClusterFormat/Upgrade", "", admin},
   };

@@ -26,7 +26,9 @@ etcdserverpb::PutRequest* NestedPut(InternalRaftRequest* command) {
 void CollectFields(const google::protobuf::Descriptor& type, std::set<std::string>* names) {
   for (int i = 0; i < type.field_count(); ++i) {
     const auto* field = type.field(i);
-    if (names->insert(field->full_name()).second && field->message_type() != nullptr) {
+    const bool is_new =
+        std::ranges::count(NewFields(), field->full_name(), &NewField::full_name) > 0;
+    if (names->insert(field->full_name()).second && field->message_type() != nullptr && !is_new) {
       CollectFields(*field->message_type(), names);
     }
   }

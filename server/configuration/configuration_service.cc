@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/configuration/configuration_service.h"
+
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "rpc/typed.h"
+#include "server/configuration/edits.h"
+#include "server/configuration/header.h"
+#include "server/replica/errors.h"
+#include "store/history/reads.h"
+#include "store/kv/txn.h"
+
+namespace server {
+namespace {
+
+namespace config = datum::config;
+
+// A client whose clock is a little ahead means "now".
+constexpr int64_t kClockSkewMaxMs = 60'000;
+constexpr size_t kSearchTextBytesMax = 1024;
+
+absl::Status CheckSearch(config::SearchRequest* request) {
+  if (request->text().empty() || request->text().size() > kSearchTextBytesMax) {
+    return absl::InvalidArgumentError("datum: a search needs a text of 1 to 1024 bytes");
+  }
+  return config::SearchRequest::Scope_IsValid(request->scope())
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError("datum: the scope of the search is not known");
+}
+
+}  // namespace
+
+template <typename Request, typename Response, typename Check, typename Read>
+rpc::UnaryHandler ConfigurationService::Reading(Check check, Read read) const {
+  const auto answer = [this, read](const rpc::Call& call, const Request& request,
+                                   Response* response) -> absl::Status {
+    // The sender must be valid in the state that is read.
+    ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+    return FromStore(state_->WithView([&](const std::shared_ptr<const store::View>& view) {
+      FillHeader(*gate_, view->numbers.revision, response->mutable_header());
+      return read(*view, caller, request, response);
+    }));
+  };
+  const auto handle = [this, check, answer](const rpc::Call& call, Request request,
+                                            rpc::UnaryDone done) {
+    const absl::Status checked = check(&request);
+    if (!checked.ok()) return done(checked, "");
+    // `call` is valid until `done` is called.
+    const GoOn go_on = [&call, answer, request = std::make_shared<Request>(std::move(request)),
+                        done = std::move(done)](const absl::Status& ready) {
+      Response response;
+      const absl::Status status = ready.ok() ? answer(call, *request, &response) : ready;
+      rpc::Reply(done, status, response);
+    };
+    gate_->Read(call, /*serializable=*/false,
+                [this, go_on, deadline = gate_->DeadlineOf(call)](const absl::Status& ready) {
+                  if (!ready.ok()) return go_on(ready);
+                  ContinueOn(long_reads_, gate_, deadline, go_on);
+                });
+  };
+  return BoundedRead(memory_, gate_, rpc::TypedUnary<Request>(handle));
+}
+
+void ConfigurationService::Register(rpc::Registry* registry) const {
+  const auto check_keys_at = [this](auto* request) {
+    if (request->key().empty()) return ErrorStatus(WireError::kEmptyKey);
+    return Resolve(request->mutable_at());
+  };
+  const auto history = [](auto&&... arguments) { return store::ReadHistory(arguments...); };
+  registry->AddUnary(
+      "/datum.config.Configuration/History",
+      Reading<config::HistoryRequest, config::HistoryResponse>(check_keys_at, history));
+  registry->AddUnary(
+      "/datum.config.Configuration/Read",
+      Reading<config::ReadRequest, config::ReadResponse>(check_keys_at, store::ReadMoment));
+  registry->AddUnary(
+      "/datum.config.Configuration/Search",
+      Reading<config::SearchRequest, config::SearchResponse>(CheckSearch, store::Search));
+  registry->AddUnary(kApplyMethod, rpc::TypedUnary<config::ApplyRequest>(
+                                       [this](const rpc::Call& call, config::ApplyRequest request,
+                                              rpc::UnaryDone done) {
+                                         Apply(call, std::move(request), std::move(done));
+                                       }));
+}
+
+absl::Status ConfigurationService::Resolve(config::Moment* moment) const {
+  if (moment->revision() < 0 || moment->time_ms() < 0 || moment->ago_ms() < 0) {
+    return absl::InvalidArgumentError("datum: a moment must not be negative");
+  }
+  const int64_t now_ms = gate_->CalendarMs();
+  if (moment->has_ago_ms()) moment->set_time_ms(now_ms - moment->ago_ms());
+  if (moment->time_ms() <= now_ms + kClockSkewMaxMs) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "datum: by the clocks of the cluster, this time is in the future");
+}
+
+void ConfigurationService::Apply(const rpc::Call& call, config::ApplyRequest request,
+                                 rpc::UnaryDone done) const {
+  const auto command = CommandOf(&request, gate_->options().max_request_bytes);
+  if (!command.ok()) return done(command.status(), "");
+  const GoOn name_conflict = [this, done,
+                              request = std::make_shared<config::ApplyRequest>(std::move(request))](
+                                 const absl::Status& ready) {
+    if (!ready.ok())
+      return done(absl::AbortedError("datum: nothing was written, because keys have changed"), "");
+    // The Txn has passed the check of the rights to read all these keys.
+    done(FromStore(state_->WithView([&](const auto& view) { return ConflictIn(*view, *request); })),
+         "");
+  };
+  auto end = [this, name_conflict, done = std::move(done)](const absl::Status& status,
+                                                           const std::string& answer) {
+    etcdserverpb::TxnResponse txn;
+    if (!status.ok() || !rpc::Parse(answer, &txn)) return done(status, "");
+    if (!txn.succeeded()) return long_reads_(name_conflict);
+    config::ApplyResponse response;
+    FillHeader(*gate_, txn.header().revision(), response.mutable_header());
+    rpc::Reply(done, status, response);
+  };
+  if (store::HasPut(command->txn())) return space_->Publish(call, *command, std::move(end));
+  gate_->Publish(call, *command, std::move(end));
+}
+
+}  // namespace server

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/configuration/retention_service.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "rpc/typed.h"
+#include "server/configuration/header.h"
+#include "server/replica/errors.h"
+
+namespace server {
+namespace {
+
+namespace config = datum::config;
+using datum::retention::Command;
+
+// The rules and purges are one record, which each step of a pass writes again.
+constexpr size_t kPrefixBytesMax = 1024;
+
+absl::Status Check(const Command& command) {
+  const config::RetentionRule& rule = command.set().rule();
+  const config::RetentionPurgeRequest& purge = command.purge();
+  if (std::max({rule.prefix().size(), command.remove().prefix().size(), purge.key().size(),
+                purge.range_end().size()}) > kPrefixBytesMax) {
+    return absl::InvalidArgumentError(
+        "datum: retention takes keys and prefixes of up to 1024 bytes");
+  }
+  if (command.has_purge() && purge.key().empty()) return ErrorStatus(WireError::kEmptyKey);
+  const auto [least, most] = std::minmax({rule.versions(), rule.age_seconds()});
+  if (command.has_set() && (least < 0 || most == 0)) {
+    return absl::InvalidArgumentError("datum: a retention rule needs versions or an age above 0");
+  }
+  return absl::OkStatus();
+}
+
+// The newest edition and the last finished one. Both are 0 if the state is lost.
+std::pair<int64_t, int64_t> EditionsOf(const State& state) {
+  std::pair<int64_t, int64_t> editions;
+  const auto read = [&](const std::shared_ptr<const store::View>& view) {
+    editions = {view->retention->edition(), view->retention->finished_edition()};
+    return absl::OkStatus();
+  };
+  state.WithView(read).IgnoreError();
+  return editions;
+}
+
+}  // namespace
+
+void RetentionService::Register(rpc::Registry* registry) {
+  const auto add_change = [&]<typename Request>(const char* method, Request* (Command::*field)()) {
+    const auto change = [this, field](const rpc::Call& call, Request request, rpc::UnaryDone done) {
+      Command command;
+      *(command.*field)() = std::move(request);
+      Change(call, std::move(command), std::move(done));
+    };
+    registry->AddUnary(std::string("/datum.config.Configuration/") + method,
+                       rpc::TypedUnary<Request>(change));
+  };
+  add_change("RetentionSet", &Command::mutable_set);
+  add_change("RetentionRemove", &Command::mutable_remove);
+  add_change("RetentionPurge", &Command::mutable_purge);
+  const auto list = [this](const rpc::Call& call, const config::RetentionListRequest&,
+                           rpc::UnaryDone done) {
+    gate_->Read(call, /*serializable=*/false,
+                [this, done = std::move(done)](const absl::Status& ready) {
+                  if (!ready.ok()) return done(ready, "");
+                  Answer(0, done);
+                });
+  };
+  registry->AddUnary("/datum.config.Configuration/RetentionList",
+                     rpc::TypedUnary<config::RetentionListRequest>(list));
+}
+
+void RetentionService::Change(const rpc::Call& call, Command command, rpc::UnaryDone done) {
+  const absl::Status checked = Check(command);
+  if (!checked.ok()) return done(checked, "");
+  etcdserverpb::InternalRaftRequest request;
+  *request.mutable_retention() = std::move(command);
+  const base::TimePoint now = gate_->Now();
+  const base::TimePoint until = now + (gate_->DeadlineOf(call) - now) / 2;
+  gate_->Publish(
+      call, request,
+      [this, until, done = std::move(done)](const absl::Status& status, const rpc::Answer&) {
+        if (!status.ok()) return done(status, "");
+        const int64_t edition = EditionsOf(*state_).first;
+        {
+          const std::lock_guard lock(mutex_);
+          waiting_.push_back({edition, until, done});
+        }
+        if (gate_->stopping()) EndWaits();
+      });
+}
+
+void RetentionService::EndWaits() {
+  std::vector<Waiting> ended;
+  {
+    const std::lock_guard lock(mutex_);
+    if (waiting_.empty()) return;
+    const int64_t finished = EditionsOf(*state_).second;
+    for (Waiting& call : std::exchange(waiting_, {})) {
+      const bool ends = call.edition <= finished || call.until <= gate_->Now() || gate_->stopping();
+      (ends ? ended : waiting_).push_back(std::move(call));
+    }
+  }
+  for (const Waiting& call : ended) Answer(call.edition, call.done);
+}
+
+void RetentionService::Answer(int64_t edition, const rpc::UnaryDone& done) const {
+  config::RetentionResponse response;
+  const absl::Status read = state_->WithView([&](const std::shared_ptr<const store::View>& view) {
+    const auto& state = *view->retention;
+    FillHeader(*gate_, view->numbers.revision, response.mutable_header());
+    for (const auto& rule : state.rules()) *response.add_rules() = rule.rule();
+    response.set_retained_bytes(view->numbers.retained_bytes);
+    response.set_unfinished(state.finished_edition() < (edition != 0 ? edition : state.edition()));
+    response.set_compact_revision(view->numbers.compact_revision);
+    return absl::OkStatus();
+  });
+  rpc::Reply(done, FromStore(read), response);
+}
+
+}  // namespace server

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/history/moment.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "store/format/errors.h"
+#include "store/retention/records.h"
+
+namespace store {
+namespace {
+
+// The changes of a restored backup have no time, and neither have deletes before format 4.
+constexpr int kRevisionsWithoutTimeMax = 64;
+
+struct Timed {
+  int64_t revision = 0;
+  // 0: not known.
+  int64_t time_ms = 0;
+};
+
+// The first revision from `from` to `to` that has a time. It may give up at one without a time.
+absl::StatusOr<std::optional<Timed>> FirstTimed(int64_t from, int64_t to, Cursor* changes) {
+  for (int tries = 1;; ++tries) {
+    changes->Seek(RevisionKey({from, 0}));
+    RETURN_IF_ERROR(changes->status());
+    if (!changes->Valid()) return std::nullopt;
+    ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
+    const Timed found{DecodeRevision(changes->key().data()).main, change.origin().time_ms};
+    if (found.revision > to) return std::nullopt;
+    if (found.time_ms != 0 || tries == kRevisionsWithoutTimeMax) return found;
+    from = found.revision + 1;
+  }
+}
+
+// 0 if no uncompacted revision is known to be that old.
+absl::StatusOr<int64_t> SearchUncompacted(const View& view, int64_t time_ms) {
+  const AppliedRecord& numbers = view.numbers;
+  const std::unique_ptr<Cursor> changes =
+      view.reader->NewCursor(Family::kRevision, RevisionKey({numbers.revision + 1, 0}));
+  const int64_t oldest = std::max(numbers.compact_revision, kEmptyStoreRevision);
+  int64_t best = 0;
+  for (int64_t low = oldest, high = numbers.revision; low <= high;) {
+    const int64_t middle = low + (high - low) / 2;
+    ASSIGN_OR_RETURN(const std::optional<Timed> found, FirstTimed(middle, high, changes.get()));
+    if (!found.has_value() || found->time_ms > time_ms) {
+      high = middle - 1;
+      continue;
+    }
+    if (found->time_ms != 0) best = found->revision;
+    low = found->revision + 1;
+  }
+  if (best != 0 || oldest != kEmptyStoreRevision) return best;
+  if (numbers.revision == kEmptyStoreRevision) return kEmptyStoreRevision;
+  // The store was empty only if its very first change is known to be later.
+  ASSIGN_OR_RETURN(const std::optional<Timed> first, FirstTimed(oldest, oldest + 1, changes.get()));
+  return first.has_value() ? kEmptyStoreRevision : 0;
+}
+
+// 0 if no retained change and no mark of a rule is that old.
+absl::StatusOr<int64_t> SearchRetained(const View& view, int64_t time_ms) {
+  int64_t best = 0;
+  for (int64_t low = 1, high = view.numbers.revision; low <= high;) {
+    const int64_t middle = low + (high - low) / 2;
+    Timed found;
+    RETURN_IF_ERROR(ScanRetained(*view.reader, {middle, 0}, [&](const RetainedRecord& record) {
+      found = {record.change().mod_revision(), record.change().written_at_ms()};
+      return false;
+    }));
+    if (found.revision >= low && found.time_ms > time_ms) {
+      high = found.revision - 1;
+      continue;
+    }
+    if (found.revision >= low && found.time_ms != 0) best = found.revision;
+    low = middle + 1;
+  }
+  for (const RuleState& rule : view.retention->rules()) {
+    for (const Mark* mark : {&rule.set_at(), &rule.complete_from()}) {
+      const bool is_known = mark->time_ms() != 0 || mark->revision() == kEmptyStoreRevision;
+      if (is_known && mark->time_ms() <= time_ms) best = std::max(best, mark->revision());
+    }
+  }
+  return best;
+}
+
+}  // namespace
+
+absl::Status NotRetained(const View& view) {
+  if (view.numbers.compact_revision <= kEmptyStoreRevision) {
+    return absl::OutOfRangeError(
+        "datum: the revisions of that time were restored without their times; give a revision");
+  }
+  return absl::OutOfRangeError(absl::StrCat(
+      "datum: the history before revision ", view.numbers.compact_revision,
+      " is compacted, and no retention rule has kept all these keys back to that moment"));
+}
+
+absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range,
+                                         const datum::config::Moment& moment) {
+  if (!moment.has_time_ms()) {
+    if (moment.revision() > view.numbers.revision) return ErrorStatus(Error::kFutureRevision);
+    return moment.revision() > 0 ? moment.revision() : view.numbers.revision;
+  }
+  ASSIGN_OR_RETURN(int64_t revision, SearchUncompacted(view, moment.time_ms()));
+  if (revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
+    ASSIGN_OR_RETURN(revision, SearchRetained(view, moment.time_ms()));
+  }
+  if (revision == 0) return NotRetained(view);
+  return revision;
+}
+
+}  // namespace store

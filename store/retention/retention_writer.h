@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// retention_writer.h: applies retention commands, and copies each change of a key with a rule.
+//
+// Threads: the apply thread only.
+// Errors:  those of rules.h, which write nothing; those of the engine's reads.
+
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "store/format/applied_record.h"
+#include "store/retention/records.h"
+#include "store/retention/rules.h"
+#include "store/versions/pending_writes.h"
+
+namespace store {
+
+class RetentionWriter {
+ public:
+  // Both must outlive this. The writes update `numbers->retained_bytes`.
+  RetentionWriter(PendingWrites* pending, AppliedRecord* numbers)
+      : pending_(pending), numbers_(numbers) {}
+
+  absl::Status Load();
+  // Never null. A change makes a new object, so views can share this one.
+  const std::shared_ptr<const RetentionState>& state() const { return state_; }
+
+  // Does nothing if the key has no rule. Requires: a put has its value.
+  void OnChange(Revision revision, const Change& change, const Origin& origin,
+                std::string_view message);
+  // `time_ms` is that of the command. Errors: also kStepOutdated.
+  absl::Status Apply(const datum::retention::Command& command, int64_t time_ms);
+
+  // For the import of a backup.
+  void Add(RetainedRecord record);
+  void Store(RetentionState state);
+
+ private:
+  absl::Status ApplyStep(const datum::retention::Step& step, RetentionState* state);
+  absl::Status Drop(const datum::retention::Drop& drop, RetentionState* state);
+
+  PendingWrites* const pending_;
+  AppliedRecord* const numbers_;
+  std::shared_ptr<const RetentionState> state_ = std::make_shared<RetentionState>();
+};
+
+}  // namespace store

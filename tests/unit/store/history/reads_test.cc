@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// state_model_test compares history and retention with a model. These are the cases that it lacks.
+
+#include "store/history/reads.h"
+
+#include <fstream>
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "store/backup/snapshot_import.h"
+#include "store/bolt/bolt_reader.h"
+#include "store/format/state_format.h"
+#include "store/history/retention_pass.h"
+#include "tests/unit/store/machine_driver.h"
+
+namespace store {
+namespace {
+
+namespace config = datum::config;
+using etcdserverpb::InternalRaftRequest;
+
+constexpr int64_t kMinuteMs = 60'000;
+constexpr int64_t kStartMs = 1'700'000'000'000;
+
+class HistoryReadsTest : public testing::Test {
+ protected:
+  HistoryReadsTest() { Raise(kFormatOfHistory); }
+
+  void Raise(base::Format format) {
+    const raft::ApplyItem item = driver_.Item(EncodeFormat(format), raft::EntryKind::kFormat);
+    std::vector<raft::ApplyResult> results;
+    driver_->Apply({&item, 1}, &results);
+  }
+
+  // Without a value, deletes the key.
+  void Write(const std::string& key, const std::optional<std::string>& value,
+             int64_t time_ms = kStartMs, const std::string& message = "") {
+    InternalRaftRequest request;
+    etcdserverpb::RequestOp* const operation = request.mutable_txn()->add_success();
+    if (value.has_value()) {
+      operation->mutable_request_put()->set_key(key);
+      operation->mutable_request_put()->set_value(*value);
+    } else {
+      operation->mutable_request_delete_range()->set_key(key);
+    }
+    request.set_time_ms(static_cast<uint64_t>(time_ms));
+    request.mutable_header()->set_username("ann");
+    request.set_apply_message(message);
+    ASSERT_TRUE(driver_.Apply(request).status.ok());
+  }
+
+  void Retain(const std::string& prefix, int64_t versions) {
+    InternalRaftRequest request;
+    request.mutable_retention()->mutable_set()->mutable_rule()->set_prefix(prefix);
+    request.mutable_retention()->mutable_set()->mutable_rule()->set_versions(versions);
+    ASSERT_TRUE(driver_.Apply(request).status.ok());
+    for (RetentionPass pass(CurrentView(), kStartMs); !pass.done();) {
+      const auto step = pass.Next().value();
+      if (!step.has_value()) continue;
+      *request.mutable_retention()->mutable_step() = *step;
+      ASSERT_TRUE(driver_.Apply(request).status.ok());
+    }
+  }
+
+  std::shared_ptr<const View> CurrentView() {
+    std::shared_ptr<const View> current;
+    const auto take = [&](const auto& view) {
+      current = view;
+      return absl::OkStatus();
+    };
+    EXPECT_TRUE(driver_->WithView(take).ok());
+    return current;
+  }
+
+  config::HistoryResponse Page(const std::string& key, const std::string& end = "",
+                               const std::string& page = "", int limit = 0,
+                               const HistoryWork& work = {}) {
+    config::HistoryRequest request;
+    request.set_key(key);
+    request.set_range_end(end);
+    request.set_with_values(true);
+    request.set_page(page);
+    request.set_limit(limit);
+    config::HistoryResponse response;
+    const absl::Status read =
+        ReadHistory(*CurrentView(), Caller::Server(), request, &response, work);
+    EXPECT_TRUE(read.ok()) << read;
+    return response;
+  }
+
+  std::string Story(const std::string& key) {
+    std::string story;
+    const config::HistoryResponse page = Page(key);
+    for (const config::Change& change : page.changes()) {
+      absl::StrAppend(&story, change.deleted() ? "deleted" : change.value(), " ",
+                      change.written_by(), " ", change.message(), ";");
+    }
+    return story;
+  }
+
+  absl::StatusOr<int64_t> RevisionAt(int64_t time_ms) {
+    config::ReadRequest request;
+    request.set_key("a");
+    request.mutable_at()->set_time_ms(time_ms);
+    config::ReadResponse response;
+    const absl::Status read = ReadMoment(*CurrentView(), Caller::Server(), request, &response);
+    return read.ok() ? absl::StatusOr<int64_t>(response.revision()) : read;
+  }
+
+  void MoveToBackup(int64_t bump_revision) {
+    const std::string path = testing::TempDir() + "/history.db";
+    base::PosixFileSystem files;
+    std::ofstream file(path, std::ios::binary);
+    const auto sink = [&](std::string_view bytes) { return (file << bytes).good(); };
+    ASSERT_TRUE(
+        driver_->PlanEtcdSnapshot("3.7.0", &files, path + ".spool").value()->Write(sink).ok());
+    file.close();
+    auto engine = std::make_unique<MemoryEngine>(std::make_shared<MemoryDisk>());
+    const ImportOptions options = {.position = driver_->applied(), .bump_revision = bump_revision};
+    const auto imported =
+        ImportSnapshot(*bolt::FileReader::Open(path, 0).value(), options, engine.get());
+    ASSERT_TRUE(imported.ok()) << imported.status();
+    ASSERT_TRUE(driver_->Install(std::move(engine)).ok());
+  }
+
+  MachineDriver driver_;
+};
+
+TEST_F(HistoryReadsTest, DeletesAndEarlierLivesHaveUserAndMessage) {
+  Write("a", "1", kStartMs, "first");
+  Write("a", std::nullopt, kStartMs, "gone");
+  Write("a", "2");
+  EXPECT_EQ(Story("a"), "2 ann ;deleted ann gone;1 ann first;");
+}
+
+TEST_F(HistoryReadsTest, TimesDoNotGoBackAlsoAfterARestart) {
+  Write("a", "1", kStartMs);
+  Write("a", "2", kStartMs + 10 * kMinuteMs);
+  driver_->Flush();
+  driver_.Crash();
+  Write("a", std::nullopt, kStartMs + kMinuteMs);
+  Write("a", "4", kStartMs + 11 * kMinuteMs);
+  EXPECT_EQ(Page("a").changes(1).written_at_ms(), kStartMs + 10 * kMinuteMs);
+  EXPECT_EQ(RevisionAt(kStartMs - 1).value(), 1);
+  EXPECT_EQ(RevisionAt(kStartMs + 5 * kMinuteMs).value(), 2);
+  EXPECT_EQ(RevisionAt(kStartMs + 10 * kMinuteMs).value(), 4);
+}
+
+TEST_F(HistoryReadsTest, ALaterTimeNeverGivesAnEarlierRevisionWhateverTheClocksDo) {
+  base::Random random(1);
+  for (int i = 0; i < 200; ++i) {
+    Write("a", "v", kStartMs + static_cast<int64_t>(random.Below(1000)) * kMinuteMs);
+  }
+  int64_t last = 0;
+  for (int64_t minute = -1; minute <= 1000; ++minute) {
+    const int64_t revision = RevisionAt(kStartMs + minute * kMinuteMs).value();
+    ASSERT_GE(revision, std::exchange(last, revision)) << minute;
+  }
+  EXPECT_EQ(last, driver_->revision());
+}
+
+TEST_F(HistoryReadsTest, AClockThatWasFarAheadDoesNotStopTheTime) {
+  Write("a", "1", kStartMs + 1'000'000 * kMinuteMs);
+  Write("a", "2", kStartMs);
+  EXPECT_EQ(Page("a").changes(0).written_at_ms(), kStartMs);
+}
+
+TEST_F(HistoryReadsTest, OtherChangesDoNotCountTowardsThePageOfAQuietRange) {
+  for (const char* key : {"a/1", "a/2", "a/1"}) {
+    Write(key, "v");
+    for (int i = 0; i < 100; ++i) Write("b", "v");
+  }
+  const config::HistoryResponse page = Page("a/", "a0", "", 10, {.by_key = 50, .by_revision = 1});
+  EXPECT_EQ(page.changes_size(), 3);
+  EXPECT_EQ(page.next(), "");
+}
+
+TEST_F(HistoryReadsTest, ThePageOfAnotherKeyShowsNothingOfThatKey) {
+  Write("a", "mine");
+  for (int i = 0; i < 5; ++i) Write("secret", "theirs");
+  const config::HistoryResponse page = Page("a", "", Page("secret", "", "", 3).next());
+  ASSERT_EQ(page.changes_size(), 1);
+  EXPECT_EQ(page.changes(0).value(), "mine");
+}
+
+TEST_F(HistoryReadsTest, KeysWithZeroBytesKeepTheirOwnRetainedHistory) {
+  const std::vector<std::string> keys = {"a", {"a\0", 2}, {"a\0\1", 3}, {"a\0\xff", 3}, "a\xff"};
+  Retain("a", 5);
+  for (const std::string& key : keys) Write(key, key);
+  for (const std::string& key : keys) Write(key, std::nullopt);
+  ASSERT_TRUE(driver_.Compact(driver_->revision()).ok());
+  for (const std::string& key : keys) EXPECT_EQ(Story(key), "deleted ann ;" + key + " ann ;");
+}
+
+TEST_F(HistoryReadsTest, RetainedHistoryCountsTowardsTheSizeAndIsInBackups) {
+  Retain("a", 5);
+  Write("a", std::string(10'000, 'v'), kStartMs, "large");
+  Write("a", "2", kStartMs + kMinuteMs);
+  ASSERT_TRUE(driver_.Compact(driver_->revision()).ok());
+  Write("a", std::nullopt, kStartMs + 2 * kMinuteMs, "gone");
+  EXPECT_GT(driver_->size_bytes(), 10'000U);
+  const std::string story = Story("a");
+  const uint64_t retained_bytes = driver_->retained_bytes();
+  MoveToBackup(/*bump_revision=*/1'000'000'000);
+  EXPECT_EQ(driver_->format(), kFormatOfHistory);
+  EXPECT_EQ(driver_->retained_bytes(), retained_bytes);
+  EXPECT_EQ(Story("a"), story);
+  EXPECT_EQ(RevisionAt(kStartMs + 1).value(), 2);
+  Write("a", "3");
+  EXPECT_EQ(Page("a", "b", "", 0, {.by_key = 1, .by_revision = 10}).changes_size(), 4);
+}
+
+TEST_F(HistoryReadsTest, ARestoredStoreDoesNotGuessTimes) {
+  Write("a", "1");
+  MoveToBackup(0);
+  EXPECT_EQ(driver_->format(), base::kUnstatedFormat);
+  EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs).status()));
+}
+
+TEST_F(HistoryReadsTest, ASearchPagesAndShowsTheLine) {
+  Write("a/1", "first\r\nthe Needle is here\r\nlast");
+  Write("a/2", std::string(2000, 'x') + "needle" + std::string(2000, 'y'));
+  Write("a/needle", "");
+  Write("b", "needle");
+  config::SearchRequest request;
+  request.set_prefix("a/");
+  request.set_text("NEEDLE");
+  request.set_ignore_case(true);
+  request.set_limit(1);
+  std::string found;
+  do {
+    config::SearchResponse page;
+    ASSERT_TRUE(Search(*CurrentView(), Caller::Server(), request, &page).ok());
+    for (const auto& hit : page.hits())
+      absl::StrAppend(&found, hit.key(), ":", hit.line(), ":", hit.excerpt(), ";");
+    request.set_page(page.next());
+  } while (!request.page().empty());
+  EXPECT_EQ(found, "a/1:2:the Needle is here;a/2:1:" + std::string(60, 'x') + "needle" +
+                       std::string(60, 'y') + ";a/needle:0:;");
+}
+
+}  // namespace
+}  // namespace store
