@@ -36,6 +36,7 @@
 #include "absl/time/time.h"
 #include "client/request.h"
 #include "proto/cluster_format.pb.h"
+#include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
@@ -79,8 +80,8 @@ struct Options {
   // How often all endpoints are tried before the last error is returned.
   int rounds_max = 8;
   // A connection that is silent for `keepalive_time` gets a ping. It is closed if no response comes
-  // within `keepalive_timeout`. Zero: never.
-  absl::Duration keepalive_time = absl::ZeroDuration();
+  // within `keepalive_timeout`, so a watch leaves a frozen member. Zero: never.
+  absl::Duration keepalive_time = absl::Seconds(10);
   absl::Duration keepalive_timeout = absl::Seconds(6);
   // The client refuses larger messages.
   size_t request_bytes_max = size_t{2} << 20;
@@ -222,6 +223,22 @@ class Client {
   absl::Status LimitSet(const datum::limits::Limit& limit) const;
   absl::Status LimitRemove(std::string_view name) const;
   absl::StatusOr<datum::limits::LimitListResponse> LimitList() const;
+
+  // History, search and atomic changes (docs/api/configuration.md). etcd responds Unimplemented.
+  absl::StatusOr<datum::config::HistoryResponse> History(
+      const datum::config::HistoryRequest& request) const;
+  absl::StatusOr<datum::config::ReadResponse> Read(const datum::config::ReadRequest& request) const;
+  absl::StatusOr<datum::config::SearchResponse> Search(
+      const datum::config::SearchRequest& request) const;
+  // A large request needs a larger Options::request_bytes_max.
+  absl::StatusOr<datum::config::ApplyResponse> Apply(
+      const datum::config::ApplyRequest& request) const;
+  absl::StatusOr<datum::config::RetentionResponse> RetentionSet(
+      const datum::config::RetentionRule& rule) const;
+  absl::StatusOr<datum::config::RetentionResponse> RetentionRemove(std::string_view prefix) const;
+  absl::StatusOr<datum::config::RetentionResponse> RetentionPurge(std::string_view key,
+                                                                  std::string_view range_end) const;
+  absl::StatusOr<datum::config::RetentionResponse> RetentionList() const;
 
   // The format of the cluster and the versions of its members (docs/operations/upgrade.md).
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;

@@ -53,6 +53,8 @@ grpc::ChannelArguments ArgumentsOf(const Options& options) {
                      static_cast<int>(absl::ToInt64Milliseconds(options.keepalive_time)));
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
                      static_cast<int>(absl::ToInt64Milliseconds(options.keepalive_timeout)));
+    // By default, gRPC stops after two pings if the client sends nothing else, as on a watch.
+    arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   }
   return arguments;
 }
@@ -116,6 +118,7 @@ absl::Status Connections::Open() {
     endpoint.lock = v3lockpb::Lock::NewStub(channel);
     endpoint.election = v3electionpb::Election::NewStub(channel);
     endpoint.limits = datum::limits::Limits::NewStub(channel);
+    endpoint.configuration = datum::config::Configuration::NewStub(channel);
     endpoint.format = datum::format::ClusterFormat::NewStub(channel);
     endpoint.channel = std::move(channel);
     endpoints_.push_back(std::move(endpoint));

@@ -27,6 +27,7 @@
 #include "client/login.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/cluster_format.grpc.pb.h"
+#include "proto/configuration.grpc.pb.h"
 #include "proto/etcd/rpc.grpc.pb.h"
 #include "proto/etcd/v3election.grpc.pb.h"
 #include "proto/etcd/v3lock.grpc.pb.h"
@@ -57,6 +58,7 @@ struct Endpoint {
   std::unique_ptr<v3lockpb::Lock::Stub> lock;
   std::unique_ptr<v3electionpb::Election::Stub> election;
   std::unique_ptr<datum::limits::Limits::Stub> limits;
+  std::unique_ptr<datum::config::Configuration::Stub> configuration;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
 };
 

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
+#include "client/ctl/completion.h"
 #include "client/ctl/flags.h"
 
 namespace client {
@@ -42,8 +43,7 @@ void AddGet(CLI::App* app, GetArguments* get) {
       ->capture_default_str();
   app->add_flag("--prefix", get->prefix, "all keys with this prefix");
   app->add_flag("--from-key", get->from_key, "all keys greater than or equal to this key");
-  app->add_option("--rev", get->revision, "read at this revision; 0: the latest")
-      ->capture_default_str();
+  AddRevisionOrTime(app, "read", &get->revision, &get->at);
   app->add_flag("--keys-only", get->keys_only, "print only the keys");
   app->add_flag("--count-only", get->count_only,
                 "print only the number of keys; needs -w fields or -w json");
@@ -124,7 +124,7 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
   AddDuration(app, "--command-timeout", &options->call_timeout, "the time limit for a request")
       ->envname("ETCDCTL_COMMAND_TIMEOUT");
   AddDuration(app, "--keepalive-time", &options->keepalive_time,
-              "ping a connection that is silent for this time; 0: never");
+              "ping a connection that is silent for this time; 0: never", /*takes_zero=*/true);
   AddDuration(app, "--keepalive-timeout", &options->keepalive_timeout,
               "close a connection if a ping gets no response in this time");
   app->add_option("--max-request-bytes", options->request_bytes_max,
@@ -145,20 +145,6 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
       "--insecure-transport", [options](int64_t insecure) { options->tls.wanted = insecure <= 0; },
       "connect without TLS, unless an endpoint begins with https://. This is the default");
   AddUserFlags(app, arguments);
-}
-
-void AddHistory(CLI::App* app, HistoryArguments* history) {
-  app->add_option("key", history->key, "the key")->required();
-  app->add_option("--limit", history->limit, "the maximum number of versions")
-      ->check(CLI::PositiveNumber)
-      ->capture_default_str();
-  app->add_option("--rev", history->revision, "start at this revision; 0: the latest")
-      ->capture_default_str();
-  app->add_flag("--values", history->values, "print the values too");
-  AddNote(app,
-          "Prints the revision, version, time, user, lease and value size of each version, newest\n"
-          "first. The list ends where the key was created, or at the last compaction. A time or\n"
-          "user that is not known is \"-\".");
 }
 
 void AddVerbs(CLI::App* app, Arguments* arguments) {
@@ -196,7 +182,7 @@ void AddVerbs(CLI::App* app, Arguments* arguments) {
   AddSnapshotVerbs(app, arguments);
   AddMirrorVerb(app, arguments);
   AddAccessVerbs(app, arguments);
-  AddHistory(add("history", "Lists the versions of a key", Verb::kHistory), &arguments->history);
+  AddConfigurationVerbs(app, arguments);
   add("version", "Prints the versions of datumctl and of etcd's API", Verb::kVersion);
 }
 
@@ -314,9 +300,15 @@ bool HasFormat(const Arguments& arguments) {
       return !table;
     case Verb::kUserGet:
       return !table && (!fields || arguments.user.detail);
+    case Verb::kSearch:
+    case Verb::kRetentionList:
     case Verb::kLimitList:
     case Verb::kClusterStatus:
       return !fields;
+    case Verb::kApply:
+    case Verb::kRollback:
+    case Verb::kExport:
+    case Verb::kDiff:
     case Verb::kUserList:
     case Verb::kAuthStatus:
     case Verb::kClusterUpgrade:
@@ -336,6 +328,10 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
   app.footer(kFooter);
   AddGlobal(&app, arguments);
   AddVerbs(&app, arguments);
+  if (!line.empty() && line.front() == kCompleteWord) {
+    parsed.out = Complete(app, {line.begin() + 1, line.end()});
+    return parsed;
+  }
   try {
     // CLI11 expects the arguments in reverse order.
     app.parse(std::vector<std::string>(line.rbegin(), line.rend()));
@@ -358,9 +354,8 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
 }  // namespace
 
 CLI::Option* AddDuration(CLI::App* app, const std::string& name, absl::Duration* target,
-                         const std::string& help) {
-  // 0 is valid only where it is the default, which means "never".
-  const absl::Duration shortest = std::min(*target, absl::Nanoseconds(1));
+                         const std::string& help, bool takes_zero) {
+  const absl::Duration shortest = absl::Nanoseconds(takes_zero ? 0 : 1);
   return app
       ->add_option_function<std::string>(
           name,
@@ -403,7 +398,7 @@ ParsedLine ParseCommandLine(const std::vector<std::string>& line) {
   // For watch and lock, the words after "--" are a command to run. For all other verbs they are
   // arguments that may begin with '-'. The words before "--" tell which verb it is.
   const auto separator = std::find(line.begin(), line.end(), "--");
-  if (separator != line.end()) {
+  if (separator != line.end() && line.front() != kCompleteWord) {
     ParsedLine parsed = ParseWords({line.begin(), separator});
     const Verb verb = parsed.arguments.verb;
     if (parsed.run && (verb == Verb::kWatch || verb == Verb::kLock)) {
@@ -439,6 +434,8 @@ absl::StatusOr<etcdserverpb::RequestOp> ParseTxnOperation(const std::vector<std:
     if (!request.ok()) return request.status();
     *op.mutable_request_put() = *std::move(request);
   } else if (get->parsed()) {
+    if (arguments.get.at.has_value())
+      return BadUsage("in a txn, get takes only --rev with a number");
     absl::StatusOr<etcdserverpb::RangeRequest> request = RequestOf(arguments.get);
     if (!request.ok()) return request.status();
     *op.mutable_request_range() = *std::move(request);

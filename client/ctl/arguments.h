@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -67,6 +68,16 @@ enum class Verb {
   kRoleGrantPermission,
   kRoleRevokePermission,
   kHistory,
+  kApply,
+  kRollback,
+  kExport,
+  kDiff,
+  kSearch,
+  kRetentionSet,
+  kRetentionRemove,
+  kRetentionPurge,
+  kRetentionList,
+  kCompletion,
   kLimitSet,
   kLimitRemove,
   kLimitList,
@@ -77,6 +88,8 @@ enum class Verb {
 
 enum class OutputFormat { kSimple, kJson, kFields, kTable };
 
+using datum::config::Moment;
+
 struct GetArguments {
   std::string key;
   std::string range_end;
@@ -86,6 +99,7 @@ struct GetArguments {
   std::string sort_by;
   int64_t limit = 0;
   int64_t revision = 0;
+  std::optional<Moment> at;
   bool prefix = false;
   bool from_key = false;
   bool keys_only = false;
@@ -219,7 +233,46 @@ struct HistoryArguments {
   std::string key;
   int limit = 100;
   int64_t revision = 0;
+  std::optional<Moment> at;
+  bool prefix = false;
   bool values = false;
+  std::string page;
+};
+
+// For apply, rollback, export and diff.
+struct PrefixArguments {
+  std::optional<std::string> prefix;
+  // For diff without --prefix, this is the prefix.
+  std::optional<std::string> folder;
+  std::optional<Moment> from;
+  std::optional<Moment> to;
+  std::string message;
+  bool prune = false;
+  bool dry_run = false;
+  bool no_check = false;
+  bool yes = false;
+  bool partial = false;
+  bool without_lease = false;
+  bool exit_code = false;
+};
+
+struct SearchArguments {
+  std::string text;
+  std::string prefix;
+  bool names = false;
+  bool values = false;
+  bool ignore_case = false;
+  int limit = 100;
+  std::string page;
+};
+
+struct RetentionArguments {
+  // The prefix of a rule, or what to purge.
+  std::string key;
+  int64_t versions = 0;
+  absl::Duration age;
+  bool prefix = false;
+  bool compact = false;
 };
 
 struct Arguments {
@@ -250,6 +303,10 @@ struct Arguments {
   UserArguments user;
   RoleArguments role;
   HistoryArguments history;
+  PrefixArguments keys;
+  SearchArguments search;
+  RetentionArguments retention;
+  std::string shell;
   datum::limits::Limit limit;
   // The words after "--", for watch and lock.
   std::vector<std::string> command;

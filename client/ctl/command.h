@@ -48,6 +48,12 @@ int RunAuth(Command* command);        // users.cc
 int RunUser(Command* command);        // users.cc
 int RunRole(Command* command);        // users.cc
 int RunHistory(Command* command);     // history.cc
+int RunApply(Command* command);       // apply.cc
+int RunRollback(Command* command);    // rollback.cc
+int RunExport(Command* command);      // export.cc
+int RunDiff(Command* command);        // diff.cc
+int RunSearch(Command* command);      // search.cc
+int RunRetention(Command* command);   // retention.cc
 int RunLimit(Command* command);       // limits.cc
 int RunCluster(Command* command);     // cluster_format.cc
 

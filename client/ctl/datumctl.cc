@@ -19,7 +19,9 @@
 #include "client/client.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/command.h"
+#include "client/ctl/completion.h"
 #include "client/ctl/connection_cause.h"
+#include "client/ctl/past.h"
 #include "client/ctl/print.h"
 #include "client/ctl/text.h"
 #include "client/ctl/txn.h"
@@ -84,7 +86,9 @@ class PlainVerbs {
     }
     const auto request = RequestOf(arguments_.get);
     if (!request.ok()) return Fail(request.status(), kBadUsage);
-    const auto response = client_.Range(*request);
+    const auto response = arguments_.get.at.has_value()
+                              ? RangeAt(client_, *request, *arguments_.get.at)
+                              : client_.Range(*request);
     if (!response.ok()) return Fail(response.status(), kFailed);
     printer_.Get(*response);
     return kDone;
@@ -270,6 +274,24 @@ int Run(Command* command) {
       return RunRole(command);
     case Verb::kHistory:
       return RunHistory(command);
+    case Verb::kApply:
+      return RunApply(command);
+    case Verb::kRollback:
+      return RunRollback(command);
+    case Verb::kExport:
+      return RunExport(command);
+    case Verb::kDiff:
+      return RunDiff(command);
+    case Verb::kSearch:
+      return RunSearch(command);
+    case Verb::kRetentionSet:
+    case Verb::kRetentionRemove:
+    case Verb::kRetentionPurge:
+    case Verb::kRetentionList:
+      return RunRetention(command);
+    case Verb::kCompletion:
+      std::cout << CompletionScript(command->arguments.shell);
+      return kDone;
     case Verb::kLimitSet:
     case Verb::kLimitRemove:
     case Verb::kLimitList:
@@ -283,7 +305,8 @@ int Run(Command* command) {
 }
 
 bool NeedsServer(Verb verb) {
-  return verb != Verb::kVersion && verb != Verb::kSnapshotStatus && verb != Verb::kSnapshotRestore;
+  return verb != Verb::kVersion && verb != Verb::kCompletion && verb != Verb::kSnapshotStatus &&
+         verb != Verb::kSnapshotRestore;
 }
 
 // These commands may wait for a connection without end.
@@ -307,6 +330,11 @@ int Main(const std::vector<std::string>& line) {
   }
   if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf) BlockEndSignals();
   if (NeedsServer(verb)) ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
+  if (verb == Verb::kApply || verb == Verb::kRollback) {
+    arguments.options.request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX;
+    // A large change needs more than the usual time.
+    if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Seconds(30);
+  }
   auto connected = Client::Create(arguments.options);
   if (!connected.ok()) return Fail(connected.status(), kBadUsage);
   command.client = *std::move(connected);

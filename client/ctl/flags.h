@@ -16,7 +16,7 @@
 namespace client {
 
 CLI::Option* AddDuration(CLI::App* app, const std::string& name, absl::Duration* target,
-                         const std::string& help);
+                         const std::string& help, bool takes_zero = false);
 
 // Adds a paragraph below the flags in the help of a command.
 void AddNote(CLI::App* app, const std::string& text);
@@ -43,6 +43,12 @@ void AddWatchVerb(CLI::App* app, Arguments* arguments);
 void AddLeaseVerbs(CLI::App* app, Arguments* arguments);
 void AddSessionVerbs(CLI::App* app, Arguments* arguments);
 void AddMirrorVerb(CLI::App* app, Arguments* arguments);
+
+// flags_configuration.cc
+// --rev and --at. `verb` says what the command does there, such as "read".
+void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision,
+                       std::optional<Moment>* at);
+void AddConfigurationVerbs(CLI::App* app, Arguments* arguments);
 
 // flags_users.cc
 void AddUserFlags(CLI::App* app, Arguments* arguments);    // --user and --password

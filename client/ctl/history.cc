@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <algorithm>
 #include <iostream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/status.h"
 #include "client/ctl/command.h"
 #include "client/ctl/history.h"
+#include "client/ctl/json.h"
+#include "client/ctl/past.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
 #include "client/request.h"
@@ -16,36 +22,108 @@
 namespace client {
 namespace {
 
+using datum::config::Change;
+using datum::config::HistoryResponse;
+
 // etcd does not know when and by whom a value was written. Datum does not know it for values from
 // before it stored this, and for those of restored backups.
 constexpr char kNotKnown[] = "-";
 
-std::string TimeOf(const mvccpb::KeyValue& datum) {
+std::string TimeOf(const Change& datum) {
   if (datum.written_at_ms() == 0) return kNotKnown;
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(datum.written_at_ms()),
                           absl::UTCTimeZone());
 }
 
-void Print(const etcdserverpb::RangeResponse& history, Command* command) {
-  const Arguments& arguments = command->arguments;
-  std::vector<std::string> titles = {"REVISION", "VERSION", "TIME", "USER", "LEASE", "VALUE SIZE"};
-  if (arguments.history.values) titles.push_back("VALUE");
+// Scripts read these cells by their place, so the key and the message come last.
+void PrintRows(const HistoryResponse& history, const Arguments& arguments) {
+  const HistoryArguments& wanted = arguments.history;
+  const bool is_table = arguments.format == OutputFormat::kTable;
+  const bool has_message = std::ranges::any_of(
+      history.changes(), [](const Change& change) { return !change.message().empty(); });
   Rows rows;
-  for (const mvccpb::KeyValue& datum : history.kvs()) {
-    rows.push_back({absl::StrCat(datum.mod_revision()), absl::StrCat(datum.version()),
-                    TimeOf(datum), datum.written_by().empty() ? kNotKnown : datum.written_by(),
-                    absl::StrCat(absl::Hex(datum.lease())), absl::StrCat(datum.value().size())});
-    if (!arguments.history.values) continue;
-    rows.back().push_back(arguments.hex ? HexEscaped(datum.value()) : GoQuoted(datum.value()));
+  for (const Change& change : history.changes()) {
+    rows.push_back({absl::StrCat(change.mod_revision()), absl::StrCat(change.version()),
+                    TimeOf(change), change.written_by().empty() ? kNotKnown : change.written_by(),
+                    absl::StrCat(absl::Hex(change.lease())),
+                    change.deleted() ? "deleted" : absl::StrCat(change.value_size())});
+    std::vector<std::string>& row = rows.back();
+    const std::string value = arguments.hex ? HexEscaped(change.value()) : GoQuoted(change.value());
+    if (wanted.values) row.push_back(change.deleted() ? kNotKnown : value);
+    if (wanted.prefix) row.push_back(change.key());
+    if (is_table ? has_message : !change.message().empty()) row.push_back(change.message());
   }
-  switch (arguments.format) {
-    case OutputFormat::kSimple:
-      return PrintLines(rows, &std::cout);
-    case OutputFormat::kTable:
-      return PrintTable(titles, rows, &std::cout);
-    default:
-      return command->printer->Get(history);
+  if (!is_table) return PrintLines(rows, &std::cout);
+  std::vector<std::string> titles = {"REVISION", "VERSION", "TIME", "USER", "LEASE", "VALUE SIZE"};
+  if (wanted.values) titles.push_back("VALUE");
+  if (wanted.prefix) titles.push_back("KEY");
+  if (has_message) titles.push_back("MESSAGE");
+  PrintTable(titles, rows, &std::cout);
+}
+
+// JSON and fields have the shape of a response to `get`.
+void Print(const HistoryResponse& history, bool more, Command* command) {
+  const OutputFormat format = command->arguments.format;
+  if (format == OutputFormat::kJson) {
+    const auto add = [](std::string* json, const Change& change) { *json += GoJson(change); };
+    std::cout << R"({"header":)" << GoJson(history.header()) << R"(,"kvs":[)"
+              << absl::StrJoin(history.changes(), ",", add) << "]"
+              << (more ? R"(,"more":true)" : "") << R"(,"count":)" << history.changes_size();
+    if (!history.next().empty()) {
+      std::cout << R"(,"page":")" << absl::WebSafeBase64Escape(history.next()) << "\"";
+    }
+    std::cout << "}\n";
+  } else if (format == OutputFormat::kFields) {
+    etcdserverpb::RangeResponse range;
+    *range.mutable_header() = HeaderOf(history.header());
+    for (const Change& change : history.changes()) *range.add_kvs() = KeyValueOf(change);
+    range.set_more(more);
+    range.set_count(range.kvs_size());
+    command->printer->Get(range);
+  } else {
+    PrintRows(history, command->arguments);
   }
+}
+
+absl::StatusOr<HistoryResponse> ReadChanges(const Client& client, const HistoryArguments& wanted,
+                                            bool with_values) {
+  const etcdserverpb::RangeRequest range =
+      wanted.prefix ? PrefixOf(wanted.key) : RangeOf(wanted.key);
+  datum::config::HistoryRequest request;
+  request.set_key(range.key());
+  request.set_range_end(range.range_end());
+  request.mutable_at()->set_revision(std::max<int64_t>(wanted.revision, 0));
+  if (wanted.at.has_value()) *request.mutable_at() = *wanted.at;
+  request.set_with_values(with_values);
+  request.set_page(wanted.page);
+  HistoryResponse all;
+  do {
+    request.set_limit(wanted.limit - all.changes_size());
+    ASSIGN_OR_RETURN(const HistoryResponse page, client.History(request));
+    all.MergeFrom(page);
+    all.set_next(page.next());
+    request.set_page(page.next());
+  } while (!all.next().empty() && all.changes_size() < wanted.limit);
+  return all;
+}
+
+HistoryResponse ChangesOf(const etcdserverpb::RangeResponse& versions) {
+  HistoryResponse history;
+  // Both headers have the same fields.
+  history.mutable_header()->ParseFromString(versions.header().SerializeAsString());
+  for (const mvccpb::KeyValue& datum : versions.kvs()) {
+    Change* const change = history.add_changes();
+    change->set_key(datum.key());
+    change->set_create_revision(datum.create_revision());
+    change->set_mod_revision(datum.mod_revision());
+    change->set_version(datum.version());
+    change->set_value(datum.value());
+    change->set_value_size(std::ssize(datum.value()));
+    change->set_lease(datum.lease());
+    change->set_written_at_ms(datum.written_at_ms());
+    change->set_written_by(datum.written_by());
+  }
+  return history;
 }
 
 }  // namespace
@@ -79,18 +157,35 @@ absl::StatusOr<etcdserverpb::RangeResponse> ReadHistory(const Client& client,
 
 int RunHistory(Command* command) {
   const HistoryArguments& wanted = command->arguments.history;
-  const auto history = ReadHistory(*command->client, wanted);
-  if (!history.ok()) return Fail(history.status(), kFailed);
-  if (history->kvs().empty()) {
-    return Fail(absl::NotFoundError(absl::StrCat(
-                    "no key ", GoQuoted(wanted.key),
-                    ". If it was deleted, --rev shows its versions up to an earlier revision")),
-                kFailed);
+  const OutputFormat format = command->arguments.format;
+  const bool with_values =
+      wanted.values || format == OutputFormat::kJson || format == OutputFormat::kFields;
+  auto history = ReadChanges(*command->client, wanted, with_values);
+  bool more = history.ok() && !history->next().empty();
+  if (absl::IsUnimplemented(history.status()) && !wanted.prefix && !wanted.at.has_value()) {
+    const auto versions = ReadHistory(*command->client, wanted);
+    if (!versions.ok()) return Fail(versions.status(), kFailed);
+    history = ChangesOf(*versions);
+    more = versions->more();
   }
-  Print(*history, command);
-  if (history->more()) {
-    std::cerr << "Older versions are left out. --limit=N shows more, and --rev="
-              << history->kvs(history->kvs_size() - 1).mod_revision() - 1 << " continues here.\n";
+  if (!history.ok()) return Fail(history.status(), kFailed);
+  if (history->changes().empty() && wanted.page.empty()) {
+    return Fail(
+        absl::NotFoundError(absl::StrCat(
+            wanted.prefix ? "no change of a key with the prefix " : "no key ", GoQuoted(wanted.key),
+            history->compact_revision() <= 0
+                ? ""
+                : absl::StrCat(" since the compaction at revision ", history->compact_revision()))),
+        kFailed);
+  }
+  Print(*history, more, command);
+  if (more) {
+    const std::string flag =
+        history->next().empty()
+            ? absl::StrCat("--rev=", history->changes().rbegin()->mod_revision() - 1)
+            : "--page=" + absl::WebSafeBase64Escape(history->next());
+    std::cerr << "Older changes are left out. --limit=N shows more, and " << flag
+              << " continues here.\n";
   }
   return kDone;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// history.h: reads the earlier versions of a key.
+// history.h: reads the earlier versions of a key from a server without the method History: etcd,
+// or an older Datum.
 //
 // Threads: any.
 // Errors:  as in client/client.h.

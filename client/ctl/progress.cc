@@ -2,11 +2,15 @@
 
 #include "client/ctl/progress.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
 
 namespace client {
 namespace {
@@ -59,6 +63,21 @@ void ProgressBar::Draw() {
   } else {
     out_ << line << std::endl;
   }
+}
+
+LateProgress::LateProgress(std::string label, uint64_t total, std::string unit)
+    : bar_(std::move(label), total, isatty(STDERR_FILENO) == 1, &std::cerr,
+           [unit = std::move(unit)](uint64_t count) { return absl::StrCat(count, " ", unit); }),
+      shows_at_(absl::Now() + absl::Seconds(1)) {}
+
+LateProgress::~LateProgress() {
+  if (is_shown_) bar_.Finish();
+}
+
+void LateProgress::Add(uint64_t more) {
+  done_ += more;
+  is_shown_ = is_shown_ || absl::Now() >= shows_at_;
+  if (is_shown_) bar_.Update(done_);
 }
 
 void ProgressBar::Finish() {

@@ -12,6 +12,8 @@
 #include <ostream>
 #include <string>
 
+#include "absl/time/time.h"
+
 namespace client {
 
 class ProgressBar {
@@ -37,6 +39,21 @@ class ProgressBar {
   uint64_t done_ = 0;
   // The step that was drawn last. -1 before the first one.
   int64_t step_ = -1;
+};
+
+// A ProgressBar on stderr that appears only if the work takes more than a second.
+class LateProgress {
+ public:
+  LateProgress(std::string label, uint64_t total, std::string unit);
+  ~LateProgress();
+
+  void Add(uint64_t more);
+
+ private:
+  ProgressBar bar_;
+  const absl::Time shows_at_;
+  uint64_t done_ = 0;
+  bool is_shown_ = false;
 };
 
 }  // namespace client

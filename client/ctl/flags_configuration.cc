@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <optional>
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "base/utf8.h"
+#include "client/ctl/flags.h"
+#include "client/ctl/when.h"
+
+namespace client {
+namespace {
+
+constexpr char kWhenNote[] =
+    "WHEN is a revision, a time such as \"10m ago\" or \"2d ago\", or a date and time such as\n"
+    "\"2026-03-01 14:30\" (local) or 2026-03-01T14:30:00Z.";
+constexpr char kFolderNote[] =
+    "The key of a file is the prefix, a slash if the prefix has none at its end, and the file's\n"
+    "path in the folder. Folders named .git are left out.";
+
+template <typename Value>
+Value OrThrow(const std::string& flag, absl::StatusOr<Value> parsed) {
+  if (!parsed.ok()) throw CLI::ValidationError(flag, std::string(parsed.status().message()));
+  return *std::move(parsed);
+}
+
+CLI::Option* AddWhen(CLI::App* app, const std::string& names, std::optional<Moment>* when,
+                     const std::string& help) {
+  const auto parse = [names, when](const std::string& text) {
+    *when = OrThrow(names, ParseMoment(text, absl::LocalTimeZone()));
+  };
+  return app->add_option_function<std::string>(names, parse, help)->type_name("WHEN");
+}
+
+// CLI11 would take an empty text for no value.
+CLI::Option* AddText(CLI::App* app, const std::string& name, std::optional<std::string>* text,
+                     const std::string& help) {
+  return app->add_option_function<std::string>(
+      name, [text](const std::string& given) { *text = given; }, help);
+}
+
+void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page) {
+  app->add_option("--limit", *limit, "the maximum number of " + what)
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  const auto decode = [page](const std::string& text) {
+    if (!absl::WebSafeBase64Unescape(text, page)) {
+      throw CLI::ValidationError("--page", "it is not what an earlier run has printed");
+    }
+  };
+  app->add_option_function<std::string>("--page", decode,
+                                        "continue where an earlier run has ended");
+}
+
+void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
+  const auto check = [](const std::string& text) {
+    return base::IsUtf8(text) ? "" : "it is not UTF-8";
+  };
+  app->add_option("-m,--message", keys->message, "the reason, for the history")->check(check);
+  app->add_flag("--dry-run", keys->dry_run, "only print the plan");
+}
+
+void AddHistory(CLI::App* app, HistoryArguments* history) {
+  app->add_option("key", history->key, "the key")->required();
+  app->add_flag("--prefix", history->prefix, "all keys with this prefix");
+  AddPaging(app, "changes", &history->limit, &history->page);
+  AddRevisionOrTime(app, "start", &history->revision, &history->at);
+  app->add_flag("--values", history->values, "print the values too");
+  AddNote(
+      app,
+      "Prints the revision, version, time, user, lease, value size and message of each change,\n"
+      "newest first. The list ends at the last compaction, unless a retention rule keeps more.\n"
+      "A time or user that is not known is \"-\".");
+}
+
+void AddApply(CLI::App* app, PrefixArguments* keys) {
+  AddText(app, "folder", &keys->folder, "the folder with the files")->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  app->add_flag("--prune", keys->prune, "delete the keys of the prefix that have no file");
+  AddWriteFlags(app, keys);
+  app->add_flag("--no-check", keys->no_check, "do not check the syntax of .json, .yaml and .yml");
+  AddNote(app, kFolderNote);
+}
+
+void AddRollback(CLI::App* app, PrefixArguments* keys) {
+  AddText(app, "prefix", &keys->prefix, "the prefix of the keys")->required();
+  AddWhen(app, "--to", &keys->to, "the moment to go back to")->required();
+  AddWriteFlags(app, keys);
+  app->add_flag("-y,--yes", keys->yes, "on a terminal, do not ask");
+  app->add_flag("--without-lease", keys->without_lease,
+                "restore keys whose lease has ended, as keys without a lease");
+  app->add_flag("--partial", keys->partial,
+                "go on if the old state of some keys is not retained, and leave them as they are");
+  AddNote(app, kWhenNote);
+}
+
+void AddExport(CLI::App* app, PrefixArguments* keys) {
+  AddText(app, "folder", &keys->folder, "the folder for the files")->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  AddWhen(app, "--at", &keys->from, "export the keys as they were then");
+  AddNote(app,
+          "Replaces files with the same names, and leaves all others. Keys that cannot be file\n"
+          "names are reported, and the exit code is 1.");
+}
+
+void AddDiff(CLI::App* app, PrefixArguments* keys) {
+  AddText(app, "folder", &keys->folder, "a folder. Without --prefix, this is the prefix");
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys");
+  AddWhen(app, "--from,--at", &keys->from, "the old side (with a folder, default: now)");
+  AddWhen(app, "--to", &keys->to, "the new side (default: the folder, or now)");
+  app->add_flag("--exit-code", keys->exit_code, "exit with 3 if there is a difference");
+  AddNote(app, std::string("  datumctl diff /app/ --from \"1h ago\"\n"
+                           "  datumctl diff ./config --prefix /app/\n\n") +
+                   kWhenNote);
+}
+
+void AddSearch(CLI::App* app, SearchArguments* search) {
+  app->add_option("text", search->text, "the text. It is no pattern")->required();
+  app->add_option("--prefix", search->prefix, "only keys with this prefix");
+  CLI::Option* const names = app->add_flag("--names", search->names, "search only the names");
+  app->add_flag("--values", search->values, "search only the values")->excludes(names);
+  app->add_flag("-i,--ignore-case", search->ignore_case, "take A to Z for a to z");
+  AddPaging(app, "keys", &search->limit, &search->page);
+  AddNote(app, "Prints each key that you may read, with the first line that has the text.");
+}
+
+void AddRetention(CLI::App* app, Arguments* arguments) {
+  RetentionArguments* const retention = &arguments->retention;
+  CLI::App* group = AddGroup(app, "retention", "Keeps history past compactions. Only for Datum");
+  CLI::App* set = AddVerb(group, "set", "Adds a rule, or replaces the one with this prefix",
+                          Verb::kRetentionSet, arguments);
+  set->add_option("prefix", retention->key, "the prefix of the keys")->required();
+  set->add_option("--versions", retention->versions, "keep so many newest values of each key")
+      ->check(CLI::PositiveNumber);
+  const auto parse_age = [retention](const std::string& text) {
+    retention->age = OrThrow("--age", ParseAge(text));
+  };
+  set->add_option_function<std::string>("--age", parse_age,
+                                        "keep a value so long after it was replaced, such as 30d")
+      ->type_name("DURATION");
+  AddNote(set,
+          "With both flags, a version stays while either one keeps it. A deleted key loses all\n"
+          "versions after --age. A key follows the rule with the longest prefix.");
+  AddVerb(group, "remove", "Removes a rule, and the history that only it keeps",
+          Verb::kRetentionRemove, arguments)
+      ->add_option("prefix", retention->key, "the prefix of the rule")
+      ->required();
+  AddVerb(group, "list", "Lists the rules", Verb::kRetentionList, arguments);
+  CLI::App* purge =
+      AddVerb(group, "purge", "Drops the old versions of a key, such as a leaked secret",
+              Verb::kRetentionPurge, arguments);
+  purge->add_option("key", retention->key, "the key")->required();
+  purge->add_flag("--prefix", retention->prefix, "all keys with this prefix");
+  purge->add_flag("--compact", retention->compact,
+                  "first compact the whole store, because only compacted versions can be dropped");
+}
+
+}  // namespace
+
+void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision,
+                       std::optional<Moment>* at) {
+  const auto parse = [revision, at](const std::string& text) {
+    if (CLI::detail::lexical_cast(text, *revision)) return;
+    *revision = 0;
+    *at = OrThrow("--rev", ParseMoment(text, absl::LocalTimeZone()));
+  };
+  CLI::Option* const rev = app->add_option_function<std::string>(
+                                  "--rev", parse, verb + " at this revision; 0: the latest")
+                               ->type_name("INT")
+                               ->default_str("0");
+  AddWhen(app, "--at", at, verb + " at this moment, also in retained history. Only for Datum")
+      ->excludes(rev);
+  AddNote(app, kWhenNote);
+}
+
+void AddConfigurationVerbs(CLI::App* app, Arguments* arguments) {
+  const auto add = [app, arguments](const std::string& name, const std::string& help, Verb verb) {
+    return AddVerb(app, name, help, verb, arguments);
+  };
+  PrefixArguments* const keys = &arguments->keys;
+  AddHistory(add("history", "Lists the changes of a key or prefix", Verb::kHistory),
+             &arguments->history);
+  AddApply(
+      add("apply", "Writes the files of a folder as one revision. Only for Datum", Verb::kApply),
+      keys);
+  AddExport(add("export", "Writes the keys of a prefix as files. Only for Datum", Verb::kExport),
+            keys);
+  AddDiff(add("diff", "Compares a prefix with its past or a folder. Only for Datum", Verb::kDiff),
+          keys);
+  AddRollback(
+      add("rollback", "Writes an old state of a prefix again. Only for Datum", Verb::kRollback),
+      keys);
+  AddSearch(add("search", "Finds a text in names and values. Only for Datum", Verb::kSearch),
+            &arguments->search);
+  AddRetention(app, arguments);
+  CLI::App* completion = add("completion", "Prints a script for the Tab key", Verb::kCompletion);
+  completion->add_option("shell", arguments->shell, "the shell")
+      ->check(CLI::IsMember({"bash", "zsh", "fish"}))
+      ->required();
+  AddNote(completion,
+          "For bash and zsh: source <(datumctl completion bash)\n"
+          "For fish: datumctl completion fish | source");
+}
+
+}  // namespace client

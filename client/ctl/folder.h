@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// folder.h: a folder whose files are keys. The name of a file is its path within the folder.
+//
+// Threads: one for each object.
+// Errors:  the text names the file and the cause.
+
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+
+namespace client {
+
+// Contents by name.
+using Files = std::map<std::string, std::string>;
+
+// The prefix of the keys of a folder. It is empty or ends with a slash, so that the folder of
+// "/app" never touches "/apple".
+std::string FolderPrefix(std::string prefix);
+
+// Empty if ReadFolder could return a file of this name.
+std::string_view WhyNoFileName(std::string_view name);
+
+// Reads up to a million files and 1 GiB. Follows only links to files within the folder: others
+// could put a private file of this machine into the store.
+absl::StatusOr<Files> ReadFolder(const std::string& path);
+
+// Writes files below one folder. It follows no link below it, so it never writes elsewhere.
+class FolderWriter {
+ public:
+  // Creates the folder if it does not exist.
+  static absl::StatusOr<std::unique_ptr<FolderWriter>> Open(const std::string& path);
+  ~FolderWriter();
+  FolderWriter(const FolderWriter&) = delete;
+  FolderWriter& operator=(const FolderWriter&) = delete;
+
+  // A program that reads the file meanwhile sees the old or the new one. It keeps its permissions.
+  absl::Status Write(const std::string& name, std::string_view content) const;
+
+ private:
+  explicit FolderWriter(int root) : root_(root) {}
+
+  const int root_;
+};
+
+}  // namespace client

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/plan.h"
+
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+using datum::config::ApplyRequest;
+using datum::config::Change;
+using datum::config::Edit;
+
+bool Agrees() {
+  std::cerr << "Write this? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(std::cin, answer);
+  absl::AsciiStrToLower(&answer);
+  return answer == "y" || answer == "yes";
+}
+
+// After "leader changed", the request has certainly not been applied.
+absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
+                                                  const ApplyRequest& request) {
+  constexpr int kTries = 3;
+  auto response = client.Apply(request);
+  for (int tries = 1; tries < kTries && response.status().message() == "etcdserver: leader changed";
+       ++tries) {
+    response = client.Apply(request);
+  }
+  if (!absl::IsUnavailable(response.status()) && !absl::IsDeadlineExceeded(response.status())) {
+    return response;
+  }
+  return absl::UnavailableError(absl::StrCat(
+      response.status().message(), ". Either all or nothing was written; run the command again"));
+}
+
+}  // namespace
+
+Plan::Plan(std::string prefix, const KeysAtMoment* present, bool owns_prefix) : present_(*present) {
+  request_.set_prefix(std::move(prefix));
+  if (owns_prefix) request_.set_unchanged_since(present->revision);
+}
+
+Edit* Plan::AddEdit(const std::string& key, Edit::Action action) {
+  const Change* const now = present_.Find(key);
+  Edit* const edit = request_.add_edits();
+  edit->set_key(key);
+  edit->set_action(action);
+  edit->set_mod_revision(now == nullptr ? 0 : now->mod_revision());
+  writes_ += action == Edit::CHECK ? 0 : 1;
+  return edit;
+}
+
+void Plan::Put(const std::string& key, std::string value, int64_t lease, std::string note) {
+  const Change* const now = present_.Find(key);
+  if (now != nullptr && now->value() == value && now->lease() == lease) {
+    AddEdit(key, Edit::CHECK);
+    ++unchanged_;
+    return;
+  }
+  lines_[key] = {now == nullptr ? "create" : "update", std::move(note)};
+  Edit* const edit = AddEdit(key, Edit::PUT);
+  edit->set_value(std::move(value));
+  edit->set_lease(lease);
+}
+
+void Plan::Delete(const std::string& key) {
+  const int64_t lease = present_.Find(key)->lease();
+  lines_[key] = {"delete", lease == 0 ? "" : absl::StrCat("it has lease ", absl::Hex(lease))};
+  AddEdit(key, Edit::DELETE);
+}
+
+void Plan::Skip(const std::string& key, std::string reason) {
+  lines_[key] = {"skip", std::move(reason)};
+}
+
+// The server checks this too, but a dry run must refuse what a real one would.
+absl::Status Plan::CheckLimits() const {
+  size_t bytes = request_.prefix().size();
+  for (const Edit& edit : request_.edits()) bytes += edit.key().size() + edit.value().size();
+  if (writes_ == 0 ||
+      (request_.edits_size() <= ApplyRequest::EDITS_MAX && bytes <= ApplyRequest::BYTES_MAX)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "nothing was written: the change compares ", request_.edits_size(), " keys and has ", bytes,
+      " bytes, but one revision takes at most ", int{ApplyRequest::EDITS_MAX}, " keys and ",
+      int{ApplyRequest::BYTES_MAX}, " bytes. Split it by prefix"));
+}
+
+std::string Plan::Summary() const {
+  std::map<std::string_view, int> counts;
+  for (const auto& [key, line] : lines_) ++counts[line.action];
+  return absl::StrCat("Plan: ", counts["create"], " to create, ", counts["update"], " to update, ",
+                      counts["delete"], " to delete, ", unchanged_, " unchanged",
+                      counts["skip"] == 0 ? "" : absl::StrCat(", ", counts["skip"], " skipped"));
+}
+
+std::string Plan::Json(int64_t revision) const {
+  const auto add = [](std::string* json, const std::pair<const std::string, Line>& line) {
+    absl::StrAppend(json, R"({"key":")", absl::Base64Escape(line.first), R"(","action":")",
+                    line.second.action, R"(","note":)", GoJsonString(line.second.note), "}");
+  };
+  return absl::StrCat(R"({"planned_at":)", present_.revision, R"(,"revision":)", revision,
+                      R"(,"unchanged":)", unchanged_, R"(,"changes":[)",
+                      absl::StrJoin(lines_, ",", add), "]}");
+}
+
+int Plan::Run(const Command& command, const std::string& message, bool asks) {
+  if (const absl::Status fits = CheckLimits(); !fits.ok()) return Fail(fits, kFailed);
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  const bool writes = writes_ > 0 && !command.arguments.keys.dry_run;
+  if (!is_json || (asks && writes)) {
+    std::ostream& out = is_json ? std::cerr : std::cout;
+    for (const auto& [key, line] : lines_) {
+      out << line.action << " " << base::Printable(key);
+      out << (line.note.empty() ? "" : " (" + line.note + ")") << "\n";
+    }
+    out << Summary() << std::endl;
+  }
+  int64_t revision = 0;
+  if (writes) {
+    if (asks && !Agrees()) return Fail(absl::CancelledError("nothing was written"), kFailed);
+    request_.set_message(message);
+    const auto response = Send(*command.client, request_);
+    if (!response.ok()) return Fail(response.status(), kFailed);
+    revision = response->header().revision();
+  }
+  if (is_json) {
+    std::cout << Json(revision) << "\n";
+  } else {
+    std::cout << (writes ? absl::StrCat("Written as revision ", revision) : "Nothing was written")
+              << "\n";
+  }
+  return kDone;
+}
+
+}  // namespace client

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// plan.h: what apply or rollback will write, and the keys that must not change until then.
+//
+// Threads: the main thread.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/ctl/command.h"
+#include "client/ctl/past.h"
+
+namespace client {
+
+class Plan {
+ public:
+  // `present` must outlive this. With `owns_prefix`, a new key with the prefix is a conflict too.
+  Plan(std::string prefix, const KeysAtMoment* present, bool owns_prefix);
+
+  // Each key may be given once. `note` is printed beside it.
+  void Put(const std::string& key, std::string value, int64_t lease, std::string note = "");
+  void Delete(const std::string& key);
+  void Skip(const std::string& key, std::string reason);
+
+  // Prints the plan, and writes it unless that is a dry run. Returns the exit code.
+  int Run(const Command& command, const std::string& message, bool asks);
+
+ private:
+  struct Line {
+    const char* action = "";
+    std::string note;
+  };
+
+  datum::config::Edit* AddEdit(const std::string& key, datum::config::Edit::Action action);
+  absl::Status CheckLimits() const;
+  std::string Summary() const;
+  // `revision` is 0 if nothing was written.
+  std::string Json(int64_t revision) const;
+
+  const KeysAtMoment& present_;
+  datum::config::ApplyRequest request_;
+  // By key. Unchanged keys have none.
+  std::map<std::string, Line> lines_;
+  int writes_ = 0;
+  int unchanged_ = 0;
+};
+
+}  // namespace client

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// unified_diff.h: the difference of two values, in the format that `patch -p1` reads.
+//
+// Threads: any.
+
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace client {
+
+// A side without a value is one on which the key does not exist. Requires: the sides differ.
+std::string UnifiedDiff(std::string_view name, std::optional<std::string_view> before,
+                        std::optional<std::string_view> after);
+
+}  // namespace client

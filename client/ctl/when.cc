@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/when.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "base/status.h"
+
+namespace client {
+namespace {
+
+using datum::config::Moment;
+
+constexpr int64_t kDaySeconds = 86'400;
+
+template <typename... Parts>
+absl::Status Bad(absl::string_view text, const Parts&... why) {
+  return absl::InvalidArgumentError(absl::StrCat("'", text, "' ", why...));
+}
+
+// Removes the characters at the front of `rest` that pass the test, and returns them.
+absl::string_view Take(absl::string_view* rest, bool (*test)(unsigned char)) {
+  *rest = absl::StripLeadingAsciiWhitespace(*rest);
+  const auto taken =
+      rest->substr(0, std::find_if_not(rest->begin(), rest->end(), test) - rest->begin());
+  rest->remove_prefix(taken.size());
+  return taken;
+}
+
+bool IsOfNumber(unsigned char letter) { return absl::ascii_isdigit(letter) || letter == '.'; }
+
+std::optional<absl::Duration> UnitOf(absl::string_view name) {
+  static const auto* const kSeconds =
+      new std::map<absl::string_view, int64_t>{{"s", 1},
+                                               {"sec", 1},
+                                               {"second", 1},
+                                               {"m", 60},
+                                               {"min", 60},
+                                               {"minute", 60},
+                                               {"h", 3600},
+                                               {"hour", 3600},
+                                               {"d", kDaySeconds},
+                                               {"day", kDaySeconds},
+                                               {"w", 7 * kDaySeconds},
+                                               {"week", 7 * kDaySeconds}};
+  if (name == "ms") return absl::Milliseconds(1);
+  if (name.size() > 2) absl::ConsumeSuffix(&name, "s");
+  const auto found = kSeconds->find(name);
+  return found == kSeconds->end() ? std::nullopt : std::optional(absl::Seconds(found->second));
+}
+
+// `text` is "YYYY-MM-DDThh:mm", perhaps with seconds and a zone.
+absl::StatusOr<absl::Time> ParseDateAndTime(const std::string& given, const std::string& text,
+                                            absl::TimeZone zone) {
+  absl::Time time;
+  for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M%Ez"}) {
+    if (absl::ParseTime(format, text, &time, nullptr)) return time;
+  }
+  if (!absl::ParseTime("%Y-%m-%dT%H:%M:%E*S", text, &time, nullptr) &&
+      !absl::ParseTime("%Y-%m-%dT%H:%M", text, &time, nullptr)) {
+    return Bad(given,
+               "is not a valid date and time. Write a zone as Z or as an offset like +01:00");
+  }
+  const absl::TimeZone::CivilInfo written = absl::UTCTimeZone().At(time);
+  const absl::TimeZone::TimeInfo local = zone.At(written.cs);
+  if (local.kind == absl::TimeZone::TimeInfo::SKIPPED) {
+    return Bad(given, "does not exist in your time zone, because the clocks went forward");
+  }
+  if (local.kind == absl::TimeZone::TimeInfo::REPEATED) {
+    return Bad(given, "is ambiguous, because the clocks went back. Write ",
+               absl::FormatTime(local.pre, zone), " or ", absl::FormatTime(local.post, zone));
+  }
+  return local.pre + written.subsecond;
+}
+
+}  // namespace
+
+absl::StatusOr<absl::Duration> ParseAge(const std::string& text) {
+  absl::Duration age;
+  for (absl::string_view rest = absl::StripAsciiWhitespace(text); !rest.empty();) {
+    double number = 0;
+    const bool has_number = absl::SimpleAtod(Take(&rest, IsOfNumber), &number);
+    const absl::string_view name = Take(&rest, absl::ascii_isalpha);
+    if (name == "M" || name == "y" || absl::StartsWith(name, "mo") ||
+        absl::StartsWith(name, "year")) {
+      return Bad(text, "is ambiguous, because months and years differ in length. Write days: 30d");
+    }
+    const std::optional<absl::Duration> unit = UnitOf(name);
+    if (!has_number || !unit.has_value())
+      return Bad(text, "is not a duration like 90s, 10m, 2h or 30d");
+    age += number * *unit;
+  }
+  if (age <= absl::ZeroDuration() || age > absl::Seconds(36'500 * kDaySeconds)) {
+    return Bad(text, "is not a duration above 0 and up to 36500d");
+  }
+  return age;
+}
+
+std::string FormatAge(int64_t seconds) {
+  if (seconds % kDaySeconds == 0) return absl::StrCat(seconds / kDaySeconds, "d");
+  return absl::FormatDuration(absl::Seconds(seconds));
+}
+
+absl::StatusOr<Moment> ParseMoment(const std::string& given, absl::TimeZone zone) {
+  absl::string_view text = absl::StripAsciiWhitespace(given);
+  Moment moment;
+  if (text == "now") return moment;
+  if (int64_t revision = 0; absl::SimpleAtoi(text, &revision)) {
+    if (revision < 1) return Bad(given, "is no revision: the first one is 1");
+    moment.set_revision(revision);
+    return moment;
+  }
+  if (absl::ConsumeSuffix(&text, "ago")) {
+    ASSIGN_OR_RETURN(const absl::Duration age,
+                     ParseAge(std::string(absl::StripAsciiWhitespace(text))));
+    moment.set_ago_ms(absl::ToInt64Milliseconds(age));
+    return moment;
+  }
+  if (ParseAge(given).ok()) return Bad(given, "is a duration. Write \"", text, " ago\"");
+  constexpr size_t kDateBytes = 10;
+  absl::CivilDay day;
+  if (text.size() < kDateBytes || text[4] != '-' ||
+      !absl::ParseCivilTime(text.substr(0, kDateBytes), &day)) {
+    return Bad(given, "is ambiguous or no time. Write a revision, \"10m ago\", or a date and time ",
+               "like \"2026-03-01 14:30\"");
+  }
+  if (text.size() == kDateBytes) {
+    return Bad(given, "is ambiguous, because it is a whole day. Write \"", text, " 00:00\" or \"",
+               text, " 23:59:59\"");
+  }
+  std::string joined = absl::StrCat(text.substr(0, kDateBytes), "T", text.substr(kDateBytes + 1));
+  std::erase(joined, ' ');
+  if (absl::EndsWith(joined, "UTC")) joined.replace(joined.size() - 3, 3, "Z");
+  ASSIGN_OR_RETURN(const absl::Time time, ParseDateAndTime(given, joined, zone));
+  moment.set_time_ms(std::max<int64_t>(absl::ToUnixMillis(time), 1));
+  return moment;
+}
+
+}  // namespace client
