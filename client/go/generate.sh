@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Generates the Go messages and stubs from proto/etcd. The result is committed, so that users do not
+# Generates the Go messages and stubs from proto/. The result is committed, so that users do not
 # need protoc. This script needs protoc and Go. It gets the plugins from the Go proxy.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../.."
@@ -14,4 +14,4 @@ GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.0
 PATH=$plugins:$PATH protoc -I. \
   --go_out=client/go --go_opt=module=datum.dev/client/go \
   --go-grpc_out=client/go --go-grpc_opt=module=datum.dev/client/go \
-  proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto
+  proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto proto/{cluster_format,configuration,limits}.proto

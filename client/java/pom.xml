@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- The Java client: messages and stubs made from ../../proto by protoc (both from Maven Central),
+<!-- The Java client: the configuration library, messages and stubs made from ../../proto by protoc,
      and an example. `mvn package` here; client/java/README.md says how to run it. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -13,7 +13,9 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <grpc.version>1.68.1</grpc.version>
+    <!-- That of jetcd 0.8.5: all parts of gRPC in one program must have the same version. -->
+    <grpc.version>1.70.0</grpc.version>
+    <jackson.version>2.21.9</jackson.version>
     <protobuf.version>3.25.5</protobuf.version>
     <!-- The folder that holds proto/; imports are written from there. -->
     <datum.root>${project.basedir}/../..</datum.root>
@@ -43,6 +45,16 @@
       <version>${protobuf.version}</version>
     </dependency>
     <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>${jackson.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.dataformat</groupId>
+      <artifactId>jackson-dataformat-yaml</artifactId>
+      <version>${jackson.version}</version>
+    </dependency>
+    <dependency>
       <groupId>org.apache.tomcat</groupId>
       <artifactId>annotations-api</artifactId>
       <version>6.0.53</version>
@@ -70,16 +82,19 @@
             <phase>initialize</phase>
             <goals><goal>copy-resources</goal></goals>
             <configuration>
-              <outputDirectory>${datum.protos}/proto/etcd</outputDirectory>
+              <outputDirectory>${datum.protos}/proto</outputDirectory>
               <resources>
                 <resource>
-                  <directory>${datum.root}/proto/etcd</directory>
+                  <directory>${datum.root}/proto</directory>
                   <includes>
-                    <include>auth.proto</include>
-                    <include>kv.proto</include>
-                    <include>rpc.proto</include>
-                    <include>v3election.proto</include>
-                    <include>v3lock.proto</include>
+                    <include>etcd/auth.proto</include>
+                    <include>etcd/kv.proto</include>
+                    <include>etcd/rpc.proto</include>
+                    <include>etcd/v3election.proto</include>
+                    <include>etcd/v3lock.proto</include>
+                    <include>cluster_format.proto</include>
+                    <include>configuration.proto</include>
+                    <include>limits.proto</include>
                   </includes>
                 </resource>
               </resources>

@@ -10,9 +10,9 @@ trap 'rm -rf "$work"' EXIT
 # shellcheck source=tests/go/run_go.sh
 source tests/go/run_go.sh
 
-mkdir -p "$work/root/client" "$work/root/proto"
+mkdir -p "$work/root/client"
 cp -RL client/go "$work/root/client/go"
-cp -RL proto/etcd "$work/root/proto/etcd"
+cp -RL proto "$work/root/proto"
 chmod -R u+w "$work/root"
 cp -R "$work/root/client/go" "$work/committed"
 "$work/root/client/go/generate.sh"

@@ -21,9 +21,9 @@ for tool in mvn javac; do
 done
 
 # The copy has the same folders as the checkout, because the poms refer to ../../proto.
-mkdir -p "$work/root/$project" "$work/root/proto/etcd"
+mkdir -p "$work/root/$project"
 cp -RL "$project/." "$work/root/$project"
-[ ! -d proto/etcd ] || cp -L proto/etcd/*.proto "$work/root/proto/etcd"
+[ ! -d proto/etcd ] || cp -RL proto "$work/root/proto"
 chmod -R u+w "$work/root"
 build_with_cluster
 

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package config
+
+import (
+	"reflect"
+	"sync/atomic"
+)
+
+// A Binding has the last good value that was read from the views of a Config.
+type Binding[T any] struct {
+	value atomic.Pointer[T]
+}
+
+// Get returns the last good value, or the zero value if there was none yet. Do not change what it
+// points to.
+func (b *Binding[T]) Get() (value T) {
+	if good := b.value.Load(); good != nil {
+		value = *good
+	}
+	return value
+}
+
+// Bind calls read with the present view and with each later one. To keep several keys consistent,
+// read them into one struct. If read fails, the binding keeps its value, and Options.OnError is
+// told. onChange may be nil. It gets the first good value, and each one that differs from the last.
+//
+// The error is that of the present view. The binding works nevertheless.
+func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Binding[T], error) {
+	binding := &Binding[T]{}
+	update := func(view *View) error {
+		value, err := read(view)
+		if err != nil {
+			return err
+		}
+		before := binding.value.Swap(&value)
+		if onChange != nil && (before == nil || !reflect.DeepEqual(*before, value)) {
+			onChange(value)
+		}
+		return nil
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	last := update(c.View())
+	if last != nil {
+		c.unsaved = nil
+	}
+	c.bindings = append(c.bindings, func(view *View) bool {
+		err := update(view)
+		// A change of another key must not report the same value again.
+		if err != nil && (last == nil || last.Error() != err.Error()) {
+			c.options.OnError(err)
+		}
+		last = err
+		return err == nil
+	})
+	return binding, last
+}
+
+// BindKey is Bind for one key, which View.Decode reads.
+func BindKey[T any](c *Config, name string, onChange func(T)) (*Binding[T], error) {
+	return Bind(c, func(view *View) (T, error) {
+		var value T
+		err := view.Decode(name, &value)
+		return value, err
+	}, onChange)
+}

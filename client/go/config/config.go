@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package config keeps an application's view of a prefix current, whatever happens to the members
+// of the cluster. README.md of this module has an example.
+package config
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Options are for Open. Only Endpoints is required.
+type Options struct {
+	// The members, as host:port or as URLs.
+	Endpoints []string
+	// The keys to follow, such as "/app/". Names in a View leave it out.
+	Prefix string
+
+	TLS      *tls.Config
+	Username string
+	Password string
+
+	// A member that is silent for this time is left for the next one. The default is 5 s.
+	Timeout time.Duration
+	// The last view that all bindings have accepted is saved here. If no member answers, Open
+	// begins with it. The file has all values, and only its owner can read it.
+	CacheFile string
+
+	// OnChange is called for each view after the first one, also if only View.Stale differs. names
+	// are those of the keys that were written or deleted, sorted.
+	//
+	// This and the other callbacks run one at a time. They must not call Bind or Close.
+	OnChange func(view *View, names []string)
+	// OnError is told of bad values and lost members. The default writes to slog.
+	OnError func(error)
+}
+
+// Config follows one prefix. All its methods are safe for concurrent use.
+type Config struct {
+	options Options
+	view    atomic.Pointer[View]
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	// Held while callbacks run. It guards the fields below.
+	mutex sync.Mutex
+	// Each returns false if it does not accept the view.
+	bindings []func(*View) bool
+	// The view that belongs in the cache file, if it is not there yet.
+	unsaved *View
+}
+
+// Open returns when it has loaded the prefix. If no member answers, it returns the stale view of
+// the cache file, or else tries until ctx ends. A wrong password or a missing right is an error at
+// once. ctx has no effect on the result.
+func Open(ctx context.Context, options Options) (*Config, error) {
+	if len(options.Endpoints) == 0 {
+		return nil, errors.New("config: no endpoints are given")
+	}
+	if options.Timeout <= 0 {
+		options.Timeout = 5 * time.Second
+	}
+	if options.OnError == nil {
+		options.OnError = func(err error) { slog.Warn("datum", "error", err) }
+	}
+	life, stop := context.WithCancel(context.Background())
+	c := &Config{options: options, stop: stop}
+	news := make(chan error, 1)
+	c.running.Go(func() { (&follower{config: c, news: news}).run(life) })
+	if err := c.awaitView(ctx, news); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("config: cannot load %q: %w", options.Prefix, err)
+	}
+	if options.CacheFile != "" {
+		c.running.Go(func() { c.keepSaving(life) })
+	}
+	return c, nil
+}
+
+func (c *Config) awaitView(ctx context.Context, news <-chan error) error {
+	var last error
+	for c.View() == nil {
+		select {
+		case last = <-news:
+			if isRefusal(last) {
+				return last
+			}
+		case <-ctx.Done():
+		}
+		c.useCacheFile()
+		if c.View() == nil && ctx.Err() != nil {
+			return errors.Join(ctx.Err(), last)
+		}
+	}
+	return nil
+}
+
+func (c *Config) useCacheFile() {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.options.CacheFile == "" || c.View() != nil {
+		return
+	}
+	view, err := readCacheFile(c.options.CacheFile, c.options.Prefix)
+	if err == nil {
+		c.view.Store(view)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		c.options.OnError(err)
+	}
+}
+
+// View returns the newest view. It never changes, so all its values belong to one revision.
+func (c *Config) View() *View { return c.view.Load() }
+
+// Close ends the connection. No callback runs afterwards.
+func (c *Config) Close() {
+	c.stop()
+	c.running.Wait()
+}
+
+func (c *Config) report(err error) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.options.OnError(err)
+}
+
+func (c *Config) publish(view *View, names []string) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	before := c.view.Swap(view)
+	good := true
+	for _, update := range c.bindings {
+		good = update(view) && good
+	}
+	if good && !view.stale {
+		c.unsaved = view
+	}
+	differs := before != nil && (len(names) > 0 || before.stale != view.stale)
+	if differs && c.options.OnChange != nil {
+		c.options.OnChange(view, names)
+	}
+}
+
+// keepSaving pauses first, so that the application's bindings can refuse the first view.
+func (c *Config) keepSaving(life context.Context) {
+	for life.Err() == nil {
+		pause(life, time.Second)
+		c.mutex.Lock()
+		view := c.unsaved
+		c.mutex.Unlock()
+		if view == nil {
+			continue
+		}
+		err := writeCacheFile(c.options.CacheFile, c.options.Prefix, view)
+		c.mutex.Lock()
+		if err != nil {
+			c.options.OnError(err)
+		} else if c.unsaved == view {
+			c.unsaved = nil
+		}
+		c.mutex.Unlock()
+		if err != nil {
+			pause(life, time.Minute)
+		}
+	}
+}
+
+func pause(ctx context.Context, duration time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(duration):
+	}
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package config
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/stats"
+	"google.golang.org/grpc/status"
+)
+
+// A session is a connection to one member. It ends as soon as the member fails or is silent.
+// clientv3 alone would wait for it, and would stay with a frozen one.
+type session struct {
+	client   *clientv3.Client
+	ctx      context.Context
+	end      context.CancelCauseFunc
+	patience time.Duration
+	watchdog *time.Timer
+	// How often the member is asked for a sign of life.
+	interval time.Duration
+}
+
+// inSession returns why the session has ended.
+func inSession(life context.Context, options *Options, endpoint string, patience time.Duration,
+	work func(*session) error) error {
+	// A member without a leader may miss changes, so it must end the watch.
+	ctx, end := context.WithCancelCause(clientv3.WithRequireLeader(life))
+	defer end(nil)
+	s := &session{ctx: ctx, end: end, patience: patience, interval: options.Timeout / 3}
+	s.watchdog = time.AfterFunc(patience, func() { end(fmt.Errorf("no answer for %v", patience)) })
+	defer s.watchdog.Stop()
+	var err error
+	s.client, err = clientv3.New(clientv3.Config{
+		Context: ctx, Endpoints: []string{endpoint}, Logger: zap.NewNop(),
+		TLS: options.TLS, Username: options.Username, Password: options.Password,
+		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(s.call), grpc.WithStatsHandler(s)},
+	})
+	if err == nil {
+		defer s.client.Close()
+		err = work(s)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func (s *session) get(key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	s.watchdog.Reset(s.patience)
+	return s.client.Get(s.ctx, key, options...)
+}
+
+func isTooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+
+// watch also asks for progress until the channel's reader stops, so a healthy member is never silent.
+func (s *session) watch(prefix string, from int64) func(yield func(clientv3.WatchResponse) bool) {
+	return func(yield func(clientv3.WatchResponse) bool) {
+		ctx, stop := context.WithCancel(s.ctx)
+		defer stop()
+		responses := s.client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(from))
+		go func() {
+			for s.client.RequestProgress(ctx) == nil && ctx.Err() == nil {
+				pause(ctx, s.interval)
+			}
+		}()
+		for response := range responses {
+			if !yield(response) {
+				return
+			}
+		}
+	}
+}
+
+// unwatched runs the application's callbacks, whose time does not count as the member's silence.
+func (s *session) unwatched(work func()) {
+	s.watchdog.Stop()
+	work()
+	s.watchdog.Reset(s.patience)
+}
+
+func (s *session) call(ctx context.Context, method string, request, response any,
+	connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	err := invoke(ctx, method, request, response, connection, append(options, grpc.WaitForReady(false))...)
+	if status.Code(err) == codes.Unavailable {
+		s.end(err)
+	}
+	return err
+}
+
+// These four make a stats.Handler.
+
+func (s *session) HandleConn(_ context.Context, event stats.ConnStats) {
+	if _, ended := event.(*stats.ConnEnd); ended {
+		// The pending call may fail with a better cause.
+		time.AfterFunc(10*time.Millisecond, func() { s.end(errors.New("the connection was lost")) })
+	}
+}
+func (*session) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (*session) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (*session) HandleRPC(context.Context, stats.RPCStats)                         {}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * The last good value that was read from the views of a {@link Config}.
+ *
+ * @param <T> the type of the value
+ */
+public final class Binding<T> implements Supplier<T> {
+  /**
+   * Makes a value of a view. It refuses the view by throwing an exception.
+   *
+   * @param <T> the type of the value
+   */
+  public interface Reader<T> {
+    /** To keep several keys consistent, read them into one object. */
+    T read(View view) throws Exception;
+  }
+
+  private final Reader<T> reader;
+  private final Consumer<T> onChange;
+  private volatile T value;
+  private volatile Exception error;
+
+  Binding(Reader<T> reader, Consumer<T> onChange) {
+    this.reader = reader;
+    this.onChange = onChange;
+  }
+
+  /**
+   * Returns the last good value.
+   *
+   * @throws IllegalStateException if there was none yet. It names the cause
+   */
+  @Override
+  public T get() {
+    Exception cause = error;
+    T good = value;
+    if (good == null) {
+      throw new IllegalStateException("no good value yet: " + cause.getMessage(), cause);
+    }
+    return good;
+  }
+
+  /** Returns false if the view is refused. */
+  boolean update(View view, Consumer<Exception> onError) {
+    T next;
+    try {
+      next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
+    } catch (Exception refusal) {
+      // A change of another key must not report the same value again.
+      boolean isNew = error == null || !error.toString().equals(refusal.toString());
+      error = refusal;
+      if (isNew) {
+        onError.accept(refusal);
+      }
+      return false;
+    }
+    T before = value;
+    value = next;
+    error = null;
+    try {
+      if (!next.equals(before)) {
+        onChange.accept(next);
+      }
+    } catch (RuntimeException failure) {
+      onError.accept(failure);
+    }
+    return true;
+  }
+}

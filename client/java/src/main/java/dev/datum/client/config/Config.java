@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Keeps an application's view of a prefix current, whatever happens to the members of the cluster.
+ * Any thread may use it.
+ */
+public final class Config implements AutoCloseable {
+  private static final long SAVE_PAUSE_MS = 1_000;
+  private static final long FAILED_SAVE_PAUSE_MS = 60_000;
+
+  private final Options options;
+  private final BlockingQueue<Follower.News> news = new LinkedBlockingQueue<>(1);
+  private final Thread follower;
+  private final Thread saver;
+  private volatile View view;
+  // Held while callbacks run. It guards the changes of `view`, and the fields below.
+  private final Object lock = new Object();
+  private final List<Binding<?>> bindings = new CopyOnWriteArrayList<>();
+  // The view that belongs in the cache file, if it is not there yet.
+  private View unsaved;
+  private volatile boolean closed;
+
+  private Config(Options options) {
+    this.options = options;
+    follower = new Thread(new Follower(this, options, news), "datum-config");
+    saver = new Thread(this::keepSaving, "datum-config-file");
+    follower.setDaemon(true);
+    saver.setDaemon(true);
+  }
+
+  /**
+   * Returns when it has loaded the prefix. If no member answers, it begins with the stale view of
+   * the cache file.
+   *
+   * @throws IOException at once for a wrong password or a missing right, and else if there is no
+   *     view within {@link Options#openTimeout}
+   */
+  public static Config open(Options options) throws IOException, InterruptedException {
+    Config config = new Config(options);
+    config.follower.start();
+    try {
+      config.awaitView();
+    } catch (IOException | InterruptedException error) {
+      config.close();
+      throw error;
+    }
+    if (options.cacheFile != null) {
+      config.saver.start();
+    }
+    return config;
+  }
+
+  /** Returns the newest view. All its values belong to one revision. */
+  public View view() {
+    return view;
+  }
+
+  /**
+   * Calls the reader with the present view and with each later one. If it fails, the binding keeps
+   * its value, and {@link Options#onError} is told.
+   *
+   * @param onChange gets the first good value, and each one that does not equal the last
+   */
+  public <T> Binding<T> bind(Binding.Reader<T> reader, Consumer<T> onChange) {
+    Binding<T> binding = new Binding<>(reader, onChange);
+    synchronized (lock) {
+      if (!binding.update(view, this::report)) {
+        unsaved = null;
+      }
+      bindings.add(binding);
+    }
+    return binding;
+  }
+
+  /** Binds one key, which {@link View#decode} reads. */
+  public <T> Binding<T> bind(String name, Class<T> type) {
+    return bind(current -> current.decode(name, type), value -> {});
+  }
+
+  /** Ends the connection, and saves the cache file. No callback runs afterwards. */
+  @Override
+  public void close() {
+    synchronized (lock) {
+      closed = true;
+      lock.notifyAll();
+    }
+    follower.interrupt();
+    try {
+      // In a callback, the saver would wait for the lock.
+      if (!Thread.holdsLock(lock)) {
+        saver.join();
+      }
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  boolean closed() {
+    return closed;
+  }
+
+  void report(Exception error) {
+    synchronized (lock) {
+      try {
+        if (!closed) {
+          options.onError.accept(error);
+        }
+      } catch (RuntimeException failure) {
+        System.getLogger("dev.datum").log(Level.ERROR, "onError has failed", failure);
+      }
+    }
+  }
+
+  void publish(View next, List<String> names) {
+    synchronized (lock) {
+      if (closed) {
+        return;
+      }
+      final View before = view;
+      view = next;
+      boolean good = true;
+      for (Binding<?> binding : bindings) {
+        good &= binding.update(next, this::report);
+      }
+      if (good && !next.stale()) {
+        unsaved = next;
+      }
+      try {
+        if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
+          options.onChange.accept(next, names);
+        }
+      } catch (RuntimeException failure) {
+        report(failure);
+      }
+    }
+  }
+
+  private void awaitView() throws IOException, InterruptedException {
+    long end = System.nanoTime() + options.openTimeout.toNanos();
+    String cause = "no member has answered";
+    while (view == null) {
+      Follower.News next = news.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS);
+      cause = next == null ? cause : next.text();
+      boolean isRefused = next != null && next.isRefusal();
+      if (!isRefused) {
+        useCacheFile();
+      }
+      if (view == null && (isRefused || next == null)) {
+        throw new IOException("cannot load \"" + options.prefix + "\": " + cause);
+      }
+    }
+  }
+
+  private void useCacheFile() {
+    synchronized (lock) {
+      try {
+        if (view == null && options.cacheFile != null && Files.exists(options.cacheFile)) {
+          view = CacheFile.read(options.cacheFile, options.prefix);
+        }
+      } catch (IOException error) {
+        report(error);
+      }
+    }
+  }
+
+  /** Pauses first, so that the application's bindings can refuse the first view. */
+  private void keepSaving() {
+    long pauseMs = SAVE_PAUSE_MS;
+    for (boolean isLast = false; !isLast; ) {
+      View next;
+      synchronized (lock) {
+        try {
+          lock.wait(closed ? 1 : pauseMs);
+        } catch (InterruptedException error) {
+          return;
+        }
+        isLast = closed;
+        next = unsaved;
+      }
+      pauseMs = next == null || save(next) ? SAVE_PAUSE_MS : FAILED_SAVE_PAUSE_MS;
+    }
+  }
+
+  private boolean save(View next) {
+    try {
+      CacheFile.write(options.cacheFile, options.prefix, next);
+    } catch (IOException error) {
+      report(error);
+      return false;
+    }
+    synchronized (lock) {
+      unsaved = unsaved == next ? null : unsaved;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import dev.datum.client.etcdserverpb.AuthGrpc;
+import dev.datum.client.etcdserverpb.AuthenticateRequest;
+import dev.datum.client.etcdserverpb.KVGrpc;
+import dev.datum.client.etcdserverpb.RangeRequest;
+import dev.datum.client.etcdserverpb.RangeResponse;
+import dev.datum.client.etcdserverpb.WatchCreateRequest;
+import dev.datum.client.etcdserverpb.WatchGrpc;
+import dev.datum.client.etcdserverpb.WatchProgressRequest;
+import dev.datum.client.etcdserverpb.WatchRequest;
+import dev.datum.client.etcdserverpb.WatchResponse;
+import io.grpc.CallOptions;
+import io.grpc.ChannelCredentials;
+import io.grpc.ClientCall;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.TlsChannelCredentials;
+import io.grpc.stub.MetadataUtils;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * A connection to one member. Its methods throw StatusRuntimeException as soon as the member fails
+ * or is silent. It does not use jetcd, whose watches end for good at some errors of a connection.
+ */
+final class Session implements AutoCloseable {
+  private static final Metadata.Key<String> TOKEN =
+      Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<String> HAS_LEADER =
+      Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
+  private static final WatchRequest PROGRESS =
+      WatchRequest.newBuilder().setProgressRequest(WatchProgressRequest.newBuilder()).build();
+
+  private final Options options;
+  private final long patienceMs;
+  private final ManagedChannel channel;
+  // Null before the login. Empty if the cluster needs none.
+  private String token;
+
+  Session(Options options, String endpoint, Duration patience) {
+    this.options = options;
+    patienceMs = patience.toMillis();
+    ChannelCredentials credentials = options.tls;
+    if (credentials == null) {
+      credentials =
+          endpoint.startsWith("https://")
+              ? TlsChannelCredentials.create()
+              : InsecureChannelCredentials.create();
+    }
+    channel =
+        Grpc.newChannelBuilder(endpoint.replaceAll("^https?://|/$", ""), credentials)
+            .maxInboundMessageSize(Integer.MAX_VALUE)
+            .build();
+  }
+
+  RangeResponse range(RangeRequest request) {
+    for (boolean isRepeated = false; ; isRepeated = true) {
+      try {
+        return KVGrpc.newBlockingStub(channel)
+            .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers()))
+            .withDeadlineAfter(patienceMs, TimeUnit.MILLISECONDS)
+            .range(request);
+      } catch (StatusRuntimeException error) {
+        if (isRepeated || error.getStatus().getCode() != Status.Code.UNAUTHENTICATED) {
+          throw error;
+        }
+        token = null;
+      }
+    }
+  }
+
+  /**
+   * Passes on events and progress until the watch fails. It asks for progress, so a healthy member
+   * is never silent. A compacted revision is OUT_OF_RANGE, as in a range.
+   */
+  void watch(WatchCreateRequest create, Consumer<WatchResponse> take) throws InterruptedException {
+    // It has at most one response and the status, because responses are requested one by one.
+    BlockingQueue<Object> arrived = new LinkedBlockingQueue<>();
+    ClientCall<WatchRequest, WatchResponse> call =
+        channel.newCall(WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
+    call.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onMessage(WatchResponse response) {
+            arrived.add(response);
+          }
+
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            arrived.add(status);
+          }
+        },
+        headers());
+    try {
+      call.sendMessage(WatchRequest.newBuilder().setCreateRequest(create).build());
+      while (true) {
+        WatchResponse response = next(call, arrived);
+        if (response.getCanceled()) {
+          Status status = response.getCompactRevision() != 0 ? Status.OUT_OF_RANGE : Status.ABORTED;
+          throw status.withDescription(response.getCancelReason()).asRuntimeException();
+        }
+        if (response.getCreated()) {
+          call.sendMessage(PROGRESS);
+        } else {
+          take.accept(response);
+        }
+      }
+    } finally {
+      call.cancel("the watch is over", null);
+    }
+  }
+
+  @Override
+  public void close() {
+    channel.shutdownNow();
+  }
+
+  private WatchResponse next(ClientCall<WatchRequest, WatchResponse> call, BlockingQueue<?> arrived)
+      throws InterruptedException {
+    call.request(1);
+    long intervalMs = Math.max(options.timeout.toMillis() / 3, 1);
+    for (long waitedMs = 0; waitedMs + intervalMs <= patienceMs; waitedMs += intervalMs) {
+      Object next = arrived.poll(intervalMs, TimeUnit.MILLISECONDS);
+      if (next instanceof WatchResponse response) {
+        return response;
+      }
+      if (next instanceof Status status) {
+        throw status.asRuntimeException();
+      }
+      call.sendMessage(PROGRESS);
+    }
+    throw Status.DEADLINE_EXCEEDED
+        .withDescription("no answer for " + patienceMs + " ms")
+        .asRuntimeException();
+  }
+
+  private Metadata headers() {
+    if (token == null) {
+      token = options.username.isEmpty() ? "" : login();
+    }
+    Metadata headers = new Metadata();
+    // A member without a leader may miss changes, so it must end the watch.
+    headers.put(HAS_LEADER, "true");
+    if (!token.isEmpty()) {
+      headers.put(TOKEN, token);
+    }
+    return headers;
+  }
+
+  private String login() {
+    AuthenticateRequest.Builder request =
+        AuthenticateRequest.newBuilder().setName(options.username).setPassword(options.password);
+    try {
+      return AuthGrpc.newBlockingStub(channel)
+          .withDeadlineAfter(patienceMs, TimeUnit.MILLISECONDS)
+          .authenticate(request.build())
+          .getToken();
+    } catch (StatusRuntimeException error) {
+      if (error.getMessage().contains("authentication is not enabled")) {
+        return "";
+      }
+      throw error;
+    }
+  }
+}
