@@ -231,7 +231,9 @@ func (r *rig) checkMemory(t *testing.T, kind kind, targets []target) {
 func BenchmarkLongestWait(b *testing.B) {
 	// The default limit, because a smaller one refuses the densest requests before they are decoded.
 	r := newRig(b, 1024*mib, messageMax-100)
-	for _, kind := range kinds {
+	// The waits that the machine and its disk cause by themselves.
+	nothing := kind{"nothing", func(context.Context, testing.TB, *rig, target) { time.Sleep(100 * time.Millisecond) }}
+	for _, kind := range append([]kind{nothing}, kinds...) {
 		b.Run(kind.name, func(b *testing.B) {
 			var longest time.Duration
 			var during target

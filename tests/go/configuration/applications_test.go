@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+)
+
+// The folders of the two projects.
+type projects struct{ golang, java string }
+
+func TestApplicationsOutsideTheCheckout(t *testing.T) {
+	made := projects{newProject(t, "go"), newProject(t, "java")}
+	t.Run("tutorial", func(t *testing.T) { t.Parallel(); made.runTutorial(t) })
+	t.Run("faults", func(t *testing.T) { t.Parallel(); made.runFaults(t) })
+}
+
+func run(t testing.TB, directory, line string, environment []string) *program {
+	command := exec.Command("bash", "-c", "exec "+line)
+	// These JVMs live for seconds, so the optimizing compiler would only cost CPU time.
+	command.Env = append(append(os.Environ(), "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1"), environment...)
+	command.Dir = directory
+	return start(t, command)
+}
+
+func (p projects) probes(t testing.TB, mode string, environment ...string) []*program {
+	return []*program{run(t, p.golang, "./probe "+mode, environment),
+		run(t, p.java, "java -cp 'lib/*:.' Probe "+mode, environment)}
+}
+
+func awaitAll(programs []*program, text string) {
+	for _, program := range programs {
+		program.Helper()
+		program.await(text)
+	}
+}
+
+// The test runs the tutorial's commands as they stand there. Only the cluster is its own, because
+// that of the tutorial has fixed ports.
+func (p projects) runTutorial(t *testing.T) {
+	r := newRig(t, 3)
+	environment := []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "ETCDCTL_COMMAND_TIMEOUT=60s",
+		"ETCDCTL_DIAL_TIMEOUT=30s", "PATH=" + filepath.Dir(os.Getenv("DATUMCTL")) + ":" + os.Getenv("PATH")}
+	directory := t.TempDir()
+	var applications []*program
+	var promised []string
+	output, kills := "", 0
+	for _, block := range blocksOf(t, "docs/tutorial.md") {
+		code := strings.TrimSpace(block.code)
+		switch {
+		case strings.Contains(code, "pkill -9"):
+			r.killAll()
+			check(t, r.RestartAll())
+			kills++
+		case strings.Contains(code, "./bazelw"):
+		case code == "./shop":
+			applications = append(applications, run(t, p.golang, code, environment))
+		case strings.HasPrefix(code, "java "):
+			applications = append(applications, run(t, p.java, code, environment))
+		case block.language == "sh":
+			output = shell(t, directory, code, environment...)
+		case strings.HasPrefix(code, "host "):
+			promised = append(promised, code)
+			awaitAll(applications, code+"\n")
+		default:
+			r.has(output, strings.Split(code, "\n")...)
+		}
+	}
+	if len(applications) != 2 || kills != 1 || len(promised) < 3 {
+		t.Fatalf("the tutorial has %d applications, %d kills and the outputs %q", len(applications), kills, promised)
+	}
+	for _, application := range applications {
+		printed := slices.DeleteFunc(strings.Split(application.output(), "\n"), func(line string) bool {
+			return !strings.HasPrefix(line, "host ")
+		})
+		if !slices.Equal(printed, promised) {
+			t.Errorf("%v printed %q, want %q", application.command.Args, printed, promised)
+		}
+	}
+	awaitAll(p.probes(t, "beside", environment...), "keys 2 changes 4")
+}
+
+// A cluster with TLS, passwords, and tokens that expire after 3 s however they are used.
+func guardedRig(t *testing.T) *rig {
+	key := filepath.Join(folder(t, map[string]string{"key": strings.Repeat("not random ", 6)}), "key")
+	cluster, err := launcher.StartWith(launcher.Options{Members: 3, Binary: os.Getenv(launcher.ServerVariable), TLS: true,
+		Flags: []string{"--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=3s,priv-key=" + key}})
+	check(t, err)
+	t.Cleanup(cluster.Close)
+	check(t, cluster.TurnOnAuthentication(t.Context()))
+	client, err := cluster.ConnectAs("root", cluster.Endpoints()...)
+	check(t, err)
+	t.Cleanup(func() { client.Close() })
+	return &rig{TB: t, Cluster: cluster, client: client}
+}
+
+func (p projects) runFaults(t *testing.T) {
+	r := guardedRig(t)
+	environment := []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "CACERT=" + r.Certificates.CA,
+		"CERT=" + r.Certificates.ClientCertificate, "KEY=" + r.Certificates.ClientKey, "PASSWORD=" + launcher.Password}
+	awaitAll(p.probes(t, "follow", append(slices.Clone(environment), "PASSWORD=wrong")...), "authentication failed")
+	for name, content := range manyFiles(200, 250_000) {
+		r.write("/shop/"+name, content)
+	}
+	r.write("/shop/limits.json", `{"orders": 5}`, "/shop/doomed", "")
+	probes := p.probes(t, "follow", environment...)
+	awaitAll(probes, "view  keys=202 MB=50 stale=false\norders 5")
+	change := func(name string) {
+		t.Helper()
+		r.write("/shop/a", name, "/shop/z", name)
+		awaitAll(probes, "view "+name+" keys=204 MB=50")
+	}
+	// Each member has its turn, so the member of each application is among them.
+	for _, member := range r.Members {
+		check(t, member.Kill9())
+		change("killed-" + member.Name)
+		check(t, r.RestartAll())
+	}
+	for i, member := range r.Members {
+		// clientv3 would send each login of the test itself to the frozen member.
+		r.client.SetEndpoints(r.Member((i + 1) % 3).Endpoint())
+		check(t, member.Pause())
+		change("frozen-" + member.Name)
+		check(t, member.Resume())
+	}
+	time.Sleep(4 * time.Second)
+	change("expired-token")
+
+	signalAll(probes, syscall.SIGSTOP)
+	r.killAll()
+	check(t, r.RestartAll())
+	r.write("/shop/a", "compacted", "/shop/z", "compacted", "/shop/limits.json", `{"orders": 6}`)
+	r.insist(func(ctx context.Context) error {
+		deleted, err := r.client.Delete(ctx, "/shop/doomed")
+		if err == nil {
+			_, err = r.client.Compact(ctx, deleted.Header.Revision)
+		}
+		return err
+	})
+	signalAll(probes, syscall.SIGCONT)
+	awaitAll(probes, "view compacted keys=203 MB=50 stale=false")
+	for _, project := range []string{p.golang, p.java} {
+		r.insist(func(context.Context) error {
+			if cache, _ := os.ReadFile(filepath.Join(project, "cache")); !strings.Contains(string(cache), "Y29tcGFjdGVk") {
+				return fmt.Errorf("%s has no cache file with \"compacted\"", project)
+			}
+			return nil
+		})
+	}
+
+	r.write("/shop/limits.json", `{"orders": "many"}`)
+	awaitAll(probes, `"limits.json": `)
+	r.killAll()
+	awaitAll(probes, "stale=true")
+	for _, probe := range probes {
+		if output := probe.output(); strings.Contains(output, "HALF") || strings.Count(output, "\norders ") != 2 {
+			t.Errorf("%v has seen half a change or a bad value:\n%s", probe.command.Args, output)
+		}
+		probe.kill()
+	}
+	probes = p.probes(t, "follow", environment...)
+	awaitAll(probes, "view compacted keys=203 MB=50 stale=true\norders 6")
+	check(t, r.RestartAll())
+	awaitAll(probes, "stale=false")
+}
+
+func signalAll(programs []*program, signal syscall.Signal) {
+	for _, program := range programs {
+		check(program, program.command.Process.Signal(signal))
+	}
+}

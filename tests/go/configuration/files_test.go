@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+func pieces(random *rand.Rand, most int, from ...string) (text string) {
+	for range random.IntN(most + 1) {
+		text += from[random.IntN(len(from))]
+	}
+	return text
+}
+
+func randomBytes(random *rand.Rand, size int) string {
+	content := make([]byte, size)
+	for i := range content {
+		content[i] = byte(random.Uint32())
+	}
+	return string(content)
+}
+
+func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	random := rand.New(rand.NewPCG(1, 1))
+	name := func() string { return pieces(random, 2, "a", " ", "\n", "-", ".", "é", "\xff", "*", "\\", "中") }
+	for round := range 15 {
+		files := map[string]string{"always": ""}
+		for range random.IntN(30) {
+			path := name() + "f"
+			for range random.IntN(3) {
+				path = name() + "d/" + path
+			}
+			files[path] = pieces(random, 3, "\ufeff", "a\r\n", "\x00", "\n", randomBytes(random, 2000))
+		}
+		source, target := folder(t, files), t.TempDir()
+		r.ctl("apply", source, "--prefix=/p", "--prune")
+		r.ctl("export", target, "--prefix=/p")
+		stored, revision := r.state("/p/")
+		if !maps.Equal(stored, files) || !maps.Equal(filesIn(t, target), files) {
+			t.Fatalf("round %d: the files differ", round)
+		}
+		r.ctl("apply", target, "--prefix=/p/", "--prune")
+		if r.revision() != revision || r.ctl("diff", source, "--prefix=/p", "--exit-code") != "" {
+			t.Fatalf("round %d: unchanged files count as changed", round)
+		}
+	}
+}
+
+func TestPatchTurnsOneExportIntoTheOther(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	random := rand.New(rand.NewPCG(2, 2))
+	texts := func() map[string]string {
+		files := map[string]string{}
+		for range 20 {
+			files[fmt.Sprint("d/a b", random.IntN(25))] = pieces(random, 80, "a\n", "a\n", "a\n", "b\n", "c\r\n", "d") + "."
+		}
+		return files
+	}
+	before, after := texts(), texts()
+	root := folder(t, before)
+	r.ctl("apply", root, "--prefix=/p")
+	patch := exec.Command("patch", "-p1", "--binary", "--fuzz=0", "-d", root)
+	patch.Stdin = strings.NewReader(r.ctl("diff", folder(t, after), "--prefix=/p"))
+	if output, err := patch.CombinedOutput(); err != nil || !maps.Equal(filesIn(t, root), after) {
+		t.Fatalf("%v: %s", err, output)
+	}
+}
+
+func manyFiles(count, size int) map[string]string {
+	random := rand.New(rand.NewPCG(3, 3))
+	files := map[string]string{}
+	for i := range count {
+		files[fmt.Sprintf("service-%d/%d.conf", i/100, i)] = randomBytes(random, size)
+	}
+	return files
+}
+
+func TestALargeApplyIsOneRevisionAndALargerOneIsRefused(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	watch := r.client.Watch(t.Context(), "/p/", clientv3.WithPrefix(), clientv3.WithRev(2))
+	r.ctl("apply", folder(t, manyFiles(10_000, 1700)), "--prefix=/p")
+	if response := <-watch; len(response.Events) != 10_000 || r.revision() != 2 {
+		t.Fatalf("%d events, %v", len(response.Events), response.Err())
+	}
+	r.ctl("del", "--prefix", "/p/")
+	r.has(r.ctl("rollback", "/p/", "--to=2"), "10000 to create", "Written as revision 4")
+	r.refused("at most 50000 keys and 20971520 bytes", "apply", folder(t, manyFiles(21, 1<<20)), "--prefix=/q")
+	r.refused("--max-request-bytes", "apply", folder(t, manyFiles(1, 2<<20)), "--prefix=/q")
+	if r.revision() != 4 {
+		t.Fatal("a refused apply has written")
+	}
+}
+
+func TestApplyRefusesBadFoldersAndLeavesOtherKeys(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	broken := folder(t, map[string]string{"a.json": "{\n,}", "b.yaml": "a: b\n c: d", ".git/config": ""})
+	r.refused("a.json:2:", "apply", broken, "--prefix=/p")
+	r.refused("b.yaml:2:", "apply", broken, "--prefix=/p")
+	r.refused("has no files", "apply", t.TempDir(), "--prefix=/p", "--prune")
+	linked := t.TempDir()
+	check(t, os.Symlink(filepath.Join(broken, "a.json"), filepath.Join(linked, "link")))
+	r.refused("out of the folder", "apply", linked, "--prefix=/p")
+	r.has(r.ctl("apply", broken, "--prefix=/p", "--no-check", "--dry-run"), "2 to create", "Nothing was written")
+	for _, key := range []string{"/pp", "/p//odd", "/p/old"} {
+		r.ctl("put", key, "v")
+	}
+	r.has(r.ctl("apply", broken, "--prefix=/p", "--no-check", "--prune"), "delete /p/old", "skip /p//odd")
+	if stored, revision := r.state("/p"); len(stored) != 4 || revision != 5 {
+		t.Fatalf("%q at revision %d", stored, revision)
+	}
+}
+
+func TestExportWritesNothingOutsideItsFolder(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	around := folder(t, map[string]string{"outside/kept": "kept", "target/other": "other"})
+	target := filepath.Join(around, "target")
+	check(t, os.Symlink("../outside", filepath.Join(target, "folder-link")))
+	check(t, os.Symlink("../outside/kept", filepath.Join(target, "file-link")))
+	unfit := []string{"", "../up", "/absolute", "a/b", "folder-link/x", ".git/hooks/x", "z\x00", strings.Repeat("n", 256)}
+	for _, name := range append(unfit, "a", "file-link") {
+		_, err := r.client.Put(t.Context(), "/p/"+name, "new")
+		check(t, err)
+	}
+	output, err := r.command("export", target, "--prefix=/p").CombinedOutput()
+	if err == nil || strings.Count(string(output), "Not exported") != len(unfit) {
+		t.Fatalf("%v: %s", err, output)
+	}
+	check(t, os.Remove(filepath.Join(target, "folder-link")))
+	want := map[string]string{"outside/kept": "kept", "target/other": "other", "target/a": "new", "target/file-link": "new"}
+	if got := filesIn(t, around); !maps.Equal(got, want) {
+		t.Fatalf("%q", got)
+	}
+}
+
+func TestTheShellCompletesCommandsAndFlags(t *testing.T) {
+	t.Parallel()
+	const script = `source <("$DATUMCTL" completion bash); COMP_WORDS=(datumctl "$@"); COMP_CWORD=$#
+		_datumctl "$DATUMCTL"; echo "${COMPREPLY[@]}"`
+	for line, want := range map[string]string{"ro": "role rollback", "retention p": "purge",
+		"apply x --pr": "--prefix --prune", "apply ./": ""} {
+		output, err := exec.Command("bash", append([]string{"-c", script, "-"}, strings.Fields(line)...)...).Output()
+		if err != nil || strings.TrimSpace(string(output)) != want {
+			t.Errorf("%s: %v: %q", line, err, output)
+		}
+	}
+}

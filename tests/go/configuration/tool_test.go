@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package configuration tests the everyday jobs on real members: files, history, rollback, and the
+// libraries for applications.
+package configuration
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// How long a test waits for something that must happen.
+const patience = 90 * time.Second
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+type rig struct {
+	testing.TB
+	*launcher.Cluster
+	client *clientv3.Client
+	// Flags for each run of datumctl.
+	flags []string
+}
+
+func newRig(t testing.TB, members int, flags ...string) *rig {
+	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4")...)
+	client, err := cluster.Connect(cluster.Endpoints()...)
+	check(t, err)
+	t.Cleanup(func() { client.Close() })
+	return &rig{TB: t, Cluster: cluster, client: client}
+}
+
+func (r *rig) command(arguments ...string) *exec.Cmd {
+	flags := append([]string{"--endpoints=" + strings.Join(r.Endpoints(), ","), "--dial-timeout=30s",
+		"--command-timeout=60s"}, r.flags...)
+	return exec.Command(os.Getenv("DATUMCTL"), append(flags, arguments...)...)
+}
+
+// ctl runs datumctl, which must succeed, and returns its standard output.
+func (r *rig) ctl(arguments ...string) string {
+	r.Helper()
+	command := r.command(arguments...)
+	var problems bytes.Buffer
+	command.Stderr = &problems
+	output, err := command.Output()
+	if err != nil {
+		r.Fatalf("datumctl %.200q: %v: %.2000s", arguments, err, &problems)
+	}
+	return string(output)
+}
+
+// refused runs datumctl, which must fail with this text.
+func (r *rig) refused(text string, arguments ...string) {
+	r.Helper()
+	output, err := r.command(arguments...).CombinedOutput()
+	if err == nil || !strings.Contains(string(output), text) {
+		r.Fatalf("datumctl %.200q: %v: %.2000s\nwant a failure with %q", arguments, err, output, text)
+	}
+}
+
+func (r *rig) has(output string, texts ...string) {
+	r.Helper()
+	for _, text := range texts {
+		if !strings.Contains(output, text) {
+			r.Fatalf("no %q in:\n%.3000s", text, output)
+		}
+	}
+}
+
+// insist repeats a request that may run twice.
+func (r *rig) insist(request func(ctx context.Context) error) {
+	r.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
+		err := request(ctx)
+		cancel()
+		if err == nil || time.Now().After(end) {
+			check(r, err)
+			return
+		}
+	}
+}
+
+// write puts keys and values in one revision, by any member that answers.
+func (r *rig) write(keysAndValues ...string) {
+	r.Helper()
+	var puts []clientv3.Op
+	for i := 0; i < len(keysAndValues); i += 2 {
+		puts = append(puts, clientv3.OpPut(keysAndValues[i], keysAndValues[i+1]))
+	}
+	r.insist(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		_, err := r.client.Txn(ctx).Then(puts...).Commit()
+		return err
+	})
+}
+
+// state returns the values by their keys without the prefix, and the newest revision.
+func (r *rig) state(prefix string) (values map[string]string, revision int64) {
+	r.Helper()
+	r.insist(func(ctx context.Context) error {
+		response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
+		if err != nil {
+			return err
+		}
+		values, revision = map[string]string{}, response.Header.Revision
+		for _, datum := range response.Kvs {
+			values[string(datum.Key[len(prefix):])] = string(datum.Value)
+		}
+		return nil
+	})
+	return values, revision
+}
+
+func (r *rig) revision() int64 {
+	r.Helper()
+	_, revision := r.state("none")
+	return revision
+}
+
+func (r *rig) compact() { r.ctl("compaction", "--physical", fmt.Sprint(r.revision())) }
+
+func (r *rig) killAll() {
+	for _, member := range r.Members {
+		check(r, member.Kill9())
+	}
+}
+
+// folder writes the files to a new folder.
+func folder(t testing.TB, files map[string]string) string {
+	root := t.TempDir()
+	for name, content := range files {
+		check(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
+		check(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o644))
+	}
+	return root
+}
+
+func filesIn(t testing.TB, root string) map[string]string {
+	files := map[string]string{}
+	check(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		files[path[len(root)+1:]] = string(content)
+		return err
+	}))
+	return files
+}
