@@ -30,6 +30,7 @@ int RunApply(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
   const std::string folder = wanted.folder.value_or("");
+  if (prefix.empty() && wanted.prune) return RefuseEmptyPrefix();
   absl::StatusOr<Files> files = ReadFolder(folder);
   if (!files.ok()) return Fail(files.status(), kFailed);
   // A checkout that has failed must not empty the prefix.
@@ -46,10 +47,11 @@ int RunApply(Command* command) {
   if (!present.ok()) return Fail(present.status(), kFailed);
   Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
   for (const auto& [key, datum] : present->datums) {
-    const std::string name = key.substr(prefix.size());
-    if (files->contains(name)) continue;
+    if (files->contains(key.substr(prefix.size()))) continue;
     // An export has left out such a key, so its missing file means nothing.
-    const std::string_view why = WhyNoFileName(name);
+    const std::string_view why = WhyNoFile(key, prefix, [&](const std::string& other) {
+      return present->datums.contains(other) && files->contains(other.substr(prefix.size()));
+    });
     why.empty() ? plan.Delete(key) : plan.Skip(key, "it cannot be a file: " + std::string(why));
   }
   for (auto& [name, content] : *files) {

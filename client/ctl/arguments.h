@@ -273,6 +273,7 @@ struct RetentionArguments {
   absl::Duration age;
   bool prefix = false;
   bool compact = false;
+  bool yes = false;
 };
 
 struct Arguments {

@@ -63,6 +63,12 @@ absl::Status CompleteUser(const LoginArguments& login, Options* options);
 // Prints the error to stderr without its code, as etcdctl does. Returns `code`.
 int Fail(const absl::Status& status, int code);
 
+// For commands that destroy. An unset variable in a script must not mean the whole store.
+int RefuseEmptyPrefix();
+
+// Asks on stderr, and returns true for a yes. Without a terminal, it does not ask.
+bool Agrees(const std::string& question);
+
 // With --cluster, replaces the endpoints by the client URLs of all members.
 absl::Status FindEndpoints(Command* command);
 

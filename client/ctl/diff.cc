@@ -29,9 +29,11 @@ absl::StatusOr<KeysAtMoment> KeysOfFolder(const std::string& folder, const std::
   ASSIGN_OR_RETURN(Files files, ReadFolder(folder));
   KeysAtMoment keys;
   for (auto& [name, content] : files) keys.datums[prefix + name].set_value(std::move(content));
+  const auto stays = [&](const std::string& key) {
+    return stored.datums.contains(key) && files.contains(key.substr(prefix.size()));
+  };
   for (const auto& [key, datum] : stored.datums) {
-    if (!WhyNoFileName(std::string_view(key).substr(prefix.size())).empty())
-      keys.datums[key] = datum;
+    if (!WhyNoFile(key, prefix, stays).empty()) keys.datums[key] = datum;
   }
   return keys;
 }

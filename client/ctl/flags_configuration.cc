@@ -54,7 +54,7 @@ void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* 
 
 void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
   const auto check = [](const std::string& text) {
-    return base::IsUtf8(text) ? "" : "it is not UTF-8";
+    return base::IsUtf8(text) && text.size() <= 1024 ? "" : "it must be UTF-8, of up to 1024 bytes";
   };
   app->add_option("-m,--message", keys->message, "the reason, for the history")->check(check);
   app->add_flag("--dry-run", keys->dry_run, "only print the plan");
@@ -141,10 +141,13 @@ void AddRetention(CLI::App* app, Arguments* arguments) {
   AddNote(set,
           "With both flags, a version stays while either one keeps it. A deleted key loses all\n"
           "versions after --age. A key follows the rule with the longest prefix.");
-  AddVerb(group, "remove", "Removes a rule, and the history that only it keeps",
-          Verb::kRetentionRemove, arguments)
-      ->add_option("prefix", retention->key, "the prefix of the rule")
-      ->required();
+  CLI::App* remove = AddVerb(group, "remove", "Removes a rule, and the history that only it keeps",
+                             Verb::kRetentionRemove, arguments);
+  remove->add_option("prefix", retention->key, "the prefix of the rule")->required();
+  for (CLI::App* drops : {set, remove}) {
+    drops->add_flag("-y,--yes", retention->yes,
+                    "on a terminal, do not ask before history is dropped");
+  }
   AddVerb(group, "list", "Lists the rules", Verb::kRetentionList, arguments);
   CLI::App* purge =
       AddVerb(group, "purge", "Drops the old versions of a key, such as a leaked secret",

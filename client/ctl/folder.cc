@@ -48,10 +48,12 @@ class FolderReader {
   // `prefix` is the beginning of the names of its files.
   absl::Status Read(const fs::path& folder, const std::string& prefix) {
     std::error_code error;
+    // Kubernetes mounts files as links into a folder with such a name.
+    const bool is_mounted = fs::is_symlink(folder / "..data", error);
     for (fs::directory_iterator entry(folder, error); !error && entry != fs::directory_iterator();
          entry.increment(error)) {
       const std::string part = entry->path().filename().string();
-      if (IsOfGit(part)) continue;
+      if (IsOfGit(part) || (is_mounted && part.starts_with(".."))) continue;
       const bool is_link = entry->is_symlink(error);
       if (is_link) RETURN_IF_ERROR(CheckLink(entry->path()));
       RETURN_IF_ERROR(!is_link && entry->is_directory(error)
@@ -156,6 +158,15 @@ std::string_view WhyNoFileName(std::string_view name) {
     if (part.size() > NAME_MAX) return "a part of its name has more than 255 bytes";
   }
   return "";
+}
+
+std::string_view WhyNoFile(const std::string& key, const std::string& prefix,
+                           absl::FunctionRef<bool(const std::string& key)> is_key) {
+  const std::string_view why = WhyNoFileName(std::string_view(key).substr(prefix.size()));
+  for (size_t end = prefix.size(); why.empty() && (end = key.find('/', end + 1)) != key.npos;) {
+    if (is_key(key.substr(0, end))) return "another key is a file where it needs a folder";
+  }
+  return why;
 }
 
 absl::StatusOr<Files> ReadFolder(const std::string& path) {

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
@@ -26,6 +27,10 @@ std::string FolderPrefix(std::string prefix);
 
 // Empty if ReadFolder could return a file of this name.
 std::string_view WhyNoFileName(std::string_view name);
+
+// Like WhyNoFileName, for one of the keys of `prefix`. `is_key` says whether a key exists.
+std::string_view WhyNoFile(const std::string& key, const std::string& prefix,
+                           absl::FunctionRef<bool(const std::string& key)> is_key);
 
 // Reads up to a million files and 1 GiB. Follows only links to files within the folder: others
 // could put a private file of this machine into the store.

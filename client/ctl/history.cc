@@ -175,7 +175,9 @@ int RunHistory(Command* command) {
             wanted.prefix ? "no change of a key with the prefix " : "no key ", GoQuoted(wanted.key),
             history->compact_revision() <= 0
                 ? ""
-                : absl::StrCat(" since the compaction at revision ", history->compact_revision()))),
+                : absl::StrCat(" since the compaction at revision ", history->compact_revision()),
+            wanted.prefix || !wanted.key.ends_with('/') ? ""
+                                                        : ". --prefix shows the keys below it")),
         kFailed);
   }
   Print(*history, more, command);

@@ -2,10 +2,11 @@
 
 #include "client/ctl/plan.h"
 
+#include <unistd.h>
+
 #include <iostream>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -18,14 +19,6 @@ namespace {
 using datum::config::ApplyRequest;
 using datum::config::Change;
 using datum::config::Edit;
-
-bool Agrees() {
-  std::cerr << "Write this? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(std::cin, answer);
-  absl::AsciiStrToLower(&answer);
-  return answer == "y" || answer == "yes";
-}
 
 // After "leader changed", the request has certainly not been applied.
 absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
@@ -119,7 +112,7 @@ int Plan::Run(const Command& command, const std::string& message, bool asks) {
   if (const absl::Status fits = CheckLimits(); !fits.ok()) return Fail(fits, kFailed);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !command.arguments.keys.dry_run;
-  if (!is_json || (asks && writes)) {
+  if (!is_json || (asks && writes && isatty(STDIN_FILENO) == 1)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
     for (const auto& [key, line] : lines_) {
       out << line.action << " " << base::Printable(key);
@@ -129,7 +122,8 @@ int Plan::Run(const Command& command, const std::string& message, bool asks) {
   }
   int64_t revision = 0;
   if (writes) {
-    if (asks && !Agrees()) return Fail(absl::CancelledError("nothing was written"), kFailed);
+    if (asks && !Agrees("Write this?"))
+      return Fail(absl::CancelledError("nothing was written"), kFailed);
     request_.set_message(message);
     const auto response = Send(*command.client, request_);
     if (!response.ok()) return Fail(response.status(), kFailed);

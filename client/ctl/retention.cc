@@ -15,6 +15,7 @@
 namespace client {
 namespace {
 
+using datum::config::Change;
 using datum::config::RetentionResponse;
 
 constexpr absl::Duration kPatience = absl::Minutes(10);
@@ -28,7 +29,6 @@ absl::Status CompactAll(const Client& client) {
 
 absl::StatusOr<RetentionResponse> Send(const Client& client, Verb verb,
                                        const RetentionArguments& wanted) {
-  if (verb == Verb::kRetentionList) return client.RetentionList();
   if (verb == Verb::kRetentionRemove) return client.RetentionRemove(wanted.key);
   if (verb == Verb::kRetentionPurge) {
     if (wanted.compact) RETURN_IF_ERROR(CompactAll(client));
@@ -56,6 +56,10 @@ absl::StatusOr<RetentionResponse> WaitForEnd(const Client& client, RetentionResp
   return response;
 }
 
+std::string SizeOf(const RetentionResponse& response) {
+  return HumanBytes(static_cast<uint64_t>(response.retained_bytes()));
+}
+
 void PrintRules(const RetentionResponse& response, OutputFormat format) {
   Rows rows;
   for (const datum::config::RetentionRule& rule : response.rules()) {
@@ -68,52 +72,92 @@ void PrintRules(const RetentionResponse& response, OutputFormat format) {
   } else {
     PrintLines(rows, &std::cout);
   }
-  std::cerr << "Retained history: " << HumanBytes(static_cast<uint64_t>(response.retained_bytes()))
+  std::cerr << "Retained history: " << SizeOf(response)
             << (response.unfinished() ? ". A change is not carried out yet\n" : "\n");
 }
 
-// An error if the uncompacted history still has an old version of these keys.
-absl::Status CheckPurged(const Client& client, const RetentionArguments& wanted) {
+// True if the change can drop versions that are retained now.
+bool MayDrop(Verb verb, const RetentionArguments& wanted, const RetentionResponse& before) {
+  const datum::config::RetentionRule* old = nullptr;
+  for (const datum::config::RetentionRule& rule : before.rules()) {
+    if (wanted.key.starts_with(rule.prefix())) old = &rule;
+  }
+  if (old == nullptr) return false;
+  if (verb == Verb::kRetentionRemove) return old->prefix() == wanted.key;
+  const int64_t age = absl::ToInt64Seconds(wanted.age);
+  return wanted.versions < old->versions() || age < old->age_seconds() ||
+         (age > 0 && old->age_seconds() == 0);
+}
+
+// Visits the changes of the keys to purge, newest first, until `visit` returns false.
+absl::Status ForEachChange(const Client& client, const RetentionArguments& wanted,
+                           absl::FunctionRef<bool(const Change&, int64_t compact_revision)> visit) {
   const auto range = wanted.prefix ? PrefixOf(wanted.key) : RangeOf(wanted.key);
   datum::config::HistoryRequest request;
   request.set_key(range.key());
   request.set_range_end(range.range_end());
   do {
     ASSIGN_OR_RETURN(const auto page, client.History(request));
-    for (const datum::config::Change& change : page.changes()) {
-      if (change.mod_revision() <= page.compact_revision()) return absl::OkStatus();
-      if (change.version() == 1) continue;
-      return absl::FailedPreconditionError(absl::StrCat(
-          "the value that ", GoQuoted(change.key()), " had before revision ", change.mod_revision(),
-          " is not compacted, so it can still be read. --compact drops it too"));
+    for (const Change& change : page.changes()) {
+      if (!visit(change, page.compact_revision())) return absl::OkStatus();
     }
     request.set_page(page.next());
   } while (!request.page().empty());
   return absl::OkStatus();
 }
 
+// A purge must not seem to succeed if the name is mistyped, or an old value can still be read.
+absl::Status CheckPurge(const Client& client, const RetentionArguments& wanted) {
+  absl::Status checked = absl::NotFoundError(GoQuoted(wanted.key) + " has no history to purge");
+  RETURN_IF_ERROR(
+      ForEachChange(client, wanted, [&](const Change& change, int64_t compact_revision) {
+        checked = absl::OkStatus();
+        if (wanted.compact || change.mod_revision() <= compact_revision) return false;
+        if (change.version() == 1) return true;
+        checked = absl::FailedPreconditionError(absl::StrCat(
+            "nothing was purged: the value that ", GoQuoted(change.key()), " had before revision ",
+            change.mod_revision(), " is not compacted, so it could still be read. Add --compact"));
+        return false;
+      }));
+  return checked;
+}
+
 }  // namespace
 
 int RunRetention(Command* command) {
   const Arguments& arguments = command->arguments;
+  const RetentionArguments& wanted = arguments.retention;
   const Client& client = *command->client;
   const Verb verb = arguments.verb;
-  auto response = Send(client, verb, arguments.retention);
-  if (response.ok() && verb != Verb::kRetentionList) response = WaitForEnd(client, *response);
+  const bool purges = verb == Verb::kRetentionPurge;
+  if (purges && wanted.key.empty()) return RefuseEmptyPrefix();
+  auto response = client.RetentionList();
   if (!response.ok()) return Fail(response.status(), kFailed);
-  if (verb == Verb::kRetentionPurge && !arguments.retention.compact) {
-    const absl::Status purged = CheckPurged(client, arguments.retention);
-    if (!purged.ok()) return Fail(purged, kFailed);
+  const std::string size_before = SizeOf(*response);
+  if (const absl::Status checked = purges ? CheckPurge(client, wanted) : absl::OkStatus();
+      !checked.ok()) {
+    return Fail(checked, kFailed);
   }
-  const std::string name = GoQuoted(arguments.retention.key);
+  if (verb != Verb::kRetentionList) {
+    if (!purges && !wanted.yes && MayDrop(verb, wanted, *response) &&
+        !Agrees("This can drop retained history for good. Go on?")) {
+      return Fail(absl::CancelledError("nothing was changed"), kFailed);
+    }
+    response = Send(client, verb, wanted);
+    if (response.ok()) response = WaitForEnd(client, *response);
+    if (!response.ok()) return Fail(response.status(), kFailed);
+  }
   if (arguments.format == OutputFormat::kJson) {
     std::cout << GoJson(*response) << "\n";
   } else if (verb == Verb::kRetentionList) {
     PrintRules(*response, arguments.format);
-  } else if (verb == Verb::kRetentionPurge) {
-    std::cout << "Old versions of " << name << " purged. Backups still have them\n";
   } else {
-    std::cout << "Retention of " << name << (verb == Verb::kRetentionSet ? " set\n" : " removed\n");
+    const char* const done = purges ? "purged. Current values and older backups are unchanged"
+                             : verb == Verb::kRetentionSet ? "set"
+                                                           : "removed";
+    std::cout << (purges ? "Old versions of " : "Retention of ") << GoQuoted(wanted.key) << " "
+              << done << "\nRetained history: " << SizeOf(*response) << ", before: " << size_before
+              << "\n";
   }
   return kDone;
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include <unistd.h>
-
 #include <iostream>
 #include <map>
 #include <string>
@@ -44,6 +42,7 @@ int RunRollback(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const Client& client = *command->client;
   const std::string prefix = wanted.prefix.value_or("");
+  if (prefix.empty()) return RefuseEmptyPrefix();
   const auto old = ReadPrefix(client, prefix, wanted.to);
   if (!old.ok()) return Fail(old.status(), kFailed);
   if (const absl::Status complete = old->CheckComplete(); !complete.ok() && !wanted.partial) {
@@ -67,7 +66,7 @@ int RunRollback(Command* command) {
   const std::string title = absl::StrCat("Rollback to revision ", old->revision);
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
   return plan.Run(*command, wanted.message.empty() ? title : wanted.message,
-                  /*asks=*/!wanted.yes && isatty(STDIN_FILENO) == 1);
+                  /*asks=*/!wanted.yes);
 }
 
 }  // namespace client

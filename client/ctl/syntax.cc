@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <set>
+#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
@@ -16,7 +17,7 @@ namespace client {
 namespace {
 
 // libyaml needs quadratic time for deep nesting.
-constexpr int kYamlDepthMax = 1000;
+constexpr size_t kYamlDepthMax = 1000;
 
 absl::Status Problem(const std::string& path, size_t line, absl::string_view cause) {
   return absl::InvalidArgumentError(absl::StrCat(path, ":", line, ": ", cause));
@@ -58,6 +59,7 @@ class YamlEvents {
  public:
   // Null if the event is valid.
   const char* ProblemOf(const yaml_event_t& event) {
+    if (RepeatsKey(event)) return "a mapping has this key twice";
     switch (event.type) {
       case YAML_DOCUMENT_START_EVENT:
         anchors_.clear();
@@ -69,12 +71,12 @@ class YamlEvents {
         anchors_.insert(Text(event.data.scalar.anchor));
         return nullptr;
       case YAML_SEQUENCE_START_EVENT:
-        return Begin(event.data.sequence_start.anchor);
+        return Begin(event.data.sequence_start.anchor, /*is_mapping=*/false);
       case YAML_MAPPING_START_EVENT:
-        return Begin(event.data.mapping_start.anchor);
+        return Begin(event.data.mapping_start.anchor, /*is_mapping=*/true);
       case YAML_SEQUENCE_END_EVENT:
       case YAML_MAPPING_END_EVENT:
-        --depth_;
+        open_.pop_back();
         return nullptr;
       default:
         return nullptr;
@@ -85,13 +87,27 @@ class YamlEvents {
   static std::string Text(const yaml_char_t* text) {
     return text == nullptr ? "" : reinterpret_cast<const char*>(text);
   }
-  const char* Begin(const yaml_char_t* anchor) {
+  const char* Begin(const yaml_char_t* anchor, bool is_mapping) {
     anchors_.insert(Text(anchor));
-    return ++depth_ > kYamlDepthMax ? "it is nested more than 1000 levels deep" : nullptr;
+    open_.push_back({is_mapping});
+    return open_.size() > kYamlDepthMax ? "it is nested more than 1000 levels deep" : nullptr;
+  }
+  bool RepeatsKey(const yaml_event_t& event) {
+    if (open_.empty() || !open_.back().is_mapping) return false;
+    const bool is_key = open_.back().nodes++ % 2 == 0;
+    if (!is_key || event.type != YAML_SCALAR_EVENT) return false;
+    const std::string key = Text(event.data.scalar.value);
+    return key != "<<" && !open_.back().keys.insert(key).second;
   }
 
+  struct Collection {
+    bool is_mapping = false;
+    size_t nodes = 0;
+    std::set<std::string> keys;
+  };
+
   std::set<std::string> anchors_;
-  int depth_ = 0;
+  std::vector<Collection> open_;
 };
 
 absl::Status CheckYaml(const std::string& path, std::string_view content) {

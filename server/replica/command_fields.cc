@@ -77,10 +77,9 @@ absl::Status CheckFormatOfFields(const etcdserverpb::InternalRaftRequest& comman
                                  std::span<const NewField> fields, base::Format format) {
   for (const NewField& field : fields) {
     if (field.format <= format || !HasField(command, field.full_name)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("datum: ", std::string(field.full_name), " needs format ", field.format,
-                     ", but the cluster has format ", format,
-                     ". Upgrade all members, then run `datumctl cluster upgrade`"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "datum: this request needs format ", field.format, ", but the cluster has format ", format,
+        ". Upgrade all members, then run `datumctl cluster upgrade`"));
   }
   return absl::OkStatus();
 }

@@ -37,8 +37,14 @@ absl::StatusOr<std::optional<Timed>> FirstTimed(int64_t from, int64_t to, Cursor
   }
 }
 
-// 0 if no uncompacted revision is known to be that old.
-absl::StatusOr<int64_t> SearchUncompacted(const View& view, int64_t time_ms) {
+struct Found {
+  // The newest revision that is known to be that old. 0 if there is none.
+  int64_t revision = 0;
+  // A later revision without a time, which may be that old too. 0 if there is none.
+  int64_t untimed = 0;
+};
+
+absl::StatusOr<Found> SearchUncompacted(const View& view, int64_t time_ms) {
   const AppliedRecord& numbers = view.numbers;
   const std::unique_ptr<Cursor> changes =
       view.reader->NewCursor(Family::kRevision, RevisionKey({numbers.revision + 1, 0}));
@@ -54,16 +60,19 @@ absl::StatusOr<int64_t> SearchUncompacted(const View& view, int64_t time_ms) {
     if (found->time_ms != 0) best = found->revision;
     low = found->revision + 1;
   }
-  if (best != 0 || oldest != kEmptyStoreRevision) return best;
-  if (numbers.revision == kEmptyStoreRevision) return kEmptyStoreRevision;
-  // The store was empty only if its very first change is known to be later.
-  ASSIGN_OR_RETURN(const std::optional<Timed> first, FirstTimed(oldest, oldest + 1, changes.get()));
-  return first.has_value() ? kEmptyStoreRevision : 0;
+  const int64_t after = std::max(best, oldest);
+  changes->Seek(RevisionKey({after + 1, 0}));
+  RETURN_IF_ERROR(changes->status());
+  if (changes->Valid()) {
+    ASSIGN_OR_RETURN(const Change next, DecodeChange(changes->value()));
+    if (next.origin().time_ms == 0) return Found{best, DecodeRevision(changes->key().data()).main};
+  }
+  return Found{after == kEmptyStoreRevision ? kEmptyStoreRevision : best};
 }
 
-// 0 if no retained change and no mark of a rule is that old.
-absl::StatusOr<int64_t> SearchRetained(const View& view, int64_t time_ms) {
+absl::StatusOr<Found> SearchRetained(const View& view, int64_t time_ms) {
   int64_t best = 0;
+  int64_t untimed = 0;
   for (int64_t low = 1, high = view.numbers.revision; low <= high;) {
     const int64_t middle = low + (high - low) / 2;
     Timed found;
@@ -75,7 +84,7 @@ absl::StatusOr<int64_t> SearchRetained(const View& view, int64_t time_ms) {
       high = found.revision - 1;
       continue;
     }
-    if (found.revision >= low && found.time_ms != 0) best = found.revision;
+    if (found.revision >= low) (found.time_ms != 0 ? best : untimed) = found.revision;
     low = middle + 1;
   }
   for (const RuleState& rule : view.retention->rules()) {
@@ -84,19 +93,16 @@ absl::StatusOr<int64_t> SearchRetained(const View& view, int64_t time_ms) {
       if (is_known && mark->time_ms() <= time_ms) best = std::max(best, mark->revision());
     }
   }
-  return best;
+  return Found{best, untimed > best ? untimed : 0};
 }
 
 }  // namespace
 
 absl::Status NotRetained(const View& view) {
-  if (view.numbers.compact_revision <= kEmptyStoreRevision) {
-    return absl::OutOfRangeError(
-        "datum: the revisions of that time were restored without their times; give a revision");
-  }
   return absl::OutOfRangeError(absl::StrCat(
       "datum: the history before revision ", view.numbers.compact_revision,
-      " is compacted, and no retention rule has kept all these keys back to that moment"));
+      " is compacted, and no retention rule has kept all these keys back to that moment. A rule "
+      "for /a/ does not cover /a"));
 }
 
 absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range,
@@ -105,12 +111,17 @@ absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range
     if (moment.revision() > view.numbers.revision) return ErrorStatus(Error::kFutureRevision);
     return moment.revision() > 0 ? moment.revision() : view.numbers.revision;
   }
-  ASSIGN_OR_RETURN(int64_t revision, SearchUncompacted(view, moment.time_ms()));
-  if (revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
-    ASSIGN_OR_RETURN(revision, SearchRetained(view, moment.time_ms()));
+  ASSIGN_OR_RETURN(Found found, SearchUncompacted(view, moment.time_ms()));
+  if (found.revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
+    ASSIGN_OR_RETURN(found, SearchRetained(view, moment.time_ms()));
   }
-  if (revision == 0) return NotRetained(view);
-  return revision;
+  if (found.untimed != 0) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "datum: revision ", found.untimed,
+        " has no time, because it was restored or is from an older release; give a revision"));
+  }
+  if (found.revision == 0) return NotRetained(view);
+  return found.revision;
 }
 
 }  // namespace store

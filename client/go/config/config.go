@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,8 @@ import (
 type Options struct {
 	// The members, as host:port or as URLs.
 	Endpoints []string
-	// The keys to follow, such as "/app/". Names in a View leave it out.
+	// The keys to follow, such as "/app/". Names in a View leave it out. As in `datumctl apply`, it
+	// gets a slash at its end if it has none.
 	Prefix string
 
 	TLS      *tls.Config
@@ -63,6 +65,9 @@ type Config struct {
 func Open(ctx context.Context, options Options) (*Config, error) {
 	if len(options.Endpoints) == 0 {
 		return nil, errors.New("config: no endpoints are given")
+	}
+	if options.Prefix != "" && !strings.HasSuffix(options.Prefix, "/") {
+		options.Prefix += "/"
 	}
 	if options.Timeout <= 0 {
 		options.Timeout = 5 * time.Second

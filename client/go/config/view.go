@@ -3,7 +3,6 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 )
 
 // ErrMissing is the cause if Decode is asked for a key that does not exist.
@@ -40,8 +39,8 @@ func (v *View) Get(name string) (string, bool) {
 }
 
 // Decode stores a value in what target points to. A *string or *[]byte gets its bytes. Otherwise
-// the value is JSON if the name ends in .json, and else YAML. Both follow the rules and tags of
-// encoding/json. If target has a method Validate() error, that must pass too.
+// encoding/json reads the value if the name ends in .json, and go.yaml.in/yaml/v3 reads all others.
+// If target has a method Validate() error, that must pass too.
 func (v *View) Decode(name string, target any) error {
 	err := ErrMissing
 	if value, exists := v.values[name]; exists {
@@ -66,20 +65,16 @@ func decode(name, value string, target any) error {
 		return nil
 	}
 	text := []byte(strings.TrimPrefix(value, "\ufeff"))
-	isJSON := strings.HasSuffix(strings.ToLower(name), ".json")
-	plain := text
-	if !isJSON {
-		// An error is reported below.
-		plain, _ = yaml.YAMLToJSON(text)
+	unmarshal := yaml.Unmarshal
+	if strings.HasSuffix(strings.ToLower(name), ".json") {
+		unmarshal = json.Unmarshal
 	}
 	// Both libraries would leave the target at its zero value.
-	if string(bytes.TrimSpace(plain)) == "null" {
+	var plain any
+	if unmarshal(text, &plain) == nil && plain == nil {
 		return errors.New("the value is empty")
 	}
-	if isJSON {
-		return json.Unmarshal(text, target)
-	}
-	return yaml.Unmarshal(text, target)
+	return unmarshal(text, target)
 }
 
 // differences returns the names whose values are not the same in both, sorted.

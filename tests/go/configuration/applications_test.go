@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,6 +25,28 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 	made := projects{newProject(t, "go"), newProject(t, "java")}
 	t.Run("tutorial", func(t *testing.T) { t.Parallel(); made.runTutorial(t) })
 	t.Run("faults", func(t *testing.T) { t.Parallel(); made.runFaults(t) })
+	t.Run("values in Java", func(t *testing.T) { t.Parallel(); made.decodeInJava(t) })
+}
+
+func (p projects) decodeInJava(t *testing.T) {
+	r := newRig(t, 1)
+	good := map[string]string{
+		"plain.yaml":   "size: 5\nversion: 1.10\ntimeout: 90s\nnew: 1\n---\n",
+		"aliases.yaml": "\ufeffa: &a {size: 4, timeout: 1m30s}\r\nb: &b 1.10\r\nsize: 5\r\n<<: *a\r\nversion: *b\r\n",
+		"a.json":       "\ufeff" + `{"size": 5, "version": "1.10", "timeout": "PT90S"}`,
+		"a.properties": "size=5\nversion=1.10\ntimeout=90000ms",
+	}
+	bad := map[string]string{"empty": "", "misspelled": "sise: 5", "no-value": "size:", "fraction": "size: 5.5",
+		"endless": "&a {size: 5, a: *a}", "duration": "size: 5\ntimeout: 5"}
+	r.ctl("apply", folder(t, good), "--prefix=/values")
+	r.ctl("apply", folder(t, bad), "--prefix=/values")
+	output := shell(t, p.java, "java -cp 'lib/*:.' Probe decode", "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
+	for name := range good {
+		r.has(output, name+" Pool[size=5, version=1.10, timeout=PT1M30S]")
+	}
+	for name := range bad {
+		r.has(output, name+" refused")
+	}
 }
 
 func run(t testing.TB, directory, line string, environment []string) *program {
@@ -74,7 +97,8 @@ func (p projects) runTutorial(t *testing.T) {
 			promised = append(promised, code)
 			awaitAll(applications, code+"\n")
 		default:
-			r.has(output, strings.Split(code, "\n")...)
+			times := regexp.MustCompile(`\S+Z,`)
+			r.has(times.ReplaceAllString(output, ""), strings.Split(times.ReplaceAllString(code, ""), "\n")...)
 		}
 	}
 	if len(applications) != 2 || kills != 1 || len(promised) < 3 {

@@ -3,6 +3,7 @@
 package configuration
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -112,6 +113,11 @@ func TestApplyRefusesBadFoldersAndLeavesOtherKeys(t *testing.T) {
 	r.refused("a.json:2:", "apply", broken, "--prefix=/p")
 	r.refused("b.yaml:2:", "apply", broken, "--prefix=/p")
 	r.refused("has no files", "apply", t.TempDir(), "--prefix=/p", "--prune")
+	r.refused("prefix is empty", "apply", broken, "--prefix", "", "--prune")
+	r.refused("prefix is empty", "rollback", "", "--to=1")
+	mounted := folder(t, map[string]string{"..2026_01_01/a": ""})
+	check(t, errors.Join(os.Symlink("..2026_01_01", mounted+"/..data"), os.Symlink("..data/a", mounted+"/a")))
+	r.has(r.ctl("apply", mounted, "--prefix=/p", "--dry-run"), "create /p/a\nPlan: 1 to create")
 	linked := t.TempDir()
 	check(t, os.Symlink(filepath.Join(broken, "a.json"), filepath.Join(linked, "link")))
 	r.refused("out of the folder", "apply", linked, "--prefix=/p")
@@ -146,6 +152,7 @@ func TestExportWritesNothingOutsideItsFolder(t *testing.T) {
 	if got := filesIn(t, around); !maps.Equal(got, want) {
 		t.Fatalf("%q", got)
 	}
+	r.has(r.ctl("apply", target, "--prefix=/p", "--prune"), "skip /p/a/b", "skip /p/../up")
 }
 
 func TestTheShellCompletesCommandsAndFlags(t *testing.T) {

@@ -125,6 +125,7 @@ func TestRetainedHistorySurvivesUntilItIsPurged(t *testing.T) {
 	time.Sleep(5 * time.Millisecond)
 	r.ctl("del", "/p/key")
 	r.ctl("put", "/p/key", "new")
+	r.refused("no history to purge", "retention", "purge", "/p/typo", "--compact")
 	r.refused("is not compacted", "retention", "purge", "/p/key")
 	r.compact()
 	r.killAll()

@@ -4,6 +4,10 @@ package trust
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +78,36 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 		for _, token := range tokens {
 			for _, member := range members {
 				valid = valid || status.Code(read(member, token)) != codes.Unauthenticated
+			}
+		}
+	}
+}
+
+func TestChangesGetTheRightTimeOnMembersWithWrongClocks(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "0", "86400", "-86400")})
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for _, member := range cluster.Members {
+		client, err := launcher.Connect(member.Endpoint())
+		must(t, err)
+		defer client.Close()
+		// A member needs a moment to read the other clocks.
+		for ; ; time.Sleep(100 * time.Millisecond) {
+			must(t, ctx.Err())
+			if _, err = client.Put(ctx, "k", "v"); err != nil {
+				continue
+			}
+			response, err := http.Post(member.ClientURL+"/datum/v1/read", "", strings.NewReader(`{"key":"aw=="}`))
+			must(t, err)
+			var read struct {
+				Datums []struct {
+					At int64 `json:"written_at_ms,string"`
+				}
+			}
+			must(t, errors.Join(json.NewDecoder(response.Body).Decode(&read), response.Body.Close()))
+			if len(read.Datums) == 1 && time.Since(time.UnixMilli(read.Datums[0].At)).Abs() < time.Minute {
+				break
 			}
 		}
 	}

@@ -30,6 +30,7 @@ TEST(SyntaxTest, AnErrorNamesFileAndLineButNoContent) {
            {"a.json:1:", std::string(100'000, '[')},
            {"a.yaml:2:", "a: 1\n\tsecret: 2\n"},
            {"a.yaml:2:", "a: 1\nb: \"secret"},
+           {"a.yaml:3:", "secret: {a: a, b: [a, a]}\nb: 1\nsecret: 2\n"},
            {"a.yml:2:", "a: 1\nb: *secret\n"},
            {"a.yaml:2:", "a: 1\nb: secret\xff\n"},
            {"a.yaml:1:", std::string(100'000, '[')}}) {

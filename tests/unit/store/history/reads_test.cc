@@ -27,10 +27,8 @@ using etcdserverpb::InternalRaftRequest;
 constexpr int64_t kMinuteMs = 60'000;
 constexpr int64_t kStartMs = 1'700'000'000'000;
 
-class HistoryReadsTest : public testing::Test {
+class OlderFormatTest : public testing::Test {
  protected:
-  HistoryReadsTest() { Raise(kFormatOfHistory); }
-
   void Raise(base::Format format) {
     const raft::ApplyItem item = driver_.Item(EncodeFormat(format), raft::EntryKind::kFormat);
     std::vector<raft::ApplyResult> results;
@@ -49,6 +47,7 @@ class HistoryReadsTest : public testing::Test {
       operation->mutable_request_delete_range()->set_key(key);
     }
     request.set_time_ms(static_cast<uint64_t>(time_ms));
+    now_ms_ = time_ms;
     request.mutable_header()->set_username("ann");
     request.set_apply_message(message);
     ASSERT_TRUE(driver_.Apply(request).status.ok());
@@ -58,6 +57,7 @@ class HistoryReadsTest : public testing::Test {
     InternalRaftRequest request;
     request.mutable_retention()->mutable_set()->mutable_rule()->set_prefix(prefix);
     request.mutable_retention()->mutable_set()->mutable_rule()->set_versions(versions);
+    request.set_time_ms(static_cast<uint64_t>(now_ms_));
     ASSERT_TRUE(driver_.Apply(request).status.ok());
     for (RetentionPass pass(CurrentView(), kStartMs); !pass.done();) {
       const auto step = pass.Next().value();
@@ -129,6 +129,12 @@ class HistoryReadsTest : public testing::Test {
   }
 
   MachineDriver driver_;
+  int64_t now_ms_ = kStartMs;
+};
+
+class HistoryReadsTest : public OlderFormatTest {
+ protected:
+  HistoryReadsTest() { Raise(kFormatOfHistory); }
 };
 
 TEST_F(HistoryReadsTest, DeletesAndEarlierLivesHaveUserAndMessage) {
@@ -220,6 +226,20 @@ TEST_F(HistoryReadsTest, ARestoredStoreDoesNotGuessTimes) {
   MoveToBackup(0);
   EXPECT_EQ(driver_->format(), base::kUnstatedFormat);
   EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs).status()));
+}
+
+TEST_F(OlderFormatTest, ADeleteMakesTheMomentsAroundItUncertain) {
+  Write("a", "1", kStartMs);
+  Write("a", std::nullopt, kStartMs + kMinuteMs);
+  Write("a", "2", kStartMs + 3 * kMinuteMs);
+  Raise(kFormatOfHistory);
+  Retain("a", 9);
+  Write("b", "3", kStartMs + 4 * kMinuteMs);
+  for (const bool is_compacted : {false, true}) {
+    ASSERT_TRUE(!is_compacted || driver_.Compact(driver_->revision()).ok());
+    EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs + 2 * kMinuteMs).status()));
+    EXPECT_EQ(RevisionAt(kStartMs + 3 * kMinuteMs).value(), 4);
+  }
 }
 
 TEST_F(HistoryReadsTest, ASearchPagesAndShowsTheLine) {

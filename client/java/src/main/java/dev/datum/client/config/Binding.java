@@ -25,7 +25,7 @@ public final class Binding<T> implements Supplier<T> {
   private final Reader<T> reader;
   private final Consumer<T> onChange;
   private volatile T value;
-  private volatile Exception error;
+  private volatile Throwable error;
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
     this.reader = reader;
@@ -39,7 +39,7 @@ public final class Binding<T> implements Supplier<T> {
    */
   @Override
   public T get() {
-    Exception cause = error;
+    Throwable cause = error;
     T good = value;
     if (good == null) {
       throw new IllegalStateException("no good value yet: " + cause.getMessage(), cause);
@@ -48,11 +48,11 @@ public final class Binding<T> implements Supplier<T> {
   }
 
   /** Returns false if the view is refused. */
-  boolean update(View view, Consumer<Exception> onError) {
+  boolean update(View view, Consumer<Throwable> onError) {
     T next;
     try {
       next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
-    } catch (Exception refusal) {
+    } catch (Throwable refusal) {
       // A change of another key must not report the same value again.
       boolean isNew = error == null || !error.toString().equals(refusal.toString());
       error = refusal;
@@ -68,7 +68,7 @@ public final class Binding<T> implements Supplier<T> {
       if (!next.equals(before)) {
         onChange.accept(next);
       }
-    } catch (RuntimeException failure) {
+    } catch (Throwable failure) {
       onError.accept(failure);
     }
     return true;

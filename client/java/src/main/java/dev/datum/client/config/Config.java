@@ -111,13 +111,13 @@ public final class Config implements AutoCloseable {
     return closed;
   }
 
-  void report(Exception error) {
+  void report(Throwable error) {
     synchronized (lock) {
       try {
         if (!closed) {
           options.onError.accept(error);
         }
-      } catch (RuntimeException failure) {
+      } catch (Throwable failure) {
         System.getLogger("dev.datum").log(Level.ERROR, "onError has failed", failure);
       }
     }
@@ -141,7 +141,7 @@ public final class Config implements AutoCloseable {
         if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
           options.onChange.accept(next, names);
         }
-      } catch (RuntimeException failure) {
+      } catch (Throwable failure) {
         report(failure);
       }
     }

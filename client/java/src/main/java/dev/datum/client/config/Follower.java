@@ -74,7 +74,8 @@ final class Follower implements Runnable {
       try {
         try (Session session = new Session(options, endpoint, patience)) {
           follow(session);
-        } catch (RuntimeException error) {
+        } catch (RuntimeException | Error error) {
+          // If this thread ended, the view would seem current for ever.
           fail(endpoint, error);
         }
         // Applications must not all come back at the same moment.
@@ -86,7 +87,7 @@ final class Follower implements Runnable {
     }
   }
 
-  private void fail(String endpoint, RuntimeException error) {
+  private void fail(String endpoint, Throwable error) {
     int members = options.endpoints.size();
     Status.Code code = Status.fromThrowable(error).getCode();
     boolean isRefusal =

@@ -23,21 +23,22 @@ public final class Options {
   Duration openTimeout = Duration.ofSeconds(30);
   Path cacheFile;
   BiConsumer<View, List<String>> onChange = (view, names) -> {};
-  Consumer<Exception> onError =
+  Consumer<Throwable> onError =
       error -> System.getLogger("dev.datum").log(Level.WARNING, error.getMessage());
 
   /**
    * Makes settings without TLS and without a user.
    *
    * @param endpoints the members, as host:port or as URLs
-   * @param prefix the keys to follow, such as "/app/". Names in a view leave it out
+   * @param prefix the keys to follow, such as "/app/". Names in a view leave it out. As in
+   *     "datumctl apply", it gets a slash at its end if it has none
    */
   public Options(List<String> endpoints, String prefix) {
     if (endpoints.isEmpty()) {
       throw new IllegalArgumentException("no endpoints are given");
     }
     this.endpoints = endpoints.stream().map(String::strip).toList();
-    this.prefix = prefix;
+    this.prefix = prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
   }
 
   /** Uses TLS with PEM files. Each may be null. The key must be in the format PKCS #8. */
@@ -99,7 +100,7 @@ public final class Options {
   }
 
   /** Is told of bad values and lost members. The default writes to the logger "dev.datum". */
-  public Options onError(Consumer<Exception> callback) {
+  public Options onError(Consumer<Throwable> callback) {
     onError = callback;
     return this;
   }

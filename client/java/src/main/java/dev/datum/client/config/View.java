@@ -3,23 +3,14 @@
 package dev.datum.client.config;
 
 import com.fasterxml.jackson.core.JacksonException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.io.StringReader;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Properties;
 
 /** The keys of the prefix at one revision. A view never changes. */
 public final class View {
-  private static final ObjectMapper JSON = configured(new ObjectMapper());
-  private static final ObjectMapper YAML = configured(new YAMLMapper());
-
   final Map<ByteString, ByteString> values;
   private final long revision;
   private final boolean stale;
@@ -58,7 +49,8 @@ public final class View {
   /**
    * Converts a value with Jackson. A name that ends in .json or .properties has that format, and
    * others are YAML. A String gets the text. Unknown fields are ignored, so that older programs can
-   * read newer files. A constructor can refuse a value by throwing an exception.
+   * read newer files. A record's missing number is an error. A constructor can refuse a value by
+   * throwing an exception.
    *
    * @throws IOException if the key is missing or its value is bad
    */
@@ -69,10 +61,10 @@ public final class View {
     }
     T value;
     try {
-      value = convert(name, text.startsWith("\uFEFF") ? text.substring(1) : text, type);
+      value = Values.convert(name, text, type);
     } catch (JacksonException error) {
       throw bad(name, error.getOriginalMessage(), error);
-    } catch (IllegalArgumentException error) {
+    } catch (RuntimeException error) {
       throw bad(name, error.getMessage(), error);
     }
     if (value == null) {
@@ -85,23 +77,7 @@ public final class View {
     return Optional.ofNullable(values.get(ByteString.copyFromUtf8(name)));
   }
 
-  private static <T> T convert(String name, String text, Class<T> type) throws IOException {
-    String lower = name.toLowerCase(Locale.ROOT);
-    if (!lower.endsWith(".properties")) {
-      return (lower.endsWith(".json") ? JSON : YAML).readValue(text, type);
-    }
-    Properties properties = new Properties();
-    properties.load(new StringReader(text));
-    return JSON.convertValue(properties, type);
-  }
-
   private static IOException bad(String name, String why, Exception cause) {
     return new IOException("\"" + name + "\": " + why, cause);
-  }
-
-  private static ObjectMapper configured(ObjectMapper mapper) {
-    return mapper
-        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
   }
 }

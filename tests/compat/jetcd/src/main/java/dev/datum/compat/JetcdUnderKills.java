@@ -52,12 +52,13 @@ public final class JetcdUnderKills {
     // The watch may begin after the first put.
     long now = insist(() -> client.getKVClient().get(bytes("jetcd/w/key"))).getHeader().getRevision();
     WatchOption option = WatchOption.builder().isPrefix(true).withRevision(now + 1).build();
+    List<Throwable> errors = new CopyOnWriteArrayList<>();
     Watch.Watcher watcher = client.getWatchClient().watch(bytes("jetcd/w/"), option, response -> {
       for (WatchEvent event : response.getEvents()) {
         told.add(event.getKeyValue().getModRevision());
         values.add(Integer.valueOf(event.getKeyValue().getValue().toString(UTF_8)));
       }
-    });
+    }, errors::add);
     List<Integer> wrote = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
       String value = Integer.toString(i);
@@ -74,7 +75,8 @@ public final class JetcdUnderKills {
       check(told.get(i) > told.get(i - 1), "revisions rise, each comes once: " + told);
     }
     // A repeated put may be applied twice.
-    check(values.stream().distinct().toList().equals(wrote), "each put is told of: " + values);
+    check(values.stream().distinct().toList().equals(wrote),
+        "each put is told of: " + values + ", errors: " + errors);
     watcher.close();
   }
 

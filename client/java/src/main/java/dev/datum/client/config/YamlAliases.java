@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import java.io.StringReader;
+import java.io.StringWriter;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+import org.yaml.snakeyaml.nodes.Tag;
+
+/** Writes YAML without aliases and merge keys. Jackson would take an alias for its name. */
+final class YamlAliases {
+  // Aliases can make a short text grow exponentially, or without end.
+  private static final int NODES_MAX = 2_000_000;
+  private static final int DEPTH_MAX = 100;
+
+  private int nodes;
+
+  private YamlAliases() {}
+
+  /** Returns the first document. Throws YAMLException if it is not valid. */
+  static String resolve(String text) {
+    Yaml yaml = new Yaml();
+    for (Node document : yaml.composeAll(new StringReader(text))) {
+      StringWriter resolved = new StringWriter();
+      yaml.serialize(new YamlAliases().copy(document, 0), resolved);
+      return resolved.toString();
+    }
+    return "null";
+  }
+
+  private Node copy(Node node, int depth) {
+    if (++nodes > NODES_MAX || depth > DEPTH_MAX) {
+      throw new YAMLException("its aliases make it too large");
+    }
+    if (node instanceof ScalarNode scalar) {
+      return new ScalarNode(node.getTag(), scalar.getValue(), null, null, scalar.getScalarStyle());
+    }
+    if (node instanceof SequenceNode sequence) {
+      List<Node> items = new ArrayList<>();
+      for (Node item : sequence.getValue()) {
+        items.add(copy(item, depth + 1));
+      }
+      return new SequenceNode(node.getTag(), items, sequence.getFlowStyle());
+    }
+    MappingNode mapping = (MappingNode) node;
+    Map<String, NodeTuple> fields = new LinkedHashMap<>();
+    for (NodeTuple field : mapping.getValue()) {
+      Node value = copy(field.getValueNode(), depth + 1);
+      if (Tag.MERGE.equals(field.getKeyNode().getTag())) {
+        merge(value, fields);
+      } else {
+        fields.put(nameOf(field), new NodeTuple(copy(field.getKeyNode(), depth + 1), value));
+      }
+    }
+    return new MappingNode(node.getTag(), new ArrayList<>(fields.values()), mapping.getFlowStyle());
+  }
+
+  private static void merge(Node from, Map<String, NodeTuple> fields) {
+    for (Node source : from instanceof SequenceNode list ? list.getValue() : List.of(from)) {
+      if (!(source instanceof MappingNode mapping)) {
+        throw new YAMLException("only mappings can be merged");
+      }
+      mapping.getValue().forEach(field -> fields.putIfAbsent(nameOf(field), field));
+    }
+  }
+
+  private static String nameOf(NodeTuple field) {
+    if (field.getKeyNode() instanceof ScalarNode key) {
+      return key.getValue();
+    }
+    throw new YAMLException("a key is a list or a mapping");
+  }
+}
