@@ -41,7 +41,11 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 	s.client, err = clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: []string{endpoint}, Logger: zap.NewNop(),
 		TLS: options.TLS, Username: options.Username, Password: options.Password,
-		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(s.call), grpc.WithStatsHandler(s)},
+		DialOptions: []grpc.DialOption{
+			grpc.WithChainUnaryInterceptor(s.call), grpc.WithStatsHandler(s),
+			// To size its windows, gRPC would answer each change with a ping.
+			grpc.WithStaticStreamWindowSize(pageBytes), grpc.WithStaticConnWindowSize(pageBytes),
+		},
 	})
 	if err == nil {
 		defer s.client.Close()
