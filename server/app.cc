@@ -66,7 +66,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   calls_.Seal();
   member_.metrics.Serve(MetricsPartsOf(&member_, &calls_, &listeners_, &probes_));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
-              member_.metrics.Handler());
+              calls_.long_work.TakePage(member_.metrics.Handler()));
   router_.Add("/debug/vars", {Port::kClient}, Router::Methods::kGet,
               DebugVarsHandler(&member_.replica));
 }

@@ -6,10 +6,23 @@
 #include <utility>
 #include <variant>
 
+#include "rpc/client_memory.h"
 #include "rpc/queued_handler.h"
+#include "server/http/respond.h"
 
 namespace server {
 namespace {
+
+// An exchange and its job, without the text of the request.
+constexpr size_t kWaitingPageBytes = 2 << 10;
+
+size_t BytesOf(const rpc::HttpRequest& request) {
+  size_t bytes = kWaitingPageBytes + request.path.size() + request.query.size();
+  for (const auto& field : request.fields) {
+    bytes += sizeof(field) + field.first.size() + field.second.size();
+  }
+  return bytes;
+}
 
 class QueueableStream final : public rpc::QueueableHandler {
  public:
@@ -61,6 +74,22 @@ void LongWork::TakeLargeRequests(rpc::Registry* registry) {
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) return Take(std::move(*unary));
     return Take(std::get<rpc::StreamOpener>(std::move(method)));
   });
+}
+
+rpc::HttpHandler LongWork::TakePage(rpc::HttpHandler page) {
+  return [this, page = std::make_shared<const rpc::HttpHandler>(std::move(page))](
+             const std::shared_ptr<rpc::HttpExchange>& exchange) {
+    // The job may outlive the exchange's place in the connection.
+    auto memory = std::make_shared<rpc::MemoryClaim>(exchange->account());
+    if (const absl::Status claimed = memory->TrySet(BytesOf(exchange->request())); !claimed.ok()) {
+      RespondText(exchange.get(), 503, std::string(claimed.message()) + "\n");
+      return IgnoreBody();
+    }
+    Post(exchange->peer(), [page, exchange, memory] {
+      if (!exchange->cancelled()) (*page)(exchange);
+    });
+    return IgnoreBody();
+  };
 }
 
 rpc::UnaryHandler LongWork::Take(rpc::UnaryHandler handler) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// long_work.h: threads that decode large requests and convert JSON. This work would delay the other
-// connections of an event loop.
+// long_work.h: threads that decode large requests, convert JSON and write the metrics page. This
+// work would delay the other connections of an event loop.
 //
 // Connections take turns, and each has one job running at a time. So the requests of one connection
 // do not delay those of another. The queues are bounded by the claims of their requests
@@ -20,6 +20,7 @@
 
 #include "base/thread_pool.h"
 #include "rpc/handler.h"
+#include "rpc/http_handler.h"
 
 namespace server {
 
@@ -32,6 +33,8 @@ class LongWork {
   void Post(const std::string& connection, std::function<void()> job);
   // Makes the methods of `registry` handle larger requests here.
   void TakeLargeRequests(rpc::Registry* registry);
+  // Makes `page` run here. It must respond before it returns, without reading the request's body.
+  rpc::HttpHandler TakePage(rpc::HttpHandler page);
   // Returns when all jobs have run.
   void Stop() { threads_.Stop(); }
 

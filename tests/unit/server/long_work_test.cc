@@ -3,12 +3,17 @@
 #include "server/long_work.h"
 
 #include <future>
+#include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <variant>
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "rpc/client_memory.h"
+#include "server/http/respond.h"
+#include "tests/unit/server/http/fake_exchange.h"
 #include "tests/unit/server/lone_member.h"
 
 namespace server {
@@ -41,6 +46,29 @@ TEST(LongWorkTest, OnlyLargeRequestsLeaveTheCallingThread) {
   handler(call, std::string(LongWork::kQuickRequestBytes + 1, 'x'), nullptr);
   work.Stop();
   EXPECT_EQ(stayed, (std::vector<bool>{true, false}));
+}
+
+TEST(LongWorkTest, APageLeavesTheCallingThread) {
+  LongWork work;
+  std::optional<std::thread::id> writer;
+  const rpc::HttpHandler page = work.TakePage([&writer](const auto& exchange) {
+    writer = std::this_thread::get_id();
+    RespondText(exchange.get(), 200, "page");
+    return IgnoreBody();
+  });
+  const auto exchange = std::make_shared<FakeExchange>(rpc::HttpRequest{});
+  page(exchange);
+  work.Stop();
+  EXPECT_EQ(exchange->body(), "page");
+  EXPECT_NE(writer, std::this_thread::get_id());
+}
+
+TEST(LongWorkTest, APageDoesNotWaitWithoutMemory) {
+  LongWork work;
+  const auto exchange = std::make_shared<FakeExchange>(rpc::HttpRequest{});
+  exchange->memory_account = std::make_shared<rpc::ClientMemory>(1024)->OpenAccount(0);
+  work.TakePage(nullptr)(exchange);
+  EXPECT_EQ(exchange->status, 503);
 }
 
 }  // namespace
