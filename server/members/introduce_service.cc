@@ -20,11 +20,11 @@ constexpr base::Duration kDecisionTimeout = std::chrono::seconds(5);
 }  // namespace
 
 void IntroduceService::Register(rpc::Registry* registry) const {
-  registry->AddUnary(
-      kIntroduceMethod,
-      rpc::TypedUnary<Request>([this](const rpc::Call& call, Request request, rpc::UnaryDone done) {
-        Introduce(call, std::move(request), std::move(done));
-      }));
+  registry->AddUnary(kIntroduceMethod,
+                     WithIntroductionLimit(rpc::TypedUnary<Request>(
+                         [this](const rpc::Call& call, Request request, rpc::UnaryDone done) {
+                           Introduce(call, std::move(request), std::move(done));
+                         })));
 }
 
 IntroduceService::Response IntroduceService::Base() const {

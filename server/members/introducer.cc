@@ -38,6 +38,17 @@ std::string TextOf(const absl::StatusOr<IntroduceResponse>& answer, Seen seen) {
 
 }  // namespace
 
+rpc::UnaryHandler WithIntroductionLimit(rpc::UnaryHandler handler) {
+  return [handler = std::move(handler)](const rpc::Call& call, std::string request,
+                                        rpc::UnaryDone done) {
+    if (request.size() > (64 << 10)) {
+      return done(absl::ResourceExhaustedError("a member's name and URLs are larger than 64 KiB"),
+                  "");
+    }
+    handler(call, std::move(request), std::move(done));
+  };
+}
+
 Introducer::Introducer(const Config& config, const InitialCluster& initial,
                        std::string data_dir_uuid, TlsContexts tls, const base::Clock* clock)
     : config_(config),
@@ -213,11 +224,12 @@ absl::StatusOr<Introduced> Introducer::Run(bool may_found,
         "--initial-cluster-state: 'existing' needs the other members in --initial-cluster");
   }
   rpc::Registry registry;
-  registry.AddUnary(kIntroduceMethod, rpc::TypedUnary<IntroduceRequest>(
-                                          [this](const rpc::Call&, const IntroduceRequest& request,
-                                                 const rpc::UnaryDone& done) {
-                                            rpc::Reply(done, absl::OkStatus(), Answer(request));
-                                          }));
+  registry.AddUnary(
+      kIntroduceMethod,
+      WithIntroductionLimit(rpc::TypedUnary<IntroduceRequest>(
+          [this](const rpc::Call&, const IntroduceRequest& request, const rpc::UnaryDone& done) {
+            rpc::Reply(done, absl::OkStatus(), Answer(request));
+          })));
   rpc::ServerOptions options;
   options.endpoint = "peer";
   options.addresses = AddressesOf(config_.listen_peer_urls, tls_.for_peers, {});

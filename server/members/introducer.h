@@ -20,6 +20,7 @@
 #include "proto/peer.pb.h"
 #include "raft/core/types.h"
 #include "rpc/client/unary_client.h"
+#include "rpc/handler.h"
 #include "server/config/config.h"
 #include "server/members/introduction.h"
 #include "server/members/peer_book.h"
@@ -28,6 +29,10 @@
 namespace server {
 
 inline constexpr char kIntroduceMethod[] = "/datum.Peer/Introduce";
+
+// Anybody can call this method, and it runs on the loop that sends heartbeats. So the result
+// refuses a request that is far too large, before `handler` decodes it.
+rpc::UnaryHandler WithIntroductionLimit(rpc::UnaryHandler handler);
 
 // The identity that this member got.
 struct Introduced {

@@ -165,6 +165,15 @@ func (d *damaged) ask(member *launcher.Member, take func(*clientv3.StatusRespons
 	return err
 }
 
+func TestALargeIntroductionIsNotDecoded(t *testing.T) {
+	large := make([]byte, 65<<10)
+	var answer []byte
+	err := dialPeer(t, startDamaged(t).Member(0)).Invoke(within(t, 30*time.Second), "/datum.Peer/Introduce", &large, &answer)
+	if err == nil || !strings.Contains(err.Error(), "larger than 64 KiB") {
+		t.Fatal(err)
+	}
+}
+
 // Other clients send bodies that are far too large. The server must refuse them without using much
 // memory, and must still serve requests.
 func TestHugeBodiesOnThePeerPort(t *testing.T) {
