@@ -91,7 +91,9 @@ func BenchmarkChangeReachesApplications(b *testing.B) {
 	project := newProject(b, "go")
 	r := newRig(b, 3)
 	r.ctl("apply", folder(b, manyFiles(20, 500)), "--prefix=/shop")
-	fleet := run(b, project, "./probe fleet 1000", []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ",")})
+	// The applications share a process, so a garbage collection would delay all of them at once.
+	fleet := run(b, project, "./probe fleet 1000",
+		[]string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "GOGC=off"})
 	fleet.await("ready\n")
 	for range 50 {
 		time.Sleep(200 * time.Millisecond)

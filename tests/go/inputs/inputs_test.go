@@ -34,8 +34,9 @@ const (
 	// Ten times a usual key or value.
 	largeText = 10 << 10
 	// The limits of the client port, with the default --max-request-bytes.
-	messageMax = 2 * mib
-	bodyMax    = 8 * mib
+	messageMax   = 2 * mib
+	bodyMax      = 8 * mib
+	applyBodyMax = 36 * mib
 )
 
 func must(t testing.TB, err error) {
@@ -163,7 +164,11 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 			// These routes respond without reading the body.
 			return
 		}
-		body = to.begun(length, bodyMax+mib)
+		limit := bodyMax
+		if to.path == "/datum/v1/apply" {
+			limit = applyBodyMax
+		}
+		body = to.begun(length, limit+mib)
 	}
 	response, err := newSender(ctx, to, mib).start(bytes.NewReader(body), length)
 	if err != nil {
