@@ -45,11 +45,11 @@ class SendStream::Impl final : public Http2Stream,
   bool Send(std::string bytes, bool urgent) {
     {
       std::lock_guard lock(mutex_);
-      // An empty queue accepts a string of any size. Otherwise a large string could never be sent.
-      const bool full =
-          urgent ? urgent_.size() >= kUrgentMax
-                 : queued_bytes_ > 0 && queued_bytes_ + bytes.size() > options_.queue_bytes_max;
+      const size_t largest = std::max(queued_bytes_ == 0 ? 0 : largest_bytes_, bytes.size());
+      const bool full = urgent ? urgent_.size() >= kUrgentMax
+                               : queued_bytes_ + bytes.size() > options_.queue_bytes_max + largest;
       if (!connected_ || full) return false;
+      largest_bytes_ = largest;
       queued_bytes_ += bytes.size();
       (urgent ? urgent_ : queue_).push_back(std::move(bytes));
       if (std::exchange(arriving_, true)) return true;
@@ -195,6 +195,8 @@ class SendStream::Impl final : public Http2Stream,
   std::deque<std::string> urgent_;
   std::deque<std::string> queue_;
   size_t queued_bytes_ = 0;
+  // The largest string since the queues were empty.
+  size_t largest_bytes_ = 0;
 };
 
 SendStream::SendStream(Dialer* dialer, SendStreamOptions options, OnChange on_change)

@@ -27,6 +27,8 @@ struct SendStreamOptions {
   std::map<std::string, std::string> metadata;
   // Called at each attempt to connect, for metadata that may change. May be empty. Must not block.
   std::function<std::map<std::string, std::string>()> fresh_metadata;
+  // The largest string does not count. So it is not dropped because of small ones, nor they because
+  // of it.
   size_t queue_bytes_max = 64 << 20;
   // Strings are joined to messages of up to this size. A larger string is sent alone.
   size_t message_bytes_max = 1 << 20;

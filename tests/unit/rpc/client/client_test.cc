@@ -120,7 +120,7 @@ TEST_F(ClientTest, SendStreamAcceptsAStringThatIsLargerThanItsQueue) {
   std::vector<std::string> frames;
   std::promise<void> all;
   registry_.AddStream("/t.T/Peer", [&](std::shared_ptr<Stream> stream) {
-    return std::make_unique<FrameCollector>(stream, &frames, &all, 1);
+    return std::make_unique<FrameCollector>(stream, &frames, &all, 3);
   });
   StartServer();
   std::promise<void> up;
@@ -132,9 +132,16 @@ TEST_F(ClientTest, SendStreamAcceptsAStringThatIsLargerThanItsQueue) {
     if (connected) up.set_value();
   });
   up.get_future().wait();
-  ASSERT_TRUE(sender.Send(std::string(101, 'x')));
+  const std::string large(1000, 'x');
+  std::vector<bool> accepted;
+  // Nothing leaves the queue while its loop runs this.
+  dialer_.loop().RunAndWait([&] {
+    accepted = {sender.Send("before"), sender.Send(large), sender.Send(large),
+                sender.Send("after")};
+  });
+  ASSERT_EQ(accepted, (std::vector<bool>{true, true, false, true}));
   all.get_future().wait();
-  EXPECT_EQ(frames[0].size(), 101u);
+  EXPECT_EQ(frames, (std::vector<std::string>{"before", large, "after"}));
 }
 
 TEST_F(ClientTest, UnaryClientReturnsTheAnswerOrItsError) {
