@@ -90,17 +90,19 @@ func (f facts) addService(service protoreflect.ServiceDescriptor) {
 // Fields that only Datum has. The entries of its log need not match etcd's, and clients ignore
 // unknown fields.
 var ourOwn = map[string]bool{
-	"field etcdserverpb.InternalRaftRequest.in_term":      true,
-	"field etcdserverpb.InternalRaftRequest.by_server":    true,
-	"field etcdserverpb.InternalRaftRequest.time_ms":      true,
-	"field etcdserverpb.InternalRaftRequest.limit_set":    true,
-	"field etcdserverpb.InternalRaftRequest.limit_remove": true,
-	"field etcdserverpb.InternalRaftRequest.unlimited":    true,
-	"field etcdserverpb.InternalRaftRequest.token_uses":   true,
-	"field etcdserverpb.Member.isCatchingUp":              true,
-	"field etcdserverpb.RangeRequest.with_writer":         true,
-	"field mvccpb.KeyValue.written_at_ms":                 true,
-	"field mvccpb.KeyValue.written_by":                    true,
+	"field etcdserverpb.InternalRaftRequest.in_term":       true,
+	"field etcdserverpb.InternalRaftRequest.by_server":     true,
+	"field etcdserverpb.InternalRaftRequest.time_ms":       true,
+	"field etcdserverpb.InternalRaftRequest.limit_set":     true,
+	"field etcdserverpb.InternalRaftRequest.limit_remove":  true,
+	"field etcdserverpb.InternalRaftRequest.unlimited":     true,
+	"field etcdserverpb.InternalRaftRequest.token_uses":    true,
+	"field etcdserverpb.InternalRaftRequest.apply_message": true,
+	"field etcdserverpb.InternalRaftRequest.retention":     true,
+	"field etcdserverpb.Member.isCatchingUp":               true,
+	"field etcdserverpb.RangeRequest.with_writer":          true,
+	"field mvccpb.KeyValue.written_at_ms":                  true,
+	"field mvccpb.KeyValue.written_by":                     true,
 }
 
 func differences(theirs, ours facts) []string {

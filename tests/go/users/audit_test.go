@@ -187,7 +187,7 @@ func (g *guarded) call(parent context.Context, connection *grpc.ClientConn,
 // The header is the first field of a response, or of the response that it wraps.
 func revisionIn(message protoreflect.Message) int64 {
 	fields := message.Descriptor().Fields()
-	if message.Descriptor().Name() == "ResponseHeader" {
+	if name := message.Descriptor().Name(); name == "ResponseHeader" || name == "Header" {
 		return message.Get(fields.ByName("revision")).Int()
 	}
 	if first := fields.ByNumber(1); first != nil && first.Message() != nil && !first.IsList() {

@@ -48,7 +48,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	eventually(t, "the status shows the stopped member", func() bool {
 		return strings.Contains(datumctl(t, endpoints, "cluster", "status"), "n3, not connected")
 	})
-	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 3\n" {
+	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 4\n" {
 		t.Errorf("cluster upgrade said %q", said)
 	}
 }
