@@ -49,12 +49,24 @@ struct DiscoveryConfig {
   base::Duration request_timeout = std::chrono::seconds(5);
 };
 
+// Backups that the member writes by itself.
+struct BackupConfig {
+  // Empty: none.
+  std::string directory;
+  base::Duration interval = std::chrono::hours(1);
+  uint64_t keep = 24;
+};
+
 struct Config {
   std::string name = "default";
   // Empty: "<name>.datum" in the working directory.
   std::string data_dir;
   // True if --data-dir was not given.
   bool data_dir_is_default = false;
+  // "on" or "off". See server/takeover/takeover.h.
+  std::string takeover = "on";
+  // Where etcd has kept its log, if not in the data directory.
+  std::string wal_dir;
   std::vector<std::string> listen_client_urls = {"http://127.0.0.1:2379"};
   std::vector<std::string> advertise_client_urls = {"http://localhost:2379"};
   std::vector<std::string> listen_peer_urls = {"http://127.0.0.1:2380"};
@@ -158,6 +170,7 @@ struct Config {
   // A unary request that takes longer is logged.
   base::Duration warning_unary_request_duration = std::chrono::milliseconds(300);
 
+  BackupConfig backup;
   LogSettings log;
 
   // Checks all settings except --initial-cluster. That flag is used only until the data directory

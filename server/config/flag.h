@@ -85,6 +85,7 @@ std::vector<Flag> HttpFlags();
 std::vector<Flag> TlsFlags();
 std::vector<Flag> AuthFlags();
 std::vector<Flag> AuditFlags();
+std::vector<Flag> BackupFlags();
 std::vector<Flag> LimitFlags();
 std::vector<Flag> MemoryFlags();
 std::vector<Flag> LogFlags();
