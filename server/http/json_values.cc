@@ -35,7 +35,7 @@ absl::Status JsonValues::Add(std::string_view bytes, const std::function<void(st
       if (bytes.front() != '{') return NoObject(bytes.front());
     }
     const size_t size = Scan(bytes);
-    object_.append(bytes.substr(0, size));
+    Append(bytes.substr(0, size));
     bytes.remove_prefix(size);
     if (depth_ > kNestingMax) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -48,6 +48,19 @@ absl::Status JsonValues::Add(std::string_view bytes, const std::function<void(st
 
 absl::Status JsonValues::End() const {
   return depth_ == 0 ? absl::OkStatus() : absl::InvalidArgumentError("unexpected EOF");
+}
+
+// A string doubles its capacity, and the capacity counts against the client's memory. An object
+// within its size limit would then be refused or not, by the size of its first piece.
+void JsonValues::Append(std::string_view bytes) {
+  const size_t needed = object_.size() + bytes.size();
+  if (needed > object_.capacity()) {
+    std::string larger;
+    larger.reserve(needed + needed / 8);
+    larger += object_;
+    object_.swap(larger);
+  }
+  object_ += bytes;
 }
 
 size_t JsonValues::Scan(std::string_view bytes) {

@@ -45,6 +45,7 @@ class JsonValues {
  private:
   // Returns how many of these bytes belong to the object that has begun.
   size_t Scan(std::string_view bytes);
+  void Append(std::string_view bytes);
 
   // The object that has begun. Otherwise empty.
   std::string object_;

@@ -81,5 +81,17 @@ TEST(JsonValuesTest, QuotesOfTheOtherKindDoNotHideNesting) {
   }
 }
 
+TEST(JsonValuesTest, NeedsLittleMoreMemoryThanTheObjectWhateverItsFirstPiece) {
+  const std::string piece(16 << 10, ' ');
+  for (const size_t first_bytes : {1, 5'000, 15'000}) {
+    JsonValues values;
+    ASSERT_TRUE(values.Add("{" + piece.substr(0, first_bytes), [](std::string) {}).ok());
+    while (values.bytes() < (1 << 20)) {
+      ASSERT_TRUE(values.Add(piece, [](std::string) {}).ok());
+      ASSERT_LE(values.memory_bytes(), values.bytes() + values.bytes() / 8);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace server
