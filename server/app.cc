@@ -17,6 +17,8 @@
 #include "server/members/discovery.h"
 #include "server/metrics/debug_vars.h"
 #include "server/metrics_parts.h"
+#include "server/takeover/preparation.h"
+#include "server/takeover/standings.h"
 
 namespace server {
 namespace {
@@ -64,6 +66,11 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.Seal();
+  RegisterStanding(&member_.peer_registry, [this] {
+    const PeerIdentity& self = member_.peers.identity();
+    return StandingOfServing(self.cluster_id, self.self, member_.state.membership(),
+                             member_.storage->FirstState());
+  });
   member_.metrics.Serve(MetricsPartsOf(&member_, &calls_, &listeners_, &probes_));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));
@@ -80,7 +87,10 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));
   ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(config));
   ASSIGN_OR_RETURN(auto joining_port, JoiningPort::Open(config, tls, &clock));
+  ASSIGN_OR_RETURN(auto etcd_lock, PrepareDataDirectory({config, tls, &clock, signals.stop_asked,
+                                                         signals.takes_over}));
   ASSIGN_OR_RETURN(auto storage, LoadOrJoin(config, tls, &clock, signals.stop_asked));
+  KeepEtcdOut(config.data_dir);
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(clock.Now() - began).count();
   LOG(INFO) << "data loaded member=" << config.name
@@ -90,6 +100,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
   for (const std::string& flag : storage->ignored_flags) LOG(WARNING) << flag;
   std::unique_ptr<App> app(
       new App(config, std::move(storage), tls, tokens, std::move(audit_log), std::move(signals)));
+  app->etcd_lock_ = std::move(etcd_lock);
   joining_port = nullptr;  // frees its addresses for the next server
   RETURN_IF_ERROR(app->StartParts());
   return app;

@@ -33,6 +33,8 @@ class App {
     std::function<void()> ready;
     // Called when the member cannot continue. Another thread must then call Stop.
     std::function<void()> end;
+    // Called every few seconds during a takeover.
+    std::function<void()> takes_over = [] {};
   };
 
   // The member accepts connections when this returns. It logs "ready to serve client requests" when
@@ -55,6 +57,7 @@ class App {
 
   absl::Status StartParts();
 
+  std::shared_ptr<void> etcd_lock_;
   LocalMember member_;
   ClientCalls calls_;
   Services services_;

@@ -33,6 +33,7 @@
 #include "server/disk/data_dir.h"
 #include "server/log/logger.h"
 #include "server/service_manager.h"
+#include "server/takeover/preparation.h"
 
 namespace {
 
@@ -120,6 +121,9 @@ void TellServiceManager(const std::string& state) {
                               << base::Quoted(told.message());
 }
 
+// Some steps of a takeover take minutes, and the first state must then reach the other members.
+void AskForTime() { TellServiceManager("EXTEND_TIMEOUT_USEC=600000000"); }
+
 // `bazel run` changes the working directory. This variable has the original one.
 void ReturnToCallersDirectory() {
   const auto called_in = FromEnvironment("BUILD_WORKING_DIRECTORY");
@@ -165,7 +169,8 @@ int Serve(const server::Config& config) {
   const std::string& log_level = config.log.level;
   const server::App::Signals signals = {.stop_asked = [log_level] { return StopAsked(log_level); },
                                         .ready = [] { TellServiceManager("READY=1"); },
-                                        .end = [] { kill(getpid(), SIGTERM); }};
+                                        .end = [] { kill(getpid(), SIGTERM); },
+                                        .takes_over = AskForTime};
   auto app = Start(config, signals);
   if (!app.ok()) {
     server::SayLastWords(absl::StrCat("datum: ", app.status().message()));
@@ -219,5 +224,6 @@ int main(int argc, char** argv) {
     line->warnings.push_back(std::move(warning));
   }
   LogFlags(*line);
+  line->config.data_dir = server::ChooseDataDirectory(line->config);
   return Serve(line->config);
 }

@@ -16,6 +16,17 @@ FlagValue SetInitialCluster() {
           }};
 }
 
+// YAML 1.1 and the tools that write it turn `on` and `off` into booleans.
+FlagValue SetTakeover() {
+  return {FlagKind::kText, [](const std::string& value, Config* config) {
+            const absl::StatusOr<bool> on =
+                value == "on" || value == "off" ? value == "on" : ParseBool(value);
+            if (!on.ok()) return absl::InvalidArgumentError("it must be 'on' or 'off'");
+            config->takeover = *on ? "on" : "off";
+            return absl::OkStatus();
+          }};
+}
+
 }  // namespace
 
 std::vector<Flag> MemberFlags() {
@@ -29,6 +40,13 @@ std::vector<Flag> MemberFlags() {
       {"data-dir", kGroup, "path", "${name}.datum",
        "The directory for the Raft log, the state, and this member's term, vote and identity.",
        SetText(&Config::data_dir)},
+      {"takeover", kGroup, "on|off", "on",
+       "Takes over the data of a stopped etcd member that is in the data directory. With 'off', "
+       "the server refuses to start there.",
+       SetTakeover()},
+      {"wal-dir", kGroup, "path", "none",
+       "Where etcd has kept its log, for the takeover. Datum's own log is in the data directory.",
+       SetText(&Config::wal_dir)},
       {"listen-client-urls", kGroup, "URLs", "http://127.0.0.1:2379",
        "The URLs on which the member accepts clients, separated by commas.",
        SetUrls(&Config::listen_client_urls)},

@@ -56,8 +56,7 @@ void AddAncient(std::vector<Flag>* flags) {
 
 void AddTexts(std::vector<Flag>* flags) {
   Add(FlagKind::kText,
-      {{"wal-dir", ""},
-       {"logger", "zap"},
+      {{"logger", "zap"},
        {"feature-gates", ""},
        {"backend-bbolt-freelist-type", ""},
        {"v2-deprecation", ""},

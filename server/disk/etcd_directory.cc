@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "glog/logging.h"
 #include "server/disk/data_dir.h"
+#include "server/disk/member_folder.h"
 
 namespace server {
 namespace {
@@ -59,11 +60,10 @@ absl::Status Refused(const Config& config, const std::string& directory,
 }  // namespace
 
 std::string EtcdDatabaseIn(const std::string& directory) {
-  // The second place is for a flag that names the directory `member` itself.
-  for (const std::string& member : {directory + "/member", directory}) {
-    if (Exists(member + "/snap") || Exists(member + "/wal")) return member + "/snap/db";
-  }
-  return "";
+  const absl::StatusOr<MemberFolder> folder = MemberFolder::Read(directory);
+  if (folder.ok() && folder->kind == MemberFolder::Kind::kOfEtcd) return folder->database();
+  // A flag may name the directory `member` itself.
+  return Exists(directory + "/snap") || Exists(directory + "/wal") ? directory + "/snap/db" : "";
 }
 
 std::vector<std::string> NamesIn(const std::string& directory) {
@@ -92,6 +92,7 @@ absl::Status CheckNoEtcdData(const Config& config) {
   std::vector<std::string> names = NamesIn(config.data_dir);
   // --auto-tls and --peer-auto-tls have already put certificates there.
   std::erase(names, "fixtures");
+  std::erase_if(names, [](const std::string& name) { return name.starts_with("set-aside-"); });
   if (config.data_dir_is_default && names.empty()) {
     const std::string etcds = absl::StrCat(absl::StripSuffix(config.data_dir, ".datum"), ".etcd");
     database = EtcdDatabaseIn(etcds);

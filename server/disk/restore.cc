@@ -14,18 +14,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
-#include "base/random.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
-#include "server/disk/lost_promises.h"
+#include "server/disk/first_files.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/engine/rocks_engine.h"
-#include "store/log/promises.h"
-#include "store/log/raft_log.h"
 
 namespace server {
 namespace {
@@ -111,40 +108,12 @@ store::ImportOptions ImportOptionsOf(const RestoreOptions& options, const Initia
   import.bump_revision = options.bump_revision;
   import.mark_compacted = options.mark_compacted;
   import.accept_auth_off = options.accept_auth_off;
-  import.on_progress = options.on_progress;
-  return import;
-}
-
-absl::Status BeginLog(base::FileSystem* files, const std::string& directory) {
-  store::RaftLogOptions options;
-  options.directory = directory;
-  options.random_seed = base::EntropySeed();
-  store::RaftLogContents contents;
-  ASSIGN_OR_RETURN(const auto log, store::RaftLog::Open(files, options, &contents));
-  log->Restart(kRestoredPosition);
+  import.proceed = [&options](uint64_t changes) {
+    if (options.on_progress) options.on_progress(changes);
   return absl::OkStatus();
-}
-
-absl::Status BeginPromises(const DataDir& directory, const Config& config,
-                           const InitialCluster& cluster) {
-  base::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const auto promises, OpenPromises(&files, directory));
-  raft::HardState hard_state;
-  hard_state.current_term = kRestoredPosition.term;
-  promises->SaveHardState(hard_state);
-  std::vector<raft::NodeId> voters;
-  for (const InitialMember& member : cluster.members) voters.push_back(raft::NodeId(member.id));
-  promises->SaveConfiguration(kRestoredPosition.index, raft::Configuration(std::move(voters)));
-  datum::disk::Identity identity;
-  identity.set_cluster_id(cluster.cluster_id);
-  identity.set_member_id(cluster.self);
-  identity.set_member_name(config.name);
-  identity.set_cluster_token(config.initial_cluster_token);
-  identity.set_data_dir_uuid(DataDir::NewUuid());
-  // Written last, because a directory without an identity belongs to no member.
-  promises->SaveIdentity(identity);
-  return absl::OkStatus();
-}
+};
+return import;
+}  // namespace
 
 // Removes what an interrupted restore has left. Otherwise it would be mixed with the new state, and
 // deleted keys could appear again.
@@ -184,25 +153,27 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   const std::string mark = absl::StrCat(directory->path(), "/", kUnfinishedRestore);
   RETURN_IF_ERROR(files.Open(mark, true).status());
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
+  const store::ImportOptions import = ImportOptionsOf(options, cluster);
   store::Imported imported;
   {
     store::RocksOptions rocks;
     rocks.directory = directory->state(1);
     ASSIGN_OR_RETURN(const auto engine, store::RocksEngine::Open(rocks));
-    ASSIGN_OR_RETURN(imported,
-                     store::ImportSnapshot(file, ImportOptionsOf(options, cluster), engine.get()));
+    ASSIGN_OR_RETURN(imported, store::ImportSnapshot(file, import, engine.get()));
   }
   RETURN_IF_ERROR(directory->RaiseFormat(imported.format));
-  RETURN_IF_ERROR(BeginLog(&files, directory->log()));
-  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  RETURN_IF_ERROR(BeginPromises(*directory, config, cluster));
-  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
+  RETURN_IF_ERROR(WriteFirstFiles(*directory, config,
+                                  {cluster.cluster_id,
+                                   cluster.self,
+                                   kRestoredPosition.term,
+                                   kRestoredPosition,
+                                   {kRestoredPosition.index, import.configuration}}));
   RETURN_IF_ERROR(files.Remove(mark));
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   return imported;
 }
 
-}  // namespace
+}  // namespace server
 
 absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
   if (options.bump_revision < 0) {

@@ -17,9 +17,9 @@
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
 #include "server/disk/space_watch.h"
+#include "server/disk/state_options.h"
 #include "store/auth/auth_change.h"
 #include "store/backup/first_state.h"
-#include "store/engine/rocks_engine.h"
 #include "store/format/state_format.h"
 
 namespace server {
@@ -234,22 +234,9 @@ absl::Status Storage::BecomeKnown(const Config& config, const Introduce& introdu
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<store::Engine>> Storage::OpenEngine(const std::string& path) const {
-  store::RocksOptions options;
-  options.directory = path;
-  options.block_cache_bytes = config_.block_cache_bytes;
-  options.write_buffers_bytes = config_.write_buffer_bytes;
-  options.background_jobs = std::max(static_cast<int>(config_.rocksdb_threads), 1);
-  return store::RocksEngine::Open(options);
-}
-
 absl::Status Storage::OpenState() {
   directory->RemoveOtherStates(promises->state_number());
-  machine_options_.index.cache_bytes = config_.datum_cache_bytes;
-  machine_options_.index.value_cache_bytes = config_.value_cache_bytes;
-  machine_options_.index.recent_bytes = config_.queue_bytes;
-  // A start keeps the commands in memory that were not flushed.
-  machine_options_.flush_bytes = std::min(machine_options_.flush_bytes, 8 * config_.queue_bytes);
+  machine_options_ = MachineOptionsOf(config_);
   machine_options_.cluster_id = identity().cluster_id();
   machine_options_.member_id = identity().member_id();
   const bool must_exist = promises->boots() > 0;
@@ -257,7 +244,7 @@ absl::Status Storage::OpenState() {
   if (must_exist && !Exists(path)) {
     state_damage_ = path + " is missing";
   } else {
-    auto engine = OpenEngine(path);
+    auto engine = OpenStateEngine(config_, path);
     auto opened = engine.ok() ? store::KvMachine::Open(*std::move(engine), machine_options_)
                               : engine.status();
     if (opened.ok()) {
@@ -285,7 +272,7 @@ absl::Status Storage::StartMember() {
   options.renew_state = [this] {
     const std::string path = directory->state(promises->state_number());
     DataDir::RemoveAll(path);
-    return OpenEngine(path);
+    return OpenStateEngine(config_, path);
   };
   ASSIGN_OR_RETURN(store::StartedMember started,
                    store::StartMember(&files, promises.get(), std::move(machine), options));
@@ -327,7 +314,7 @@ absl::Status Storage::CheckRoomToDelete(const etcdserverpb::DeleteRangeRequest& 
 }
 
 absl::StatusOr<raft::LogPosition> Storage::Inspect(const std::string& state_directory) const {
-  ASSIGN_OR_RETURN(auto engine, OpenEngine(state_directory));
+  ASSIGN_OR_RETURN(auto engine, OpenStateEngine(config_, state_directory));
   ASSIGN_OR_RETURN(const auto found, store::KvMachine::Open(std::move(engine), machine_options_));
   return found->applied();
 }
@@ -340,7 +327,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> Storage::TakeStaged(const std::st
     return absl::InternalError(absl::StrCat(staged, " cannot be renamed to ", path));
   }
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  auto engine = OpenEngine(path);
+  auto engine = OpenStateEngine(config_, path);
   if (!engine.ok()) DataDir::RemoveAll(path);
   return engine;
 }

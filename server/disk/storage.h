@@ -95,7 +95,6 @@ struct Storage {
   void FindIgnoredFlags(const Config& config);
   void FindUnknownMembers(const Config& config);
   absl::Status BecomeKnown(const Config& config, const Introduce& introduce);
-  absl::StatusOr<std::unique_ptr<store::Engine>> OpenEngine(const std::string& path) const;
   absl::Status OpenState();
   // Opens the log and fills `start`.
   absl::Status StartMember();

@@ -26,10 +26,9 @@ namespace store {
 namespace {
 
 constexpr size_t kBucketKeyBytes = 17;
-// The size of one write, and the number of changes between two calls of on_progress.
+// The size of one write.
 constexpr size_t kBatchOperations = 20'000;
 constexpr size_t kBatchBytes = 8 << 20;
-constexpr uint64_t kProgressChanges = 10'000;
 
 struct BucketKey {
   Revision revision;
@@ -146,17 +145,17 @@ class Importer {
 
   absl::Status TakeChange(std::string_view bucket_key, std::string_view value) {
     ASSIGN_OR_RETURN(const BucketKey at, DecodeBucketKey(bucket_key));
+    // `etcdutl snapshot restore --bump-revision` records the new revision in this way.
+    if (value.empty() && at.revision.main <= numbers_.compact_revision) return absl::OkStatus();
     mvccpb::KeyValue kv;
     if (!kv.ParseFromArray(value.data(), static_cast<int>(value.size())) || kv.key().empty()) {
       return absl::DataLossError(
           absl::StrCat("the snapshot's change at revision ", at.revision.main, " cannot be read"));
     }
-    if (++imported_.changes % kProgressChanges == 0 && options_.on_progress) {
-      options_.on_progress(imported_.changes);
-    }
+    ++imported_.changes;
     if (open_revision_ != at.revision.main) {
       EndRevision();
-      WriteIfLarge();
+      if (WriteIfLarge() && options_.proceed) RETURN_IF_ERROR(options_.proceed(imported_.changes));
     }
     pending_bytes_ += value.size();
     if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv);
@@ -270,6 +269,13 @@ class Importer {
     ClusterRecord cluster;
     cluster.SetConfiguration(options_.configuration, options_.position.index, &pending_);
     for (const Member& member : options_.members) cluster.SetMember(member, &pending_);
+    for (const uint64_t id : options_.removed) {
+      Member removed;
+      removed.set_id(id);
+      cluster.SetMember(removed, &pending_);
+      cluster.RemoveMember(id, &pending_);
+    }
+    for (const Alarm& alarm : options_.alarms) cluster.Raise(alarm, &pending_);
     numbers_.applied = options_.position;
     Put(Family::kApplied, std::string(kPositionName), EncodeAppliedRecord(numbers_));
   }
@@ -279,8 +285,12 @@ class Importer {
   }
   void Delete(Family family, std::string_view key) { pending_.Delete(family, pending_.Copy(key)); }
 
-  void WriteIfLarge() {
-    if (pending_bytes_ >= kBatchBytes || pending_.operations().size() >= kBatchOperations) Write();
+  // True if it has written.
+  bool WriteIfLarge() {
+    if (pending_bytes_ < kBatchBytes && pending_.operations().size() < kBatchOperations)
+      return false;
+    Write();
+    return true;
   }
 
   void Write() {

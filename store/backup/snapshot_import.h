@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,9 @@ struct ImportOptions {
   // The members of the new cluster. Those in the file are ignored.
   std::vector<Member> members;
   raft::Configuration configuration;
+  // The ids that the cluster must never use again, and its alarms.
+  std::set<uint64_t> removed;
+  std::vector<Alarm> alarms;
   // The position of the new state.
   raft::LogPosition position;
   // Added to the revision. So the revisions that clients have seen after the snapshot was taken are
@@ -37,8 +41,8 @@ struct ImportOptions {
   bool mark_compacted = false;
   // Users and roles are imported, but authentication is off.
   bool accept_auth_off = false;
-  // Called from time to time with the number of imported changes.
-  std::function<void(uint64_t changes)> on_progress;
+  // Called after each few megabytes, with the number of imported changes. An error ends the import.
+  std::function<absl::Status(uint64_t changes)> proceed;
 };
 
 struct Imported {

@@ -21,6 +21,7 @@ namespace {
 
 // More levels than any real tree has. It stops the reader if pages form a loop.
 constexpr int kDepthMax = 24;
+constexpr uint64_t kResidentBytes = 4 << 20;
 
 }  // namespace
 
@@ -114,6 +115,11 @@ absl::StatusOr<FileReader::Page> FileReader::PageOf(std::string_view bytes, uint
 
 absl::Status FileReader::Walk(const Page& page, int depth, std::string* last_key, bool buckets,
                               Visit visit) const {
+  // The kernel could drop the pages that were read, but until then they count as this process's.
+  if ((read_bytes_ += page.bytes.size()) >= kResidentBytes) {
+    madvise(const_cast<char*>(bytes_), file_bytes_, MADV_DONTNEED);
+    read_bytes_ = 0;
+  }
   if (page.flags == kLeafPage) return WalkLeaf(page, last_key, buckets, visit);
   if (depth == kDepthMax) return Bad(page.number, "its tree is too deep");
   for (uint16_t i = 0; i < page.count; ++i) {

@@ -59,6 +59,8 @@ class FileReader {
   const uint64_t file_bytes_;
   uint64_t page_bytes_ = 0;
   uint64_t root_ = 0;
+  // Since the pages were last released.
+  mutable uint64_t read_bytes_ = 0;
 };
 
 }  // namespace store::bolt

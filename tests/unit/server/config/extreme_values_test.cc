@@ -68,6 +68,8 @@ void AddMemberRows(std::map<std::string, Row>* rows) {
       {"name", {FIELD(name), "0", kRefused, kAsGiven}},
       {"config-file", {FIELD(name), kRefused, kDefault, kRefused}},
       {"data-dir", {FIELD(data_dir), "0", kDefault, kAsGiven}},
+      {"takeover", {FIELD(takeover), "off", kRefused, kRefused}},
+      {"wal-dir", Text(FIELD(wal_dir))},
       {"listen-client-urls", Urls(FIELD(listen_client_urls))},
       {"advertise-client-urls", Urls(FIELD(advertise_client_urls))},
       {"listen-peer-urls", Urls(FIELD(listen_peer_urls))},

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/takeover/conversion.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "server/disk/state_options.h"
+#include "server/takeover/etcd_command.h"
+#include "store/auth/auth_change.h"
+#include "store/backup/snapshot_import.h"
+#include "store/kv_machine.h"
+
+namespace server {
+namespace {
+
+using datum::etcd_log::Entry;
+
+constexpr size_t kBatchEntries = 10'000;
+constexpr size_t kBatchBytes = 4 << 20;
+// That of etcd with its default election timeout.
+constexpr int64_t kTtlMin = 2;
+
+absl::StatusOr<store::ImportOptions> ImportOptionsOf(const EtcdData& etcd) {
+  store::ImportOptions options;
+  std::vector<raft::NodeId> voters;
+  std::vector<raft::NodeId> learners;
+  for (const auto& [id, member] : etcd.members.members) {
+    options.members.push_back(member);
+    (member.is_learner() ? learners : voters).emplace_back(id);
+  }
+  options.configuration = raft::Configuration(std::move(voters), std::move(learners));
+  options.removed = etcd.members.removed;
+  // The first entry of a cluster only names a member.
+  options.position = {raft::Term(etcd.term()), raft::Index(std::max<uint64_t>(etcd.applied, 1))};
+  RETURN_IF_ERROR(etcd.database->ForEach("alarm", [&](std::string_view key, std::string_view) {
+    etcdserverpb::AlarmMember alarm;
+    if (!alarm.ParseFromArray(key.data(), static_cast<int>(key.size()))) {
+      return absl::DataLossError("etcd's database has an alarm that cannot be read");
+    }
+    if (alarm.alarm() == etcdserverpb::NOSPACE || alarm.alarm() == etcdserverpb::CORRUPT) {
+      options.alarms.push_back({alarm.memberid(), static_cast<store::AlarmKind>(alarm.alarm())});
+    }
+    return absl::OkStatus();
+  }));
+  return options;
+}
+
+// Applies etcd's entries to the state, each at its own index.
+class Replay {
+ public:
+  Replay(const EtcdData& etcd, const Config& config, store::KvMachine* machine,
+         const Proceed& proceed)
+      : etcd_(etcd),
+        config_(config),
+        machine_(*machine),
+        proceed_(proceed),
+        last_(machine->applied()) {}
+
+  absl::Status Run() {
+    RETURN_IF_ERROR(etcd_.log.ForEachAfter(last_.index.value(),
+                                           [this](const Entry& entry) { return Take(entry); }));
+    Add(raft::EntryKind::kFormat, store::EncodeFormat(kFormatOfTakeover));
+    return ApplyBatch();
+  }
+
+ private:
+  absl::Status Take(const Entry& entry) {
+    absl::Status applied;
+    const auto has_keys = [&](int64_t lease) {
+      applied = ApplyBatch();
+      const auto keys = machine_.KeysOfLease(lease);
+      return keys.ok() && !keys->empty();
+    };
+    const std::shared_ptr<const store::AuthView> auth = machine_.auth();
+    const auto request = TranslateEtcdCommand(entry.type() == Entry::COMMAND ? entry.data() : "",
+                                              {*auth, has_keys, etcd_.minor_version == 4,
+                                               static_cast<int>(config_.bcrypt_cost), kTtlMin});
+    RETURN_IF_ERROR(applied);
+    if (!request.ok()) {
+      return {
+          request.status().code(),
+          absl::StrCat("entry ", entry.index(), " of etcd's log: ", request.status().message())};
+    }
+    if (request->has_value()) {
+      Add(raft::EntryKind::kCommand, (*request)->SerializeAsString());
+    } else {
+      Add(raft::EntryKind::kLeaderStart, "");
+    }
+    // The next translation needs the new users.
+    const bool changes_users = request->has_value() && store::AuthChange::Handles(**request);
+    const bool is_full = batch_.size() >= kBatchEntries || batch_bytes_ >= kBatchBytes;
+    return changes_users || is_full ? ApplyBatch() : absl::OkStatus();
+  }
+
+  void Add(raft::EntryKind kind, std::string command) {
+    last_.index = last_.index + 1;
+    batch_bytes_ += command.size();
+    batch_.push_back({std::make_shared<raft::Entry>(raft::Entry{
+        .term = last_.term, .index = last_.index, .kind = kind, .command = std::move(command)})});
+  }
+
+  absl::Status ApplyBatch() {
+    // A refusal was the response to the client, in etcd too.
+    std::vector<raft::ApplyResult> responses;
+    machine_.Apply(batch_, &responses);
+    if (machine_.lost()) return absl::DataLossError("the new state is damaged; check the disk");
+    machine_.SettleIfDue();
+    batch_.clear();
+    batch_bytes_ = 0;
+    return proceed_(absl::StrCat("applies the log, entry ", last_.index.value(), " of ",
+                                 std::max(etcd_.log.last().index, last_.index.value())));
+  }
+
+  const EtcdData& etcd_;
+  const Config& config_;
+  store::KvMachine& machine_;
+  const Proceed& proceed_;
+  // That of the last entry in batch_, or of the state.
+  raft::LogPosition last_;
+  std::vector<raft::ApplyItem> batch_;
+  size_t batch_bytes_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& config,
+                                          const std::string& directory, const Proceed& proceed) {
+  ASSIGN_OR_RETURN(store::ImportOptions options, ImportOptionsOf(etcd));
+  options.proceed = [&](uint64_t changes) {
+    return proceed(absl::StrCat("reads the database, ", changes, " versions so far"));
+  };
+  ASSIGN_OR_RETURN(auto engine, OpenStateEngine(config, directory));
+  RETURN_IF_ERROR(store::ImportSnapshot(*etcd.database, options, engine.get()).status());
+  RETURN_IF_ERROR(proceed("checks the new state"));
+  ASSIGN_OR_RETURN(const auto machine,
+                   store::KvMachine::Open(std::move(engine), MachineOptionsOf(config)));
+  RETURN_IF_ERROR(Replay(etcd, config, machine.get(), proceed).Run());
+  machine->Flush();
+  ASSIGN_OR_RETURN(const raft::LogPosition durable, machine->persisted_applied());
+  if (durable != machine->applied()) return absl::DataLossError("the new state was not written");
+  return Converted{durable, machine->revision(), options.position.index, options.configuration};
+}
+
+}  // namespace server

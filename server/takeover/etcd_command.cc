@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/takeover/etcd_command.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "proto/etcd_log.pb.h"
+#include "server/auth/password.h"
+#include "store/auth/auth_change.h"
+
+namespace server {
+namespace {
+
+using Request = etcdserverpb::InternalRaftRequest;
+
+bool WritesKeys(const Request& request) {
+  return request.has_put() || request.has_delete_range() || request.has_txn();
+}
+
+bool HasEffect(const Request& request) {
+  return WritesKeys(request) || request.has_compaction() || request.has_lease_grant() ||
+         request.has_lease_revoke() || request.has_alarm() ||
+         (store::AuthChange::Handles(request) && !request.has_authenticate());
+}
+
+// False also for Datum's own fields, which must not come from another program's log.
+bool HasOnlyFieldsOfEtcd(const Request& request) {
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  Request::GetReflection()->ListFields(request, &fields);
+  return Request::GetReflection()->GetUnknownFields(request).empty() &&
+         std::ranges::all_of(fields, [](const auto* field) {
+           return field->number() < Request::kInTermFieldNumber;
+         });
+}
+
+// True if etcd has refused the sender, and Datum might not.
+bool IsRefused(const Request& request, const EtcdCommandContext& context) {
+  if (!context.auth.enabled) return false;
+  const bool is_admin = context.auth.CheckAdmin({request.header().username()}).ok();
+  if (request.has_auth_user_change_password()) return !is_admin;
+  // In etcd, each change of users or roles refuses the writes that were sent before it.
+  if (request.header().auth_revision() >= context.auth.revision) return false;
+  return WritesKeys(request) ||
+         (request.has_lease_revoke() && !is_admin && context.has_keys(request.lease_revoke().id()));
+}
+
+// Puts the hash of bcrypt into the field for it. False if etcd has refused the password.
+template <typename Change>
+bool SetHash(const EtcdCommandContext& context, Change* change) {
+  std::string hash;
+  if (change->hashedpassword().empty() && (context.logs_passwords || !change->password().empty())) {
+    // The bcrypt of etcd 3.4 ignores the rest of a longer password.
+    constexpr size_t kPasswordBytesMax = 72;
+    hash = HashPassword(change->password().substr(0, kPasswordBytesMax), context.bcrypt_cost)
+               .value_or("");
+  } else if (!absl::Base64Unescape(change->hashedpassword(), &hash)) {
+    return false;
+  }
+  change->clear_password();
+  change->set_hashedpassword(hash);
+  return true;
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<Request>> TranslateEtcdCommand(const std::string& command,
+                                                            const EtcdCommandContext& context) {
+  // Some commands of API v2 are valid v3 commands too, by accident.
+  datum::etcd_log::V2Command old;
+  if (old.ParseFromString(command) && !old.method().empty()) return std::nullopt;
+  Request request;
+  if (!request.ParseFromString(command)) return absl::DataLossError("its command cannot be read");
+  if (!HasOnlyFieldsOfEtcd(request)) {
+    return absl::FailedPreconditionError("its command is that of an unknown version of etcd");
+  }
+  if (!HasEffect(request) || IsRefused(request, context)) return std::nullopt;
+  // etcd keeps the fields that a newer client has sent, and ignores them.
+  request.DiscardUnknownFields();
+  // IsRefused has judged it, and Datum would take it for the age of a token.
+  request.mutable_header()->clear_auth_revision();
+  if (request.has_lease_grant()) {
+    request.mutable_lease_grant()->set_ttl(std::max(request.lease_grant().ttl(), context.ttl_min));
+  }
+  if (request.has_auth_user_add() && !SetHash(context, request.mutable_auth_user_add())) {
+    return std::nullopt;
+  }
+  if (request.has_auth_user_change_password() &&
+      !SetHash(context, request.mutable_auth_user_change_password())) {
+    return std::nullopt;
+  }
+  return request;
+}
+
+}  // namespace server

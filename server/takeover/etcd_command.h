@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd_command.h: turns a command of etcd's log into the command that has the same effect here.
+//
+// Both use the same messages. But etcd's log has reads and commands of API v2 too, and etcd refuses
+// a few commands that Datum accepts.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "proto/etcd/raft_internal.pb.h"
+#include "store/auth/auth_view.h"
+
+namespace server {
+
+struct EtcdCommandContext {
+  // The users and rights before the command.
+  const store::AuthView& auth;
+  // True if a key has this lease.
+  absl::FunctionRef<bool(int64_t lease)> has_keys;
+  // etcd 3.4 has passwords in its log, and hashes them when it applies them.
+  bool logs_passwords = false;
+  int bcrypt_cost = 0;
+  // etcd raises shorter TTLs when it applies them.
+  int64_t ttl_min = 0;
+};
+
+// Nothing if the command has no effect on keys, leases, users or alarms.
+// Errors: DataLoss if the command cannot be read; FailedPrecondition if it is unknown.
+absl::StatusOr<std::optional<etcdserverpb::InternalRaftRequest>> TranslateEtcdCommand(
+    const std::string& command, const EtcdCommandContext& context);
+
+}  // namespace server

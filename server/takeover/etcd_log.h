@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd_log.h: reads the Raft log of a stopped etcd member, the files SEQUENCE-INDEX.wal.
+//
+// A write that a crash has torn ends the log. All other damage is an error. One file is in memory
+// at a time.
+//
+// Threads: one at a time.
+// Errors:  DataLoss, with the file and the offset; those of the disk.
+
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "proto/etcd_log.pb.h"
+
+namespace server {
+
+// Of two logs, the one whose end is greater is newer.
+struct EtcdPosition {
+  uint64_t term = 0;
+  uint64_t index = 0;
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the comparison with 0 for a pointer
+  friend auto operator<=>(const EtcdPosition&, const EtcdPosition&) = default;
+};
+
+class EtcdLog {
+ public:
+  // Checks all records. Errors: also NotFound if the directory has no log.
+  static absl::StatusOr<EtcdLog> Open(const std::string& directory);
+
+  uint64_t cluster_id() const { return owner_.cluster_id(); }
+  uint64_t member_id() const { return owner_.member_id(); }
+  const datum::etcd_log::HardState& hard_state() const { return hard_state_; }
+  // That of the last entry, or of the newest snapshot if no entry follows it.
+  EtcdPosition last() const { return last_; }
+  // The snapshots at committed entries, the newest first. The last may be at index 0.
+  const std::vector<EtcdPosition>& snapshots() const { return snapshots_; }
+
+  // Visits the entries after `index`, without those that a later leader has replaced.
+  // Errors: also DataLoss if one is missing; the first error of `visit`.
+  absl::Status ForEachAfter(
+      uint64_t index, absl::FunctionRef<absl::Status(const datum::etcd_log::Entry&)> visit) const;
+
+ private:
+  // The place of a record: the number of its file in files_, and its offset.
+  using Place = std::pair<size_t, size_t>;
+  struct File {
+    std::string path;
+    // No earlier file has an entry from this index on that still counts.
+    uint64_t first_index = 0;
+  };
+  // The entry at `place` has replaced all earlier ones from `index` on.
+  struct Replacement {
+    Place place;
+    uint64_t index = 0;
+  };
+
+  absl::Status ListFiles(const std::string& directory);
+  absl::Status ForEachRecord(
+      size_t first_file,
+      absl::FunctionRef<absl::Status(Place, const datum::etcd_log::Record&)> visit) const;
+  // False if the record is invalid.
+  bool Take(Place place, const datum::etcd_log::Record& record);
+  absl::Status Damaged(Place place, const std::string& why) const;
+
+  std::vector<File> files_;
+  datum::etcd_log::Owner owner_;
+  datum::etcd_log::HardState hard_state_;
+  EtcdPosition last_;
+  std::vector<EtcdPosition> snapshots_;
+  std::vector<Replacement> replacements_;
+};
+
+// Reads a whole file. Errors: DataLoss if it is larger than 1 GiB; those of the disk.
+absl::StatusOr<std::string> ReadEtcdFile(const std::string& path);
+
+}  // namespace server

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/takeover/preparation.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "base/file.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/disk/directory_format.h"
+#include "server/disk/etcd_directory.h"
+#include "server/disk/member_folder.h"
+
+namespace server {
+namespace {
+
+using Kind = MemberFolder::Kind;
+
+// The files with the member's data. Without them, the directory is that of a new member.
+std::vector<std::string> OwnData(const std::string& data_dir) {
+  std::vector<std::string> names = NamesIn(data_dir);
+  std::erase_if(names, [](const std::string& name) {
+    return name != "meta" && name != "meta-copy" && name != "log" && name != "leases" &&
+           !(absl::StartsWith(name, "state-") &&
+             name.find_first_not_of("0123456789", 6) == name.npos);
+  });
+  return names;
+}
+
+// The files go into a directory on which Datum can start. The mark is removed last, so the next
+// start completes what a crash has interrupted.
+absl::Status SetOwnDataAside(const MemberFolder& folder, const std::string& data_dir,
+                             const char* cause) {
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(data_dir));
+  std::vector<std::string> names = OwnData(data_dir);
+  const std::string aside = absl::StrCat(data_dir, "/set-aside-", folder.mark);
+  for (const std::string& path : FormatFilesIn(data_dir))
+    names.push_back(path.substr(path.rfind('/') + 1));
+  names.emplace_back("lock");
+  // After a crash, Open has made these again.
+  std::erase_if(names, [&](const std::string& name) {
+    return (name == "lock" || absl::StartsWith(name, "format-")) && Exists(aside + "/" + name);
+  });
+  RETURN_IF_ERROR(directory->SetAside(names, aside));
+  LOG(WARNING) << "data set aside to=" << base::Quoted(aside) << " cause=" << base::Quoted(cause);
+  base::PosixFileSystem files;
+  for (const char* name : {kVoteFile, kMemberMark}) {
+    const std::string path = absl::StrCat(data_dir, "/", name);
+    if (Exists(path)) RETURN_IF_ERROR(files.Remove(path));
+  }
+  return files.SyncDirectory(data_dir);
+}
+
+// No member has served from these files.
+absl::Status RemoveUnfinished(const DataDir& directory) {
+  const std::vector<std::string> names = OwnData(directory.path());
+  return names.empty() ? absl::OkStatus() : directory.SetAside(names, directory.NextSetAside());
+}
+
+absl::Status Explained(const absl::Status& status, const std::string& data_dir) {
+  if (status.ok() || absl::IsCancelled(status)) return status;
+  const char* const help =
+      absl::IsDataLoss(status)
+          ? ". If a majority of the members is whole, they take over without this one; move "
+            "member/ away then, and this one joins them. Otherwise restore a backup"
+          : "";
+  return {status.code(),
+          absl::StrCat("cannot take over etcd's data in ", data_dir, ": ", status.message(), help)};
+}
+
+absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& context,
+                                                     const MemberFolder& folder) {
+  const Config& config = context.config;
+  const bool continues = folder.kind == Kind::kPlaceholder;
+  if (config.takeover == "off") {
+    return absl::FailedPreconditionError(
+        continues ? "a takeover has begun there, and --takeover is off"
+                  : "member/ has replaced Datum's data there, and --takeover is off");
+  }
+  const EtcdPaths paths{continues ? folder.kept_database() : folder.database(), folder.snapshots(),
+                        config.wal_dir.empty() ? folder.path + "/wal" : config.wal_dir};
+  ASSIGN_OR_RETURN(std::shared_ptr<void> lock, LockEtcdDatabase(paths.database));
+  // First, so that a useless member/ displaces nothing.
+  ASSIGN_OR_RETURN(EtcdData etcd, EtcdData::Open(paths));
+  if (!continues && !folder.mark.empty()) {
+    RETURN_IF_ERROR(SetOwnDataAside(folder, config.data_dir, "member/ has data of etcd"));
+  }
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
+  RETURN_IF_ERROR(RemoveUnfinished(*directory));
+  // No other member has seen a vote that was written before the placeholder.
+  if (!continues) DataDir::RemoveAll(absl::StrCat(config.data_dir, "/", kVoteFile));
+  RETURN_IF_ERROR(TakeOver(context, std::move(etcd), directory.get()));
+  return lock;
+}
+
+absl::Status CheckPlaceholder(const MemberFolder& folder, bool has_data) {
+  const bool is_own = folder.mark == folder.number;
+  if (has_data && (is_own || folder.mark.empty())) return absl::OkStatus();
+  if (!has_data && Exists(folder.kept_database())) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "Datum's data beside ", folder.path, " is gone. To join the cluster without data, move ",
+        "that folder away. To take over etcd's old data again: mv ", folder.kept_database(), " ",
+        folder.database()));
+  }
+  if (is_own) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      folder.path, " comes from another data directory of Datum, and has no data. Copy that whole ",
+      "directory, or restore a backup. To keep the data that is here, remove the file ",
+      kMemberMark, "; to begin without data, remove member/"));
+}
+
+}  // namespace
+
+std::string ChooseDataDirectory(const Config& config) {
+  if (!config.data_dir_is_default || !OwnData(config.data_dir).empty()) return config.data_dir;
+  std::string etcds = absl::StrCat(absl::StripSuffix(config.data_dir, ".datum"), ".etcd");
+  const bool is_taken = Exists(absl::StrCat(etcds, "/", kMemberMark)) || !OwnData(etcds).empty();
+  const bool is_wanted = config.takeover == "on" && Exists(etcds + "/member");
+  return is_taken || is_wanted ? etcds : config.data_dir;
+}
+
+absl::StatusOr<std::shared_ptr<void>> PrepareDataDirectory(const TakeoverContext& context) {
+  const std::string& data_dir = context.config.data_dir;
+  // Storage::Open says what is wrong with these.
+  if (NamesIn(data_dir).empty() || Exists(absl::StrCat(data_dir, "/", kUnfinishedRestore)))
+    return nullptr;
+  ASSIGN_OR_RETURN(const MemberFolder folder, MemberFolder::Read(data_dir));
+  const bool has_begun = Exists(absl::StrCat(data_dir, "/", kVoteFile));
+  const bool has_data = !OwnData(data_dir).empty();
+  if (folder.kind == Kind::kNone) {
+    if (!folder.mark.empty())
+      RETURN_IF_ERROR(SetOwnDataAside(folder, data_dir, "member/ was removed"));
+    return nullptr;
+  }
+  if (folder.kind == Kind::kPlaceholder && !has_begun) {
+    RETURN_IF_ERROR(CheckPlaceholder(folder, has_data));
+    return nullptr;
+  }
+  // Without a mark, `datumctl snapshot restore` has imported this member/. With --takeover=off,
+  // Storage::Open prints that command.
+  if (folder.kind == Kind::kOfEtcd && folder.mark.empty() &&
+      (has_data || context.config.takeover == "off")) {
+    return nullptr;
+  }
+  absl::StatusOr<std::shared_ptr<void>> lock = TakeOverFolder(context, folder);
+  RETURN_IF_ERROR(Explained(lock.status(), data_dir));
+  return lock;
+}
+
+void KeepEtcdOut(const std::string& data_dir) {
+  const auto claim = [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const MemberFolder folder, MemberFolder::Read(data_dir));
+    std::shared_ptr<void> lock;
+    if (folder.kind == Kind::kOfEtcd) {
+      ASSIGN_OR_RETURN(lock, LockEtcdDatabase(folder.database()));
+      LOG(WARNING) << "data of etcd not used path=" << base::Quoted(folder.path)
+                   << " cause=\"the directory has data of Datum too\" help="
+                   << base::Quoted(absl::StrCat("to use it instead: stop, mv ",
+                                                folder.kept_database(), " ", folder.database(),
+                                                ", and start"));
+    }
+    return ClaimMemberFolder(data_dir);
+  };
+  const absl::Status claimed = claim();
+  LOG_IF(WARNING, !claimed.ok()) << "placeholder not written error="
+                                 << base::Quoted(claimed.message());
+}
+
+}  // namespace server
