@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package takeover
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"datum.dev/tests/launcher"
+)
+
+func startDatum(t *testing.T) *launcher.Member {
+	member := start(t, launcher.Options{Members: 1, Binary: datum()}).Member(0)
+	put(t, member, "datum")
+	kill(t, datum(), member)
+	return member
+}
+
+func requireEtcdEnds(t *testing.T, member *launcher.Member) {
+	t.Helper()
+	kill(t, etcdServer(t), member)
+	must(t, member.Launch())
+	must(t, member.WaitEnd(patience))
+	if !strings.Contains(member.LogOfThisProcess(), "invalid database") {
+		t.Fatal("etcd has ended for another reason")
+	}
+	member.UseBinary(datum())
+}
+
+func restart(t *testing.T, member *launcher.Member, value string, flags ...string) {
+	t.Helper()
+	must(t, member.Launch(flags...))
+	requireValue(t, value, member)
+	kill(t, datum(), member)
+}
+
+func TestRemovedMemberFolderWipesButDeletesNothing(t *testing.T) {
+	t.Parallel()
+	member := startDatum(t)
+	requireEtcdEnds(t, member)
+	restart(t, member, "datum")
+	shell(t, member, `rm -r "$DATA/member"`)
+	restart(t, member, "")
+	shell(t, member, `mv "$DATA"/set-aside-* "$DATA.aside"`)
+	restart(t, member, "datum", "--data-dir="+member.DataDir()+".aside")
+}
+
+func TestADirectoryWithoutTheMarkIsNeverTakenForWiped(t *testing.T) {
+	t.Parallel()
+	member := startDatum(t)
+	shell(t, member, `rm -r "$DATA/member" "$DATA/member-mark"`)
+	restart(t, member, "datum")
+	restart(t, member, "datum")
+	// A disk that is not mounted.
+	shell(t, member, `rm -r "$DATA/member"; ln -s "$DATA/nowhere" "$DATA/member"`)
+	requireRefusal(t, member, "No such file")
+}
+
+func TestAPlaceholderIsNoBackup(t *testing.T) {
+	t.Parallel()
+	member, other := startDatum(t), startDatum(t)
+	shell(t, member, `rm -r "$DATA/member"; cp -r "$1/member" "$DATA/"`, other.DataDir())
+	requireRefusal(t, member, "comes from another data directory")
+	shell(t, other, `cd "$DATA"; ls | grep -vx member | xargs rm -r`)
+	requireRefusal(t, other, "comes from another data directory")
+}
+
+func TestAnImportBesideEtcdsFilesKeepsItsWrites(t *testing.T) {
+	t.Parallel()
+	member := startEtcd(t, 1).Member(0)
+	must(t, member.Stop())
+	member.UseBinary(datum())
+	shell(t, member, `"$1" snapshot restore "$DATA/member/snap/db" --skip-hash-check --name=n1 --data-dir="$DATA"`,
+		os.Getenv("DATUMCTL"))
+	// Release 0.1 has left member/ as it was, also after writes.
+	shell(t, member, `cp -a "$DATA/member" "$DATA.member"`)
+	must(t, member.Launch())
+	put(t, member, "datum")
+	kill(t, datum(), member)
+	shell(t, member, `rm -r "$DATA/member" "$DATA/member-mark"; mv "$DATA.member" "$DATA/member"`)
+	restart(t, member, "datum")
+	restart(t, member, "datum")
+	requireEtcdEnds(t, member)
+}
+
+func TestAUselessMemberFolderDisplacesNothing(t *testing.T) {
+	t.Parallel()
+	member := startDatum(t)
+	shell(t, member, `echo no database > "$DATA/member/snap/db"`)
+	requireRefusal(t, member, "cannot take over")
+	shell(t, member, `test -d "$DATA/meta"`)
+}

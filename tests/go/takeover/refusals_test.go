@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package takeover
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+)
+
+// edit changes the one file in member/ that matches the pattern, until the result is called.
+func edit(t *testing.T, member *launcher.Member, pattern string, change func([]byte) []byte) (undo func()) {
+	paths, err := filepath.Glob(filepath.Join(member.DataDir(), "member", pattern))
+	must(t, err)
+	requireEqual(t, "files like "+pattern, len(paths), 1)
+	content, err := os.ReadFile(paths[0])
+	must(t, err)
+	must(t, os.WriteFile(paths[0], change(bytes.Clone(content)), 0o600))
+	return func() { must(t, os.WriteFile(paths[0], content, 0o600)) }
+}
+
+func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
+	t.Parallel()
+	cluster := startEtcd(t, 1)
+	member := cluster.Member(0)
+	put(t, member, "a value in the middle of the log")
+	put(t, member, "etcd")
+
+	beside := launcher.Program(member.Name, datum(), t.TempDir(), []string{"--data-dir=" + member.DataDir()}, nil)
+	requireRefusal(t, beside, "etcd is still running")
+	must(t, member.Stop())
+	member.UseBinary(datum())
+
+	requireRefusal(t, member, "datumctl snapshot restore", "--takeover=off")
+	requireRefusal(t, member, "has no log of etcd", "--wal-dir="+t.TempDir())
+	undo := edit(t, member, "wal/*.wal", func(log []byte) []byte {
+		return bytes.Replace(log, []byte("the middle"), []byte("the muddle"), 1)
+	})
+	requireRefusal(t, member, "etcd's log is damaged")
+	undo()
+	undo = edit(t, member, "snap/db", func(database []byte) []byte {
+		return regexp.MustCompile(`Version3\.\d`).ReplaceAll(database, []byte("Version3.9"))
+	})
+	requireRefusal(t, member, `unknown version: the data is that of etcd "3.9.0"`)
+	undo()
+	undo = edit(t, member, "snap/db", func(database []byte) []byte { return database[:5000] })
+	requireRefusal(t, member, "is damaged")
+	undo()
+
+	shell(t, member, `mv "$DATA/member/wal" "$DATA.wal"`)
+	must(t, member.Launch("--wal-dir="+member.DataDir()+".wal"))
+	requireValue(t, "etcd", member)
+}
+
+func TestAMinorityAndAnotherClusterWait(t *testing.T) {
+	t.Parallel()
+	cluster, other := startEtcd(t, 3), startEtcd(t, 3)
+	kill(t, datum(), append(other.Members, cluster.Members...)...)
+	alone, stranger := cluster.Member(0), cluster.Member(1)
+	shell(t, stranger, `mv "$DATA" "$DATA.own"; mv "$1" "$DATA"`, other.Member(1).DataDir())
+	before := filesOfEtcd(t, alone)
+
+	ports, err := launcher.FreePorts(1)
+	must(t, err)
+	probes := fmt.Sprintf("http://127.0.0.1:%d", ports[0])
+	socket := fmt.Sprintf("@datum-takeover-%d", ports[0])
+	systemd, err := net.ListenPacket("unixgram", socket)
+	must(t, err)
+	defer systemd.Close()
+	alone.Place.Environment = []string{"NOTIFY_SOCKET=" + socket}
+	must(t, alone.Launch("--listen-metrics-urls="+probes))
+	must(t, stranger.Launch())
+	waitForLine(t, alone, "only a minority of the voters is here")
+	waitForLine(t, alone, "of another cluster")
+	for path, status := range map[string]int{"/livez": 200, "/readyz": 503} {
+		response, err := http.Get(probes + path)
+		must(t, err)
+		response.Body.Close()
+		requireEqual(t, path, response.StatusCode, status)
+	}
+	message := make([]byte, 100)
+	must(t, systemd.SetDeadline(time.Now().Add(patience)))
+	n, _, err := systemd.ReadFrom(message)
+	must(t, err)
+	if !strings.HasPrefix(string(message[:n]), "EXTEND_TIMEOUT_USEC=") {
+		t.Errorf("systemd got %q", message[:n])
+	}
+
+	// Two members without data are a majority, but must not form an empty cluster.
+	kill(t, datum(), stranger)
+	wiped := cluster.Member(2)
+	shell(t, wiped, `mv "$DATA" "$DATA.own"`)
+	must(t, wiped.Launch())
+	waitForLine(t, wiped, "takes over from etcd")
+	must(t, stranger.Wipe())
+	must(t, stranger.Launch())
+	waitForLine(t, stranger, "takes over from etcd")
+	kill(t, datum(), stranger)
+	must(t, alone.Stop())
+	requireEqual(t, "member/", filesOfEtcd(t, alone), before)
+
+	shell(t, stranger, `rm -r "$DATA"; mv "$DATA.own" "$DATA"`)
+	must(t, cluster.RestartAll())
+	requireValue(t, "etcd", cluster.Members...)
+}
+
+func TestAMemberAloneNeedsForceAndTheOthersStayOut(t *testing.T) {
+	t.Parallel()
+	cluster := startEtcd(t, 3)
+	forced := cluster.Member(0)
+	id := requireValue(t, "etcd", forced).Header.ClusterId
+	kill(t, datum(), cluster.Members...)
+	must(t, forced.Launch("--force-new-cluster"))
+	requireEqual(t, "cluster id", requireValue(t, "etcd", forced).Header.ClusterId, id)
+	requireRefusal(t, cluster.Member(1), "permanently removed")
+}
+
+func TestEtcdsDefaultDirectoryIsTakenOver(t *testing.T) {
+	t.Parallel()
+	member := startEtcd(t, 1).Member(0)
+	kill(t, datum(), member)
+	shell(t, member, `mv "$DATA" "${DATA%.datum}.etcd"`)
+	must(t, member.Launch("--data-dir="))
+	requireValue(t, "etcd", member)
+	put(t, member, "datum")
+	kill(t, datum(), member)
+	must(t, member.Launch("--data-dir=", "--takeover=off"))
+	requireValue(t, "datum", member)
+}
