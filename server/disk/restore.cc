@@ -108,7 +108,7 @@ store::ImportOptions ImportOptionsOf(const RestoreOptions& options, const Initia
   import.bump_revision = options.bump_revision;
   import.mark_compacted = options.mark_compacted;
   import.accept_auth_off = options.accept_auth_off;
-  import.proceed = [&options](uint64_t changes) {
+  import.proceed = [&options](uint64_t changes, uint64_t) {
     if (options.on_progress) options.on_progress(changes);
   return absl::OkStatus();
 };
@@ -153,7 +153,8 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   const std::string mark = absl::StrCat(directory->path(), "/", kUnfinishedRestore);
   RETURN_IF_ERROR(files.Open(mark, true).status());
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  const store::ImportOptions import = ImportOptionsOf(options, cluster);
+  store::ImportOptions import = ImportOptionsOf(options, cluster);
+  import.spool_path = directory->state(1) + "/spool";
   store::Imported imported;
   {
     store::RocksOptions rocks;

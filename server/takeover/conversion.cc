@@ -9,10 +9,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "server/disk/state_options.h"
 #include "server/takeover/etcd_command.h"
 #include "store/auth/auth_change.h"
+#include "store/backup/first_state.h"
 #include "store/backup/snapshot_import.h"
 #include "store/kv_machine.h"
 
@@ -132,12 +134,13 @@ class Replay {
 absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& config,
                                           const std::string& directory, const Proceed& proceed) {
   ASSIGN_OR_RETURN(store::ImportOptions options, ImportOptionsOf(etcd));
-  options.proceed = [&](uint64_t changes) {
-    return proceed(absl::StrCat("reads the database, ", changes, " versions so far"));
+  options.spool_path = directory + "/spool";
+  options.first_state = std::max(base::EntropySeed(), store::kEmptyFirstState + 1);
+  options.proceed = [&](uint64_t changes, uint64_t keys) {
+    return proceed(absl::StrCat(changes, " versions read, ", keys, " keys written"));
   };
   ASSIGN_OR_RETURN(auto engine, OpenStateEngine(config, directory));
   RETURN_IF_ERROR(store::ImportSnapshot(*etcd.database, options, engine.get()).status());
-  RETURN_IF_ERROR(proceed("checks the new state"));
   ASSIGN_OR_RETURN(const auto machine,
                    store::KvMachine::Open(std::move(engine), MachineOptionsOf(config)));
   RETURN_IF_ERROR(Replay(etcd, config, machine.get(), proceed).Run());

@@ -16,8 +16,6 @@
 namespace store {
 namespace {
 
-constexpr std::string_view kFirstStateName = "first_state";
-
 absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord& numbers) {
   const Engine& state = *backing.engine;
   const History history(&state, backing.compaction.dropped_to());
@@ -48,6 +46,12 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
 
 }  // namespace
 
+std::string EncodeFirstState(uint64_t hash) {
+  std::string bytes;
+  AppendFixed64(&bytes, hash);
+  return bytes;
+}
+
 bool IsJustRestored(const AppliedRecord& numbers) {
   return numbers.applied.index != raft::Index{} && numbers.state_hash == 0;
 }
@@ -61,8 +65,7 @@ absl::StatusOr<uint64_t> LoadFirstState(Backing* backing, const AppliedRecord& n
   if (hash != 0 || !IsJustRestored(numbers)) return hash;
   ASSIGN_OR_RETURN(hash, HashContent(*backing, numbers));
   // No flush is needed: after a crash that loses the record, the state is just restored again.
-  std::string bytes;
-  AppendFixed64(&bytes, hash);
+  const std::string bytes = EncodeFirstState(hash);
   const WriteOperation record{Family::kApplied, false, kFirstStateName, bytes};
   backing->engine->Write({&record, 1});
   return hash;

@@ -7,17 +7,23 @@
 //
 // It is the record "first_state" in the family `applied`, so snapshots carry it. It is not part of
 // the state hash, and builds that do not know it ignore it. It covers the content and not its
-// encoding, because any version of datumctl may have restored the file.
+// encoding, because any version of datumctl may have restored the file. After a takeover it
+// is random, because only one member builds that state.
 
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "store/format/applied_record.h"
 #include "store/versions/backing.h"
 
 namespace store {
+
+inline constexpr std::string_view kFirstStateName = "first_state";
+std::string EncodeFirstState(uint64_t hash);
 
 // Stands for the empty state of a cluster that was not restored. No backup has this hash.
 inline constexpr uint64_t kEmptyFirstState = 1;

@@ -15,6 +15,8 @@
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/backup/first_state.h"
+#include "store/backup/import_target.h"
 #include "store/backup/retained_buckets.h"
 #include "store/format/applied_record.h"
 #include "store/format/state_format.h"
@@ -76,16 +78,19 @@ absl::Status CheckFormat(const bolt::FileReader& file) {
 
 class Importer {
  public:
-  Importer(const bolt::FileReader& file, const ImportOptions& options, Engine* engine)
+  Importer(const bolt::FileReader& file, const ImportOptions& options, Engine* engine,
+           uint64_t versions)
       : file_(file),
         options_(options),
         engine_(engine),
-        pending_(engine),
+        target_(engine, versions, options.spool_path),
+        pending_(&target_),
         writer_(&pending_, &numbers_) {}
 
   absl::StatusOr<Imported> Run() {
     ASSIGN_OR_RETURN(numbers_.compact_revision, ReadCompactRevision(file_));
     numbers_.compacted_at = std::max<int64_t>(numbers_.compact_revision, 0);
+    RETURN_IF_ERROR(ExpectKeys());
     RETURN_IF_ERROR(TakeAuth());
     RETURN_IF_ERROR(TakeLeases());
     RETURN_IF_ERROR(file_.ForEach("key", [this](std::string_view key, std::string_view value) {
@@ -93,6 +98,9 @@ class Importer {
     }));
     EndRevision();
     EndBase();
+    Write();
+    RETURN_IF_ERROR(written_);
+    RETURN_IF_ERROR(target_.Finish([this](uint64_t keys) { return Proceed(keys); }));
     RETURN_IF_ERROR(TakeRetained());
     FinishRevisions();
     TakeCluster();
@@ -105,6 +113,20 @@ class Importer {
   }
 
  private:
+  absl::Status ExpectKeys() {
+    mvccpb::KeyValue kv;
+    return file_.ForEach("key", [&](std::string_view, std::string_view value) {
+      // TakeChange reports a version that cannot be read.
+      if (kv.ParseFromArray(value.data(), static_cast<int>(value.size()))) target_.Expect(kv.key());
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status Proceed(uint64_t keys_written) const {
+    RETURN_IF_ERROR(written_);
+    return options_.proceed ? options_.proceed(imported_.changes, keys_written) : absl::OkStatus();
+  }
+
   absl::Status TakeAuth() {
     std::string auth_revision;
     RETURN_IF_ERROR(file_.ForEach("auth", [&](std::string_view name, std::string_view value) {
@@ -155,7 +177,7 @@ class Importer {
     ++imported_.changes;
     if (open_revision_ != at.revision.main) {
       EndRevision();
-      if (WriteIfLarge() && options_.proceed) RETURN_IF_ERROR(options_.proceed(imported_.changes));
+      if (WriteIfLarge()) RETURN_IF_ERROR(Proceed(0));
     }
     pending_bytes_ += value.size();
     if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv);
@@ -276,6 +298,9 @@ class Importer {
       cluster.RemoveMember(id, &pending_);
     }
     for (const Alarm& alarm : options_.alarms) cluster.Raise(alarm, &pending_);
+    if (options_.first_state != 0) {
+      Put(Family::kApplied, kFirstStateName, EncodeFirstState(options_.first_state));
+    }
     numbers_.applied = options_.position;
     Put(Family::kApplied, std::string(kPositionName), EncodeAppliedRecord(numbers_));
   }
@@ -294,7 +319,7 @@ class Importer {
   }
 
   void Write() {
-    engine_->Write(pending_.operations());
+    written_.Update(target_.Write(pending_.operations()));
     pending_.Clear();
     pending_bytes_ = 0;
   }
@@ -302,6 +327,9 @@ class Importer {
   const bolt::FileReader& file_;
   const ImportOptions& options_;
   Engine* const engine_;
+  ImportTarget target_;
+  // The first error of a write.
+  absl::Status written_;
   AppliedRecord numbers_;
   PendingWrites pending_;
   ChangeWriter writer_;
@@ -319,7 +347,12 @@ class Importer {
 absl::StatusOr<Imported> ImportSnapshot(const bolt::FileReader& file, const ImportOptions& options,
                                         Engine* engine) {
   RETURN_IF_ERROR(CheckFormat(file));
-  return Importer(file, options, engine).Run();
+  uint64_t versions = 0;
+  RETURN_IF_ERROR(file.ForEach("key", [&](std::string_view, std::string_view) {
+    ++versions;
+    return absl::OkStatus();
+  }));
+  return Importer(file, options, engine, versions).Run();
 }
 
 absl::StatusOr<SnapshotSummary> SummarizeSnapshot(const bolt::FileReader& file) {

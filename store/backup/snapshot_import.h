@@ -41,8 +41,13 @@ struct ImportOptions {
   bool mark_compacted = false;
   // Users and roles are imported, but authentication is off.
   bool accept_auth_off = false;
-  // Called after each few megabytes, with the number of imported changes. An error ends the import.
-  std::function<absl::Status(uint64_t changes)> proceed;
+  // The path of a temporary file. It is needed for more than a few megabytes.
+  std::string spool_path;
+  // See first_state.h. 0: the hash of the content, which takes a while when the state is opened.
+  uint64_t first_state = 0;
+  // Called after each few megabytes. First all changes are read, and then most keys are written. An
+  // error ends the import.
+  std::function<absl::Status(uint64_t changes_read, uint64_t keys_written)> proceed;
 };
 
 struct Imported {

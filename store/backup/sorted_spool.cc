@@ -12,14 +12,14 @@ namespace store {
 namespace {
 
 constexpr size_t kItemOverhead = sizeof(SortedSpool::Item);
-constexpr size_t kHeadBytes = kRevisionBytes + 8;
+constexpr size_t kHeadBytes = kRevisionBytes + 12;
 // The size of the buffers of all run readers together.
 constexpr size_t kBuffersBytes = 16 << 20;
 constexpr size_t kBufferBytesMin = 4 << 10;
 constexpr size_t kBufferBytesMax = 256 << 10;
 
 bool Earlier(const SortedSpool::Item& a, const SortedSpool::Item& b) {
-  return a.revision < b.revision;
+  return a.revision != b.revision ? a.revision < b.revision : a.key < b.key;
 }
 
 }  // namespace
@@ -38,10 +38,12 @@ class SortedSpool::RunReader {
     item_.revision = DecodeRevision(head);
     item_.value_bytes = DecodeFixed32(head + kRevisionBytes);
     const size_t key_bytes = DecodeFixed32(head + kRevisionBytes + 4);
+    const size_t value_bytes = DecodeFixed32(head + kRevisionBytes + 8);
     used_ += kHeadBytes;
-    RETURN_IF_ERROR(Have(key_bytes));
+    RETURN_IF_ERROR(Have(key_bytes + value_bytes));
     item_.key.assign(buffer_, used_, key_bytes);
-    used_ += key_bytes;
+    item_.value.assign(buffer_, used_ + key_bytes, value_bytes);
+    used_ += key_bytes + value_bytes;
     return true;
   }
   const Item& item() const { return item_; }
@@ -72,7 +74,7 @@ class SortedSpool::RunReader {
 };
 
 absl::Status SortedSpool::Add(Item item) {
-  items_bytes_ += kItemOverhead + item.key.size();
+  items_bytes_ += kItemOverhead + item.key.size() + item.value.size();
   items_.push_back(std::move(item));
   return items_bytes_ < run_bytes_ ? absl::OkStatus() : Spill();
 }
@@ -97,7 +99,9 @@ absl::Status SortedSpool::Spill() {
     bytes += RevisionKey(item.revision);
     AppendFixed32(&bytes, item.value_bytes);
     AppendFixed32(&bytes, static_cast<uint32_t>(item.key.size()));
+    AppendFixed32(&bytes, static_cast<uint32_t>(item.value.size()));
     bytes += item.key;
+    bytes += item.value;
   }
   RETURN_IF_ERROR(file_->WriteAt(written_, bytes));
   runs_.push_back({written_, written_ + bytes.size()});

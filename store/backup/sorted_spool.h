@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// sorted_spool.h: sorts any number of keys by their revision, with bounded memory and a temporary
-// file.
+// sorted_spool.h: sorts any number of items by their revision and then by their key, with bounded
+// memory and a temporary file.
 //
 // Threads: one.
 // Errors:  those of the disk.
@@ -28,6 +28,8 @@ class SortedSpool {
     Revision revision;
     uint32_t value_bytes = 0;
     std::string key;
+    // Empty, or it has value_bytes.
+    std::string value;
   };
   // If it returns false, the iteration ends.
   using Visit = absl::FunctionRef<absl::StatusOr<bool>(const Item&)>;
@@ -40,7 +42,7 @@ class SortedSpool {
   absl::Status Add(Item item);
   // No items may be added after this.
   absl::Status Finish();
-  // Calls `visit` for each item in the order of revisions. May be called several times.
+  // Calls `visit` for each item in their order. May be called several times.
   absl::Status ForEach(Visit visit) const;
 
  private:
