@@ -157,6 +157,10 @@ absl::Status Config::Validate() const {
   if (watch_stream_bytes < (64 << 10)) {
     return Invalid("watch-stream-bytes", "it must be at least 65536");
   }
+  if (backup.interval < std::chrono::seconds(1)) {
+    return Invalid("backup-interval", "it must be at least 1s");
+  }
+  if (backup.keep == 0) return Invalid("backup-keep", "it must be at least 1");
   return absl::OkStatus();
 }
 

@@ -11,7 +11,8 @@ const std::vector<Flag>& AllFlags() {
     auto* all = new std::vector<Flag>();
     for (const auto& part :
          {MemberFlags(), ClusterFlags(), DiscoveryFlags(), HttpFlags(), TlsFlags(), AuthFlags(),
-          AuditFlags(), LimitFlags(), MemoryFlags(), LogFlags(), FlagsWithoutEffect()}) {
+          AuditFlags(), BackupFlags(), LimitFlags(), MemoryFlags(), LogFlags(),
+          FlagsWithoutEffect()}) {
       all->insert(all->end(), part.begin(), part.end());
     }
     return all;
