@@ -6,12 +6,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/random.h"
 #include "rpc/typed.h"
 #include "server/auth/password.h"
+#include "server/auth/simple_tokens.h"
 #include "server/replica/errors.h"
 #include "store/auth/auth_read.h"
-#include "store/format/keys.h"
 
 namespace server {
 namespace {
@@ -20,11 +19,10 @@ using etcdserverpb::InternalRaftRequest;
 
 std::string MethodPath(const char* method) { return absl::StrCat("/etcdserverpb.Auth/", method); }
 
-// A field of text has the key.
-std::string RandomKey() {
-  std::string key;
-  for (int i = 0; i < 4; ++i) store::AppendFixed64(&key, base::EntropySeed());
-  return absl::BytesToHexString(key);
+// A newer password may be right, so clients must try another member.
+absl::Status NotKnownAlone() {
+  return absl::UnavailableError(
+      "datum: there is no leader, and this member does not know this user and password");
 }
 
 }  // namespace
@@ -168,20 +166,55 @@ void AuthService::PublishWithHash(const rpc::Call& call, const std::string& pass
 void AuthService::Authenticate(const rpc::Call& call,
                                const etcdserverpb::AuthenticateRequest& request,
                                rpc::UnaryDone done) const {
-  // The answer must not depend on an outdated password.
   // `call` is valid until `done` is called.
+  if (!LogsInAlone(call)) {
+    return LogInWithQuorum(call, request, done, [=, &call, this](const absl::Status& error) {
+      if (!LogsInAlone(call)) return done(error, "");
+      LogInAlone(call, request, done);
+    });
+  }
+  LogInAlone(call, request, [=, &call, this](const absl::Status& status, rpc::Answer answer) {
+    if (status != NotKnownAlone()) return done(status, std::move(answer));
+    // A leader may still come, as after the start of a cluster.
+    LogInWithQuorum(call, request, done, [=](const absl::Status&) { done(status, ""); });
+  });
+}
+
+bool AuthService::LogsInAlone(const rpc::Call& call) const {
+  return gate_->LeaderIsGone() && state_->auth_enabled() && authenticator_->knows_rights() &&
+         gate_->CheckServed().ok() && gate_->CheckLeaderWanted(call).ok() &&
+         !gate_->StateIsUnconfirmed() && !gate_->stopping();
+}
+
+void AuthService::LogInAlone(const rpc::Call& call,
+                             const etcdserverpb::AuthenticateRequest& request,
+                             const rpc::UnaryDone& done) const {
+  GiveToken(call, request, /*provisional=*/true,
+            [done](const absl::Status& status, rpc::Answer answer) {
+              if (status.ok() || absl::IsResourceExhausted(status)) {
+                return done(status, std::move(answer));
+              }
+              done(NotKnownAlone(), "");
+            });
+}
+
+void AuthService::LogInWithQuorum(
+    const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
+    const rpc::UnaryDone& done,
+    const std::function<void(const absl::Status&)>& without_quorum) const {
+  // The answer must not depend on an outdated password.
   gate_->Read(call, /*serializable=*/false, [=, &call, this](const absl::Status& ready) {
-    if (!ready.ok()) return done(ready, "");
-    if (!authenticator_->lacks_key()) return GiveToken(call, request, done);
+    if (!ready.ok()) return without_quorum(ready);
+    if (!authenticator_->lacks_key()) return GiveToken(call, request, /*provisional=*/false, done);
     // This is the first login since authentication was enabled.
     InternalRaftRequest command;
-    command.mutable_authenticate()->set_simple_token(RandomKey());
+    command.mutable_authenticate()->set_simple_token(RandomTokenKey());
     command.set_by_server(true);
     gate_->replica().Publish(command.SerializeAsString(),
                              gate_->Now() + gate_->options().request_timeout,
                              [this, &call, request, done](const raft::PublishOutcome& outcome) {
                                if (outcome.kind == raft::PublishOutcome::Kind::kApplied) {
-                                 return GiveToken(call, request, done);
+                                 return GiveToken(call, request, /*provisional=*/false, done);
                                }
                                done(FromPublish(outcome.kind, /*leader_lost_meanwhile=*/false), "");
                              });
@@ -189,8 +222,8 @@ void AuthService::Authenticate(const rpc::Call& call,
 }
 
 void AuthService::GiveToken(const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
-                            rpc::UnaryDone done) const {
-  authenticator_->Authenticate(call, request.name(), request.password(),
+                            bool provisional, rpc::UnaryDone done) const {
+  authenticator_->Authenticate(call, request.name(), request.password(), provisional,
                                [this, done](absl::StatusOr<std::string> token) {
                                  if (!token.ok()) return done(token.status(), "");
                                  etcdserverpb::AuthenticateResponse response;

@@ -39,8 +39,16 @@ class AuthService {
       std::function<etcdserverpb::InternalRaftRequest(std::string hash)> make) const;
   void Authenticate(const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
                     rpc::UnaryDone done) const;
+  // True if there is no leader, and this member can check a password by itself.
+  bool LogsInAlone(const rpc::Call& call) const;
+  void LogInAlone(const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
+                  const rpc::UnaryDone& done) const;
+  // Calls `without_quorum` with the error if the state cannot be confirmed.
+  void LogInWithQuorum(const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
+                       const rpc::UnaryDone& done,
+                       const std::function<void(const absl::Status&)>& without_quorum) const;
   void GiveToken(const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
-                 rpc::UnaryDone done) const;
+                 bool provisional, rpc::UnaryDone done) const;
 
   const Gate* const gate_;
   const State* const state_;

@@ -32,15 +32,6 @@ constexpr std::chrono::hours kRememberedMax(24 * 365);
 // up to 1 % too early.
 constexpr int kRenewalsPerLifetime = 100;
 
-// Nothing if the client sent none. An empty token is one too, and not valid.
-std::optional<std::string_view> TokenIn(const rpc::Call& call) {
-  constexpr std::string_view kBearer = "Bearer ";
-  std::optional<std::string_view> token = call.Metadata("token");
-  if (!token) token = call.Metadata("authorization");
-  if (token && token->starts_with(kBearer)) token->remove_prefix(kBearer.size());
-  return token;
-}
-
 uint64_t NextNumber() {
   static std::atomic<uint64_t> last = 0;
   return ++last;
@@ -50,6 +41,14 @@ uint64_t NextNumber() {
 absl::string_view AsKey(std::string_view text) { return {text.data(), text.size()}; }
 
 }  // namespace
+
+std::optional<std::string_view> TokenIn(const rpc::Call& call) {
+  constexpr std::string_view kBearer = "Bearer ";
+  std::optional<std::string_view> token = call.Metadata("token");
+  if (!token) token = call.Metadata("authorization");
+  if (token && token->starts_with(kBearer)) token->remove_prefix(kBearer.size());
+  return token;
+}
 
 Authenticator::Authenticator(AuthenticatorOptions options, const State* state,
                              const base::Clock* clock, PasswordChecker::RunLong run_long)
@@ -229,7 +228,8 @@ etcdserverpb::TokenUses Authenticator::UnreportedUses(std::chrono::seconds lag) 
 }
 
 void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,
-                                 const std::string& password, TokenDone done) const {
+                                 const std::string& password, bool provisional,
+                                 TokenDone done) const {
   const std::shared_ptr<const store::AuthView> view = state_->auth();
   if (!view->enabled) return done(ErrorStatus(WireError::kAuthNotEnabled));
   if (options_.tokens == nullptr) return done(ErrorStatus(WireError::kAuthFailed));
@@ -242,7 +242,9 @@ void Authenticator::Authenticate(const rpc::Call& call, const std::string& name,
   const bool has_password = user != nullptr && !user->record.password().empty();
   const std::string hash = has_password ? user->record.password() : nobodys_hash_;
   passwords_.Check(call.peer(), name, password, hash, [=, this](const absl::Status& checked) {
-    if (checked.ok()) return done(options_.tokens->Issue(name, ScopeOf(*view)));
+    TokenScope scope = ScopeOf(*view);
+    scope.provisional = provisional;
+    if (checked.ok()) return done(options_.tokens->Issue(name, scope));
     LOG(WARNING) << "login refused cause=" << base::Quoted(checked.message())
                  << " user=" << logged_name;
     done(checked);

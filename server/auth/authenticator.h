@@ -34,6 +34,9 @@
 
 namespace server {
 
+// Nothing if the client sent none. An empty token is one too, and not valid.
+std::optional<std::string_view> TokenIn(const rpc::Call& call);
+
 struct AuthenticatorOptions {
   // Null: there are no tokens, only certificates.
   std::shared_ptr<const Tokens> tokens;
@@ -63,12 +66,12 @@ class Authenticator final : public Callers {
   bool knows_rights() const override { return knows_rights_.load(std::memory_order_acquire); }
   void LearnRights() const override { knows_rights_.store(true, std::memory_order_release); }
 
-  // Requires: the state is current (a linearizable read was allowed). If lacks_key() was true then,
-  // tokens cannot be issued.
+  // Requires, unless the token is `provisional` (tokens.h): the state is current (a linearizable
+  // read was allowed), and lacks_key() is false.
   // Errors: those of etcd's Authenticate; ResourceExhausted if too many passwords are being
   // checked.
   void Authenticate(const rpc::Call& call, const std::string& name, const std::string& password,
-                    TokenDone done) const;
+                    bool provisional, TokenDone done) const;
   // True if the cluster must first choose a key for its tokens.
   bool lacks_key() const;
 

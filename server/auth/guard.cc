@@ -7,12 +7,14 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "base/status.h"
 #include "rpc/client_memory.h"
+#include "server/auth/authenticator.h"
 #include "server/auth/method_rights.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
@@ -31,13 +33,40 @@ class Refused final : public rpc::StreamHandler {
   void OnHalfClose() override {}
 };
 
+// The provisional tokens that were valid in a state that a quorum has confirmed. They are as good
+// as other tokens. Threads: any.
+class ConfirmedTokens {
+ public:
+  bool Contains(std::string_view token) const {
+    const std::string id = TokenId(token);
+    std::lock_guard lock(mutex_);
+    return ids_.contains(id);
+  }
+  void Add(std::string_view token) {
+    std::string id = TokenId(token);
+    std::lock_guard lock(mutex_);
+    // Tokens that are still in use are confirmed again.
+    if (ids_.size() >= kTokensMax) ids_.clear();
+    ids_.insert(std::move(id));
+  }
+
+ private:
+  static constexpr size_t kTokensMax = 10'000;
+
+  mutable std::mutex mutex_;
+  std::set<std::string> ids_;
+};
+
 class Guard {
  public:
-  Guard(const Gate* gate, const Callers* callers, const State* state, std::string_view path)
+  Guard(const Gate* gate, const Callers* callers, const State* state,
+        std::shared_ptr<ConfirmedTokens> confirmed, std::string_view path)
       : gate_(gate),
         callers_(callers),
         state_(state),
+        confirmed_(std::move(confirmed)),
         right_(RightOf(path)),
+        is_for_emergencies_(IsForEmergencies(path)),
         // As in etcd, these services hide the codes of refusals.
         hides_code_(path.starts_with("/v3lockpb.") || path.starts_with("/v3electionpb.")) {}
 
@@ -46,6 +75,9 @@ class Guard {
   // Empty if the answer may depend on a newer state. Call Check after WaitForState then.
   std::optional<absl::Status> CheckNow(const rpc::Call& call, bool is_unary) const {
     if (!callers_->knows_rights()) return std::nullopt;
+    if (LacksConfirmation(call)) {
+      return IsEmergency() ? std::optional(Judge(callers_->CallerOf(call))) : std::nullopt;
+    }
     const uint64_t version = state_->auth_version();
     const auto caller = callers_->CallerIfKnown(call);
     if (!caller) return std::nullopt;
@@ -54,20 +86,33 @@ class Guard {
     }
     return Judge(*caller);
   }
-  absl::Status Check(const rpc::Call& call) const {
+  // `is_current`: what WaitForState has reported.
+  absl::Status Check(const rpc::Call& call, bool is_current) const {
     if (!callers_->knows_rights()) return ErrorStatus(WireError::kNoLeader);
-    return Judge(callers_->CallerOf(call));
+    const absl::StatusOr<store::Caller> caller = callers_->CallerOf(call);
+    if (LacksConfirmation(call)) {
+      if (!is_current && !IsEmergency()) return ErrorStatus(WireError::kNoLeader);
+      if (is_current && caller.ok() && !caller->user.empty()) confirmed_->Add(*TokenIn(call));
+    }
+    return Judge(caller);
   }
   // Calls `go_on` when this member has everything that was committed, or cannot get it in time.
-  void WaitForState(const rpc::Call& call, std::function<void()> go_on) const {
+  void WaitForState(const rpc::Call& call, std::function<void(bool is_current)> go_on) const {
     gate_->replica().ReadIndex(gate_->DeadlineOf(call),
                                [this, go_on = std::move(go_on)](raft::ReadOutcome outcome) {
-                                 if (outcome == raft::ReadOutcome::kReady) callers_->LearnRights();
-                                 go_on();
+                                 const bool is_current = outcome == raft::ReadOutcome::kReady;
+                                 if (is_current) callers_->LearnRights();
+                                 go_on(is_current);
                                });
   }
 
  private:
+  bool LacksConfirmation(const rpc::Call& call) const {
+    if (!state_->auth_enabled()) return false;
+    const std::optional<std::string_view> token = TokenIn(call);
+    return token && IsProvisional(*token) && !confirmed_->Contains(*token);
+  }
+  bool IsEmergency() const { return is_for_emergencies_ && gate_->LeaderIsGone(); }
   absl::Status Judge(const absl::StatusOr<store::Caller>& caller) const {
     if (!state_->auth_enabled()) return absl::OkStatus();
     const absl::Status allowed = CheckRight(caller);
@@ -96,7 +141,9 @@ class Guard {
   const Gate* const gate_;
   const Callers* const callers_;
   const State* const state_;
+  const std::shared_ptr<ConfirmedTokens> confirmed_;
   const std::optional<MethodRight> right_;
+  const bool is_for_emergencies_;
   const bool hides_code_;
 };
 
@@ -104,7 +151,7 @@ class Guard {
 // everything later directly.
 class Waiting final : public rpc::StreamHandler {
  public:
-  using Open = std::function<std::unique_ptr<rpc::StreamHandler>()>;
+  using Open = std::function<std::unique_ptr<rpc::StreamHandler>(bool is_current)>;
 
   explicit Waiting(std::shared_ptr<rpc::Stream> stream)
       : shared_(std::make_shared<Shared>()),
@@ -112,8 +159,10 @@ class Waiting final : public rpc::StreamHandler {
         memory_(stream_->account()) {}
 
   // The function to call, on any thread, when the token can be checked.
-  std::function<void()> WhenReady(Open open) const {
-    return [shared = shared_, open = std::move(open)] { shared->Start(open()); };
+  std::function<void(bool is_current)> WhenReady(Open open) const {
+    return [shared = shared_, open = std::move(open)](bool is_current) {
+      shared->Start(open(is_current));
+    };
   }
 
   void OnMessage(std::string message) override {
@@ -198,12 +247,12 @@ rpc::UnaryHandler GuardUnary(std::shared_ptr<const Guard> guard, rpc::UnaryHandl
       return handler(call, std::move(request), std::move(done));
     }
     // `call` is valid until `done` is called.
-    guard->WaitForState(
-        call, [&call, &guard, &handler, request = std::move(request), done = std::move(done)] {
-          const absl::Status allowed = guard->Check(call);
-          if (!allowed.ok()) return done(allowed, "");
-          handler(call, request, done);
-        });
+    guard->WaitForState(call, [&call, &guard, &handler, request = std::move(request),
+                               done = std::move(done)](bool is_current) {
+      const absl::Status allowed = guard->Check(call, is_current);
+      if (!allowed.ok()) return done(allowed, "");
+      handler(call, request, done);
+    });
   };
 }
 
@@ -220,8 +269,8 @@ rpc::StreamOpener GuardStream(std::shared_ptr<const Guard> guard, rpc::StreamOpe
     if (const auto allowed = guard->CheckNow(*stream, /*is_unary=*/false))
       return open(*allowed, std::move(stream));
     auto waiting = std::make_unique<Waiting>(stream);
-    guard->WaitForState(*stream, waiting->WhenReady([&guard, &open, stream] {
-      return open(guard->Check(*stream), stream);
+    guard->WaitForState(*stream, waiting->WhenReady([&guard, &open, stream](bool is_current) {
+      return open(guard->Check(*stream, is_current), stream);
     }));
     return waiting;
   };
@@ -231,8 +280,9 @@ rpc::StreamOpener GuardStream(std::shared_ptr<const Guard> guard, rpc::StreamOpe
 
 void GuardMethods(const Gate* gate, const Callers* callers, const State* state,
                   rpc::Registry* registry) {
+  const auto confirmed = std::make_shared<ConfirmedTokens>();
   registry->Wrap([=](const std::string& path, rpc::Registry::Method method) {
-    const auto guard = std::make_shared<const Guard>(gate, callers, state, path);
+    const auto guard = std::make_shared<const Guard>(gate, callers, state, confirmed, path);
     if (!guard->needed()) return method;
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
       return rpc::Registry::Method(GuardUnary(guard, std::move(*unary)));

@@ -4,6 +4,9 @@
 //
 // It also waits for the state in which a client's token was issued, if this member does not have it
 // yet. So a token is valid on all members at once.
+//
+// A provisional token (tokens.h) waits until a quorum has confirmed the state, and must be valid in
+// that state. Without a leader, only the methods for emergencies (method_rights.h) accept it.
 
 #pragma once
 

@@ -19,6 +19,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr base::Duration kTtl = std::chrono::minutes(5);
+constexpr char kProvisionalClaim[] = "datum_provisional";
 
 // The three parts of a token. Empty if the text does not have three.
 std::vector<std::string> PartsOf(std::string_view text) {
@@ -82,19 +83,23 @@ absl::StatusOr<std::string> JwtTokens::Issue(const std::string& user,
                                              const TokenScope& scope) const {
   const int64_t ttl_seconds = std::chrono::duration_cast<std::chrono::seconds>(ttl_).count();
   const Json header = {{"alg", keys_->method()}, {"typ", "JWT"}};
-  const Json claims = {{"username", user},
-                       {"revision", scope.users.revision},
-                       {"exp", scope.unix_seconds + ttl_seconds}};
+  Json claims = {{"username", user},
+                 {"revision", scope.users.revision},
+                 {"exp", scope.unix_seconds + ttl_seconds}};
+  if (scope.provisional) claims[kProvisionalClaim] = true;
   // A name may have any bytes, but JSON has only UTF-8.
   const auto text_of = [](const Json& json) {
     return absl::WebSafeBase64Escape(json.dump(-1, ' ', false, Json::error_handler_t::replace));
   };
   const std::string content = absl::StrCat(text_of(header), ".", text_of(claims));
   ASSIGN_OR_RETURN(const std::string signature, keys_->Sign(content, scope.unix_seconds));
-  return absl::StrCat(content, ".", absl::WebSafeBase64Escape(signature));
+  return absl::StrCat(scope.provisional ? kProvisionalMark : "", content, ".",
+                      absl::WebSafeBase64Escape(signature));
 }
 
 std::optional<Token> JwtTokens::Read(std::string_view text, const TokenScope& scope) const {
+  const bool provisional = IsProvisional(text);
+  if (provisional) text.remove_prefix(1);
   const std::vector<std::string> parts = PartsOf(text);
   if (parts.empty()) return std::nullopt;
   const Json header = Decode(parts[0]);
@@ -113,6 +118,7 @@ std::optional<Token> JwtTokens::Read(std::string_view text, const TokenScope& sc
   const bool has_user = claims.is_object() && claims.contains("username") &&
                         claims["username"].is_string() && claims["username"] != "";
   if (!has_user || !revision || *revision == 0 || !expires_at) return std::nullopt;
+  if (claims.contains(kProvisionalClaim) != provisional) return std::nullopt;
   if (claims.contains("nbf")) {
     const auto not_before = NumberIn(claims, "nbf");
     if (!not_before || static_cast<int64_t>(*not_before) > scope.unix_seconds) return std::nullopt;

@@ -85,4 +85,8 @@ std::optional<MethodRight> RightOf(std::string_view path) {
   return found == kRights->end() ? std::nullopt : std::optional(found->second);
 }
 
+bool IsForEmergencies(std::string_view path) {
+  return path == "/etcdserverpb.Maintenance/Status" || path == "/etcdserverpb.Maintenance/Snapshot";
+}
+
 }  // namespace server

@@ -30,4 +30,8 @@ enum class MethodRight {
 // Empty for a method without a row. `path` is "/package.Service/Method".
 std::optional<MethodRight> RightOf(std::string_view path);
 
+// True for the methods that an operator needs when the quorum is lost. Only they accept a
+// provisional token (tokens.h) by what this member knows.
+bool IsForEmergencies(std::string_view path);
+
 }  // namespace server

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/random.h"
 #include "base/sha256.h"
 #include "store/format/keys.h"
 
@@ -23,14 +24,29 @@ std::string SignatureOf(std::string_view content, std::string_view key) {
 
 }  // namespace
 
+// A field of text has the key.
+std::string RandomTokenKey() {
+  std::string key;
+  for (int i = 0; i < 4; ++i) store::AppendFixed64(&key, base::EntropySeed());
+  return absl::BytesToHexString(key);
+}
+
+SimpleTokens::SimpleTokens(base::Duration ttl) : ttl_(ttl), own_key_(RandomTokenKey()) {}
+
+std::string SimpleTokens::KeyOf(const store::AuthView& users, bool provisional) const {
+  if (!provisional) return users.token_key;
+  return users.token_key.empty() ? own_key_ : base::HmacSha256(users.token_key, kProvisionalMark);
+}
+
 absl::StatusOr<std::string> SimpleTokens::Issue(const std::string& user,
                                                 const TokenScope& scope) const {
   std::string content;
   store::AppendFixed64(&content, static_cast<uint64_t>(scope.unix_seconds));
   store::AppendFixed64(&content, scope.users.revision);
   content += user;
-  const std::string signature = SignatureOf(content, scope.users.token_key);
-  return absl::StrCat(absl::WebSafeBase64Escape(signature + content), ".", scope.applied_index);
+  const std::string signature = SignatureOf(content, KeyOf(scope.users, scope.provisional));
+  return absl::StrCat(scope.provisional ? kProvisionalMark : "",
+                      absl::WebSafeBase64Escape(signature + content), ".", scope.applied_index);
 }
 
 std::optional<Token> SimpleTokens::Read(std::string_view text, const TokenScope& scope) const {
@@ -41,8 +57,8 @@ std::optional<Token> SimpleTokens::Read(std::string_view text, const TokenScope&
 
 std::optional<Token> SimpleTokens::Verify(std::string_view text,
                                           const store::AuthView& users) const {
-  const std::string_view key = users.token_key;
-  const std::string encoded(SignedPart(text));
+  const std::string key = KeyOf(users, IsProvisional(text));
+  const std::string encoded(SignedPart(text).substr(IsProvisional(text) ? 1 : 0));
   std::string bytes;
   // Other texts with the same bytes, such as with spaces, would be remembered as other tokens.
   if (key.empty() || !absl::WebSafeBase64Unescape(encoded, &bytes) ||
@@ -54,7 +70,7 @@ std::optional<Token> SimpleTokens::Verify(std::string_view text,
   const std::string_view content = std::string_view(bytes).substr(kSignatureBytes);
   if (!base::EqualInConstantTime(signature, SignatureOf(content, key))) return std::nullopt;
   const auto issued_at = static_cast<int64_t>(store::DecodeFixed64(content.data()));
-  const auto use = users.token_uses.find(TokenId(encoded));
+  const auto use = users.token_uses.find(TokenId(SignedPart(text)));
   const int64_t used_at = use == users.token_uses.end() ? 0 : use->second;
   Token token;
   token.revision = store::DecodeFixed64(content.data() + kNumberBytes);

@@ -20,7 +20,7 @@ namespace server {
 class SimpleTokens final : public Tokens {
  public:
   // `ttl`: how long a token is valid after it was issued or used.
-  explicit SimpleTokens(base::Duration ttl) : ttl_(ttl) {}
+  explicit SimpleTokens(base::Duration ttl);
 
   absl::StatusOr<std::string> Issue(const std::string& user,
                                     const TokenScope& scope) const override;
@@ -35,8 +35,15 @@ class SimpleTokens final : public Tokens {
  private:
   // Like Read, but the token may have expired.
   std::optional<Token> Verify(std::string_view text, const store::AuthView& users) const;
+  // Empty if there is none.
+  std::string KeyOf(const store::AuthView& users, bool provisional) const;
 
   const base::Duration ttl_;
+  // Signs provisional tokens while the cluster has chosen no key.
+  const std::string own_key_;
 };
+
+// A new secret for AuthView::token_key.
+std::string RandomTokenKey();
 
 }  // namespace server

@@ -33,7 +33,14 @@ struct TokenScope {
   const store::AuthView& users;
   uint64_t applied_index = 0;
   int64_t unix_seconds = 0;
+  // For Issue: no quorum has confirmed that `users` is current.
+  bool provisional = false;
 };
+
+// A member without a quorum issues provisional tokens, because it may know an outdated password.
+// They begin with this mark, and are not valid without it. guard.h says what they allow.
+inline constexpr char kProvisionalMark[] = "~";
+inline bool IsProvisional(std::string_view token) { return token.starts_with(kProvisionalMark); }
 
 class Tokens {
  public:

@@ -63,7 +63,10 @@ class LoneReplica final : public Replica {
   }
   void ChangeConfiguration(std::string, raft::Index, base::TimePoint, raft::PublishDone) override {}
   void TransferLeadership(raft::NodeId) override { ++hand_overs; }
-  void ReadIndex(base::TimePoint, raft::ReadDone done) override { LocalRead(std::move(done)); }
+  void ReadIndex(base::TimePoint, raft::ReadDone done) override {
+    if (!has_quorum) return done(raft::ReadOutcome::kNoLeader);
+    LocalRead(std::move(done));
+  }
   void LocalRead(raft::ReadDone done) override {
     Do([done = std::move(done)] { done(raft::ReadOutcome::kReady); });
   }
@@ -72,6 +75,8 @@ class LoneReplica final : public Replica {
   store::KvMachine* machine() { return machine_.get(); }
   raft::NodeStatus node;
   int hand_overs = 0;
+  // False: linearizable reads fail.
+  bool has_quorum = true;
 
  private:
   void Do(std::function<void()> task) {

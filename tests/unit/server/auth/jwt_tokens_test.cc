@@ -51,6 +51,17 @@ class JwtTokensTest : public testing::Test {
   TokenScope scope_{view_, 1, 1'800'000'000};
 };
 
+TEST_F(JwtTokensTest, TheMarkOfAProvisionalTokenCannotBeRemovedOrAdded) {
+  MakeKeys(Path("mark"), "ED25519");
+  const auto tokens = Open("EdDSA", Both("mark"));
+  EXPECT_FALSE(tokens->Read(kProvisionalMark + tokens->Issue("ann", scope_).value(), scope_));
+  scope_.provisional = true;
+  const std::string text = tokens->Issue("ann", scope_).value();
+  EXPECT_TRUE(IsProvisional(text));
+  EXPECT_TRUE(tokens->Read(text, scope_));
+  EXPECT_FALSE(tokens->Read(text.substr(1), scope_));
+}
+
 TEST_F(JwtTokensTest, EachMethodSignsAndChecks) {
   std::string last_type;
   struct Row {
