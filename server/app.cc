@@ -64,7 +64,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.Seal();
-  member_.metrics.Serve(MetricsPartsOf(&member_, &calls_, &listeners_, &probes_));
+  member_.metrics.Serve(MetricsPartsOf(&member_, &calls_, &services_, &listeners_, &probes_));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));
   router_.Add("/debug/vars", {Port::kClient}, Router::Methods::kGet,

@@ -8,7 +8,8 @@
 namespace server {
 
 ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
-                                    const Listeners* listeners, const HealthHandlers* probes) {
+                                    const Services* services, const Listeners* listeners,
+                                    const HealthHandlers* probes) {
   return {.replica = &member->replica,
           .state = &member->state,
           .machine = member->storage->machine.get(),
@@ -50,7 +51,12 @@ ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls
               [=] {
                 return ServerMetrics::Leases{member->leases.renewed(), member->leases.expired()};
               },
-          .refused_requests = [=] { return calls->request_limits.refusals(); }};
+          .refused_requests = [=] { return calls->request_limits.refusals(); },
+          .backups = [=]() -> std::optional<ServerMetrics::Backups> {
+            const ScheduledBackups* const backups = services->scheduled_backups();
+            if (backups == nullptr) return std::nullopt;
+            return {{backups->last_success(), backups->failures(), backups->interval()}};
+          }};
 }
 
 }  // namespace server

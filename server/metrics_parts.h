@@ -9,11 +9,13 @@
 #include "server/listeners.h"
 #include "server/local_member.h"
 #include "server/metrics/server_metrics.h"
+#include "server/services.h"
 
 namespace server {
 
 // All arguments must outlive the result.
 ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
-                                    const Listeners* listeners, const HealthHandlers* probes);
+                                    const Services* services, const Listeners* listeners,
+                                    const HealthHandlers* probes);
 
 }  // namespace server

@@ -47,6 +47,21 @@ ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
               }};
 }
 
+std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
+  const Config& config = member->config;
+  if (config.backup.directory.empty()) return nullptr;
+  ScheduledBackupsOptions options = {
+      .folder = {.directory = config.backup.directory,
+                 .member_name = config.name,
+                 .data_dir_uuid = member->storage->identity().data_dir_uuid(),
+                 .keep = config.backup.keep,
+                 .min_free_bytes = config.min_free_bytes},
+      .interval = config.backup.interval,
+      .spool_directory = member->storage->directory->path()};
+  return std::make_unique<ScheduledBackups>(std::move(options), &member->replica, &member->state,
+                                            &member->clock);
+}
+
 }  // namespace
 
 Services::Services(LocalMember* member, ClientCalls* calls)
@@ -77,7 +92,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
                      large_reads_.Poster()),
       retention_(&calls->gate, &member->state),
       retention_keeper_(&calls->gate, &member->state, member->quota.bytes_max()),
-      formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster) {
+      formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
+      scheduled_backups_(ScheduledBackupsOf(member)) {
   rpc::Registry* const registry = &calls->registry;
   range_streams_.Register(registry);
   watches_.Register(registry);
@@ -101,6 +117,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
 
 void Services::Start() {
   formats_.Start(clock_);
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
   retention_worker_.Repeat("retention", [this] {
     retention_.EndWaits();
     return retention_keeper_.Step();
@@ -111,6 +128,7 @@ void Services::BeginStop() {
   formats_.Stop();
   health_.SetServing("", false);
   health_.Stop();
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Stop();
 }
 
 void Services::FinishStop() {
@@ -118,6 +136,7 @@ void Services::FinishStop() {
   large_reads_.Stop();
   backup_threads_.Stop();
   formats_.Join();
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Join();
   // Only now, because it ends the calls that wait.
   retention_worker_.Stop();
   retention_worker_.Join();

@@ -8,6 +8,8 @@
 
 #pragma once
 
+#include <memory>
+
 #include "base/thread_pool.h"
 #include "base/worker.h"
 #include "rpc/grpc/health.h"
@@ -23,6 +25,7 @@
 #include "server/api/range_stream.h"
 #include "server/api/session_queue.h"
 #include "server/api/watch_service.h"
+#include "server/backups/scheduled_backups.h"
 #include "server/client_calls.h"
 #include "server/configuration/configuration_service.h"
 #include "server/configuration/retention_keeper.h"
@@ -47,6 +50,8 @@ class Services {
   bool format_raises_soon() const { return formats_.raises_soon(); }
   // Makes gRPC's health service say so. Threads: any.
   void ReportServing() { health_.SetServing("", true); }
+  // Null without --backup-dir. Threads: any.
+  const ScheduledBackups* scheduled_backups() const { return scheduled_backups_.get(); }
 
  private:
   const base::Clock* const clock_;
@@ -72,6 +77,7 @@ class Services {
   ClusterFormat formats_;
   rpc::HealthService health_;
   base::Worker retention_worker_;
+  const std::unique_ptr<ScheduledBackups> scheduled_backups_;
 };
 
 }  // namespace server

@@ -304,7 +304,9 @@ int Run(Command* command) {
   }
 }
 
-bool NeedsServer(Verb verb) {
+bool NeedsServer(const Arguments& arguments) {
+  const Verb verb = arguments.verb;
+  if (verb == Verb::kSnapshotSave) return arguments.snapshot.data_dir.empty();
   return verb != Verb::kVersion && verb != Verb::kCompletion && verb != Verb::kSnapshotStatus &&
          verb != Verb::kSnapshotRestore;
 }
@@ -324,12 +326,14 @@ int Main(const std::vector<std::string>& line) {
   Arguments& arguments = command.arguments;
   const Verb verb = arguments.verb;
   // As in etcdctl, a token takes precedence over a user, who may come from the environment.
-  if (NeedsServer(verb) && arguments.options.token.empty()) {
+  if (NeedsServer(arguments) && arguments.options.token.empty()) {
     const absl::Status user = CompleteUser(arguments.login, &arguments.options);
     if (!user.ok()) return Fail(user, kBadUsage);
   }
   if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf) BlockEndSignals();
-  if (NeedsServer(verb)) ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
+  if (NeedsServer(arguments)) {
+    ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
+  }
   if (verb == Verb::kApply || verb == Verb::kRollback) {
     arguments.options.request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX;
     // A large change needs more than the usual time.

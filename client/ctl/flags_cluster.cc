@@ -133,6 +133,10 @@ void AddSnapshotVerbs(CLI::App* app, Arguments* arguments) {
                            Verb::kSnapshotSave, arguments);
   save->add_option("file", snapshot->file, "the file to write. It appears when it is complete")
       ->required();
+  save->add_option("--data-dir", snapshot->data_dir,
+                   "saves the stopped member in this directory instead of an endpoint. It needs "
+                   "no password")
+      ->check([](const std::string& path) { return path.empty() ? "it must not be empty" : ""; });
   CLI::App* status = AddVerb(group, "status", "Checks a backup, and shows its revision and size",
                              Verb::kSnapshotStatus, arguments);
   status->add_option("file", snapshot->file, "the backup")->required();

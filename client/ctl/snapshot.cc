@@ -2,96 +2,50 @@
 
 #include <unistd.h>
 
-#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <string>
-#include <string_view>
-#include <system_error>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/file.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "client/ctl/command.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
+#include "server/backups/backup_file.h"
+#include "server/backups/stopped_member.h"
 #include "server/disk/restore.h"
 
 namespace client {
 namespace {
 
-// Writes a received backup to a file. The last 32 bytes of the stream are the SHA-256 of the
-// others.
-class SnapshotFile {
- public:
-  explicit SnapshotFile(std::string path) : path_(std::move(path)), part_(path_ + ".part") {}
-
-  // Deletes an incomplete file.
-  ~SnapshotFile() {
-    if (file_ != nullptr) (void)files_.Remove(part_);
-  }
-
-  absl::Status Open() {
-    // Removes the file of an earlier attempt, because it may be longer than the new one.
-    std::error_code ignored;
-    std::filesystem::remove(part_, ignored);
-    ASSIGN_OR_RETURN(file_, files_.Open(part_, /*create=*/true));
-    return absl::OkStatus();
-  }
-
-  absl::Status Add(const std::string& bytes) {
-    RETURN_IF_ERROR(file_->WriteAt(size_, bytes));
-    size_ += bytes.size();
-    // The last 32 bytes may be the SHA-256, so they are not hashed yet.
-    tail_ += bytes;
-    if (tail_.size() > base::kSha256Bytes) {
-      const size_t settled = tail_.size() - base::kSha256Bytes;
-      hash_.Add(std::string_view(tail_).substr(0, settled));
-      tail_.erase(0, settled);
-    }
-    return absl::OkStatus();
-  }
-
-  // Checks the SHA-256, and gives the file its name, durably.
-  absl::Status Complete() {
-    if (tail_.size() < base::kSha256Bytes || hash_.Finish() != tail_) {
-      return absl::DataLossError(
-          absl::StrCat("the received file is damaged: its SHA-256 does not match (",
-                       HumanBytes(size_), " received)"));
-    }
-    RETURN_IF_ERROR(file_->Sync());
-    RETURN_IF_ERROR(files_.Rename(part_, path_));
-    file_.reset();
-    const std::string directory = std::filesystem::path(path_).parent_path().string();
-    return files_.SyncDirectory(directory.empty() ? "." : directory);
-  }
-
-  uint64_t size() const { return size_; }
-
- private:
-  const std::string path_;
-  const std::string part_;
-  base::PosixFileSystem files_;
-  std::unique_ptr<base::File> file_;
-  base::Sha256 hash_;
-  std::string tail_;
-  uint64_t size_ = 0;
-};
-
 bool OnTerminal() { return isatty(STDERR_FILENO) == 1; }
 
+int SaveDirectory(const SnapshotArguments& wanted) {
+  const auto saved = server::SaveStoppedMember(wanted.data_dir, wanted.file);
+  if (!saved.ok()) return Fail(saved.status(), kFailed);
+  std::cout << "Snapshot saved at " << wanted.file << "\nTerm " << saved->term << ", index "
+            << saved->index << ", revision " << saved->revision << "\n";
+  if (saved->damage.empty()) return kDone;
+  return Fail(
+      absl::DataLossError(absl::StrCat(
+          wanted.file, " can be restored, but may lack the newest writes: ", saved->damage)),
+      kFailed);
+}
+
 int Save(Command* command) {
+  if (!command->arguments.snapshot.data_dir.empty()) {
+    return SaveDirectory(command->arguments.snapshot);
+  }
   const std::string& path = command->arguments.snapshot.file;
   if (command->client->endpoints().size() != 1) {
     return Fail(
         absl::InvalidArgumentError("snapshot must be requested to one selected node, not multiple"),
         kBadUsage);
   }
-  SnapshotFile file(path);
-  const absl::Status opened = file.Open();
-  if (!opened.ok()) return Fail(opened, kFailed);
+  const auto created = server::BackupFile::Create(path);
+  if (!created.ok()) return Fail(created.status(), kFailed);
+  server::BackupFile& file = **created;
   std::unique_ptr<ProgressBar> bar;
   std::string version;
   // Backups may be large, so there is no time limit without --command-timeout.

@@ -87,6 +87,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found a damaged file. Check its disk."
+      - alert: DatumBackupOld
+        expr: >
+          time() - datum_backup_last_success_seconds{job="datum"}
+          > 2 * datum_backup_interval_seconds{job="datum"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no recent backup. Look for `backup failed` in its log."
       - alert: DatumMemoryNearlyUsed
         expr: datum_memory_used_bytes{job="datum"} / datum_memory_limit_bytes{job="datum"} > 0.9
         for: 10m

@@ -2,19 +2,17 @@
 
 #include "server/api/backup_service.h"
 
-#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/sha256.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/typed.h"
-#include "server/config/flags.h"
+#include "server/backups/backup_stream.h"
 #include "server/replica/errors.h"
 
 namespace server {
@@ -112,34 +110,23 @@ absl::Status BackupService::Write(Flow* flow) {
   if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
   if (gate_->StateIsUnconfirmed()) return ErrorStatus(WireError::kNoLeader);
   const base::TimePoint began = gate_->Now();
-  const auto snapshot = state_->PlanBackup(absl::StrCat(kClusterVersion, ".0"), &files_,
+  const auto snapshot = state_->PlanBackup(BackupVersion(), &files_,
                                            absl::StrCat(spool_directory_, "/spool-", ++number));
   RETURN_IF_ERROR(FromStore(snapshot.status()));
   LOG(INFO) << "snapshot for client started revision=" << (*snapshot)->revision()
             << " bytes=" << (*snapshot)->bytes();
-  uint64_t left = (*snapshot)->bytes();
-  base::Sha256 hash;
   etcdserverpb::SnapshotResponse response;
-  response.set_version(absl::StrCat(kClusterVersion, ".0"));
+  response.set_version(BackupVersion());
   absl::Status sent;
-  const auto send = [&](std::string_view blob) {
-    left -= std::min<uint64_t>(left, blob.size());
-    response.set_remaining_bytes(left);
-    response.set_blob(blob.data(), blob.size());
-    sent = gate_->stopping() ? ErrorStatus(WireError::kStopped) : flow->Send(response);
-    return sent.ok();
-  };
-  std::string waiting;
-  const absl::Status written = (*snapshot)->Write([&](std::string_view bytes) {
-    hash.Add(bytes);
-    waiting.append(bytes);
-    if (waiting.size() < kBlobBytes) return true;
-    return send(std::exchange(waiting, {}));
-  });
+  const absl::Status written =
+      StreamBackup(snapshot->get(), kBlobBytes, [&](std::string_view blob, uint64_t left) {
+        response.set_remaining_bytes(left);
+        response.set_blob(blob.data(), blob.size());
+        sent = gate_->stopping() ? ErrorStatus(WireError::kStopped) : flow->Send(response);
+        return sent;
+      });
   RETURN_IF_ERROR(sent);
   RETURN_IF_ERROR(FromStore(written));
-  if (!waiting.empty() && !send(waiting)) return sent;
-  if (!send(hash.Finish())) return sent;
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(gate_->Now() - began);
   LOG(INFO) << "snapshot for client sent duration_ms=" << took.count();
   return absl::OkStatus();

@@ -17,6 +17,7 @@
 #include "base/random.h"
 #include "base/sha256.h"
 #include "base/status.h"
+#include "server/backups/hash_check.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
@@ -34,7 +35,6 @@ namespace {
 constexpr raft::LogPosition kRestoredPosition{raft::Term(1), raft::Index(1)};
 // The size of a database is a multiple of this. In a snapshot file, a hash follows the database.
 constexpr uint64_t kBlockBytes = 512;
-constexpr size_t kReadBytes = 1 << 20;
 
 absl::StatusOr<uint64_t> FileBytes(const std::string& path) {
   struct stat found = {};
@@ -45,22 +45,6 @@ absl::StatusOr<uint64_t> FileBytes(const std::string& path) {
     return absl::InvalidArgumentError(absl::StrCat(path, " is not a file"));
   }
   return static_cast<uint64_t>(found.st_size);
-}
-
-// True if the file ends with the SHA-256 of the bytes before it.
-absl::StatusOr<bool> HashIsRight(const std::string& path, uint64_t database_bytes) {
-  base::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const auto file, files.Open(path, /*create=*/false));
-  base::Sha256 hash;
-  for (uint64_t at = 0; at < database_bytes;) {
-    const uint64_t wanted = std::min<uint64_t>(kReadBytes, database_bytes - at);
-    ASSIGN_OR_RETURN(const std::string bytes, file->ReadAt(at, wanted));
-    if (bytes.empty()) return absl::DataLossError(absl::StrCat(path, " became shorter meanwhile"));
-    hash.Add(bytes);
-    at += bytes.size();
-  }
-  ASSIGN_OR_RETURN(const std::string said, file->ReadAt(database_bytes, base::kSha256Bytes));
-  return said == hash.Finish();
 }
 
 // Returns the size of the database in the file. Checks its hash, unless `skip` is set.

@@ -70,6 +70,7 @@ MetricsPage ServerMetrics::Page() const {
   WriteState(&page);
   WriteCache(&page);
   WriteScrub(&page);
+  WriteBackups(&page);
   WriteWatches(&page);
   WritePeers(&page);
   received_snapshots_.WriteTo(&page);
@@ -210,6 +211,21 @@ void ServerMetrics::WriteScrub(MetricsPage* page) const {
   page->Gauge("datum_scrub_last_pass_seconds",
               "When the scrub last finished checking all files, in Unix time. 0 before that.")
       .Add(static_cast<double>(counts.last_pass_ms) / 1000);
+}
+
+void ServerMetrics::WriteBackups(MetricsPage* page) const {
+  const std::optional<Backups> backups = parts_.backups ? parts_.backups() : std::nullopt;
+  MetricsPage::Metric last =
+      page->Gauge("datum_backup_last_success_seconds",
+                  "The time of the last good backup in `--backup-dir`, in Unix time. 0 if there is "
+                  "none.");
+  if (backups) last.Add(static_cast<double>(backups->last_success));
+  MetricsPage::Metric failures = page->Counter(
+      "datum_backup_failures_total", "Attempts to write a backup into `--backup-dir` that failed.");
+  if (backups) failures.Add(static_cast<double>(backups->failures));
+  MetricsPage::Metric interval = page->Gauge("datum_backup_interval_seconds",
+                                             "`--backup-interval`. Only with `--backup-dir`.");
+  if (backups) interval.Add(std::chrono::duration<double>(backups->interval).count());
 }
 
 void ServerMetrics::WriteWatches(MetricsPage* page) const {

@@ -55,6 +55,13 @@ class ServerMetrics {
     uint64_t renewed = 0;
     uint64_t expired = 0;
   };
+  // The backups that the member writes by itself.
+  struct Backups {
+    // In Unix time. 0 if there is none.
+    int64_t last_success = 0;
+    uint64_t failures = 0;
+    base::Duration interval{};
+  };
   // The sources of the values that are read when the page is requested. All must outlive this
   // object. Null pointers and empty functions leave out their metrics. The functions must not
   // block.
@@ -75,6 +82,8 @@ class ServerMetrics {
     std::function<Leases()> leases;
     // Requests above a limit of requests a second, by the name of the limit.
     std::function<std::map<std::string, uint64_t>()> refused_requests;
+    // Empty without --backup-dir.
+    std::function<std::optional<Backups>()> backups;
   };
 
   struct Options {
@@ -108,6 +117,7 @@ class ServerMetrics {
   void WriteState(MetricsPage* page) const;
   void WriteCache(MetricsPage* page) const;
   void WriteScrub(MetricsPage* page) const;
+  void WriteBackups(MetricsPage* page) const;
   void WriteWatches(MetricsPage* page) const;
   void WritePeers(MetricsPage* page) const;
   void WriteHealth(MetricsPage* page) const;

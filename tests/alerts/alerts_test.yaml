@@ -156,3 +156,32 @@ tests:
       - eval_time: 80m
         alertname: DatumDamageFound
         exp_alerts: []
+
+  # n1 makes a backup each hour. n2 stops after its first one. n3 has never made one.
+  - interval: 1m
+    input_series:
+      - series: datum_backup_last_success_seconds{job="datum", instance="n1"}
+        values: 60x59 3660x59 7260x59
+      - series: datum_backup_last_success_seconds{job="datum", instance="n2"}
+        values: 1200x179
+      - series: datum_backup_last_success_seconds{job="datum", instance="n3"}
+        values: 0x179
+      - series: datum_backup_interval_seconds{job="datum", instance="n1"}
+        values: 3600x179
+      - series: datum_backup_interval_seconds{job="datum", instance="n2"}
+        values: 3600x179
+      - series: datum_backup_interval_seconds{job="datum", instance="n3"}
+        values: 3600x179
+    alert_rule_test:
+      - eval_time: 150m
+        alertname: DatumBackupOld
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n3, severity: warning}
+            exp_annotations: {summary: "n3 has no recent backup. Look for `backup failed` in its log."}
+      - eval_time: 170m
+        alertname: DatumBackupOld
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n2, severity: warning}
+            exp_annotations: {summary: "n2 has no recent backup. Look for `backup failed` in its log."}
+          - exp_labels: {job: datum, instance: n3, severity: warning}
+            exp_annotations: {summary: "n3 has no recent backup. Look for `backup failed` in its log."}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/backups/backup_folder.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "base/log_values.h"
+#include "base/status.h"
+
+namespace server {
+namespace {
+
+constexpr char kTimeFormat[] = "%E4Y%m%dT%H%M%SZ";
+constexpr size_t kOwnerBytes = 8;
+// Room for a member on the same disk to write its log and to compact.
+constexpr uint64_t kReserveBytes = 1 << 30;
+
+}  // namespace
+
+BackupFolder::BackupFolder(BackupFolderOptions options)
+    : options_(std::move(options)),
+      owner_(absl::BytesToHexString(options_.data_dir_uuid.substr(0, kOwnerBytes))) {}
+
+std::string BackupFolder::NameOf(int64_t unix_seconds, uint64_t number) const {
+  const std::string time =
+      absl::FormatTime(kTimeFormat, absl::FromUnixSeconds(unix_seconds), absl::UTCTimeZone());
+  return absl::StrCat(options_.member_name, "-", time, "-", owner_, "-", number, ".db");
+}
+
+absl::StatusOr<std::multimap<uint64_t, BackupFolder::Backup>> BackupFolder::List(
+    std::string_view suffix) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
+  std::multimap<uint64_t, Backup> found;
+  for (const std::string& name : names) {
+    const std::vector<std::string> parts = absl::StrSplit(name, '-');
+    if (parts.size() < 4) continue;
+    const std::string& date = parts[parts.size() - 3];
+    uint64_t number = 0;
+    absl::Time time;
+    // absl's %E4Y does not parse a year that other digits follow.
+    if (date.size() < 8 ||
+        !absl::ParseTime("%Y-%m%dT%H%M%SZ", date.substr(0, 4) + "-" + date.substr(4), &time,
+                         nullptr) ||
+        !absl::SimpleAtoi(parts.back().substr(0, parts.back().find('.')), &number)) {
+      continue;
+    }
+    const int64_t unix_seconds = absl::ToUnixSeconds(time);
+    if (name != NameOf(unix_seconds, number) + std::string(suffix)) continue;
+    found.emplace(number, Backup{absl::StrCat(options_.directory, "/", name), unix_seconds});
+  }
+  return found;
+}
+
+absl::StatusOr<int64_t> BackupFolder::Open() {
+  // Parents are not created, because a missing one may be a disk that is not mounted.
+  RETURN_IF_ERROR(files_.MakeDirectory(options_.directory));
+  ASSIGN_OR_RETURN(const auto unfinished, List(kPartSuffix));
+  for (const auto& [number, backup] : unfinished) RETURN_IF_ERROR(files_.Remove(backup.path));
+  ASSIGN_OR_RETURN(const auto backups, List(""));
+  return backups.empty() ? 0 : backups.rbegin()->second.unix_seconds;
+}
+
+// Nothing shows reliably whether a member uses the same disk. So each disk keeps a reserve, which
+// is at least twice the free space below which a member refuses writes (disk/space_watch.h).
+absl::Status BackupFolder::CheckRoom(uint64_t bytes) const {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
+  if (error) return absl::ErrnoToStatus(error.value(), "free space of " + options_.directory);
+  // Some network file systems state no size.
+  if (space.capacity == 0) return absl::OkStatus();
+  const uint64_t reserve =
+      std::min<uint64_t>(space.capacity / 10, std::max(kReserveBytes, 2 * options_.min_free_bytes));
+  if (space.available >= bytes + reserve) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "the disk of ", options_.directory, " is too full: ", base::MebiBytes(space.available),
+      " MiB are free, the backup needs up to ", base::MebiBytes(bytes) + 1, " MiB, and ",
+      base::MebiBytes(reserve), " MiB must stay free"));
+}
+
+absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
+  RETURN_IF_ERROR(CheckRoom(left));
+  ASSIGN_OR_RETURN(const auto backups, List(""));
+  const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
+  path_ = absl::StrCat(options_.directory, "/", NameOf(unix_seconds, number));
+  ASSIGN_OR_RETURN(file_, BackupFile::Create(path_));
+  return absl::OkStatus();
+}
+
+absl::Status BackupFolder::Add(std::string_view bytes, uint64_t left) {
+  // Others fill the disk too.
+  RETURN_IF_ERROR(CheckRoom(bytes.size() + left));
+  return file_->Add(bytes);
+}
+
+absl::Status BackupFolder::Complete() { return file_->Complete(); }
+
+absl::Status BackupFolder::DeleteOld() {
+  ASSIGN_OR_RETURN(auto backups, List(""));
+  absl::Status removed;
+  for (; backups.size() > options_.keep; backups.erase(backups.begin())) {
+    removed.Update(files_.Remove(backups.begin()->second.path));
+  }
+  return removed;
+}
+
+}  // namespace server

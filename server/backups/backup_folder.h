@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// backup_folder.h: the backups of one member in --backup-dir.
+//
+// A file is named MEMBER-TIME-OWNER-NUMBER.db. OWNER comes from the uuid of the data directory.
+// Name and ids would not do: a member that begins again with an empty directory has the old ones,
+// and its empty backups would replace the last copies of the data. NUMBER gives the order, because
+// the calendar can be set back. All other files are left alone.
+//
+// Threads: one at a time. Each function may hang with the disk.
+// Errors:  those of BackupFile; ResourceExhausted if the disk would become too full.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/file.h"
+#include "server/backups/backup_file.h"
+
+namespace server {
+
+struct BackupFolderOptions {
+  std::string directory;
+  std::string member_name;
+  std::string data_dir_uuid;
+  // At least 1.
+  uint64_t keep = 1;
+  // --min-free-bytes.
+  uint64_t min_free_bytes = 0;
+};
+
+class BackupFolder {
+ public:
+  explicit BackupFolder(BackupFolderOptions options);
+
+  // Creates the directory if it is missing, and deletes the unfinished files of this member.
+  // Returns the time of its last backup in Unix seconds, or 0 if it has none.
+  absl::StatusOr<int64_t> Open();
+
+  // The steps of one backup. `left` is the number of bytes that will follow.
+  absl::Status Begin(int64_t unix_seconds, uint64_t left);
+  absl::Status Add(std::string_view bytes, uint64_t left);
+  absl::Status Complete();
+  // Deletes the file that was begun, unless it is complete.
+  void Abandon() { file_ = nullptr; }
+
+  // Deletes the oldest backups, so that `keep` remain.
+  absl::Status DeleteOld();
+
+  // The path of the backup that was last begun.
+  const std::string& path() const { return path_; }
+
+ private:
+  struct Backup {
+    std::string path;
+    int64_t unix_seconds = 0;
+  };
+  // The files of this member whose names end with `suffix` after ".db", by their numbers.
+  absl::StatusOr<std::multimap<uint64_t, Backup>> List(std::string_view suffix);
+  std::string NameOf(int64_t unix_seconds, uint64_t number) const;
+  absl::Status CheckRoom(uint64_t bytes) const;
+
+  const BackupFolderOptions options_;
+  const std::string owner_;
+  base::PosixFileSystem files_;
+  std::string path_;
+  std::unique_ptr<BackupFile> file_;
+};
+
+}  // namespace server

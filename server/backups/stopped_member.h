@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// stopped_member.h: makes a backup from the data directory of a member that does not run.
+//
+// After a crash, the newest writes are only in the log. The log does not say which of its entries
+// are committed, so all of them are applied. Opening a state writes to it. So this works on a copy
+// beside the backup, and only reads the data directory.
+//
+// Threads: one.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace server {
+
+struct SavedMember {
+  int64_t revision = 0;
+  // The position of the last entry in the backup.
+  uint64_t term = 0;
+  uint64_t index = 0;
+  // Why the backup may lack entries that the member had. Empty if it has all.
+  std::string damage;
+};
+
+// Errors: Unavailable if a member runs there; FailedPrecondition if the directory has no data of
+// Datum, or newer data; DataLoss if no state can be read; those of the disks.
+absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path);
+
+}  // namespace server

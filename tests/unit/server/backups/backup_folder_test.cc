@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/backups/backup_folder.h"
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "base/sha256.h"
+#include "base/status.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "store/bolt/bolt_writer.h"
+
+namespace server {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+// 2027-01-15 08:00:00 UTC.
+constexpr int64_t kTime = 1'800'000'000;
+
+std::string WithHash(const std::string& database) {
+  base::Sha256 hash;
+  hash.Add(database);
+  return database + hash.Finish();
+}
+
+std::string Database() {
+  store::bolt::FileWriter writer;
+  writer.AddBucket("key", [](store::bolt::TreeWriter* tree, bool planning) {
+    return tree->Add("k", 1, planning ? "" : "v");
+  });
+  writer.Plan();
+  std::string file;
+  EXPECT_TRUE(writer.Write([&](std::string_view bytes) {
+    file.append(bytes);
+    return true;
+  }));
+  return file;
+}
+
+class BackupFolderTest : public testing::Test {
+ protected:
+  BackupFolderTest() {
+    std::filesystem::remove_all(directory_);
+    EXPECT_EQ(folder_.Open().value(), 0);
+  }
+  absl::Status BackUp(int64_t time, const std::string& bytes = WithHash(Database())) {
+    RETURN_IF_ERROR(folder_.Begin(time, bytes.size()));
+    RETURN_IF_ERROR(folder_.Add(bytes, 0));
+    const absl::Status completed = folder_.Complete();
+    folder_.Abandon();
+    return completed.ok() ? folder_.DeleteOld() : completed;
+  }
+  std::vector<std::string> Names() const {
+    return base::PosixFileSystem().List(directory_).value();
+  }
+
+  const std::string directory_ = testing::TempDir() + "/backups";
+  BackupFolder folder_{
+      {.directory = directory_, .member_name = "a-1", .data_dir_uuid = "\xab", .keep = 2}};
+};
+
+TEST_F(BackupFolderTest, KeepsTheLastBackupsAlsoIfTheCalendarGoesBack) {
+  for (int hours = 0; hours < 10; ++hours)
+    ASSERT_EQ(BackUp(kTime + hours * 3600), absl::OkStatus());
+  ASSERT_EQ(BackUp(kTime), absl::OkStatus());
+  EXPECT_THAT(Names(),
+              ElementsAre("a-1-20270115T080000Z-ab-11.db", "a-1-20270115T170000Z-ab-10.db"));
+  EXPECT_EQ(folder_.Open().value(), kTime);
+}
+
+TEST_F(BackupFolderTest, DeletesOnlyItsOwnFiles) {
+  const std::vector<std::string> others = {"a-1-20200101T000000Z-ab-01.db",
+                                           "a-1-20200101T000000Z-ab-1.db.gz",
+                                           "a-1-20200101T000000Z-cd-1.db",
+                                           "a-1-20200101T000000Z-cd-2.db.part",
+                                           "a-1-2-20200101T000000Z-ab-1.db",
+                                           "a-20200101T000000Z-ab-1.db",
+                                           "a-1-yesterday-ab-1.db",
+                                           "---",
+                                           "notes.part"};
+  for (const std::string& name : others) std::ofstream(directory_ + "/" + name) << "x";
+  std::ofstream(directory_ + "/a-1-20200101T000000Z-ab-1.db.part") << "x";
+  EXPECT_EQ(folder_.Open().value(), 0);
+  EXPECT_THAT(Names(), testing::UnorderedElementsAreArray(others));
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(BackUp(kTime + i), absl::OkStatus());
+  EXPECT_THAT(Names(), testing::IsSupersetOf(others));
+  EXPECT_EQ(Names().size(), others.size() + 2);
+}
+
+TEST_F(BackupFolderTest, ABadFileGetsNoName) {
+  std::string changed = WithHash(Database());
+  changed[changed.size() / 2] ^= 1;
+  EXPECT_THAT(BackUp(kTime, changed).ToString(), HasSubstr("SHA-256 does not match"));
+  EXPECT_THAT(BackUp(kTime, "short").ToString(), HasSubstr("SHA-256 does not match"));
+  // The hash is right, but the last page is empty.
+  std::string torn = Database();
+  torn.replace(torn.size() - 4096, 4096, 4096, '\0');
+  EXPECT_THAT(BackUp(kTime, WithHash(torn)).ToString(), HasSubstr("damaged at page"));
+  EXPECT_THAT(Names(), ElementsAre());
+}
+
+}  // namespace
+}  // namespace server
