@@ -5,6 +5,7 @@ package olddata
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,16 +47,40 @@ func TestOldFilesOpenWhole(t *testing.T) {
 		}
 		t.Run(filepath.Base(directory)+"/"+backupArchive, func(t *testing.T) {
 			o := open(t, filepath.Join(directory, backupArchive), 1)
-			restore := exec.Command(o.build.Datumctl, append([]string{"snapshot", "restore",
-				backupFile}, identityFlags(1, 1)...)...)
-			restore.Dir = o.home
-			if output, err := restore.CombinedOutput(); err != nil {
-				t.Fatalf("snapshot restore: %v: %s", err, output)
-			}
-			o.ignored = []string{"member", "limit"}
+			o.restore()
 			o.goOn()
 		})
 	}
+}
+
+func TestADirectoryOfTheFirstReleaseIsSavedWholeAndUnchanged(t *testing.T) {
+	o := open(t, "testdata/91bf75f/one-killed.tar.xz", 1)
+	before, err := release.HashFiles(o.Member(0))
+	o.must(err)
+	o.snapshot("save", "--data-dir="+o.Member(0).DataDir(), backupFile)
+	after, err := release.HashFiles(o.Member(0))
+	o.must(err)
+	if !maps.Equal(before, after) {
+		t.Errorf("the directory has changed from %v to %v", before, after)
+	}
+	o.must(o.Member(0).Wipe())
+	o.restore()
+	o.must(o.RestartAll())
+	o.compare("after the restore")
+}
+
+func (o *opened) snapshot(arguments ...string) {
+	o.Helper()
+	command := exec.Command(o.build.Datumctl, append([]string{"snapshot"}, arguments...)...)
+	command.Dir = o.home
+	if output, err := command.CombinedOutput(); err != nil {
+		o.Fatalf("snapshot %v: %v: %s", arguments, err, output)
+	}
+}
+
+func (o *opened) restore() {
+	o.snapshot(append([]string{"restore", backupFile}, identityFlags(1, 1)...)...)
+	o.ignored = []string{"member", "limit"}
 }
 
 func open(t *testing.T, archive string, members int) *opened {
