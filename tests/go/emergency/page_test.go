@@ -40,7 +40,8 @@ type operator struct {
 }
 
 func newOperator(t *testing.T) *operator {
-	s := newScene(t, 3)
+	// The commands are not repeated. With this timeout, a busy machine causes no election.
+	s := newScene(t, 3, "--election-timeout=2000")
 	s.must(s.TurnOnAuthentication(t.Context()))
 	s.user = "root"
 	return &operator{scene: s, home: t.TempDir(), remaining: s.Members, password: launcher.Password}

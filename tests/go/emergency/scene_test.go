@@ -27,8 +27,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T, members int, flags ...string) *scene {
-	flags = append([]string{"--bcrypt-cost=4", "--heartbeat-interval=50", "--election-timeout=500"},
-		flags...)
+	flags = append(flags, "--bcrypt-cost=4")
 	return &scene{T: t, Cluster: launcher.ForTest(t, members, flags...), build: release.Current(t)}
 }
 
