@@ -161,21 +161,27 @@ func TestABadBackupDiskHarmsNeitherTheMemberNorOlderBackups(t *testing.T) {
 	s.eventually("the disk is writable", func() bool { return remount("rw") })
 	s.rises(member, lastSuccess)
 
+	s.endsWhileFrozen(disk, syscall.SIGTERM, 0)
+	s.endsWhileFrozen(disk, syscall.SIGKILL, -1)
+}
+
+// endsWhileFrozen checks that the signal frees the data directory although a backup hangs.
+func (s *scene) endsWhileFrozen(disk *fault.Disk, signal syscall.Signal, exitCode int) {
+	member := s.Member(0)
 	s.must(disk.Freeze())
 	defer disk.Thaw()
 	s.eventually("the backup hangs", func() bool { return hangs(member) })
 	revision := s.put(member, "hanging", "1")
-	s.must(syscall.Kill(member.Pid(), syscall.SIGTERM))
-	s.logs(member, "stopped member")
-	file := filepath.Join(t.TempDir(), "backup.db")
+	s.must(syscall.Kill(member.Pid(), signal))
+	file := filepath.Join(s.TempDir(), "backup.db")
 	s.eventually("the data directory is free", func() bool {
 		_, err := s.datumctl("snapshot", "save", "--data-dir="+member.DataDir(), file)
 		return err == nil
 	})
 	s.must(disk.Thaw())
 	s.must(member.WaitEnd(time.Minute))
-	if member.ExitCode() != 0 {
-		t.Errorf("the member has ended with code %d", member.ExitCode())
+	if member.ExitCode() != exitCode {
+		s.Errorf("the member has ended with code %d", member.ExitCode())
 	}
 	s.must(member.Restart())
 	s.has(member, "hanging", revision)
