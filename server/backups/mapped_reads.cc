@@ -16,6 +16,11 @@ thread_local volatile sig_atomic_t is_reading = 0;
 thread_local volatile sig_atomic_t has_failed = 0;
 struct sigaction earlier_action = {};
 
+char* PageOf(const void* address) {
+  const uintptr_t offset = reinterpret_cast<uintptr_t>(address) % getpagesize();
+  return static_cast<char*>(const_cast<void*>(address)) - offset;
+}
+
 void OnBusError(int number, siginfo_t* fault, void* /*context*/) {
   if (is_reading != 0 && fault->si_code == BUS_ADRERR &&
       mmap(PageOf(fault->si_addr), 1, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) !=
@@ -29,11 +34,6 @@ void OnBusError(int number, siginfo_t* fault, void* /*context*/) {
 }
 
 }  // namespace
-
-char* PageOf(const void* address) {
-  const uintptr_t offset = reinterpret_cast<uintptr_t>(address) % getpagesize();
-  return static_cast<char*>(const_cast<void*>(address)) - offset;
-}
 
 bool TryMappedReads(absl::FunctionRef<void()> read) {
   static std::once_flag installed;

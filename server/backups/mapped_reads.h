@@ -16,7 +16,4 @@ namespace server {
 // there was such a page.
 bool TryMappedReads(absl::FunctionRef<void()> read);
 
-// The beginning of the page of memory that has `address`.
-char* PageOf(const void* address);
-
 }  // namespace server

@@ -16,7 +16,7 @@ namespace {
 using datum::peer::IntroduceRequest;
 using datum::peer::IntroduceResponse;
 
-constexpr char kQuorumLostPage[] = "docs/operations/backup.md, \"A quorum is lost for good\"";
+constexpr char kQuorumLostPage[] = "docs/operations/emergencies.md, \"A lost quorum\"";
 
 uint64_t ReplacementId(std::vector<std::string> peer_urls, uint64_t cluster_id,
                        const std::string& uuid, bool of_learner) {

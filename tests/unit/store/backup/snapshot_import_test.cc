@@ -40,6 +40,8 @@ class Exchange {
       for (uint64_t k = random.Between(1, 4); k > 0; --k) {
         keys.insert(absl::StrCat("k", random.Below(15)));
       }
+      // A key with one version takes another way.
+      if (random.Chance(0.3)) keys.insert(absl::StrCat("once", random.Next()));
       for (const std::string& key : keys) {
         auto* operation = request.mutable_txn()->add_success();
         if (random.Chance(0.25)) {
