@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Collects the licences of bundled files from the Debian packages that the files belong to."""
+
+import re
+import subprocess
+import sys
+from collections.abc import Iterable
+from pathlib import Path
+
+import files
+
+COMMON = Path("/usr/share/common-licenses")
+INTRODUCTION = """\
+Datum has the licence in LICENSE. This package also has code of the Debian 12 packages below.
+PACKAGE.copyright has the authors and the licence of each. The licences to which these files refer
+are in common-licenses/.
+
+`apt-get source SOURCE=VERSION` gets the source code. Bundled shared libraries are unchanged copies,
+and you may replace them. Some have the LGPL or the GPL: if you pass them on, you must also offer
+their source code.
+
+"""
+
+
+def owners(paths: Iterable[Path]) -> dict[Path, str]:
+    """The Debian package of each file. Fails for a file without one: its licence is unknown."""
+    # dpkg knows some files of /usr/lib as files of /lib.
+    spellings = {path: (str(path.resolve()), str(path.resolve()).removeprefix("/usr"))
+                 for path in paths}
+    asked = [name for names in spellings.values() for name in names]
+    answer = subprocess.run(["dpkg-query", "--search", *asked], capture_output=True, text=True,
+                            check=False).stdout
+    known = {name: package
+             for package, name in re.findall(r"(?m)^([^\s:,]+)(?::\w+)?: (/.*)$", answer)}
+    found = {path: known[name] for path, names in spellings.items() for name in names
+             if name in known}
+    if unknown := spellings.keys() - found.keys():
+        sys.exit(f"no Debian package has {min(unknown)}, so its licence is unknown")
+    return found
+
+
+def write(bundled: Iterable[Path], directory: Path) -> None:
+    packages = sorted(set(owners(bundled).values()))
+    table = files.output_of("dpkg-query", "--show", "--showformat",
+                            "${Package;-32} ${source:Package}=${source:Version}\n", *packages)
+    files.write(directory / "BUNDLED", f"{INTRODUCTION}{'PACKAGE':32} SOURCE=VERSION\n{table}")
+    files.copy(files.CHECKOUT / "LICENSE", directory / "LICENSE")
+    for package in packages:
+        notice = Path("/usr/share/doc", package, "copyright")
+        files.copy(notice, directory / f"{package}.copyright")
+        for name in re.findall(rf"{COMMON}/([\w.-]*\w)", notice.read_text(errors="replace")):
+            if (COMMON / name).exists():
+                files.copy(COMMON / name, directory / COMMON.name / name)

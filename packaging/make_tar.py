@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tar file, which runs in any directory of a machine with glibc."""
+
+from pathlib import Path
+
+import bundle
+import files
+import licences
+import man_pages
+from release import Release
+
+
+def build(release: Release, work: Path) -> Path:
+    name = f"datum-{release.version}-linux-amd64"
+    licences.write(bundle.install(release, work / name), work / name / "share/licenses/datum")
+    for path, text in man_pages.pages(release).items():
+        files.write(work / name / "share/man" / path, text)
+    return files.gzip(files.tar(work, [name], work / f"{name}.tar"), release.quick)

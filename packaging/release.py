@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The programs that go into the packages, with their versions."""
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+import files
+
+
+@dataclass(frozen=True)
+class Release:
+    programs: dict[str, Path]  # Bazel's outputs, by their installed names
+    version: str
+    api_version: str
+    commit: str
+    quick: bool
+
+    @staticmethod
+    def of(server: Path, datumctl: Path, quick: bool) -> "Release":
+        programs = {"datum-server": server.resolve(), "datumctl": datumctl.resolve()}
+        said = files.output_of(programs["datum-server"], "--version")
+        facts = dict(re.findall(r"(?m)^(.+): (.+)$", said))
+        return Release(programs, facts["Datum Version"], facts["etcd Version"], facts["Git SHA"],
+                       quick)
+
+    def install_programs(self, directory: Path) -> list[Path]:
+        """Keeps the symbols, because the stack trace of a crash needs them."""
+        for name, program in self.programs.items():
+            files.copy(program, directory / name, 0o755)
+            files.output_of("strip", "--strip-debug", directory / name)
+        return [directory / name for name in self.programs]
