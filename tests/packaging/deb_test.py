@@ -78,7 +78,7 @@ class DebTest(unittest.TestCase):
         self.expect(GET, "hello")
 
     def check_files(self) -> None:
-        self.expect("dpkg --verify datum; systemd-analyze verify datum.service 2>&1", "")
+        self.expect("dpkg --verify datum; systemd-analyze verify --man=no datum.service 2>&1", "")
         self.expect("""
             source /usr/share/bash-completion/completions/datumctl
             COMP_WORDS=(datumctl snaps) COMP_CWORD=1 COMP_LINE='datumctl snaps' COMP_POINT=14

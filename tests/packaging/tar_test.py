@@ -33,15 +33,16 @@ class TarTest(unittest.TestCase):
         for name in GLIBC:
             shutil.copy(libraries / name, root / "lib/x86_64-linux-gnu")
         shutil.copy(libraries / "ld-linux-x86-64.so.2", root / "lib64")
-        (root / "etc/hosts").write_text("127.0.0.1 localhost member.test\n")
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         run("tar", "-xzf", places.package("*.tar.gz"), "--strip-components=1", "-C", root / "opt")
         run("runc", "spec", directory=image)
         # The name and TLS make the programs use glibc's name lookup and the bundled OpenSSL.
-        url = "https://member.test:2379"
+        url = "https://localhost:2379"
         server = Container(self, image, Namespace(self), 1001, {"/data": volume(self, 1001)}, [
             "/opt/bin/datum-server", "--data-dir=/data", "--auto-tls",
-            "--listen-client-urls=https://localhost:2379", f"--advertise-client-urls={url}"])
-        datumctl = ("/opt/bin/datumctl", f"--endpoints={url}", "--insecure-skip-tls-verify")
+            f"--listen-client-urls={url}", f"--advertise-client-urls={url}"])
+        datumctl = ("/opt/bin/datumctl", f"--endpoints={url}",
+                    "--cacert=/data/fixtures/client/cert.pem")
         eventually(lambda: server.run(*datumctl, "put", "greeting", "hello"), server.log)
         server.kill()
         server.start()
