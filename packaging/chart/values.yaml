@@ -26,6 +26,7 @@ backup:
   enabled: true
   interval: 1h
   keep: 24
+  # Needs room for keep + 1 backups. This is enough for a store of about 500 MiB.
   size: 16Gi
   className: ""
 

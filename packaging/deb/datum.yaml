@@ -14,4 +14,5 @@ initial-advertise-peer-urls: http://127.0.0.1:2380
 # Without compaction, the history grows until the store reaches its quota.
 #auto-compaction-retention: 1h
 
+# A backup each hour. The newest 24 are kept.
 #backup-dir: /var/backups/datum

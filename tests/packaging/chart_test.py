@@ -83,8 +83,9 @@ class ChartTest(unittest.TestCase):
         labels = members["template"]["metadata"]["labels"].items()
         budget = self.objects["PodDisruptionBudget", "datum"]["spec"]
         headless = self.objects["Service", members["serviceName"]]["spec"]
+        service = self.objects["Service", "datum"]["spec"]
         for selector in (members["selector"]["matchLabels"], budget["selector"]["matchLabels"],
-                         headless["selector"], self.objects["Service", "datum"]["spec"]["selector"]):
+                         headless["selector"], service["selector"]):
             self.assertTrue(selector and selector.items() <= labels, selector)
         self.assertEqual((members["replicas"], budget["maxUnavailable"]), (3, 1))
         # start_cluster does what these settings ask of Kubernetes.

@@ -63,13 +63,15 @@ class DebTest(unittest.TestCase):
         self.upgrade("+2")
         self.expect(STATE, "inactive")
 
-        machine.run("systemctl start datum; datumctl snapshot save /var/backups/datum/one.db")
+        machine.run("sed -i 's/^#backup-dir/backup-dir/' /etc/datum/datum.yaml")
+        machine.run("systemctl start datum")
+        backup = eventually(lambda: machine.run("ls /var/backups/datum/*.db"))
         pid = machine.run(PID).strip()
         machine.run(INSTALL.commands("Remove"))
         machine.run(f"test ! -e /proc/{pid}; test ! -e /usr/bin/datumctl")
         self.expect("grep -c 2381 /etc/datum/datum.yaml", "1")
         data = machine.run(DATA)
-        self.assertIn("one.db", data)
+        self.assertIn(backup, data)
         machine.run("apt-get purge -y datum; test ! -e /etc/datum; id datum")
         self.assertEqual(machine.run(DATA), data)
         self.expect("find /etc/systemd -name 'datum*'", "")
@@ -110,7 +112,7 @@ class DebTest(unittest.TestCase):
         self.machine.run("""
             apt-get install -y --no-install-recommends etcd-server
             echo ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381 >>/etc/default/etcd
-            systemctl start etcd
+            systemctl restart etcd
             datumctl put greeting hello""")
         members = self.machine.run("datumctl member list")
         try:

@@ -42,6 +42,8 @@ class Machine:
         test.addCleanup(run, "umount", self.root)
         # `apt-get update` only warns about sources that it cannot reach, but tries for long.
         (self.root / "etc/apt/apt.conf.d/offline").write_text('Acquire::Retries "0";\n')
+        # Debian's installer writes this file, and debootstrap does not.
+        (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         self.home = self.root / "root"
         network = network or Namespace(test)
         log = work / "console"

@@ -18,10 +18,13 @@ class TarTest(unittest.TestCase):
     def test_commands_of_the_manual_in_a_fresh_debian(self) -> None:
         machine = debian.Machine(self)
         shutil.copy(places.package("*.tar.gz"), machine.home)
-        said = machine.run(INSTALL.commands("Tar file") + """
+        start, put = INSTALL.commands("Tar file").split("&\n")
+        machine.run(start + "&")
+        eventually(lambda: machine.run("grep 'ready to serve client requests' demo.log"))
+        said = machine.run(put + """
             ln -s ~/datum/bin/datumctl /usr/bin
             datumctl get greeting
-            kill $!""")
+            kill $(pidof datum-server)""")
         self.assertIn("greeting\nhello", said)
 
     def test_put_survives_kill_9_with_only_glibc(self) -> None:
