@@ -56,7 +56,8 @@ func putKeys(b *testing.B, client *clientv3.Client) {
 	done.Wait()
 }
 
-// BenchmarkTakeover reports the time from the start of Datum until all members serve.
+// BenchmarkTakeover reports the time from the start of Datum until the cluster serves, and until all
+// its members do.
 func BenchmarkTakeover(b *testing.B) {
 	cluster := start(b, launcher.Options{Members: *memberCount, Binary: etcdServer(b), Flags: []string{
 		"--max-txn-ops=1000", "--quota-backend-bytes=8000000000", "--election-timeout=5000"}})
@@ -67,10 +68,17 @@ func BenchmarkTakeover(b *testing.B) {
 	for _, member := range cluster.Members {
 		must(b, member.Launch(fmt.Sprint("--memory-bytes=", *memoryBytes), "--election-timeout=1000"))
 	}
+	ready := make(chan error)
 	for _, member := range cluster.Members {
-		must(b, member.WaitReady(10*time.Minute))
+		go func() { ready <- member.WaitReady(10 * time.Minute) }()
 	}
-	b.ReportMetric(time.Since(began).Seconds(), "seconds")
+	for i := range cluster.Members {
+		must(b, <-ready)
+		if i == len(cluster.Members)/2 {
+			b.ReportMetric(time.Since(began).Seconds(), "s-until-a-majority")
+		}
+	}
+	b.ReportMetric(time.Since(began).Seconds(), "s-until-all")
 	peak := 0
 	for _, member := range cluster.Members {
 		peak = max(peak, peakBytes(b, member))
