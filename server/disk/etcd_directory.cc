@@ -92,7 +92,10 @@ absl::Status CheckNoEtcdData(const Config& config) {
   std::vector<std::string> names = NamesIn(config.data_dir);
   // --auto-tls and --peer-auto-tls have already put certificates there.
   std::erase(names, "fixtures");
-  std::erase_if(names, [](const std::string& name) { return name.starts_with("set-aside-"); });
+  // These stay when a member is wiped.
+  std::erase_if(names, [](const std::string& name) {
+    return name.starts_with("set-aside-") || name == "reserve";
+  });
   if (config.data_dir_is_default && names.empty()) {
     const std::string etcds = absl::StrCat(absl::StripSuffix(config.data_dir, ".datum"), ".etcd");
     database = EtcdDatabaseIn(etcds);

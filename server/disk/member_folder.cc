@@ -87,7 +87,7 @@ absl::StatusOr<MemberFolder> MemberFolder::Read(const std::string& data_dir) {
   if (head.ok() && absl::StartsWith(*head, kPlaceholderHead)) {
     folder.kind = Kind::kPlaceholder;
     folder.number = head->substr(strlen(kPlaceholderHead), kNumberDigits);
-  } else if (head.ok() || HasFileEndingWith(folder.path + "/wal", ".wal") ||
+  } else if (head.ok() || HasFileEndingWith(folder.log(), ".wal") ||
              Exists(folder.kept_database())) {
     folder.kind = Kind::kOfEtcd;
   }

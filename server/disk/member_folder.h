@@ -30,6 +30,7 @@ struct MemberFolder {
   static absl::StatusOr<MemberFolder> Read(const std::string& data_dir);
 
   std::string snapshots() const { return path + "/snap"; }
+  std::string log() const { return path + "/wal"; }
   std::string database() const { return path + "/snap/db"; }
   std::string kept_database() const { return path + "/snap/db.etcd"; }
 

@@ -135,7 +135,9 @@ absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& co
                                           const std::string& directory, const Proceed& proceed) {
   ASSIGN_OR_RETURN(store::ImportOptions options, ImportOptionsOf(etcd));
   options.spool_path = directory + "/spool";
-  options.first_state = std::max(base::EntropySeed(), store::kEmptyFirstState + 1);
+  options.first_state = etcd.backup_hash != 0
+                            ? etcd.backup_hash
+                            : std::max(base::EntropySeed(), store::kEmptyFirstState + 1);
   options.proceed = [&](uint64_t changes, uint64_t keys) {
     return proceed(absl::StrCat(changes, " versions read, ", keys, " keys written"));
   };

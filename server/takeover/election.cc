@@ -11,6 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "store/backup/first_state.h"
 
 namespace server {
 namespace {
@@ -56,6 +57,11 @@ class Election {
       if (present_.emplace(other.member_id(), &other).first->second->process() != other.process()) {
         return WaitFor(other.member_id(), "runs twice, on copies of one directory; stop one");
       }
+      if (BeganWithOtherData(other)) {
+        return WaitFor(other.member_id(),
+                       "began with other data. Stop all members, and restore them from the same "
+                       "backup. To join with that data instead, move member/ away");
+      }
     }
     if (const std::optional<ElectionStep> step = BesideServingMembers()) return *step;
     if (Stands(own_)) return AsCandidate();
@@ -63,12 +69,20 @@ class Election {
   }
 
  private:
+  // Restored members have equal logs, whatever file each was restored from. A member that has voted
+  // has compared already, and the winner may need it.
+  bool BeganWithOtherData(const Standing& other) const {
+    return own_.vote().candidate() == 0 && own_.first_state() != 0 && other.first_state() != 0 &&
+           own_.first_state() != other.first_state();
+  }
+
   // Nothing if no member serves.
   std::optional<ElectionStep> BesideServingMembers() const {
     std::optional<ElectionStep> step;
     for (const auto& [id, member] : present_) {
       if (!member->serves()) continue;
-      if (member->began_empty() || Has(member->bound(), own_.member_id())) {
+      if (member->first_state() == store::kEmptyFirstState ||
+          Has(member->bound(), own_.member_id())) {
         return WaitFor(id,
                        "serves other data in this cluster. To restore a backup, stop all members "
                        "and give each its member/. To join with that data, move member/ away");

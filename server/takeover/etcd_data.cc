@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/crc32c.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "proto/etcd/raft_internal.pb.h"
@@ -86,6 +87,20 @@ absl::Status OpenReceivedDatabase(const EtcdPaths& paths, EtcdData* data) {
   return absl::OkStatus();
 }
 
+// 0 if there is no data.
+absl::StatusOr<uint64_t> HashData(const store::bolt::FileReader& database) {
+  uint64_t records = 0;
+  uint32_t crc = 0;
+  for (const char* bucket : {"key", "lease", "authUsers", "authRoles"}) {
+    RETURN_IF_ERROR(database.ForEach(bucket, [&](std::string_view key, std::string_view value) {
+      ++records;
+      crc = base::Crc32c(value, base::Crc32c(key, crc));
+      return absl::OkStatus();
+    }));
+  }
+  return records << 32 | crc;
+}
+
 }  // namespace
 
 absl::StatusOr<EtcdData> EtcdData::Open(const EtcdPaths& paths) {
@@ -102,12 +117,17 @@ absl::StatusOr<EtcdData> EtcdData::Open(const EtcdPaths& paths) {
   ASSIGN_OR_RETURN(data.log, std::move(log));
   RETURN_IF_ERROR(OpenReceivedDatabase(paths, &data));
   RETURN_IF_ERROR(CheckVersionsInLog(data));
-  const bool database_decides = data.minor_version >= 6;
+  // etcd 3.4 restores a newer backup with its version and its old members.
+  const bool database_decides = data.minor_version >= 6 && !data.log.has_snapshot_of_3_4();
   ASSIGN_OR_RETURN(data.members, ReadEtcdMembers({data.log, *data.database, data.applied,
                                                   database_decides, paths.snapshots}));
   if (data.members.removed.contains(data.log.member_id())) {
     return absl::FailedPreconditionError("member " + base::Hex(data.log.member_id()) +
                                          " has been permanently removed from the cluster");
+  }
+  // The first leader of a cluster has term 2.
+  if (data.log.last().term <= 1) {
+    ASSIGN_OR_RETURN(data.backup_hash, HashData(*data.database));
   }
   return data;
 }

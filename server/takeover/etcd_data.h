@@ -40,6 +40,8 @@ struct EtcdData {
   // 4 if the database has the form of etcd 3.4, and so on. A newer etcd may have written it.
   int minor_version = 0;
   EtcdMembers members;
+  // A hash of the data, if the member was restored from a backup and has never run. Otherwise 0.
+  uint64_t backup_hash = 0;
 };
 
 }  // namespace server

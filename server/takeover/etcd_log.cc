@@ -171,6 +171,7 @@ bool EtcdLog::Take(Place place, const Record& record) {
       datum::etcd_log::SnapshotRecord snapshot;
       if (!snapshot.ParseFromString(record.data())) return false;
       snapshots_.push_back({snapshot.term(), snapshot.index()});
+      has_snapshot_of_3_4_ = snapshot.index() > 0 && !snapshot.has_voters();
       return true;
     }
     case Record::ENTRY: {

@@ -42,6 +42,9 @@ class EtcdLog {
   // The snapshots at committed entries, the newest first. The last may be at index 0.
   const std::vector<EtcdPosition>& snapshots() const { return snapshots_; }
 
+  // True if etcd 3.4, or its etcdctl, has recorded the last snapshot.
+  bool has_snapshot_of_3_4() const { return has_snapshot_of_3_4_; }
+
   // Visits the entries after `index`, without those that a later leader has replaced.
   // Errors: also DataLoss if one is missing; the first error of `visit`.
   absl::Status ForEachAfter(
@@ -74,6 +77,7 @@ class EtcdLog {
   datum::etcd_log::HardState hard_state_;
   EtcdPosition last_;
   std::vector<EtcdPosition> snapshots_;
+  bool has_snapshot_of_3_4_ = false;
   std::vector<Replacement> replacements_;
 };
 

@@ -126,6 +126,8 @@ class MemberApplier {
         of_database_(of_database),
         commit_(std::max(sources.log.hard_state().commit(), sources.applied)),
         now_(std::move(first)) {
+    // etcd has had bugs that left removed members in its database.
+    for (const uint64_t id : now_.removed) now_.members.erase(id);
     NoteVoters(0);
   }
 

@@ -3,6 +3,8 @@
 #include "server/takeover/preparation.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -74,6 +76,20 @@ absl::Status Explained(const absl::Status& status, const std::string& data_dir) 
           absl::StrCat("cannot take over etcd's data in ", data_dir, ": ", status.message(), help)};
 }
 
+// The log in --wal-dir may be that of an etcd from before a restore. It would undo the restore.
+absl::StatusOr<std::string> LogDirectory(const Config& config, const MemberFolder& folder) {
+  std::error_code error;
+  if (config.wal_dir.empty() || std::filesystem::equivalent(config.wal_dir, folder.log(), error)) {
+    return folder.log();
+  }
+  if (NamesIn(folder.log()).empty() || NamesIn(config.wal_dir).empty()) return config.wal_dir;
+  return absl::FailedPreconditionError(
+      absl::StrCat("there are two logs, in ", folder.log(),
+                   " and in --wal-dir. If member/ was restored, start "
+                   "without --wal-dir. Otherwise move ",
+                   folder.log(), " away"));
+}
+
 absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& context,
                                                      const MemberFolder& folder) {
   const Config& config = context.config;
@@ -83,8 +99,8 @@ absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& cont
         continues ? "a takeover has begun there, and --takeover is off"
                   : "member/ has replaced Datum's data there, and --takeover is off");
   }
-  const EtcdPaths paths{continues ? folder.kept_database() : folder.database(), folder.snapshots(),
-                        config.wal_dir.empty() ? folder.path + "/wal" : config.wal_dir};
+  EtcdPaths paths{continues ? folder.kept_database() : folder.database(), folder.snapshots()};
+  ASSIGN_OR_RETURN(paths.log, LogDirectory(config, folder));
   ASSIGN_OR_RETURN(std::shared_ptr<void> lock, LockEtcdDatabase(paths.database));
   // First, so that a useless member/ displaces nothing.
   ASSIGN_OR_RETURN(EtcdData etcd, EtcdData::Open(paths));

@@ -2,6 +2,7 @@
 
 #include "server/takeover/standings.h"
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -35,7 +36,9 @@ Standing StandingOfServing(uint64_t cluster_id, uint64_t member_id, const Member
   standing.set_cluster_id(cluster_id);
   standing.set_member_id(member_id);
   standing.set_serves(true);
-  standing.set_began_empty(!membership.members.empty() && first_state <= store::kEmptyFirstState);
+  // The state of a cluster that was not restored has no such record.
+  if (!membership.members.empty())
+    standing.set_first_state(std::max(first_state, store::kEmptyFirstState));
   for (const uint64_t id : membership.removed) standing.add_removed(id);
   for (const auto& [id, member] : membership.members) {
     (member.data_dir_uuid.empty() ? standing.mutable_unbound() : standing.mutable_bound())->Add(id);

@@ -52,6 +52,7 @@ Standing StandingOf(const EtcdData& etcd) {
   standing.set_member_id(etcd.log.member_id());
   standing.set_process(base::EntropySeed());
   for (const uint64_t id : etcd.members.surely_removed) standing.add_removed(id);
+  standing.set_first_state(etcd.backup_hash);
   standing.set_term(etcd.term());
   standing.set_last_term(etcd.log.last().term);
   standing.set_last_index(etcd.log.last().index);

@@ -7,8 +7,8 @@
 //
 // It is the record "first_state" in the family `applied`, so snapshots carry it. It is not part of
 // the state hash, and builds that do not know it ignore it. It covers the content and not its
-// encoding, because any version of datumctl may have restored the file. After a takeover it
-// is random, because only one member builds that state.
+// encoding, because any version of datumctl may have restored the file. A takeover sets a
+// number of its own, because only one member builds that state.
 
 #pragma once
 

@@ -56,7 +56,9 @@ func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
 	requireRefusal(t, member, "is damaged")
 	undo()
 
-	shell(t, member, `mv "$DATA/member/wal" "$DATA.wal"`)
+	shell(t, member, `cp -r "$DATA/member/wal" "$DATA.wal"`)
+	requireRefusal(t, member, "there are two logs", "--wal-dir="+member.DataDir()+".wal")
+	shell(t, member, `rm -r "$DATA/member/wal"`)
 	must(t, member.Launch("--wal-dir="+member.DataDir()+".wal"))
 	requireValue(t, "etcd", member)
 }
@@ -122,6 +124,37 @@ func TestAMemberAloneNeedsForceAndTheOthersStayOut(t *testing.T) {
 	must(t, forced.Launch("--force-new-cluster"))
 	requireEqual(t, "cluster id", requireValue(t, "etcd", forced).Header.ClusterId, id)
 	requireRefusal(t, cluster.Member(1), "permanently removed")
+}
+
+func TestMembersThatWereRestoredFromDifferentBackupsWait(t *testing.T) {
+	t.Parallel()
+	cluster := startEtcd(t, 3)
+	first, odd := cluster.Member(0), cluster.Member(2)
+	for _, value := range []string{"old", "new"} {
+		put(t, first, value)
+		requireValue(t, value, first)
+		shell(t, first, `"$1" --endpoints="$2" snapshot save "$3"`, stock(t, "etcdctl"), first.Endpoint(),
+			filepath.Join(cluster.Home(), value))
+	}
+	kill(t, datum(), cluster.Members...)
+	restore := func(member *launcher.Member, backup string) {
+		kill(t, datum(), member)
+		must(t, member.Wipe())
+		shell(t, member, `"$1" snapshot restore --data-dir="$DATA" "${@:2}"`, stock(t, "etcdutl"),
+			filepath.Join(cluster.Home(), backup), "--name="+member.Name,
+			"--initial-cluster="+cluster.InitialCluster(), "--initial-advertise-peer-urls="+member.PeerURL)
+		must(t, member.Launch())
+	}
+	restore(first, "new")
+	restore(odd, "old")
+	waitForLine(t, first, "began with other data")
+	kill(t, datum(), odd)
+	restore(cluster.Member(1), "new")
+	requireValue(t, "new", first)
+	restore(odd, "old")
+	waitForLine(t, odd, "began with other data")
+	restore(odd, "new")
+	requireValue(t, "new", odd)
 }
 
 func TestEtcdsDefaultDirectoryIsTakenOver(t *testing.T) {

@@ -112,7 +112,7 @@ TEST(IntroductionTest, TheHelpDependsOnTheOtherMembers) {
     return help.find(part) != std::string::npos;
   };
   const std::string start = "start the members that are down";
-  const std::string lost = "docs/operations/backup.md";
+  const std::string lost = "docs/operations/emergencies.md";
   const std::string found = "--initial-cluster-state=new";
   EXPECT_EQ(WhatHelps({{2, Seen::kLives}, {3, Seen::kDown}}, false, false), start);
   EXPECT_EQ(WhatHelps({{2, Seen::kDown}, {3, Seen::kDown}}, false, false), start);
@@ -256,7 +256,7 @@ TEST_F(LeaderTest, WithoutALeaderTheAnswerHasTheCommandForLater) {
   EXPECT_NE(help.find("etcdctl member remove 3 && etcdctl member add c --peer-urls=http://h:3"),
             std::string::npos)
       << help;
-  EXPECT_NE(help.find("docs/operations/backup.md"), std::string::npos) << help;
+  EXPECT_NE(help.find("docs/operations/emergencies.md"), std::string::npos) << help;
   request_.clear_peer_urls();
   EXPECT_EQ(HelpWithoutLeader(view_.membership, request_), "");
 }

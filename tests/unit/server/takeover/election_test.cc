@@ -63,9 +63,9 @@ TEST(ElectionTest, OnlyAClusterThatExpectsThisMemberIsFollowed) {
   EXPECT_EQ(step().kind, Kind::kWait);
   serving.add_unbound(1);
   EXPECT_EQ(step().kind, Kind::kFollow);
-  serving.set_began_empty(true);
+  serving.set_first_state(1);
   EXPECT_THAT(step().why, HasSubstr("other data"));
-  serving.set_began_empty(false);
+  serving.set_first_state(77);
   serving.mutable_bound()->Swap(serving.mutable_unbound());
   EXPECT_THAT(step().why, HasSubstr("other data"));
   serving.add_removed(1);

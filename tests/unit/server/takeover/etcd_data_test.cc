@@ -93,6 +93,12 @@ TEST_F(EtcdDataTest, MembersComeFromTheSnapshotFile) {
   EXPECT_EQ(data->applied, 32U);
   EXPECT_EQ(data->members.members[1].name(), "one");
   EXPECT_THAT(data->members.voter_sets, ElementsAre(Ids{1})) << "a removed id stays removed";
+
+  // A newer backup that etcd 3.4 has restored.
+  received["meta"]["storageVersion"] = "3.7.0";
+  received["members"] = {{"5", JsonOf(5)}};
+  files_.WriteDatabase("0000000000000020.snap.db", received);
+  EXPECT_THAT(Open()->members.voter_sets, ElementsAre(Ids{1}));
 }
 
 TEST_F(EtcdDataTest, ChangesThatEtcdRefusedHaveNoEffect) {
