@@ -43,9 +43,8 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
           [this](const std::string& directory) { return storage->Inspect(directory); },
           [this](raft::SnapshotArrived arrived) { node.Report(arrived); }),
       snapshots_out(
-          {storage->directory->path(), config.snapshot_rate_bytes,
-           [this] { return storage->machine->applied().term < node.status().term; }},
-          &dialer, [this](const std::string& directory) { return storage->Checkpoint(directory); },
+          {storage->directory->path(), config.snapshot_rate_bytes}, &dialer,
+          [this](const std::string& directory) { return storage->Checkpoint(directory); },
           [this](raft::NodeId peer) { return FindPeer(peer); },
           [this](uint64_t staged) { snapshots_in.Discard(staged); }),
       watch_hub(WatchHubOptionsOf(config, *storage), storage->machine.get(),

@@ -108,7 +108,7 @@ std::vector<Flag> MemoryFlags() {
        SetNumber(&Config::snapshot_catchup_entries)},
       {"snapshot-rate-bytes", kGroup, "bytes", "134217728",
        "The maximum rate, in bytes per second, at which a snapshot is sent to another member. 0 "
-       "means no limit. There is none either until a new leader has committed an entry.",
+       "means no limit.",
        SetNumber(&Config::snapshot_rate_bytes)},
       {"scrub-rate-bytes", kGroup, "bytes", "4194304",
        "The rate, in bytes per second, at which the state's files are read in the background and "

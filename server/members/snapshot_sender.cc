@@ -161,8 +161,6 @@ absl::StatusOr<std::string> SnapshotSender::Call(const std::string& method, std:
 }
 
 bool SnapshotSender::WaitForRate(uint64_t bytes) {
-  // Before the lock, which the raft thread may need.
-  const bool clients_wait = options_.clients_wait();
   std::unique_lock lock(mutex_);
   sent_bytes_ += bytes;
   if (options_.bytes_per_second == 0) return !stopped_;
@@ -171,12 +169,7 @@ bool SnapshotSender::WaitForRate(uint64_t bytes) {
       std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(
           static_cast<double>(sent_bytes_) / static_cast<double>(options_.bytes_per_second)));
   const base::TimePoint now = clock_.Now();
-  if (due > now && clients_wait) {
-    // These bytes must not be made up for later.
-    began_ -= due - now;
-  } else if (due > now) {
-    changed_.wait_for(lock, due - now, [this] { return stopped_; });
-  }
+  if (due > now) changed_.wait_for(lock, due - now, [this] { return stopped_; });
   return !stopped_;
 }
 

@@ -43,9 +43,6 @@ struct SnapshotSenderOptions {
   std::string directory;
   // 0: no limit.
   uint64_t bytes_per_second = 128 << 20;
-  // True while the leader cannot commit. The limit is there for the clients' sake, and they may be
-  // waiting for this very snapshot, so it does not apply then.
-  std::function<bool()> clients_wait = [] { return false; };
 };
 
 class SnapshotSender final : public raft::SnapshotTransport {

@@ -58,9 +58,8 @@ class SnapshotTransferTest : public testing::Test {
     auto started = rpc::Server::Start(options, &registry_, &clock_);
     EXPECT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
-    // No transfer would end if this rate applied while clients wait.
     sender_ = std::make_unique<SnapshotSender>(
-        SnapshotSenderOptions{root_, 1, [] { return true; }}, &dialer_,
+        SnapshotSenderOptions{root_, 0}, &dialer_,
         [this](const std::string& directory) { return Checkpoint(directory); },
         [this](NodeId peer) -> absl::StatusOr<PeerAddress> {
           if (peer != NodeId(2)) return absl::NotFoundError("no such member");
