@@ -77,12 +77,28 @@ class Tidy:
         return self.check_marked([(path, mark) for path, mark in marks if not mark.exists()])
 
 
-def batches_of(paths: list[str]) -> list[list[str]]:
-    # Only tests include GoogleTest.
-    groups = [[path for path in paths if path.startswith("tests/") == tests]
-              for tests in (True, False)]
-    return [group[first:first + BATCH_FILES_MAX] for group in groups
-            for first in range(0, len(group), BATCH_FILES_MAX)]
+def private_names(text: str) -> set[str]:
+    """Most names that a source declares in its anonymous namespaces."""
+    private = "".join(re.findall(r"(?ms)^namespace \{$.*?^\}  // namespace$", text))
+    declaration = r"(?m)^(?=[A-Za-z])(?:[^=({\n]*? )??(\w+)(?:\[\])?(?: final)?(?:\(| =| \{| :)"
+    return set(re.findall(declaration, private)) - {"namespace", "TEST", "TEST_F", "TEST_P"}
+
+
+def batches_of(root: Path, paths: list[str]) -> list[list[str]]:
+    """Keeps files with the same private name apart, because a batch that fails is checked again."""
+    batches: list[tuple[list[str], set[str]]] = []
+    for path in paths:
+        names = private_names((root / path).read_text())
+        for batch, taken in batches:
+            # Only tests include GoogleTest.
+            same_kind = batch[0].startswith("tests/") == path.startswith("tests/")
+            if same_kind and len(batch) < BATCH_FILES_MAX and not names & taken:
+                batch.append(path)
+                taken.update(names)
+                break
+        else:
+            batches.append(([path], names))
+    return [batch for batch, _ in batches]
 
 
 def check(root: Path, paths: list[str], cache: Path) -> str:
@@ -99,4 +115,4 @@ def check(root: Path, paths: list[str], cache: Path) -> str:
         # Generated headers use __FILE__, so the random directory would change each mark.
         flags = [*FLAGS, "-w", "-isystem", generated, f"-fmacro-prefix-map={generated}=."]
         tidy = Tidy(root, flags, header_filter, cache)
-        return "".join(pool.map(tidy.check_batch, batches_of(units)))
+        return "".join(pool.map(tidy.check_batch, batches_of(root, units)))

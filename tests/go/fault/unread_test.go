@@ -4,6 +4,8 @@ package fault
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -93,6 +95,20 @@ func impatientMember(t *testing.T, sizes map[string]int) (*launcher.Member, *cli
 	return member, client
 }
 
+func holdsAnswers(t *testing.T, member *launcher.Member) bool {
+	t.Helper()
+	response, err := http.Get(member.ClientURL + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return !strings.Contains(string(page), "datum_memory_used_bytes{use=\"answers\"} 0\n")
+}
+
 // Clients request large responses and do not read them. The server ends their calls and uses the
 // memory for other clients. Its total memory stays limited.
 func TestClientsThatDoNotRead(t *testing.T) {
@@ -124,6 +140,13 @@ func TestClientsThatDoNotRead(t *testing.T) {
 		}
 	}
 	t.Logf("served after %v, %d MiB before, %d now", time.Since(began), before, residentMiB(t, member))
+	// A call that got its memory late may still be open, and would succeed if it were read now.
+	for holdsAnswers(t, member) {
+		if time.Since(began) > 90*time.Second {
+			t.Fatal("the unread calls have not ended")
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 	for i, stream := range unread {
 		if err := endOf(stream); !sentAway(err) {
 			t.Errorf("call %d ended with %v", i, err)
