@@ -92,12 +92,13 @@ store::ImportOptions ImportOptionsOf(const RestoreOptions& options, const Initia
   import.bump_revision = options.bump_revision;
   import.mark_compacted = options.mark_compacted;
   import.accept_auth_off = options.accept_auth_off;
-  import.proceed = [&options](uint64_t changes, uint64_t) {
+  const auto proceed = [&options](uint64_t changes, uint64_t) {
     if (options.on_progress) options.on_progress(changes);
-  return absl::OkStatus();
-};
-return import;
-}  // namespace
+    return absl::OkStatus();
+  };
+  import.proceed = proceed;
+  return import;
+}
 
 // Removes what an interrupted restore has left. Otherwise it would be mixed with the new state, and
 // deleted keys could appear again.
@@ -158,7 +159,7 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   return imported;
 }
 
-}  // namespace server
+}  // namespace
 
 absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
   if (options.bump_revision < 0) {
