@@ -134,7 +134,8 @@ func saveByEtcdctl(t *testing.T, cluster *launcher.Cluster, member int) string {
 func TestABackupDuringWritesHasTheStateAtOneRevision(t *testing.T) {
 	datumctl, server := variable(t, "DATUMCTL"), variable(t, launcher.ServerVariable)
 	stock(t, "etcdctl") // builds it before the writers start
-	cluster := start(t, launcher.Options{Members: 3, Binary: server})
+	// Each write must succeed, so a busy machine must not cause an election.
+	cluster := start(t, launcher.Options{Members: 3, Binary: server, Flags: []string{"--election-timeout=3000"}})
 	client := connect(t, cluster)
 	fill(t, client, "k/", 3000)
 	writers := writeBeside(t, client)

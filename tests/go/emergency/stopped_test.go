@@ -54,6 +54,8 @@ func TestADamagedLogIsSavedUpToTheDamage(t *testing.T) {
 	s.put(member, "bad", "the damaged value")
 	s.put(member, "later", "1")
 	s.must(member.Kill9())
+	// A flush may have put the later writes into the state. Without it, only the log has them.
+	s.must(os.RemoveAll(filepath.Join(member.DataDir(), "state-1")))
 	segment := filepath.Join(member.DataDir(), "log", "0000000000000001.log")
 	content, err := os.ReadFile(segment)
 	s.must(err)
