@@ -114,7 +114,8 @@ def mypy(root: Path, paths: list[str]) -> str:
         for folder in sorted({Path(path).parent for path in sources}))
 
 
-def checkstyle(root: Path, paths: list[str]) -> str:
+def from_maven() -> Path:
+    """Downloads Checkstyle once, and returns the folder of its jars."""
     home = CACHE / f"checkstyle-{CHECKSTYLE_VERSION}"
     if not (home / "complete").exists():
         home.mkdir(parents=True, exist_ok=True)
@@ -124,8 +125,12 @@ def checkstyle(root: Path, paths: list[str]) -> str:
                         "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"],
                        cwd=home, check=True)
         (home / "complete").touch()
+    return home / "target/dependency"
+
+
+def checkstyle(root: Path, paths: list[str]) -> str:
     # Google's rules are warnings by default.
-    return complaint(run(root, "java", "-cp", home / "target/dependency/*",
+    return complaint(run(root, "java", "-cp", from_maven() / "*",
                          "-XX:TieredStopAtLevel=1", "-Dorg.checkstyle.google.severity=error",
                          "com.puppycrawl.tools.checkstyle.Main", "-c", "google_checks.xml", *paths))
 

@@ -115,8 +115,10 @@ class NewFilesTest(unittest.TestCase):
         for needed in ("git", "g++"):
             (tools / "bin" / needed).symlink_to(shutil.which(needed))
         self.enterContext(mock.patch.dict(os.environ, PATH=str(tools / "bin")))
-        self.enterContext(mock.patch.object(new_files, "from_pypi", return_value=tools))
-        self.enterContext(mock.patch.object(new_files, "from_npm", return_value=tools))
+        # An empty cache, so that the result does not depend on earlier downloads.
+        self.enterContext(mock.patch.object(new_files, "CACHE", tools / "cache"))
+        for download in ("from_maven", "from_npm", "from_pypi"):
+            self.enterContext(mock.patch.object(new_files, download, return_value=tools))
         missing = new_files.check(self.root, self.old)
         for name in ("clang-format-14", "clang-tidy-14", "go", "gofmt", "java", "node", "ruff",
                      "shellcheck"):
