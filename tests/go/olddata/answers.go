@@ -40,7 +40,7 @@ func ask(ctx context.Context, user string, member *launcher.Member) ([]string, e
 	q := &inquiry{ctx: ctx, member: member, client: client}
 	parts := []func() error{q.keys, q.history, q.leases, q.members}
 	if user != "" {
-		parts = append(parts, q.users, q.roles, q.limits)
+		parts = append(parts, q.users, q.roles, q.limits, q.retained)
 	}
 	for _, part := range parts {
 		if err := part(); err != nil {
@@ -206,6 +206,18 @@ func (q *inquiry) roles() error {
 		q.note("role %s %s", name, strings.Join(rights, ", "))
 	}
 	return nil
+}
+
+func (q *inquiry) retained() error {
+	keys, err := q.client.Get(q.ctx, retainedPrefix, clientv3.WithPrefix())
+	if err != nil || keys.Count == 0 { // the release has no retention
+		return err
+	}
+	changes, err := release.History(q.ctx, q.client, retainedPrefix)
+	for _, change := range changes {
+		q.note("retained %s", change)
+	}
+	return err
 }
 
 func (q *inquiry) limits() error {

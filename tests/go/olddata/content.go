@@ -64,6 +64,28 @@ func writeKeys(ctx context.Context, client *clientv3.Client, half int) error {
 	return err
 }
 
+const retainedPrefix = "retained/"
+
+// writeRetained applies folders under a rule, if the release has rules.
+func writeRetained(build release.Build, member *launcher.Member, half int) error {
+	if format, err := build.NewestFormat(); err != nil || format < release.FormatOfHistory {
+		return err
+	}
+	if err := build.Raise("root", []*launcher.Member{member}); err != nil {
+		return err
+	}
+	_, err := build.Run("root", member, "retention", "set", retainedPrefix, "--versions=100")
+	if err == nil && half > 0 { // this leaves a gap in the history of the first half
+		_, err = build.Run("root", member, "retention", "purge", retainedPrefix+"secret")
+	}
+	for i := range 3 {
+		text := fmt.Sprintf("version %d.%d é ", half, i)
+		err = errors.Join(err, build.Apply("root", member, retainedPrefix, strings.Repeat(text, 1+9*i),
+			map[string]string{"secret": text, "large": strings.Repeat(text, 100), fmt.Sprint(i): ""}))
+	}
+	return err
+}
+
 // turnOnAuthentication returns false if the release has no users.
 func turnOnAuthentication(ctx context.Context, build release.Build,
 	cluster *launcher.Cluster) (bool, error) {

@@ -212,7 +212,7 @@ func (o *opened) write(value string) {
 			if slices.Contains(o.want, line) {
 				o.Fatalf("a revoked lease has left %s", line)
 			}
-		} else if isKey || at >= compacted {
+		} else if isKey || at >= compacted || strings.HasPrefix(line, "retained ") {
 			kept = append(kept, line)
 		}
 	}

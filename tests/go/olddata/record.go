@@ -126,7 +126,8 @@ func fill(ctx context.Context, build release.Build, cluster *launcher.Cluster) (
 			return "", err
 		}
 		if user != "" {
-			err = writeTenant(ctx, build, cluster.Member(0), client, tenant)
+			err = errors.Join(writeTenant(ctx, build, cluster.Member(0), client, tenant),
+				writeRetained(build, cluster.Member(0), half))
 		}
 		if err := errors.Join(err, writeKeys(ctx, client, half), client.Close()); err != nil {
 			return "", err

@@ -29,23 +29,29 @@ func Limits(ctx context.Context, root *clientv3.Client) ([]Limit, error) {
 		return nil, err
 	}
 	var limits []Limit
-	for rest := []byte(response.ProtoReflect().GetUnknown()); len(rest) > 0; {
-		_, _, length := protowire.ConsumeField(rest)
-		if length < 0 {
-			return nil, protowire.ParseError(length)
-		}
-		entry, _ := fieldsOf(rest[:length])
-		state, used := fieldsOf([]byte(entry[1]))
+	for _, entry := range repeated(response.ProtoReflect().GetUnknown(), 1) {
+		state, used := fieldsOf(entry)
 		texts, maxima := fieldsOf([]byte(state[1]))
 		limits = append(limits, Limit{texts[1], texts[2], texts[3], maxima[4], maxima[5], maxima[6],
 			used[2], used[3]})
-		rest = rest[length:]
 	}
 	return limits, nil
 }
 
 // IsAboveLimit returns true for the error with which a limit refuses a request.
 func IsAboveLimit(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+
+// repeated returns the elements of a field whose type is a message. The message must be valid.
+func repeated(message []byte, field protowire.Number) (elements [][]byte) {
+	for len(message) > 0 {
+		number, _, length := protowire.ConsumeField(message)
+		if texts, _ := fieldsOf(message[:length]); number == field {
+			elements = append(elements, []byte(texts[field]))
+		}
+		message = message[length:]
+	}
+	return elements
+}
 
 // The message must be valid.
 func fieldsOf(message []byte) (map[protowire.Number]string, map[protowire.Number]uint64) {
