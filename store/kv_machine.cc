@@ -9,14 +9,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
-#include "base/crc32c.h"
 #include "base/end_process.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/auth/rights.h"
 #include "store/backup/first_state.h"
+#include "store/batch_parts.h"
 #include "store/engine/memory_engine.h"
+#include "store/entry_hash.h"
 #include "store/format/command_decoder.h"
 #include "store/format/errors.h"
 #include "store/format/state_format.h"
@@ -72,16 +73,11 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
   cache->Prefetch({keys.data(), count});
 }
 
-// True if the writes to this family are part of the state hash. These are equal on all members. The
-// other families repeat the same data, or depend on the progress of background work.
-bool IsHashed(Family family) {
-  return family == Family::kRevision || family == Family::kLease || family == Family::kLeaseKey ||
-         family == Family::kAuth || family == Family::kApplied || family == Family::kValue ||
-         family == Family::kRetained;
-}
-
 // A batch ends when its writes have this size.
 constexpr size_t kBatchBytesMax = 8 << 20;
+// Parts cost time. So an entry may have the writes of this many parts, and this many copies of its
+// command, before the first part is written.
+constexpr size_t kPartsAtOnce = 3;
 
 // Holds a flag as a lock. Unlike with a mutex, its holder may try to get it again.
 class Reservation {
@@ -121,7 +117,10 @@ struct KvMachine::Workbench {
         requests({options.cluster_id, options.member_id}, &pending,
                  History(&pending, backing->compaction.dropped_to()), &numbers, &leases, cluster,
                  auth, limits),
-        memberships({options.cluster_id, options.member_id}, &pending, cluster) {
+        memberships({options.cluster_id, options.member_id}, &pending, cluster),
+        part_bytes(options.part_bytes) {
+    requests.writer()->set_on_change(
+        [this] { return pending.bytes() < part_ends_at ? absl::OkStatus() : WritePart(); });
     requests.writer()->set_overflow(backing->engine.get());
   }
 
@@ -129,6 +128,33 @@ struct KvMachine::Workbench {
     format = to;
     if (to >= kFormatOfValuesApart) requests.writer()->set_apart_bytes_min(options.apart_bytes_min);
     if (to >= kFormatOfHistory) requests.writer()->RecordOrigins();
+    if (to >= kFormatOfCountedHistory) requests.retention()->CountHistory();
+  }
+
+  void RenewView() {
+    view = backing->engine->NewIndexView();
+    newest.set_view(view.get());
+  }
+
+  // Passes the entry's new writes to the cache and to the hash.
+  void TakeWrites(const absl::Status& result) {
+    const std::span<const WriteOperation> writes = pending.operations().subspan(taken_writes);
+    taken_writes += writes.size();
+    backing->engine->UpdateCache(writes);
+    if (!hash.has_value()) hash = BeginEntryHash(numbers, *entry, result);
+    FoldWrites(writes, &*hash);
+  }
+
+  absl::Status WritePart() {
+    // An entry that has written is not refused any more.
+    TakeWrites(absl::OkStatus());
+    if (!parts.has_value()) parts.emplace(backing->engine.get());
+    RETURN_IF_ERROR(parts->Write(pending.operations(), *view));
+    pending.Clear();
+    taken_writes = 0;
+    part_ends_at = part_bytes;
+    RenewView();
+    return absl::OkStatus();
   }
 
   const std::shared_ptr<Backing> backing;
@@ -143,6 +169,14 @@ struct KvMachine::Workbench {
   RequestApplier requests;
   MembershipApplier memberships;
   CommandDecoder commands;
+  // The entry that is being applied, and its hash with the first `taken_writes` pending writes.
+  const raft::Entry* entry = nullptr;
+  std::optional<StateHash> hash;
+  size_t taken_writes = 0;
+  const size_t part_bytes;
+  // The size of the pending writes at which they are written as a part.
+  size_t part_ends_at = SIZE_MAX;
+  std::optional<BatchParts> parts;
 };
 
 KvMachine::KvMachine(const KvMachineOptions& options)
@@ -171,6 +205,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   ASSIGN_OR_RETURN(const AppliedRecord numbers, DecodeFound([&](OnValue on_value) {
                      return engine->Get(Family::kApplied, kPositionName, on_value);
                    }));
+  RETURN_IF_ERROR(BatchParts::RollBack(engine.get(), numbers.revision));
   ASSIGN_OR_RETURN(const int64_t dropped_to, LoadDroppedTo(*engine));
   ASSIGN_OR_RETURN(std::unique_ptr<LateIndex> index,
                    LateIndex::Open(std::move(engine), numbers.revision, options_.index));
@@ -180,7 +215,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
   RETURN_IF_ERROR(bench->requests.retention()->Load());
-  backing->purged_edition = bench->requests.retention()->state()->purged_edition();
+  backing->sweep.set_purged_edition(bench->requests.retention()->state()->purged_edition());
   RETURN_IF_ERROR(bench->requests.writer()->LoadTime());
   ClusterRecord cluster;
   RETURN_IF_ERROR(cluster.Load(*backing->engine));
@@ -264,15 +299,22 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
   int64_t answer_room = answer_room_ ? answer_room_() : INT64_MAX;
   for (size_t i = 0; i < items.size(); ++i) {
     if (i % kPrefetchedEntries == 0) PrefetchDatums(items.subspan(i), engine->cache());
-    if (bench_->pending.bytes() >= kBatchBytesMax && !Commit()) return false;
+    // Load reads the format before it undoes parts, so no part may have a raise.
+    const bool ends_batch = bench_->pending.bytes() >= kBatchBytesMax ||
+                            bench_->parts.has_value() ||
+                            (i > 0 && items[i - 1].entry->kind == raft::EntryKind::kFormat);
+    if (ends_batch && !Commit()) return false;
     const raft::Entry& entry = *items[i].entry;
     CHECK_EQ(entry.index, numbers.applied.index + 1) << "entries must come without gaps";
     raft::ApplyResult& result = (*results)[i];
-    const size_t first_operation = bench_->pending.operations().size();
+    BeginEntry(entry);
     result.status =
         ApplyEntry(items[i], answer_room > 0 ? options_.answer_bytes_max : kWriteAnswerBytes,
                    items[i].response_wanted ? &result.response : nullptr);
     answer_room -= std::ssize(result.response);
+    if (bench_->parts.has_value() && (result.status.ok() || ErrorOf(result.status).has_value())) {
+      if (absl::Status written = bench_->WritePart(); !written.ok()) result.status = written;
+    }
     if (!result.status.ok()) {
       if (!ErrorOf(result.status).has_value()) {
         if (!absl::IsDataLoss(result.status)) {
@@ -285,9 +327,7 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
       }
       result.response.clear();
     }
-    engine->UpdateCache(bench_->pending.operations().subspan(first_operation));
-    numbers.applied = entry.position();
-    ChainHash(entry, result.status, first_operation);
+    EndEntry(result.status);
   }
   return true;
 }
@@ -327,29 +367,23 @@ absl::Status KvMachine::RaiseFormat(const raft::Entry& entry) {
   return absl::OkStatus();
 }
 
-void KvMachine::ChainHash(const raft::Entry& entry, const absl::Status& result,
-                          size_t first_operation) {
+void KvMachine::BeginEntry(const raft::Entry& entry) {
+  Workbench& bench = *bench_;
+  bench.entry = &entry;
+  bench.hash.reset();
+  bench.taken_writes = bench.pending.operations().size();
+  if (bench.format < kFormatOfParts) return;
+  bench.part_ends_at =
+      bench.pending.bytes() + kPartsAtOnce * (bench.part_bytes + entry.command.size());
+}
+
+void KvMachine::EndEntry(const absl::Status& result) {
+  bench_->TakeWrites(result);
+  const raft::Entry& entry = *bench_->entry;
+  StateHash& hash = *bench_->hash;
   AppliedRecord& numbers = bench_->numbers;
-  StateHash hash(numbers.state_hash);
-  hash.Fold(entry.index.value());
-  hash.Fold(entry.term.value());
-  // kAnswerTooLarge depends on this member's flags, so it is not part of the hash.
-  const auto error = ErrorOf(result);
-  const bool refused = error.has_value() && *error != Error::kAnswerTooLarge;
-  hash.Fold(refused ? 1 + static_cast<uint64_t>(*error) : 0);
-  hash.Fold(static_cast<uint64_t>(numbers.compact_revision));
-  for (const WriteOperation& operation : bench_->pending.operations().subspan(first_operation)) {
-    if (!IsHashed(operation.family)) continue;
-    hash.Fold(static_cast<uint64_t>(operation.family) << 1 | (operation.is_delete ? 1 : 0));
-    hash.Fold(operation.key);
-    // For a large value, this checksum is several times faster.
-    if (operation.family == Family::kValue) {
-      hash.Fold(base::Crc32c(operation.value));
-    } else {
-      hash.Fold(operation.value);
-    }
-  }
-  // The uses are not among these operations, because they are written once for each batch.
+  numbers.applied = entry.position();
+  // The uses are not among the writes, because they are written once for each batch.
   if (limits_.counts()) hash.Fold(limits_.checksum());
   numbers.state_hash = hash.value();
   if (entry.index.value() % options_.digest_interval == 0) {
@@ -359,6 +393,7 @@ void KvMachine::ChainHash(const raft::Entry& entry, const absl::Status& result,
 
 bool KvMachine::Commit() {
   Workbench& bench = *bench_;
+  if (bench.parts.has_value()) bench.parts->End(&bench.pending);
   if (limits_.counts()) limits_.WriteUses(&bench.pending);
   const std::string position = EncodeAppliedRecord(bench.numbers);
   bool stores_position = true;
@@ -376,15 +411,21 @@ bool KvMachine::Commit() {
   const std::shared_ptr<const View> before = view();
   PublishView();
   TellObserver(*before);
-  if (on_commit_) on_commit_(bench.pending.operations(), bench.numbers);
+  const auto tell = [&](std::span<const WriteOperation> writes) {
+    if (on_commit_) on_commit_(writes, bench.numbers);
+  };
+  absl::Status told;
+  if (bench.parts.has_value()) told = bench.parts->Recall(before->numbers.revision, tell);
+  if (!told.ok()) DeclareLost(told);
+  tell(bench.pending.operations());
   bench.pending.Clear();
-  return true;
+  bench.parts.reset();
+  return told.ok();
 }
 
 void KvMachine::PublishView() {
   Workbench& bench = *bench_;
-  bench.view = bench.backing->engine->NewIndexView();
-  bench.newest.set_view(bench.view.get());
+  bench.RenewView();
   Publish(std::make_shared<View>(View{bench.backing, bench.view, bench.numbers, auth_.view(),
                                       bench.format,
                                       bench.backing->compaction.Pin(bench.numbers.compact_revision),
@@ -401,6 +442,8 @@ void KvMachine::TellObserver(const View& before) const {
   const int64_t revision = bench_->numbers.revision;
   const int64_t revision_before = before.numbers.revision;
   if (revision == revision_before) return;
+  // Watchers read so many changes from the state, as they do after a snapshot.
+  if (bench_->parts.has_value()) return observer_->OnInstall(revision_before, revision);
   ChangeBatch changes(revision_before);
   for (const WriteOperation& operation : bench_->pending.operations()) {
     if (operation.family == Family::kValue) changes.AddValue(operation.value);
@@ -466,11 +509,9 @@ absl::StatusOr<bool> KvMachine::ReclaimStep(const ReclaimLimits& limits) {
   const base::Format format = now->format;
   const std::shared_ptr<Backing> backing = now->backing;
   const int64_t purged_edition = now->retention->purged_edition();
+  const int64_t retained_bytes = now->numbers.retained_bytes;
   now.reset();
-  // RocksDB would keep the space of a few large values for hours.
-  if (std::exchange(backing->purged_edition, purged_edition) != purged_edition) {
-    backing->engine->Compact(Family::kRetained, limits.room_bytes);
-  }
+  RETURN_IF_ERROR(Checked(backing->sweep.Step(retained_bytes, purged_edition, limits), *backing));
   absl::StatusOr<bool> more = backing->reclaim.Step(*backing->compaction.dropped_to(), limits);
   if (more.ok() && !*more) more = backing->engine->TidyStep(limits.room_bytes);
   if (more.ok() && !*more && format >= kFormatOfValuesApart) {
@@ -502,7 +543,10 @@ uint64_t KvMachine::BytesToDelete(const KeyRange& range) const {
   const uint64_t copies = now->numbers.compact_revision > 0 ? bytes_in(Family::kDatum) : 0;
   // A retained change has the key twice more, and its origin.
   const uint64_t records = now->retention->rules().empty() ? 5 : 10;
-  return records * bytes_in(Family::kPresence) + copies;
+  const uint64_t bytes = records * bytes_in(Family::kPresence) + copies;
+  // A delete in parts has all that it removes in its undo records too.
+  const bool has_parts = now->format >= kFormatOfParts && bytes >= options_.part_bytes / 4;
+  return has_parts ? 2 * bytes - copies + bytes_in(Family::kDatum) : bytes;
 }
 
 std::vector<PrefixSize> KvMachine::LargestPrefixes(size_t count) const {

@@ -52,6 +52,8 @@ struct KvMachineOptions {
   // The size limit of a response. A response is encoded in memory in one piece, and protobuf cannot
   // encode 2 GiB or more.
   uint64_t answer_bytes_max = 512 << 20;
+  // An entry that writes several times this much is written in parts of this size (batch_parts.h).
+  size_t part_bytes = 4 << 20;
   // Must be equal on all members.
   uint64_t digest_interval = raft::kDigestInterval;
   size_t apart_bytes_min = kApartBytesMin;
@@ -100,7 +102,8 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // The observer is called with all later changes. It must outlive the last Apply.
   void set_observer(ChangeObserver* observer) { observer_ = observer; }
   // Called on the apply thread with the writes of each batch, after they can be read and before
-  // clients get their responses. Must not block.
+  // clients get their responses. Must not block. A batch in parts causes several calls, with its
+  // writes to `lease` and `datum`.
   using OnCommit = std::function<void(std::span<const WriteOperation>, const AppliedRecord&)>;
   void set_on_commit(OnCommit on_commit) { on_commit_ = std::move(on_commit); }
   // Returns how many more bytes of responses the server can hold. Beyond that, a write is applied,
@@ -201,7 +204,9 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   absl::Status RaiseFormat(const raft::Entry& entry);
   // False once the state is lost.
   bool ApplyItems(std::span<const raft::ApplyItem> items, std::vector<raft::ApplyResult>* results);
-  void ChainHash(const raft::Entry& entry, const absl::Status& result, size_t first_operation);
+  void BeginEntry(const raft::Entry& entry);
+  // Moves the position, and chains the state hash.
+  void EndEntry(const absl::Status& result);
   // Writes the batch and publishes a new view. False if the engine has found damage.
   bool Commit();
   // Requires: the workbench is reserved.

@@ -145,7 +145,11 @@ absl::Status RequestApplier::RemoveLimit(const datum::limits::LimitRemoveRequest
 absl::Status RequestApplier::ChangeRetention(const datum::retention::Command& command) {
   RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/!command.step().adds().empty()));
-  return retention_.Apply(command, time_ms_);
+  RETURN_IF_ERROR(retention_.Apply(command, time_ms_));
+  for (const datum::retention::Recount& recount : command.step().recounts()) {
+    limits_->Recount(recount.limit(), recount.difference());
+  }
+  return absl::OkStatus();
 }
 
 template <typename... Writes>
@@ -259,15 +263,18 @@ absl::Status RequestApplier::GrantLease(const etcdserverpb::LeaseGrantRequest& g
 absl::Status RequestApplier::RevokeLease(const etcdserverpb::LeaseRevokeRequest& revoke) {
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/false));
   if (!leases_->Exists(revoke.id())) return ErrorStatus(Error::kLeaseNotFound);
-  ASSIGN_OR_RETURN(const std::vector<std::string> keys, LeaseTable::KeysOf(revoke.id(), *pending_));
-  for (const std::string& key : keys) RETURN_IF_ERROR(access_->CheckWrite(key, ""));
+  if (!access_->has_all_keys()) {
+    const auto check = [&](std::string_view key) { return access_->CheckWrite(key, ""); };
+    RETURN_IF_ERROR(LeaseTable::Walk(revoke.id(), *pending_, check));
+  }
   writer_.Begin({time_ms_, caller_.user});
-  for (const std::string& key : keys) {
+  const auto delete_key = [&](std::string_view key) {
     Prior prior;
     RETURN_IF_ERROR(writer_.ReadPrior(key, /*want_value=*/false, &prior));
     CHECK(prior.exists) << "a key on lease " << revoke.id() << " is not there";
-    writer_.Delete(key, prior);
-  }
+    return writer_.Delete(key, prior);
+  };
+  RETURN_IF_ERROR(LeaseTable::Walk(revoke.id(), *pending_, delete_key));
   writer_.End();
   leases_->Remove(revoke.id(), pending_);
   etcdserverpb::LeaseRevokeResponse answer;

@@ -30,7 +30,8 @@ void Print(const datum::limits::LimitListResponse& response, OutputFormat format
     const datum::limits::Limit& limit = state.limit();
     rows.push_back({limit.name(), limit.user().empty() ? "-" : limit.user(),
                     limit.prefix().empty() ? "-" : GoQuoted(limit.prefix()),
-                    UseOf(state.keys(), limit.keys_max()), UseOf(state.bytes(), limit.bytes_max()),
+                    UseOf(state.keys(), limit.keys_max()),
+                    UseOf(state.bytes() + state.retained_bytes(), limit.bytes_max()),
                     Maximum(limit.requests_per_second())});
   }
   if (format != OutputFormat::kTable) return PrintLines(rows, &std::cout);

@@ -306,7 +306,8 @@ void ServerMetrics::WriteLimits(MetricsPage* page) const {
       page->Gauge("datum_limit_bytes", "The size of the keys and values that count for the limit.");
   for (const store::LimitState& limit : limits) {
     if (!store::HasCount(limit.limit())) continue;
-    bytes.Add(static_cast<double>(limit.bytes()), {{"limit", limit.limit().name()}});
+    bytes.Add(static_cast<double>(limit.bytes() + limit.retained_bytes()),
+              {{"limit", limit.limit().name()}});
   }
   std::map<std::string, uint64_t> refused;
   if (parts_.machine != nullptr) refused = parts_.machine->limits().refusals();

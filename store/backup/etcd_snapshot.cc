@@ -13,7 +13,9 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/backup/origin_bucket.h"
 #include "store/backup/retained_buckets.h"
+#include "store/backup/state_bucket.h"
 #include "store/format/state_format.h"
 #include "store/kv/range.h"
 
@@ -83,6 +85,8 @@ std::string Fixed64(uint64_t number) {
   return bytes;
 }
 
+absl::Status Added(bool is_taken) { return is_taken ? absl::OkStatus() : absl::CancelledError(); }
+
 // Both sizes are of all changes before one at `revision`: as they were read, and as it is recorded.
 absl::Status CheckNoGap(int64_t read, int64_t recorded, int64_t revision) {
   if (read == kWrittenUnknown || recorded == kWrittenUnknown || read == recorded) {
@@ -110,6 +114,7 @@ absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(std::shared_ptr
   const std::string from(1, '\0');
   ASSIGN_OR_RETURN(snapshot->present_keys_, snapshot->keys_.Count(KeyRangeOf(from, from), kNewest));
   snapshot->AddBuckets();
+  RETURN_IF_ERROR(snapshot->AddOwnBuckets());
   snapshot->bytes_ = snapshot->file_.Plan();
   RETURN_IF_ERROR(snapshot->failed_);
   return snapshot;
@@ -132,8 +137,8 @@ absl::Status EtcdSnapshot::SortLive() {
       KeyRangeOf(from, from), compact_revision, [&](std::string_view key, const Datum& datum) {
         mvccpb::KeyValue kv;
         FillKeyValue(key, datum, &kv);
-        added = live_.Add(
-            {datum.mod_revision, static_cast<uint32_t>(kv.ByteSizeLong()), std::string(key)});
+        added = live_.Add({datum.mod_revision, static_cast<uint32_t>(kv.ByteSizeLong()),
+                           std::string(key), EncodeOrigin(datum.origin)});
         return added.ok();
       }));
   RETURN_IF_ERROR(added);
@@ -166,15 +171,21 @@ void EtcdSnapshot::AddBuckets() {
   file_.AddBucket("authRoles", [this](TreeWriter* tree, bool) {
     return FillAuth(tree, std::string(kAuthRolePrefix));
   });
-  if (has_rules()) {
-    file_.AddBucket(kRetentionBucket, FillWith(RetentionBucketOf(*view_)));
-    file_.AddBucket(kRetainedBucket, [this](TreeWriter* tree, bool) {
-      const absl::Status filled = FillRetainedBucket(*view_, tree);
-      if (!filled.ok() && !absl::IsCancelled(filled)) failed_ = filled;
-      return filled.ok();
-    });
-  }
   AddMeta();
+}
+
+absl::Status EtcdSnapshot::AddOwnBuckets() {
+  SavedState state{view_->format, revision(), view_->numbers.compact_revision, present_keys_};
+  ASSIGN_OR_RETURN(state.limits, ReadLimits(*view_->reader));
+  file_.AddBucket(kStateBucket, FillWith(StateBucketOf(state)));
+  file_.AddBucket(kOriginBucket,
+                  [this](TreeWriter* tree, bool) { return Filled(FillOrigins(tree)); });
+  if (view_->retention->edition() == 0) return absl::OkStatus();
+  file_.AddBucket(kRetentionBucket, FillWith(RetentionBucketOf(*view_)));
+  file_.AddBucket(kRetainedBucket, [this](TreeWriter* tree, bool) {
+    return Filled(FillRetainedBucket(*view_, tree));
+  });
+  return absl::OkStatus();
 }
 
 void EtcdSnapshot::AddMeta() {
@@ -214,16 +225,42 @@ bool EtcdSnapshot::FillKeys(TreeWriter* tree, bool planning) {
     filled = absl::DataLossError(
         absl::StrCat("the backup has ", keys, " keys, but the state has ", present_keys_));
   }
-  if (!filled.ok() && !absl::IsCancelled(filled)) failed_ = filled;
-  return filled.ok();
+  return Filled(filled);
+}
+
+bool EtcdSnapshot::Filled(const absl::Status& status) {
+  if (!status.ok() && !absl::IsCancelled(status)) failed_ = status;
+  return status.ok();
+}
+
+absl::Status EtcdSnapshot::FillOrigins(TreeWriter* tree) const {
+  const int64_t from = std::max<int64_t>(view_->numbers.compact_revision, 1);
+  OriginWriter origins(tree);
+  RETURN_IF_ERROR(ForEachLive([&](const SortedSpool::Item& item) {
+    return Added(item.revision.main == from || origins.Add(item.revision, item.value));
+  }));
+  const std::unique_ptr<Cursor> cursor = view_->reader->NewCursor(Family::kRevision, {});
+  for (cursor->Seek(RevisionKey({from, 0})); cursor->Valid(); cursor->Next()) {
+    ASSIGN_OR_RETURN(const Change change, DecodeChange(cursor->value()));
+    RETURN_IF_ERROR(Added(origins.Add(DecodeRevision(cursor->key().data()),
+                                      EncodeOrigin(change.origin(), change.message))));
+  }
+  return cursor->status();
 }
 
 absl::Status EtcdSnapshot::FillLive(TreeWriter* tree, bool planning, int64_t* keys) {
-  bool wanted = true;
-  const auto add = [&](const SortedSpool::Item& item) -> absl::StatusOr<bool> {
+  return ForEachLive([&](const SortedSpool::Item& item) {
     ++*keys;
+    // FillChanges has the whole compact revision, because a watch may start there.
+    if (item.revision.main == view_->numbers.compact_revision) {
+      ASSIGN_OR_RETURN(
+          const bool found,
+          view_->reader->Get(Family::kRevision, RevisionKey(item.revision), [](auto) {}));
+      return found ? absl::OkStatus()
+                   : absl::DataLossError("a change at the compact revision is missing");
+    }
     const std::string key = BucketKey(item.revision, false);
-    if (planning) return tree->Add(key, item.value_bytes, {});
+    if (planning) return Added(tree->Add(key, item.value_bytes, {}));
     std::string value;
     ASSIGN_OR_RETURN(const bool found,
                      keys_.Get(item.key, view_->numbers.compact_revision, [&](const Datum& datum) {
@@ -234,20 +271,21 @@ absl::Status EtcdSnapshot::FillLive(TreeWriter* tree, bool planning, int64_t* ke
     if (!found || value.size() != item.value_bytes) {
       return absl::DataLossError("a key that was live at the compact revision is missing");
     }
-    wanted = tree->Add(key, value.size(), value);
-    return wanted;
-  };
+    return Added(tree->Add(key, value.size(), value));
+  });
+}
+
+absl::Status EtcdSnapshot::ForEachLive(
+    absl::FunctionRef<absl::Status(const SortedSpool::Item&)> visit) const {
   absl::Status added;
   const absl::Status spooled = live_.ForEach([&](const SortedSpool::Item& item) {
-    absl::StatusOr<bool> more = add(item);
-    added = more.status();
-    return more;
+    added = visit(item);
+    return added.ok();
   });
   RETURN_IF_ERROR(added);
   // The temporary file is not part of the state.
   if (absl::IsDataLoss(spooled)) return absl::InternalError(spooled.message());
-  RETURN_IF_ERROR(spooled);
-  return wanted ? absl::OkStatus() : absl::CancelledError();
+  return spooled;
 }
 
 absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning, int64_t* keys) {
@@ -257,19 +295,21 @@ absl::Status EtcdSnapshot::FillChanges(TreeWriter* tree, bool planning, int64_t*
   std::string value;
   // Each change has the size of all changes before it, so a gap shows.
   int64_t written = kWrittenUnknown;
-  for (cursor->Seek(RevisionKey({after + 1, 0})); cursor->Valid(); cursor->Next()) {
+  for (cursor->Seek(RevisionKey({after, 0})); cursor->Valid(); cursor->Next()) {
     if (cursor->key().size() != kRevisionBytes) {
       return absl::DataLossError("a change's key has a wrong length");
     }
     ASSIGN_OR_RETURN(const Change change, DecodeChange(cursor->value()));
     const Revision revision = DecodeRevision(cursor->key().data());
     RETURN_IF_ERROR(CheckNoGap(written, change.written, revision.main));
-    written = change.written;
+    // A restore does not know the sizes at the compact revision. FillLive has counted its keys.
+    const bool is_later = revision.main > after;
+    if (is_later) written = change.written;
     if (written != kWrittenUnknown)
       written += static_cast<int64_t>(WrittenBytes(change, cursor->value().size()));
     kv.Clear();
     const bool tombstone = change.kind == ChangeKind::kDelete;
-    *keys += tombstone ? -1 : change.creates() ? 1 : 0;
+    if (is_later) *keys += tombstone ? -1 : change.creates() ? 1 : 0;
     if (tombstone) {
       kv.set_key(change.key.data(), change.key.size());
     } else {

@@ -3,7 +3,7 @@
 // etcd_snapshot.h: writes the store at one revision as a snapshot file that etcd's tools can read.
 //
 // The bucket `key` is sorted by revision: first the versions that were live at the compact
-// revision, then every later change. The live versions are sorted on disk, by keys and sizes only;
+// revision, then every change from it on. The live versions are sorted on disk, without values;
 // their values are read when they are written. So the memory use does not depend on the size of the
 // store. The store can be used meanwhile. Compactions keep the data of the snapshot until this
 // object is destroyed.
@@ -67,12 +67,19 @@ class EtcdSnapshot {
   bool has_rules() const { return !view_->retention->rules().empty(); }
   absl::Status SortLive();
   void AddBuckets();
+  // For the result of a function that fills a bucket. Keeps its error.
+  bool Filled(const absl::Status& status);
+  // Visits the versions that were live at the compact revision.
+  absl::Status ForEachLive(absl::FunctionRef<absl::Status(const SortedSpool::Item&)> visit) const;
+  absl::Status FillOrigins(bolt::TreeWriter* tree) const;
   bool FillKeys(bolt::TreeWriter* tree, bool planning);
   // Both add the keys that they create to `keys`, and subtract those that they delete.
   absl::Status FillLive(bolt::TreeWriter* tree, bool planning, int64_t* keys);
   absl::Status FillChanges(bolt::TreeWriter* tree, bool planning, int64_t* keys);
   bool FillLeases(bolt::TreeWriter* tree);
   bool FillAuth(bolt::TreeWriter* tree, const std::string& prefix);
+  // What only Datum reads.
+  absl::Status AddOwnBuckets();
   void AddMeta();
 
   const std::shared_ptr<const View> view_;

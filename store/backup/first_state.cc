@@ -6,8 +6,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
+#include "store/auth/auth_record.h"
 #include "store/format/state_hash.h"
 #include "store/retention/rules.h"
 #include "store/versions/key_space.h"
@@ -50,6 +52,25 @@ std::string EncodeFirstState(uint64_t hash) {
   std::string bytes;
   AppendFixed64(&bytes, hash);
   return bytes;
+}
+
+absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, const AppliedRecord& numbers,
+                                    bool auth_off) {
+  StateHash hash(0);
+  hash.Fold(static_cast<uint64_t>(numbers.revision));
+  hash.Fold(static_cast<uint64_t>(numbers.compact_revision));
+  ASSIGN_OR_RETURN(const std::vector<std::string> buckets, file.Buckets());
+  for (const std::string& bucket : buckets) {
+    const bool is_restored = bucket == "key" || bucket == "lease" || bucket.starts_with("auth") ||
+                             bucket.starts_with("datum");
+    if (!is_restored) continue;
+    RETURN_IF_ERROR(file.ForEach(bucket, [&](std::string_view key, std::string_view value) {
+      hash.Fold(key);
+      if (!auth_off || bucket != "auth" || key != kAuthEnabledName) hash.Fold(value);
+      return absl::OkStatus();
+    }));
+  }
+  return std::max(hash.value(), kEmptyFirstState + 1);
 }
 
 bool IsJustRestored(const AppliedRecord& numbers) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/status.h"
-#include "glog/logging.h"
 
 namespace store {
 namespace {
@@ -36,45 +35,46 @@ std::map<std::string, std::string> RetentionBucketOf(const View& view) {
 absl::Status FillRetainedBucket(const View& view, bolt::TreeWriter* tree) {
   absl::Status added;
   int64_t number = 0;
-  const auto add = [&](RetainedRecord& record) {
+  int64_t noted_revision = 0;
+  const auto add = [&](StoredRecord& record) {
     added = AddRetainedValue(*view.reader, &record);
-    const std::string bytes = record.SerializeAsString();
-    if (added.ok() && !tree->Add(Fixed64(++number), bytes.size(), bytes)) {
-      added = absl::CancelledError();
+    std::string key = Fixed64(++number);
+    if (record.shares_note()) {
+      const int64_t revision = record.change().mod_revision();
+      if (std::exchange(noted_revision, revision) != revision) {
+        added.Update(AddSharedNote(*view.reader, &record));
+      }
+      record.clear_shares_note();
+      key += 's';
     }
+    const std::string bytes = record.SerializeAsString();
+    if (added.ok() && !tree->Add(key, bytes.size(), bytes)) added = absl::CancelledError();
     return added.ok();
   };
   RETURN_IF_ERROR(ScanRetained(*view.reader, {view.numbers.revision, 0}, add));
   return added;
 }
 
-absl::StatusOr<bool> ImportRetained(const bolt::FileReader& file, int64_t revision,
-                                    RetentionWriter* writer,
-                                    absl::FunctionRef<void(size_t bytes)> on_added) {
-  RetentionState state;
-  bool is_current = false;
-  RETURN_IF_ERROR(
-      file.ForEach(kRetentionBucket, [&](std::string_view name, std::string_view value) {
-        if (name == kRevisionName) is_current = value >= Fixed64(revision);
-        return name == kStateName ? Parse(value, &state) : absl::OkStatus();
-      }));
-  if (state.rules().empty()) return false;
-  if (is_current) {
-    RETURN_IF_ERROR(file.ForEach(kRetainedBucket, [&](std::string_view, std::string_view value) {
-      RetainedRecord record;
-      RETURN_IF_ERROR(Parse(value, &record));
-      writer->Add(std::move(record));
-      on_added(value.size());
-      return absl::OkStatus();
-    }));
-  } else {
-    // etcd has run on this file and has not copied its changes, so the records have holes.
-    LOG(WARNING) << "retained history not restored cause=\"etcd has written since Datum saved it\"";
-    for (RuleState& rule : *state.mutable_rules()) rule.clear_complete_from();
-    state.set_edition(state.edition() + 1);
-  }
-  writer->Store(std::move(state));
-  return true;
+absl::StatusOr<SavedRetention> ReadRetentionBucket(const bolt::FileReader& file) {
+  SavedRetention saved;
+  const auto take = [&](std::string_view name, std::string_view value) {
+    if (name == kRevisionName && value.size() == sizeof saved.revision) {
+      saved.revision = static_cast<int64_t>(DecodeFixed64(value.data()));
+    }
+    return name == kStateName ? Parse(value, &saved.state) : absl::OkStatus();
+  };
+  RETURN_IF_ERROR(file.ForEach(kRetentionBucket, take));
+  return saved;
+}
+
+absl::Status ReadRetainedBucket(const bolt::FileReader& file,
+                                absl::FunctionRef<absl::Status(StoredRecord)> visit) {
+  return file.ForEach(kRetainedBucket, [&](std::string_view key, std::string_view value) {
+    StoredRecord record;
+    RETURN_IF_ERROR(Parse(value, &record));
+    record.set_shares_note(key.size() > sizeof(int64_t));
+    return visit(std::move(record));
+  });
 }
 
 }  // namespace store

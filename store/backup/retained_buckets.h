@@ -3,7 +3,10 @@
 // retained_buckets.h: retained history in a backup. etcd and its tools ignore these buckets.
 //
 //   datumRetention   "state" -> datum.retention.State; "revision" -> that of the backup, 8 bytes
-//   datumRetained    a number that ascends, 8 bytes -> datum.retention.Record with its value
+//   datumRetained    a number that ascends, 8 bytes -> datum.retention.StoredRecord with its value
+//
+// A record that shares its note has an "s" behind its number, where 0.2 does not look. Only the
+// first such record of a revision has the note.
 //
 // Threads: one. Errors: those of the engine's and the file's reads; DataLoss.
 
@@ -19,7 +22,7 @@
 #include "store/bolt/bolt_reader.h"
 #include "store/bolt/bolt_writer.h"
 #include "store/kv/view.h"
-#include "store/retention/retention_writer.h"
+#include "store/retention/records.h"
 
 namespace store {
 
@@ -30,10 +33,14 @@ std::map<std::string, std::string> RetentionBucketOf(const View& view);
 // Errors: also Cancelled if the tree takes no more.
 absl::Status FillRetainedBucket(const View& view, bolt::TreeWriter* tree);
 
-// Returns false if the file has no rules. `revision` is the file's newest one. `on_added` is called
-// with the size of each record.
-absl::StatusOr<bool> ImportRetained(const bolt::FileReader& file, int64_t revision,
-                                    RetentionWriter* writer,
-                                    absl::FunctionRef<void(size_t bytes)> on_added);
+struct SavedRetention {
+  // Edition 0 if the file has none.
+  RetentionState state;
+  int64_t revision = 0;
+};
+absl::StatusOr<SavedRetention> ReadRetentionBucket(const bolt::FileReader& file);
+// Visits the records as RetentionWriter::Add takes them.
+absl::Status ReadRetainedBucket(const bolt::FileReader& file,
+                                absl::FunctionRef<absl::Status(StoredRecord)> visit);
 
 }  // namespace store

@@ -12,12 +12,15 @@
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "base/version.h"
+#include "glog/logging.h"
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
 #include "store/backup/first_state.h"
 #include "store/backup/import_target.h"
+#include "store/backup/origin_bucket.h"
 #include "store/backup/retained_buckets.h"
+#include "store/backup/state_bucket.h"
 #include "store/format/applied_record.h"
 #include "store/format/state_format.h"
 #include "store/kv/change_writer.h"
@@ -31,6 +34,8 @@ constexpr size_t kBucketKeyBytes = 17;
 // The size of one write.
 constexpr size_t kBatchOperations = 20'000;
 constexpr size_t kBatchBytes = 8 << 20;
+// Leaves room for all later writes.
+constexpr int64_t kBumpedRevisionMax = 9'000'000'000'000'000'000;
 
 struct BucketKey {
   Revision revision;
@@ -85,11 +90,13 @@ class Importer {
         engine_(engine),
         target_(engine, versions, options.spool_path),
         pending_(&target_),
-        writer_(&pending_, &numbers_) {}
+        writer_(&pending_, &numbers_, &limits_),
+        origins_(&file) {}
 
   absl::StatusOr<Imported> Run() {
     ASSIGN_OR_RETURN(numbers_.compact_revision, ReadCompactRevision(file_));
     numbers_.compacted_at = std::max<int64_t>(numbers_.compact_revision, 0);
+    RETURN_IF_ERROR(TakeState());
     RETURN_IF_ERROR(ExpectKeys());
     RETURN_IF_ERROR(TakeAuth());
     RETURN_IF_ERROR(TakeLeases());
@@ -102,7 +109,8 @@ class Importer {
     RETURN_IF_ERROR(written_);
     RETURN_IF_ERROR(target_.Finish([this](uint64_t keys) { return Proceed(keys); }));
     RETURN_IF_ERROR(TakeRetained());
-    FinishRevisions();
+    RETURN_IF_ERROR(FinishRevisions());
+    RETURN_IF_ERROR(TakeFirstState());
     TakeCluster();
     Write();
     engine_->Flush();
@@ -113,6 +121,23 @@ class Importer {
   }
 
  private:
+  absl::Status TakeState() {
+    ASSIGN_OR_RETURN(saved_, ReadStateBucket(file_));
+    if (!saved_.has_value()) return absl::OkStatus();
+    // CheckFormat has refused a file whose content needs a newer format.
+    imported_.format = static_cast<base::Format>(
+        std::clamp<int64_t>(saved_->format, base::kUnstatedFormat, base::kNewestFormat));
+    if (imported_.format >= kFormatOfValuesApart) apart_bytes_min_ = options_.apart_bytes_min;
+    writer_.set_apart_bytes_min(apart_bytes_min_);
+    if (imported_.format >= kFormatOfHistory) writer_.RecordOrigins();
+    numbers_.compact_revision = std::max(numbers_.compact_revision, saved_->compact_revision);
+    // Their uses are counted again, because etcd may have changed the keys.
+    for (const LimitState& state : saved_->limits) {
+      RETURN_IF_ERROR(limits_.Set(state.limit(), {}, &pending_));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status ExpectKeys() {
     mvccpb::KeyValue kv;
     return file_.ForEach("key", [&](std::string_view, std::string_view value) {
@@ -168,30 +193,39 @@ class Importer {
   absl::Status TakeChange(std::string_view bucket_key, std::string_view value) {
     ASSIGN_OR_RETURN(const BucketKey at, DecodeBucketKey(bucket_key));
     // `etcdutl snapshot restore --bump-revision` records the new revision in this way.
-    if (value.empty() && at.revision.main <= numbers_.compact_revision) return absl::OkStatus();
+    if (value.empty() && at.revision.main <= numbers_.compact_revision) {
+      bumped_to_ = at.revision.main;
+      return absl::OkStatus();
+    }
     mvccpb::KeyValue kv;
     if (!kv.ParseFromArray(value.data(), static_cast<int>(value.size())) || kv.key().empty()) {
       return absl::DataLossError(
           absl::StrCat("the snapshot's change at revision ", at.revision.main, " cannot be read"));
     }
     ++imported_.changes;
-    if (open_revision_ != at.revision.main) {
-      EndRevision();
-      if (WriteIfLarge()) RETURN_IF_ERROR(Proceed(0));
-    }
-    pending_bytes_ += value.size();
-    if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv);
+    last_changed_at_ = at.revision.main;
+    if (open_revision_ != at.revision.main) EndRevision();
+    if (WriteIfLarge()) RETURN_IF_ERROR(Proceed(0));
+    ASSIGN_OR_RETURN(const OriginReader::Record note, origins_.Of(at.revision));
+    Prior prior;
+    RETURN_IF_ERROR(writer_.ReadPrior(kv.key(), /*want_value=*/false, &prior));
+    keys_ += (at.tombstone ? 0 : 1) - (prior.exists ? 1 : 0);
+    if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv, note, prior);
     EndBase();
-    return TakeLater(at, kv);
+    return TakeLater(at, kv, note, prior);
   }
 
   // Handles a version at or below the compact revision. The last version of each key there was live
   // when the store was compacted.
-  absl::Status TakeBase(const BucketKey& at, const mvccpb::KeyValue& kv) {
+  absl::Status TakeBase(const BucketKey& at, const mvccpb::KeyValue& kv,
+                        const OriginReader::Record& note, const Prior& prior) {
     numbers_.revision = at.revision.main;
-    Prior prior;
-    RETURN_IF_ERROR(writer_.ReadPrior(kv.key(), /*want_value=*/false, &prior));
+    if (prior.datum.apart_bytes != 0) {
+      Put(Family::kReplaced, RevisionKey(prior.datum.mod_revision),
+          EncodeReplaced({at.revision.main, prior.datum.apart_bytes}));
+    }
     if (prior.exists) {
+      limits_.Count({kv.key(), prior.datum.origin.user, prior.value_bytes}, -1);
       numbers_.live_bytes -= static_cast<int64_t>(kv.key().size() + prior.value_bytes);
       if (prior.datum.lease != 0) {
         Delete(Family::kLeaseKey, LeaseUserKey(prior.datum.lease, kv.key()));
@@ -202,6 +236,15 @@ class Importer {
     change.written = 0;
     change.key = kv.key();
     change.datum = {kv.create_revision(), at.revision, kv.version(), kv.lease(), kv.value()};
+    change.datum.origin = note.origin;
+    if (at.revision.sub == 0) {
+      if (at.tombstone) change.delete_origin = note.origin;
+      change.message = note.message;
+    }
+    if (kv.value().size() >= apart_bytes_min_) {
+      change.datum.apart_bytes = static_cast<uint32_t>(kv.value().size());
+      Put(Family::kValue, RevisionKey(at.revision), kv.value());
+    }
     std::string encoded(EncodedChangeBytes(change), '\0');
     EncodeChange(encoded.data(), change);
     // The changes at the compact revision are kept, because watchers may start there.
@@ -217,10 +260,12 @@ class Importer {
     Put(Family::kPresence, kv.key(), {});
     if (kv.lease() != 0) Put(Family::kLeaseKey, LeaseUserKey(kv.lease(), kv.key()), {});
     numbers_.live_bytes += static_cast<int64_t>(kv.key().size() + kv.value().size());
+    limits_.Count({kv.key(), note.origin.user, kv.value().size()}, 1);
     return absl::OkStatus();
   }
 
-  absl::Status TakeLater(const BucketKey& at, const mvccpb::KeyValue& kv) {
+  absl::Status TakeLater(const BucketKey& at, const mvccpb::KeyValue& kv,
+                         const OriginReader::Record& note, const Prior& prior) {
     const auto wrong = [&](std::string_view why) {
       return absl::DataLossError(absl::StrCat("the snapshot's change of revision ",
                                               at.revision.main, ".", at.revision.sub, ": ",
@@ -233,12 +278,10 @@ class Importer {
       next_sub_ = 0;
     }
     if (at.revision.sub != next_sub_++) return wrong("changes before it are missing");
-    Prior prior;
-    RETURN_IF_ERROR(writer_.ReadPrior(kv.key(), /*want_value=*/false, &prior));
+    writer_.SetOrigin(note.origin, note.message);
     if (at.tombstone) {
       if (!prior.exists) return wrong("it deletes a key that does not exist");
-      writer_.Delete(kv.key(), prior);
-      return absl::OkStatus();
+      return writer_.Delete(kv.key(), prior);
     }
     const int64_t version = prior.exists ? prior.datum.timestamp + 1 : 1;
     const int64_t created = prior.exists ? prior.datum.create_revision : at.revision.main;
@@ -265,26 +308,62 @@ class Importer {
     }
   }
 
+  // False if etcd has changed a key since Datum has saved the file at `revision`. A compaction may
+  // have removed every trace of a delete.
+  bool IsAsSaved(int64_t revision) const {
+    if (last_changed_at_ > revision) return false;
+    if (saved_.has_value()) return keys_ == saved_->keys;
+    return numbers_.compact_revision <= std::max(revision, bumped_to_);
+  }
+
   absl::Status TakeRetained() {
+    ASSIGN_OR_RETURN(SavedRetention found, ReadRetentionBucket(file_));
+    if (found.state.edition() == 0) return absl::OkStatus();
+    imported_.format = std::max(imported_.format, kFormatOfHistory);
     RetentionWriter retention(&pending_, &numbers_);
-    const auto on_added = [this](size_t bytes) {
-      pending_bytes_ += bytes;
-      WriteIfLarge();
-    };
-    ASSIGN_OR_RETURN(const bool has_rules,
-                     ImportRetained(file_, numbers_.revision, &retention, on_added));
-    if (!has_rules) return absl::OkStatus();
-    imported_.format = kFormatOfHistory;
-    Put(Family::kApplied, kFormatName, EncodeFormat(imported_.format));
+    if (IsAsSaved(found.revision)) {
+      RETURN_IF_ERROR(ReadRetainedBucket(file_, [&](StoredRecord record) {
+        WriteIfLarge();
+        return retention.Add(std::move(record));
+      }));
+      for (const LimitState& state : saved_.value_or(SavedState()).limits) {
+        limits_.Recount(state.limit().name(), state.retained_bytes());
+      }
+    } else {
+      // etcd has not copied its changes, so the records have holes.
+      LOG(WARNING)
+          << "retained history not restored cause=\"etcd has written since Datum saved it\"";
+      for (RuleState& rule : *found.state.mutable_rules()) rule.clear_complete_from();
+      found.state.set_edition(found.state.edition() + 1);
+    }
+    retention.Store(std::move(found.state));
     return absl::OkStatus();
   }
 
-  void FinishRevisions() {
+  absl::Status FinishRevisions() {
+    // After an earlier bump, no change has the newest revision.
+    if (saved_.has_value()) {
+      numbers_.revision = std::max(numbers_.revision, saved_->revision);
+    }
+    if (options_.bump_revision > std::max<int64_t>(kBumpedRevisionMax - numbers_.revision, 0)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--bump-revision: the revision must stay below ", kBumpedRevisionMax));
+    }
     numbers_.revision += options_.bump_revision;
-    if (!options_.mark_compacted) return;
+    if (!options_.mark_compacted) return absl::OkStatus();
     numbers_.compact_revision = numbers_.revision;
     numbers_.compacted_at = numbers_.revision;
     numbers_.size_offset = numbers_.live_bytes - numbers_.written_bytes;
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeFirstState() {
+    uint64_t hash = options_.first_state;
+    if (hash == 0 && saved_.has_value()) {
+      ASSIGN_OR_RETURN(hash, HashBackup(file_, numbers_, options_.accept_auth_off));
+    }
+    if (hash != 0) Put(Family::kApplied, kFirstStateName, EncodeFirstState(hash));
+    return absl::OkStatus();
   }
 
   void TakeCluster() {
@@ -298,8 +377,9 @@ class Importer {
       cluster.RemoveMember(id, &pending_);
     }
     for (const Alarm& alarm : options_.alarms) cluster.Raise(alarm, &pending_);
-    if (options_.first_state != 0) {
-      Put(Family::kApplied, kFirstStateName, EncodeFirstState(options_.first_state));
+    limits_.WriteUses(&pending_);
+    if (imported_.format > base::kUnstatedFormat) {
+      Put(Family::kApplied, kFormatName, EncodeFormat(imported_.format));
     }
     numbers_.applied = options_.position;
     Put(Family::kApplied, std::string(kPositionName), EncodeAppliedRecord(numbers_));
@@ -312,7 +392,7 @@ class Importer {
 
   // True if it has written.
   bool WriteIfLarge() {
-    if (pending_bytes_ < kBatchBytes && pending_.operations().size() < kBatchOperations)
+    if (pending_.bytes() < kBatchBytes && pending_.operations().size() < kBatchOperations)
       return false;
     Write();
     return true;
@@ -321,7 +401,6 @@ class Importer {
   void Write() {
     written_.Update(target_.Write(pending_.operations()));
     pending_.Clear();
-    pending_bytes_ = 0;
   }
 
   const bolt::FileReader& file_;
@@ -332,14 +411,21 @@ class Importer {
   absl::Status written_;
   AppliedRecord numbers_;
   PendingWrites pending_;
+  LimitTable limits_;
   ChangeWriter writer_;
+  OriginReader origins_;
+  std::optional<SavedState> saved_;
   LeaseTable leases_;
   Imported imported_;
   // The revision above the compact revision whose changes are being written. 0 for none.
   int64_t open_revision_ = 0;
   int32_t next_sub_ = 0;
   bool base_ended_ = false;
-  size_t pending_bytes_ = 0;
+  size_t apart_bytes_min_ = SIZE_MAX;
+  int64_t keys_ = 0;
+  // The revisions of the newest change, and of etcdutl's newest bump.
+  int64_t last_changed_at_ = 0;
+  int64_t bumped_to_ = 0;
 };
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include "store/bolt/bolt_reader.h"
 #include "store/engine/engine.h"
 #include "store/members/cluster_record.h"
+#include "store/versions/values.h"
 
 namespace store {
 
@@ -41,9 +42,11 @@ struct ImportOptions {
   bool mark_compacted = false;
   // Users and roles are imported, but authentication is off.
   bool accept_auth_off = false;
+  // That of KvMachineOptions.
+  size_t apart_bytes_min = kApartBytesMin;
   // The path of a temporary file. It is needed for more than a few megabytes.
   std::string spool_path;
-  // See first_state.h. 0: the hash of the content, which takes a while when the state is opened.
+  // See first_state.h. 0: the hash of the content.
   uint64_t first_state = 0;
   // Called after each few megabytes. First all changes are read, and then most keys are written. An
   // error ends the import.

@@ -28,7 +28,7 @@ class SortedSpool {
     Revision revision;
     uint32_t value_bytes = 0;
     std::string key;
-    // Empty, or it has value_bytes.
+    // Any bytes. Their number need not be value_bytes.
     std::string value;
   };
   // If it returns false, the iteration ends.

@@ -114,7 +114,7 @@ absl::StatusOr<FileReader::Page> FileReader::PageOf(std::string_view bytes, uint
 }
 
 absl::Status FileReader::Walk(const Page& page, int depth, std::string* last_key, bool buckets,
-                              Visit visit) const {
+                              Visit visit, std::string_view from) const {
   // The kernel could drop the pages that were read, but until then they count as this process's.
   if ((read_bytes_ += page.bytes.size()) >= kResidentBytes) {
     madvise(const_cast<char*>(bytes_), file_bytes_, MADV_DONTNEED);
@@ -124,8 +124,14 @@ absl::Status FileReader::Walk(const Page& page, int depth, std::string* last_key
   if (depth == kDepthMax) return Bad(page.number, "its tree is too deep");
   for (uint16_t i = 0; i < page.count; ++i) {
     const char* const element = page.bytes.data() + kPageHeadBytes + i * kElementBytes;
+    if (!from.empty() && i + 1 < page.count) {
+      const char* const next = element + kElementBytes;
+      const uint64_t key_at = next - page.bytes.data() + Load<uint32_t>(next);
+      if (key_at > page.bytes.size()) return Bad(page.number, "an element extends past its end");
+      if (page.bytes.substr(key_at, Load<uint32_t>(next + 4)) <= from) continue;
+    }
     ASSIGN_OR_RETURN(const Page child, PageAt(Load<uint64_t>(element + 8)));
-    RETURN_IF_ERROR(Walk(child, depth + 1, last_key, buckets, visit));
+    RETURN_IF_ERROR(Walk(child, depth + 1, last_key, buckets, visit, from));
   }
   return absl::OkStatus();
 }
@@ -164,6 +170,14 @@ absl::StatusOr<std::vector<std::string>> FileReader::Buckets() const {
 }
 
 absl::Status FileReader::ForEach(std::string_view bucket, Visit visit) const {
+  return ForEachFrom(bucket, {}, visit);
+}
+
+absl::Status FileReader::ForEachFrom(std::string_view bucket, std::string_view from,
+                                     Visit visit) const {
+  const auto visit_from = [&](std::string_view key, std::string_view value) {
+    return key < from ? absl::OkStatus() : visit(key, value);
+  };
   std::optional<std::string_view> found;
   std::string last_bucket;
   ASSIGN_OR_RETURN(const Page root, PageAt(root_));
@@ -178,10 +192,10 @@ absl::Status FileReader::ForEach(std::string_view bucket, Visit visit) const {
   std::string last_key;
   if (tree == 0) {
     ASSIGN_OR_RETURN(const Page inline_page, PageOf(found->substr(kBucketBytes), root_));
-    return Walk(inline_page, 0, &last_key, false, visit);
+    return Walk(inline_page, 0, &last_key, false, visit_from);
   }
   ASSIGN_OR_RETURN(const Page page, PageAt(tree));
-  return Walk(page, 0, &last_key, false, visit);
+  return Walk(page, 0, &last_key, false, visit_from, from);
 }
 
 }  // namespace store::bolt

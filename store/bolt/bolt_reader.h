@@ -39,6 +39,8 @@ class FileReader {
 
   // Visits all records of a bucket in key order. A bucket that does not exist counts as empty.
   absl::Status ForEach(std::string_view bucket, Visit visit) const;
+  // The same, beginning at the key `from`.
+  absl::Status ForEachFrom(std::string_view bucket, std::string_view from, Visit visit) const;
 
  private:
   struct Page;
@@ -48,8 +50,9 @@ class FileReader {
   absl::Status ReadMeta();
   absl::StatusOr<Page> PageAt(uint64_t number) const;
   absl::StatusOr<Page> PageOf(std::string_view bytes, uint64_t number) const;
-  absl::Status Walk(const Page& page, int depth, std::string* last_key, bool buckets,
-                    Visit visit) const;
+  // Skips the pages whose keys are all below `from`.
+  absl::Status Walk(const Page& page, int depth, std::string* last_key, bool buckets, Visit visit,
+                    std::string_view from = {}) const;
   absl::Status WalkLeaf(const Page& page, std::string* last_key, bool buckets, Visit visit) const;
   absl::Status Bad(uint64_t page, std::string_view why) const;
 

@@ -263,6 +263,8 @@ class RocksEngine::Database {
 
   // The bound of DropValuesBelow for which TidyStep has last read the family.
   std::array<std::string, kFamilyCount> tidied_values_below;
+  // The sequence number at the first call of an unfinished Sweep, or 0.
+  std::array<uint64_t, kFamilyCount> sweep_began_at = {};
 
  private:
   rocksdb::ColumnFamilyOptions OptionsOf(Family family) const {
@@ -432,6 +434,22 @@ void RocksEngine::Compact(Family family, uint64_t room_bytes) {
   const auto all = FamilyFiles(database_->db(), database_->handle(family)).All();
   if (all.has_value() && all->needed_bytes <= room_bytes)
     database_->Rewrite({family, all->first, all->last});
+}
+
+bool RocksEngine::Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes) {
+  if (database_->handle(family) == nullptr) return true;
+  uint64_t& began_at = database_->sweep_began_at[FamilyNumber(family)];
+  if (began_at == 0) began_at = database_->db()->GetLatestSequenceNumber();
+  if (OldestView(database_->db()) < began_at) return false;
+  began_at = 0;
+  Flush();
+  const FamilyFiles files(database_->db(), database_->handle(family));
+  const auto all = files.All();
+  // With their keys, small records take up to twice their size.
+  if (all.has_value() && std::min(2 * live_bytes, files.LargestCompaction()) <= room_bytes) {
+    database_->Rewrite({family, all->first, all->last});
+  }
+  return true;
 }
 
 bool RocksEngine::TidyStep(uint64_t room_bytes) {

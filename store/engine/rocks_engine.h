@@ -72,6 +72,7 @@ class RocksEngine final : public Engine {
   absl::StatusOr<std::vector<Extent>> Extents(Family family) const override;
   absl::StatusOr<bool> Erase(Family family, std::span<const std::string> keys) override;
   void Compact(Family family, uint64_t room_bytes) override;
+  bool Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes) override;
   bool TidyStep(uint64_t room_bytes) override;
   absl::Status damage() const override;
   absl::Status CheckFiles() const override;

@@ -22,6 +22,7 @@ namespace {
 constexpr uint64_t kCompactionPeriodSeconds = uint64_t{6} * 3600;
 // A read of one value loads little else.
 constexpr size_t kValueBlockBytes = 4 << 10;
+constexpr uint64_t kRetainedFileBytes = 8 << 20;
 constexpr int kManyFiles = 1000;
 
 // New keys are higher than all before, so files do not overlap.
@@ -80,6 +81,14 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
     result.ttl = 0;
     // A file can be deleted without being read, once it has left level 0.
     result.table_properties_collector_factories = {NewKeyChecksums()};
+    result.level0_file_num_compaction_trigger = 1;
+  }
+  if (family == Family::kRetained) {
+    // A file of deletes overlaps all others. With a small first level and small files, it reaches
+    // them in steps that fit on a nearly full disk.
+    result.target_file_size_base = std::min<uint64_t>(options.file_bytes, kRetainedFileBytes);
+    result.max_bytes_for_level_base = kRetainedFileBytes;
+    result.max_compaction_bytes = 2 * kRetainedFileBytes;
     result.level0_file_num_compaction_trigger = 1;
   }
   if (family == Family::kDatum) {

@@ -57,6 +57,12 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewKeyChecksums() {
   return std::make_shared<KeyChecksums>();
 }
 
+uint64_t OldestView(rocksdb::DB* db) {
+  uint64_t sequence = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &sequence);
+  return sequence == 0 ? UINT64_MAX : sequence;
+}
+
 FamilyFiles::FamilyFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family)
     : db_(db), family_(family) {
   db->GetColumnFamilyMetaData(family, &files_);
@@ -82,6 +88,20 @@ std::optional<Untidy> FamilyFiles::All() const {
     }
   }
   return all;
+}
+
+uint64_t FamilyFiles::LargestCompaction() const {
+  uint64_t base_level = 0;
+  db_->GetIntProperty(family_, rocksdb::DB::Properties::kBaseLevel, &base_level);
+  // The first step takes all of level 0 and of the next level.
+  uint64_t first_step = 0;
+  uint64_t largest_file = 0;
+  for (const rocksdb::LevelMetaData& level : files_.levels) {
+    if (static_cast<uint64_t>(level.level) <= base_level) first_step += level.size;
+    for (const File& file : level.files) largest_file = std::max<uint64_t>(largest_file, file.size);
+  }
+  const uint64_t later_step = db_->GetOptions(family_).max_compaction_bytes + 2 * largest_file;
+  return std::min(files_.size, std::max(first_step, later_step));
 }
 
 void FamilyFiles::FindDroppedKeys(std::string_view bound, std::vector<Untidy>* found) const {
@@ -119,15 +139,13 @@ absl::Status FamilyFiles::FindDroppedValues(std::string_view bound,
 }
 
 void FamilyFiles::FindDeletes(std::vector<Untidy>* found) const {
-  // 0 if there is no view.
-  uint64_t oldest_view = 0;
-  db_->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest_view);
+  const uint64_t oldest_view = OldestView(db_);
   uint64_t deletes = 0;
   uint64_t records = 0;
   for (const rocksdb::LevelMetaData& level : files_.levels) {
     for (const File& file : level.files) {
       records += file.num_entries - file.num_deletions;
-      if (file.being_compacted || (oldest_view != 0 && oldest_view < file.largest_seqno)) continue;
+      if (file.being_compacted || oldest_view < file.largest_seqno) continue;
       deletes += file.num_deletions;
       if (&level == &files_.levels.back() && file.num_deletions >= kManyDeletes &&
           file.num_deletions >= file.num_entries / 16) {

@@ -35,6 +35,9 @@ struct Untidy {
 // Records a checksum of its keys in each file, for FamilyFiles::IsWholeFile.
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewKeyChecksums();
 
+// The sequence number of the oldest view. UINT64_MAX if there is none.
+uint64_t OldestView(rocksdb::DB* db);
+
 class FamilyFiles {
  public:
   // Lists the present files. `db` and `family` must outlive this.
@@ -42,6 +45,8 @@ class FamilyFiles {
 
   // Nothing if there are no files.
   std::optional<Untidy> All() const;
+  // RocksDB compacts a whole family in steps. This is about the most that one of them writes.
+  uint64_t LargestCompaction() const;
   // Appends files that mostly have keys below `bound`.
   void FindDroppedKeys(std::string_view bound, std::vector<Untidy>* found) const;
   // Appends the whole family if many values are below `bound`. Reads all of it.

@@ -2,6 +2,8 @@
 
 #include "store/format/key_value.h"
 
+#include "base/utf8.h"
+
 namespace store {
 
 void FillKeyValue(std::string_view key, const Datum& datum, mvccpb::KeyValue* kv) {
@@ -15,7 +17,7 @@ void FillKeyValue(std::string_view key, const Datum& datum, mvccpb::KeyValue* kv
 
 void FillOrigin(const Origin& origin, mvccpb::KeyValue* kv) {
   kv->set_written_at_ms(origin.time_ms);
-  kv->set_written_by(origin.user.data(), origin.user.size());
+  kv->set_written_by(base::AsUtf8(origin.user));
 }
 
 }  // namespace store

@@ -22,6 +22,10 @@ inline constexpr std::string_view kFormatName = "format";
 inline constexpr base::Format kFormatOfValuesApart = 3;
 // From this format on, each revision has an origin and may have a message, and history is retained.
 inline constexpr base::Format kFormatOfHistory = 4;
+// From this format on, retained history counts towards limits, and has a long note only once.
+inline constexpr base::Format kFormatOfCountedHistory = 5;
+// From this format on, a state may have a batch that is written in parts.
+inline constexpr base::Format kFormatOfParts = 5;
 
 std::string EncodeFormat(base::Format format);
 

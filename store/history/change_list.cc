@@ -106,7 +106,7 @@ absl::StatusOr<RetainedRecord> UncompactedChanges::Read(Revision revision, bool 
     return revision.sub == 0 ? fill(change) : Get({revision.main, 0}, fill);
   }));
   if (shown->written_at_ms() != 0) return record;
-  // A backup has times, users and messages only in its retained history.
+  // A backup of 0.2 has times, users and messages only in its retained history.
   ASSIGN_OR_RETURN(const bool is_retained, HasRetained(*view_.reader, revision));
   return is_retained ? ReadRetained(*view_.reader, revision, with_value) : record;
 }
@@ -133,7 +133,7 @@ absl::Status UncompactedChanges::Get(Revision revision,
 }
 
 absl::Status RetainedChanges::Scan(Revision after, VisitChange visit) const {
-  return ScanRetained(state_, {after.main, after.sub + 1}, [&](const RetainedRecord& record) {
+  return ScanRetained(state_, {after.main, after.sub + 1}, [&](const StoredRecord& record) {
     // A gap is no change. It is visited without its key, so that it counts as work.
     return visit(record.is_gap() ? std::string_view() : record.change().key(), RevisionOf(record));
   });

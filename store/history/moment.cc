@@ -14,7 +14,7 @@
 namespace store {
 namespace {
 
-// The changes of a restored backup have no time, and neither have deletes before format 4.
+// The changes from etcd and from backups of 0.2 have no time, nor have deletes before format 4.
 constexpr int kRevisionsWithoutTimeMax = 64;
 
 struct Timed {
@@ -76,7 +76,7 @@ absl::StatusOr<Found> SearchRetained(const View& view, int64_t time_ms) {
   for (int64_t low = 1, high = view.numbers.revision; low <= high;) {
     const int64_t middle = low + (high - low) / 2;
     Timed found;
-    RETURN_IF_ERROR(ScanRetained(*view.reader, {middle, 0}, [&](const RetainedRecord& record) {
+    RETURN_IF_ERROR(ScanRetained(*view.reader, {middle, 0}, [&](const StoredRecord& record) {
       found = {record.change().mod_revision(), record.change().written_at_ms()};
       return false;
     }));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "store/format/state_format.h"
 
 namespace store {
 namespace {
@@ -18,17 +19,54 @@ constexpr size_t kStepBytes = 1 << 20;
 
 }  // namespace
 
+absl::StatusOr<uint64_t> BytesToRetain(const View& view, const std::string& prefix) {
+  if (RuleOf(*view.retention, prefix) != nullptr) return 0;
+  const UncompactedChanges changes(&view);
+  const KeySpace keys = view.keys().WithoutValues();
+  int steps = 200'000;
+  uint64_t bytes = 0;
+  const auto add_key = [&](std::string_view key, Revision at) {
+    const auto add = [&](const Datum& datum) {
+      bytes += RetainedBytes(key, datum.value_bytes(),
+                             std::min(datum.origin.user.size(), kOwnNoteBytesMax));
+    };
+    const auto go_back = [&](const Change& change) {
+      add(change.datum);
+      bytes += change.message.size();
+      at = change.previous;
+      return absl::OkStatus();
+    };
+    while (at.main > changes.floor() && --steps > 0) {
+      RETURN_IF_ERROR(changes.Find(at, go_back).status());
+    }
+    return at.main == 0 ? absl::OkStatus() : keys.Get(key, changes.floor(), add).status();
+  };
+  absl::Status added;
+  const std::string end = EndOfPrefix(prefix);
+  RETURN_IF_ERROR(changes.ScanKeys({prefix, end}, [&](std::string_view key, Revision newest) {
+    if (RuleOf(*view.retention, key) == nullptr) added = add_key(key, newest);
+    return added.ok() && --steps > 0;
+  }));
+  RETURN_IF_ERROR(added);
+  return bytes;
+}
+
 RetentionPass::RetentionPass(std::shared_ptr<const View> view, int64_t now_ms, int step_records)
     : view_(std::move(view)),
       state_(*view_->retention),
       changes_(view_.get()),
+      use_(view_.get()),
       now_ms_(now_ms),
       step_records_(step_records) {}
 
 absl::StatusOr<std::optional<Step>> RetentionPass::Next() {
   Step step;
   step.set_edition(state_.edition());
-  if (stage_ == Stage::kDropping) {
+  const size_t empty_bytes = step.ByteSizeLong();
+  if (stage_ == Stage::kBeginning) {
+    RETURN_IF_ERROR(use_.LoadLimits());
+    stage_ = Stage::kDropping;
+  } else if (stage_ == Stage::kDropping) {
     if (planned_.empty()) RETURN_IF_ERROR(PlanDrops());
     size_t bytes = 0;
     for (int records = 0; !planned_.empty() && records < step_records_ && bytes < kStepBytes;) {
@@ -37,14 +75,14 @@ absl::StatusOr<std::optional<Step>> RetentionPass::Next() {
       *step.add_drops() = std::move(planned_.front().drop);
       planned_.pop_front();
     }
-    if (planned_.empty() && !next_key_.has_value()) stage_ = Stage::kCopying;
+    if (planned_.empty() && !next_key_.has_value()) EndDrops(&step);
   } else if (stage_ == Stage::kCopying) {
     RETURN_IF_ERROR(Copy(&step));
   } else {
     if (state_.finished_edition() != state_.edition()) RETURN_IF_ERROR(Finish(&step));
     stage_ = Stage::kDone;
   }
-  if (step.drops().empty() && step.adds().empty() && !step.has_finishes()) return std::nullopt;
+  if (step.ByteSizeLong() == empty_bytes) return std::nullopt;
   return step;
 }
 
@@ -54,10 +92,18 @@ absl::Status RetentionPass::PlanDrops() {
   size_t bytes = 0;
   for (int keys = 0; records.Valid() && keys < step_records_ && bytes < kStepBytes; ++keys) {
     bytes += records.key().size();
-    PlanDropsOfKey(&records);
+    RETURN_IF_ERROR(PlanDropsOfKey(&records));
   }
   next_key_ = records.Valid() ? std::optional(records.key()) : std::nullopt;
   return records.status();
+}
+
+void RetentionPass::EndDrops(Step* step) {
+  use_.AddRecounts(step);
+  step->set_ends_purges(view_->format >= kFormatOfCountedHistory &&
+                        (!state_.purges().empty() || state_.has_removed_rule()) &&
+                        !std::ranges::all_of(state_.rules(), &RuleState::has_complete_from));
+  stage_ = Stage::kCopying;
 }
 
 bool RetentionPass::IsPurged(std::string_view key) const {
@@ -66,7 +112,7 @@ bool RetentionPass::IsPurged(std::string_view key) const {
   });
 }
 
-void RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
+absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   const std::string key = records->key();
   const RuleState* const rule = RuleOf(state_, key);
   const bool is_purged = IsPurged(key);
@@ -77,15 +123,25 @@ void RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
     const int64_t time_ms = records->time_ms() != 0 ? records->time_ms() : rule->set_at().time_ms();
     return (now_ms_ - time_ms) / 1000 >= rule->rule().age_seconds();
   };
-  const bool forgets_key = rule == nullptr || (records->kind() == Kind::kDelete && is_compacted() &&
-                                               rule->rule().age_seconds() > 0 && is_past_age());
+  const bool has_ended = rule == nullptr || (records->kind() == Kind::kDelete &&
+                                             rule->rule().age_seconds() > 0 && is_past_age());
+  const bool forgets_key = has_ended && (rule == nullptr || is_compacted());
+  // Limits leave out what only waits for a compaction, as they do without a rule.
+  bool counts = !has_ended && use_.IsLimited(key);
   // Each record decides about the older one, which it has replaced.
   int64_t puts = 0;
-  for (bool drops = forgets_key; !drops && records->IsAt(key); records->Next()) {
+  for (bool drops = forgets_key; !drops && records->IsAt(key);) {
     puts += records->kind() == Kind::kPut ? 1 : 0;
     const bool is_past_rule =
         puts >= rule->rule().versions() && (rule->rule().age_seconds() == 0 || is_past_age());
     drops = is_compacted() && (is_purged || is_past_rule);
+    counts = counts && !drops && !is_past_rule;
+    std::optional<Revision> deletion;
+    if (records->kind() == Kind::kDelete) deletion = records->revision();
+    records->Next();
+    if (counts && records->IsAt(key) && records->kind() == Kind::kPut) {
+      RETURN_IF_ERROR(use_.Add(records->revision(), deletion));
+    }
   }
   if (!forgets_key && records->IsAt(key) && records->kind() == Kind::kGap) records->Next();
   std::vector<Planned> parts;
@@ -101,6 +157,7 @@ void RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   }
   // The oldest part goes first, so that the records never have a hole.
   planned_.insert(planned_.end(), parts.rbegin(), parts.rend());
+  return absl::OkStatus();
 }
 
 absl::Status RetentionPass::FindKeysToCopy() {

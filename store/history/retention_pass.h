@@ -4,8 +4,8 @@
 // that the leader proposes to remove the difference.
 //
 // A pass first drops what no rule keeps. It drops only versions that are compacted, so the
-// retained history always has all that etcd's API shows. Then it copies the history from before
-// new rules. Its last step finishes the edition.
+// retained history always has all that etcd's API shows. It counts the rest for the limits. Then it
+// copies the history from before new rules. Its last step finishes the edition.
 //
 // Threads: one at a time. Errors: those of the engine's reads; DataLoss.
 
@@ -20,9 +20,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "store/history/change_list.h"
+#include "store/history/retained_use.h"
 #include "store/kv/view.h"
 
 namespace store {
+
+// About what a pass would copy for a new rule. It looks at a bounded number of changes, so the
+// result may be too low.
+absl::StatusOr<uint64_t> BytesToRetain(const View& view, const std::string& prefix);
 
 class RetentionPass {
  public:
@@ -36,7 +41,7 @@ class RetentionPass {
   absl::StatusOr<std::optional<datum::retention::Step>> Next();
 
  private:
-  enum class Stage { kDropping, kCopying, kFinishing, kDone };
+  enum class Stage { kBeginning, kDropping, kCopying, kFinishing, kDone };
   // A Drop, and the number of its records.
   struct Planned {
     datum::retention::Drop drop;
@@ -50,7 +55,8 @@ class RetentionPass {
 
   absl::Status PlanDrops();
   // Plans the drops of the key at `records`, and moves to the next key.
-  void PlanDropsOfKey(RetainedCursor* records);
+  absl::Status PlanDropsOfKey(RetainedCursor* records);
+  void EndDrops(datum::retention::Step* step);
   bool IsPurged(std::string_view key) const;
   absl::Status Copy(datum::retention::Step* step);
   // Fills copying_, or moves on to the next rule.
@@ -60,9 +66,10 @@ class RetentionPass {
   const std::shared_ptr<const View> view_;
   const RetentionState& state_;
   const UncompactedChanges changes_;
+  RetainedUse use_;
   const int64_t now_ms_;
   const int step_records_;
-  Stage stage_ = Stage::kDropping;
+  Stage stage_ = Stage::kBeginning;
   // Where the stage goes on. Nothing: it has seen all keys.
   std::optional<std::string> next_key_ = "";
   std::deque<Planned> planned_;

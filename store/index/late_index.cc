@@ -32,6 +32,27 @@ bool IsIndex(Family family) {
 
 absl::Status NotInMemory() { return absl::UnavailableError(""); }
 
+absl::Status SettledIsDamaged() {
+  return absl::DataLossError("the record of the settled revision is damaged");
+}
+
+absl::StatusOr<std::optional<int64_t>> ReadSettled(const Engine& base) {
+  std::optional<int64_t> settled;
+  const auto decode = [&](std::string_view bytes) {
+    if (bytes.size() == 8) settled = static_cast<int64_t>(DecodeFixed64(bytes.data()));
+  };
+  ASSIGN_OR_RETURN(const bool found, base.Get(Family::kApplied, kSettledName, decode));
+  if (found && !settled.has_value()) return SettledIsDamaged();
+  return settled;
+}
+
+void WriteSettled(Engine* base, int64_t revision) {
+  std::string bytes;
+  AppendFixed64(&bytes, static_cast<uint64_t>(revision));
+  const WriteOperation settled{Family::kApplied, false, kSettledName, bytes};
+  base->Write({&settled, 1});
+}
+
 // A cursor that keeps its view alive.
 class ViewCursor final : public Cursor {
  public:
@@ -126,22 +147,14 @@ LateIndex::LateIndex(std::unique_ptr<Engine> base, int64_t revision,
 absl::StatusOr<std::unique_ptr<LateIndex>> LateIndex::Open(std::unique_ptr<Engine> base,
                                                            int64_t revision,
                                                            const LateIndexOptions& options) {
-  std::optional<int64_t> settled;
-  ASSIGN_OR_RETURN(const bool found,
-                   base->Get(Family::kApplied, kSettledName, [&](std::string_view bytes) {
-                     if (bytes.size() == 8) {
-                       settled = static_cast<int64_t>(DecodeFixed64(bytes.data()));
-                     }
-                   }));
+  ASSIGN_OR_RETURN(const std::optional<int64_t> settled, ReadSettled(*base));
   std::unique_ptr<LateIndex> index(new LateIndex(std::move(base), revision, options));
-  if (!found) {
+  if (!settled.has_value()) {
     // The state of an older version of Datum, or of an import: the index is complete.
-    index->WriteSettled(revision);
+    WriteSettled(index->base_.get(), revision);
     return index;
   }
-  if (!settled.has_value() || *settled > revision) {
-    return absl::DataLossError("the record of the settled revision is damaged");
-  }
+  if (*settled > revision) return SettledIsDamaged();
   RETURN_IF_ERROR(index->ReadBack(*settled));
   return index;
 }
@@ -221,14 +234,12 @@ void LateIndex::Count(std::span<const WriteOperation> operations) {
 
 absl::StatusOr<bool> LateIndex::CountStep() {
   if (!counts_.wanted()) return false;
-  int64_t revision = 0;
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    revision = revision_;
-  }
-  const std::optional<KeyCounts::Task> task = counts_.NextTask(revision);
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (is_in_parts_) return false;
+  const std::optional<KeyCounts::Task> task = counts_.NextTask(revision_);
   if (!task.has_value()) return false;
-  const std::shared_ptr<const IndexView> view = NewIndexView();
+  const auto view = std::make_shared<IndexView>(base_->NewView(), layers_, revision_);
+  lock.unlock();
   const std::unique_ptr<Cursor> present = view->NewCursor(Family::kPresence, task->end);
   int64_t keys = 0;
   present->Seek(task->begin);
@@ -274,7 +285,7 @@ void LateIndex::Settle() {
     revision = revision_;
   }
   WriteKeys(*keys);
-  WriteSettled(base::Planted("settled-too-much") ? revision + 1 : revision);
+  WriteSettled(base_.get(), base::Planted("settled-too-much") ? revision + 1 : revision);
   // A damaged engine ignores writes. Views that are made before the state counts as lost still need
   // these keys.
   if (!base_->damage().ok()) return;
@@ -282,11 +293,21 @@ void LateIndex::Settle() {
   layers_.settling = nullptr;
 }
 
-void LateIndex::WriteSettled(int64_t revision) {
-  std::string bytes;
-  AppendFixed64(&bytes, static_cast<uint64_t>(revision));
-  const WriteOperation settled{Family::kApplied, false, kSettledName, bytes};
-  base_->Write({&settled, 1});
+void LateIndex::BeginParts() {
+  std::lock_guard<std::mutex> lock(mutex_);
+  is_in_parts_ = true;
+}
+
+void LateIndex::EndParts() {
+  Settle();
+  std::lock_guard<std::mutex> lock(mutex_);
+  is_in_parts_ = false;
+}
+
+absl::Status LateIndex::Unsettle(Engine* base, int64_t revision) {
+  ASSIGN_OR_RETURN(const std::optional<int64_t> settled, ReadSettled(*base));
+  if (settled > revision) WriteSettled(base, revision);
+  return absl::OkStatus();
 }
 
 void LateIndex::WriteKeys(const RecentKeys& keys) {

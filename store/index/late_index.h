@@ -103,6 +103,13 @@ class LateIndex final : public Engine {
   // the replaced datums were read.
   void UpdateCache(std::span<const WriteOperation> operations);
 
+  // Between these calls, the changes of the newest revision may come in several calls of Write. The
+  // record `settled` may then name that revision too early, until EndParts has settled it.
+  void BeginParts();
+  void EndParts();
+  // Lowers `settled` in a state that has gone back to `revision`.
+  static absl::Status Unsettle(Engine* base, int64_t revision);
+
   // Each call of Write has either no changes of keys, or all records of these changes. The
   // record in `revision` is the first one of each change.
   void Write(std::span<const WriteOperation> operations) override;
@@ -134,6 +141,9 @@ class LateIndex final : public Engine {
     return base_->Erase(family, keys);
   }
   void Compact(Family family, uint64_t room_bytes) override { base_->Compact(family, room_bytes); }
+  bool Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes) override {
+    return base_->Sweep(family, live_bytes, room_bytes);
+  }
   bool TidyStep(uint64_t room_bytes) override { return base_->TidyStep(room_bytes); }
   absl::Status Checkpoint(const std::string& directory) override;
   uint64_t PhysicalBytes() const override { return base_->PhysicalBytes(); }
@@ -150,7 +160,6 @@ class LateIndex final : public Engine {
   absl::Status ReadBack(int64_t settled);
   // Tells counts_ which keys were created and deleted.
   void Count(std::span<const WriteOperation> operations);
-  void WriteSettled(int64_t revision);
   void WriteKeys(const RecentKeys& keys);
   IndexView::Layers layers() const;
 
@@ -168,6 +177,8 @@ class LateIndex final : public Engine {
   IndexView::Layers layers_;
   // Protected by mutex_: the revision of the newest change in layers_.newest.
   int64_t revision_;
+  // Protected by mutex_: revision_ may get more changes.
+  bool is_in_parts_ = false;
   KeyCounts counts_;
 };
 

@@ -30,10 +30,14 @@ absl::Status ChangeWriter::LoadTime() {
   return decoded;
 }
 
-void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
-  changes_ = 0;
+void ChangeWriter::SetOrigin(const Origin& origin, std::string_view message) {
   origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
   message_ = message.substr(0, kMessageBytesMax);
+}
+
+void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
+  changes_ = 0;
+  SetOrigin(origin, message);
   if (records_origins_ && (origin.time_ms == 0 || time_ms_ - origin.time_ms <= kClockSkewMaxMs)) {
     origin_.time_ms = std::max(origin.time_ms, time_ms_);
   }
@@ -99,13 +103,13 @@ absl::Status ChangeWriter::Put(std::string_view key, std::string_view value, int
   numbers_->live_bytes += static_cast<int64_t>(key.size() + value.size());
   if (prior.exists) numbers_->live_bytes -= static_cast<int64_t>(key.size() + prior.value_bytes);
   if (is_limited()) {
-    if (prior.exists) limits_->Count({key, prior.datum.origin.user, prior.value_bytes}, -1);
+    if (prior.exists) limits_->Count(Removed(key, prior.datum, prior.value_bytes, change.kind), -1);
     limits_->Count({key, origin_.user, value.size()}, 1);
   }
-  return absl::OkStatus();
+  return on_change_ ? on_change_() : absl::OkStatus();
 }
 
-void ChangeWriter::Delete(std::string_view key, const Prior& prior) {
+absl::Status ChangeWriter::Delete(std::string_view key, const Prior& prior) {
   CHECK(prior.exists);
   Change change;
   change.kind = ChangeKind::kDelete;
@@ -122,7 +126,14 @@ void ChangeWriter::Delete(std::string_view key, const Prior& prior) {
   pending_->Put(Family::kDeleted, own_key, {tombstone, kRevisionBytes});
   MoveLease(key, prior.datum.lease, 0);
   numbers_->live_bytes -= static_cast<int64_t>(key.size() + prior.value_bytes);
-  if (is_limited()) limits_->Count({key, prior.datum.origin.user, prior.value_bytes}, -1);
+  if (is_limited()) limits_->Count(Removed(key, prior.datum, prior.value_bytes, change.kind), -1);
+  return on_change_ ? on_change_() : absl::OkStatus();
+}
+
+CountedDatum ChangeWriter::Removed(std::string_view key, const Datum& datum, size_t value_bytes,
+                                   ChangeKind change) const {
+  return {key, datum.origin.user, value_bytes,
+          retention_ != nullptr && retention_->KeepsOneMore(key, datum, change)};
 }
 
 absl::StatusOr<Revision> ChangeWriter::TakeTombstone(std::string_view key) {

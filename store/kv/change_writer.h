@@ -3,13 +3,15 @@
 // change_writer.h: writes a change of one key into all column families that need it.
 //
 // Threads: the apply thread only.
-// Errors:  those of the engine's reads. Nothing was written then.
+// Errors:  those of the engine's reads. The pending writes must not be used then.
 
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -51,6 +53,8 @@ class ChangeWriter {
   // replay of the log makes the same copies, and nothing reads them before their change is written.
   void set_overflow(Engine* engine) { overflow_ = engine; }
 
+  // Called after each change. It may write and clear the pending writes.
+  void set_on_change(std::function<absl::Status()> on_change) { on_change_ = std::move(on_change); }
   // Each change is passed to `retention`, which must outlive this.
   void set_retention(RetentionWriter* retention) { retention_ = retention; }
   // From now on, deletes have their origin too, and the times of revisions do not go back.
@@ -64,13 +68,18 @@ class ChangeWriter {
   // Begins a write. All its changes get the revision after numbers->revision, this origin and this
   // message. The texts must be valid until End. They are cut at kUserBytesMax and kMessageBytesMax.
   void Begin(const Origin& origin = {}, std::string_view message = {});
+  // For the import of a backup: the next changes get exactly these.
+  void SetOrigin(const Origin& origin, std::string_view message);
   // Ends the write. The store's revision increases by one if there was a change, as in etcd.
   void End();
 
   // Requires: `prior` was read by ReadPrior, and the key has not changed since.
   absl::Status Put(std::string_view key, std::string_view value, int64_t lease, const Prior& prior);
   // Requires: prior.exists.
-  void Delete(std::string_view key, const Prior& prior);
+  absl::Status Delete(std::string_view key, const Prior& prior);
+  // How limits see a datum that `change` removes.
+  CountedDatum Removed(std::string_view key, const Datum& datum, size_t value_bytes,
+                       ChangeKind change) const;
 
   // Versions below `revision` no longer count towards the size of the store. Errors: those of the
   // engine's reads, DataLoss.
@@ -99,6 +108,7 @@ class ChangeWriter {
   size_t apart_bytes_min_ = SIZE_MAX;
   Engine* overflow_ = nullptr;
   RetentionWriter* retention_ = nullptr;
+  std::function<absl::Status()> on_change_;
   bool records_origins_ = false;
   // What the newest revision has recorded.
   int64_t time_ms_ = 0;

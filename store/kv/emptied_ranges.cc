@@ -33,6 +33,11 @@ std::vector<EmptiedRanges::Span> EmptiedRanges::Add(const KeyRange& range) {
   return fresh;
 }
 
+bool EmptiedRanges::Contains(std::string_view key) const {
+  const auto behind = ends_.upper_bound(key);
+  return behind != ends_.begin() && IsBelow(key, std::prev(behind)->second);
+}
+
 void EmptiedRanges::Remove(std::string_view key) {
   auto at = ends_.upper_bound(key);
   if (at == ends_.begin() || !IsBelow(key, (--at)->second)) return;

@@ -24,6 +24,7 @@ class EmptiedRanges {
 
   // Returns the parts of `range` that were not empty yet, ascending. Requires: not a single key.
   std::vector<Span> Add(const KeyRange& range);
+  bool Contains(std::string_view key) const;
   // The key exists again.
   void Remove(std::string_view key);
   void Clear() { ends_.clear(); }

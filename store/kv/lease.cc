@@ -72,6 +72,12 @@ absl::StatusOr<std::vector<std::string>> LeaseTable::KeysOf(int64_t lease, const
   return keys;
 }
 
+absl::Status LeaseTable::Walk(int64_t lease, const Reader& state, VisitKey visit) {
+  const std::string prefix = LeaseKey(lease);
+  return WalkKeys(state, Family::kLeaseKey, prefix, EndOfPrefix(prefix),
+                  [&](std::string_view key) { return visit(key.substr(prefix.size())); });
+}
+
 void LeaseTable::Remove(int64_t lease, PendingWrites* pending) {
   CHECK_EQ(ttl_seconds_.erase(lease), 1u) << "lease " << lease;
   pending->Delete(Family::kLease, pending->Copy(LeaseKey(lease)));

@@ -16,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "store/engine/key_walk.h"
 #include "store/versions/pending_writes.h"
 
 namespace store {
@@ -51,6 +52,8 @@ class LeaseTable {
   absl::Status Grant(int64_t lease, int64_t ttl_seconds, PendingWrites* pending);
   // The keys attached to the lease, in key order.
   static absl::StatusOr<std::vector<std::string>> KeysOf(int64_t lease, const Reader& state);
+  // The same for a visitor that may delete them.
+  static absl::Status Walk(int64_t lease, const Reader& state, VisitKey visit);
   // Removes the lease. The caller must delete its keys. Requires: Exists(lease).
   void Remove(int64_t lease, PendingWrites* pending);
 

@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "proto/etcd/rpc.pb.h"
 #include "store/kv/change_writer.h"
+#include "store/kv/emptied_ranges.h"
 #include "store/kv/limit_table.h"
 #include "store/kv/txn.h"
 #include "store/versions/key_space.h"
@@ -41,7 +42,7 @@ class LimitCheck {
   absl::Status Add(const etcdserverpb::DeleteRangeRequest& request);
   absl::Status Add(const etcdserverpb::TxnRequest& txn, const Branches& branches);
   // Reads the present datum of the key, which no longer counts.
-  absl::Status Replace(std::string_view key, Prior* prior);
+  absl::Status Replace(std::string_view key, ChangeKind change, Prior* prior);
 
   LimitTable* const limits_;
   const ChangeWriter* const writer_;
@@ -52,6 +53,8 @@ class LimitCheck {
   size_t next_branch_ = 0;
   // Keys whose present datum no longer counts. A Txn may change a key several times.
   absl::flat_hash_set<std::string> replaced_;
+  // The same for ranges, which may have too many keys to list.
+  EmptiedRanges emptied_;
 };
 
 }  // namespace store

@@ -2,9 +2,11 @@
 
 #include "store/kv/limit_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "store/format/errors.h"
 
 namespace store {
@@ -21,18 +23,26 @@ std::string Amount(int64_t number, const char* unit) {
 }
 
 uint64_t SumOf(const Use& use) {
-  // The factor keeps changes of both numbers apart.
-  return static_cast<uint64_t>(use.keys) * 1'000'003 + static_cast<uint64_t>(use.bytes);
+  // The factors keep changes of the numbers apart.
+  return static_cast<uint64_t>(use.keys) * 1'000'003 + static_cast<uint64_t>(use.bytes) +
+         static_cast<uint64_t>(use.retained_bytes) * 7919;
 }
 
-void Write(const Limit& limit, const Use& use, PendingWrites* pending) {
+LimitState StateOf(const Limit& limit, const Use& use) {
   LimitState state;
   *state.mutable_limit() = limit;
   state.set_keys(use.keys);
   state.set_bytes(use.bytes);
-  pending->Put(Family::kApplied, pending->Copy(KeyOf(limit.name())),
-               pending->Copy(state.SerializeAsString()));
+  state.set_retained_bytes(use.retained_bytes);
+  return state;
 }
+
+void Write(const Limit& limit, const Use& use, PendingWrites* pending) {
+  pending->Put(Family::kApplied, pending->Copy(KeyOf(limit.name())),
+               pending->Copy(StateOf(limit, use).SerializeAsString()));
+}
+
+int64_t AllBytes(const Use& use) { return use.bytes + use.retained_bytes; }
 
 }  // namespace
 
@@ -42,25 +52,37 @@ void CountDatum(const Limit& limit, const CountedDatum& datum, int sign, Use* us
   if (!datum.key.starts_with(limit.prefix())) return;
   if (!limit.user().empty() && limit.user() != datum.user) return;
   use->keys += sign;
-  use->bytes += sign * static_cast<int64_t>(datum.key.size() + datum.value_bytes);
+  const auto bytes = static_cast<int64_t>(datum.key.size() + datum.value_bytes);
+  use->bytes += sign * bytes;
+  if (datum.is_retained && limit.bytes_max() > 0) use->retained_bytes += bytes;
 }
 
-absl::Status LimitTable::Load(const Reader& state) {
-  std::lock_guard<std::mutex> lock(mutex_);
-  rows_.clear();
+absl::StatusOr<std::vector<LimitState>> ReadLimits(const Reader& state) {
+  std::vector<LimitState> limits;
   const std::unique_ptr<Cursor> cursor = state.NewCursor(Family::kApplied, {});
   for (cursor->Seek(kLimitPrefix); cursor->Valid() && cursor->key().starts_with(kLimitPrefix);
        cursor->Next()) {
-    LimitState found;
+    LimitState& found = limits.emplace_back();
     const std::string_view record = cursor->value();
     if (!found.ParseFromArray(record.data(), static_cast<int>(record.size())) ||
         KeyOf(found.limit().name()) != cursor->key()) {
       return absl::DataLossError("the record of a limit cannot be read");
     }
-    rows_[found.limit().name()] = {found.limit(), {found.keys(), found.bytes()}};
+  }
+  RETURN_IF_ERROR(cursor->status());
+  return limits;
+}
+
+absl::Status LimitTable::Load(const Reader& state) {
+  ASSIGN_OR_RETURN(const std::vector<LimitState> limits, ReadLimits(state));
+  std::lock_guard<std::mutex> lock(mutex_);
+  rows_.clear();
+  for (const LimitState& found : limits) {
+    rows_[found.limit().name()] = {found.limit(),
+                                   {found.keys(), found.bytes(), found.retained_bytes()}};
   }
   Summarize();
-  return cursor->status();
+  return absl::OkStatus();
 }
 
 void LimitTable::TakeFrom(LimitTable* other) {
@@ -74,8 +96,11 @@ absl::Status LimitTable::Set(const Limit& limit, const Use& use, PendingWrites* 
   if (rows_.size() >= kLimitsMax && !rows_.contains(limit.name())) {
     return ErrorStatus(Error::kTooManyLimits);
   }
-  Write(limit, use, pending);
-  rows_[limit.name()] = {limit, use};
+  Row& row = rows_[limit.name()];
+  const bool counts_alike = limit.bytes_max() > 0 && limit.prefix() == row.limit.prefix() &&
+                            limit.user() == row.limit.user();
+  row = {limit, {use.keys, use.bytes, counts_alike ? row.use.retained_bytes : 0}};
+  Write(limit, row.use, pending);
   Summarize();
   return absl::OkStatus();
 }
@@ -87,6 +112,18 @@ absl::Status LimitTable::Remove(const std::string& name, PendingWrites* pending)
   refusals_.erase(name);
   Summarize();
   return absl::OkStatus();
+}
+
+void LimitTable::Recount(const std::string& name, int64_t difference) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = rows_.find(name);
+  if (found == rows_.end() || found->second.limit.bytes_max() <= 0) return;
+  Row& row = found->second;
+  checksum_ -= SumOf(row.use);
+  // The limit may have been replaced since it was counted. The next pass corrects that.
+  row.use.retained_bytes = std::max<int64_t>(row.use.retained_bytes + difference, 0);
+  checksum_ += SumOf(row.use);
+  row.is_written = false;
 }
 
 void LimitTable::Summarize() {
@@ -129,13 +166,19 @@ absl::Status LimitTable::Check(const Uses& growth, bool told) {
     const int64_t keys_max = row.limit.keys_max();
     const int64_t bytes_max = row.limit.bytes_max();
     const bool keys = keys_max > 0 && by.keys > 0 && row.use.keys + by.keys > keys_max;
-    const bool bytes = bytes_max > 0 && by.bytes > 0 && row.use.bytes + by.bytes > bytes_max;
+    const bool bytes =
+        bytes_max > 0 && AllBytes(by) > 0 && AllBytes(row.use) + AllBytes(by) > bytes_max;
     if (!keys && !bytes) continue;
     if (told) {
       std::lock_guard<std::mutex> lock(mutex_);
       ++refusals_[name];
     }
-    return LimitReached(name, keys ? Amount(keys_max, "key") : Amount(bytes_max, "byte"));
+    std::string maximum = keys ? Amount(keys_max, "key") : Amount(bytes_max, "byte");
+    if (const int64_t retained = row.use.retained_bytes + by.retained_bytes;
+        !keys && retained > 0) {
+      absl::StrAppend(&maximum, ", with ", Amount(retained, "byte"), " of retained history");
+    }
+    return LimitReached(name, maximum);
   }
   return absl::OkStatus();
 }
@@ -150,12 +193,7 @@ void LimitTable::WriteUses(PendingWrites* pending) {
 std::vector<LimitState> LimitTable::all() const {
   std::lock_guard<std::mutex> lock(mutex_);
   std::vector<LimitState> all;
-  for (const auto& [name, row] : rows_) {
-    LimitState& state = all.emplace_back();
-    *state.mutable_limit() = row.limit;
-    state.set_keys(row.use.keys);
-    state.set_bytes(row.use.bytes);
-  }
+  for (const auto& [name, row] : rows_) all.push_back(StateOf(row.limit, row.use));
   return all;
 }
 

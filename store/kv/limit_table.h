@@ -5,6 +5,7 @@
 //
 // A limit counts the live datums below its prefix. With a user, it counts only those whose value
 // this user has written. All members count alike, because they count what the log changes.
+// A limit of bytes also counts the older versions that retention rules keep.
 //
 // Family `applied`: "limit/" name   datum.limits.LimitState
 //
@@ -22,6 +23,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "proto/limits.pb.h"
 #include "store/format/datum.h"
 #include "store/versions/pending_writes.h"
@@ -35,6 +37,7 @@ using datum::limits::LimitState;
 struct Use {
   int64_t keys = 0;
   int64_t bytes = 0;
+  int64_t retained_bytes = 0;
 
   friend bool operator==(const Use&, const Use&) = default;
 };
@@ -44,12 +47,17 @@ struct CountedDatum {
   std::string_view key;
   std::string_view user;
   size_t value_bytes = 0;
+  // For a datum that is removed: it goes on to count as retained history.
+  bool is_retained = false;
 };
 
 // True if the limit has a maximum of keys or bytes.
 bool HasCount(const Limit& limit);
 // Adds the datum to *use if it counts towards the limit. `sign` is 1, or -1 to remove it.
 void CountDatum(const Limit& limit, const CountedDatum& datum, int sign, Use* use);
+
+// Sorted by name. Errors: those of the reader; DataLoss.
+absl::StatusOr<std::vector<LimitState>> ReadLimits(const Reader& state);
 
 class LimitTable {
  public:
@@ -66,6 +74,9 @@ class LimitTable {
   absl::Status Set(const Limit& limit, const Use& use, PendingWrites* pending);
   // Errors: kLimitNotFound.
   absl::Status Remove(const std::string& name, PendingWrites* pending);
+
+  // Corrects the retained bytes of a limit, if it still has a maximum of bytes.
+  void Recount(const std::string& name, int64_t difference);
 
   // True if any limit has a maximum of keys or bytes. Otherwise the next five functions need not be
   // called.

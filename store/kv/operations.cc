@@ -66,25 +66,23 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
 absl::Status Operations::DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
                                      etcdserverpb::DeleteRangeResponse* response) {
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
-  // Collect the keys first: no cursor may be open while keys are deleted.
-  std::vector<std::string> keys;
-  if (range.single) {
-    keys.push_back(request.key());
-  } else {
-    for (const auto& [begin, end] : emptied_.Add(range)) {
-      RETURN_IF_ERROR(
-          keys_->ScanKeys({begin, end}, [&](std::string_view key) { keys.emplace_back(key); }));
-    }
-  }
   int64_t deleted = 0;
-  for (const std::string& key : keys) {
+  const auto delete_key = [&](std::string_view key) {
     const bool answers_prior = response != nullptr && request.prev_kv() && !budget_->exceeded();
     Prior prior;
     RETURN_IF_ERROR(writer_->ReadPrior(key, answers_prior, &prior));
-    if (!prior.exists) continue;
-    writer_->Delete(key, prior);
+    if (!prior.exists) return absl::OkStatus();
+    RETURN_IF_ERROR(writer_->Delete(key, prior));
     ++deleted;
     if (answers_prior) ShowPrior(key, prior.datum, response->add_prev_kvs());
+    return absl::OkStatus();
+  };
+  if (range.single) {
+    RETURN_IF_ERROR(delete_key(range.begin));
+  } else {
+    for (const auto& [begin, end] : emptied_.Add(range)) {
+      RETURN_IF_ERROR(keys_->Walk({begin, end}, delete_key));
+    }
   }
   if (response == nullptr) return absl::OkStatus();
   response->set_deleted(deleted);

@@ -3,8 +3,10 @@
 // records.h: the family `retained`. It has a copy of each change of the keys with a retention rule.
 //
 //   "k" | key, with 00 as 00 ff | 00 01 | ~main 8 | ~sub 4 |   -> | kind 1 | time 8 |
-//   "r" | ~main 8 | sub 4 |                                    -> Record, without the value
+//   "r" | ~main 8 | sub 4 |                                    -> StoredRecord, without the value
 //   "v" | main 8 | sub 4 |                                     -> the value, unless it is empty
+//   "n" | main 8 |                                             -> the note: user and message
+//   "c" | main 8 |                                             -> | records that share the note 8 |
 //
 // Inverted numbers put the newest change first. The records of a key have no holes: if versions
 // were dropped, the oldest record is a gap that stands for them.
@@ -28,7 +30,9 @@
 
 namespace store {
 
+// As clients and the log get it: its texts are UTF-8.
 using RetainedRecord = datum::retention::Record;
+using datum::retention::StoredRecord;
 
 // A put as clients see it, without a message. It has the value that `datum` has.
 void FillPut(std::string_view key, const Datum& datum, datum::config::Change* shown);
@@ -36,25 +40,46 @@ void FillPut(std::string_view key, const Datum& datum, datum::config::Change* sh
 void FillChange(Revision revision, const Change& change, const Origin& origin,
                 std::string_view message, datum::config::Change* shown);
 
-inline Revision RevisionOf(const RetainedRecord& record) {
+StoredRecord AsStored(RetainedRecord record);
+
+inline Revision RevisionOf(const StoredRecord& record) {
   return {record.change().mod_revision(), record.sub()};
 }
 
+// A longer user and message are stored once for their revision.
+inline constexpr size_t kOwnNoteBytesMax = 48;
+// About what the copy of a change adds to the quota, without a shared note.
+size_t RetainedBytes(std::string_view key, size_t value_bytes, size_t note_bytes);
+
 // Both return the size of the records, for the quota.
-int64_t PutRetained(RetainedRecord record, PendingWrites* pending);
-// Requires: `record` was read without its value.
-int64_t DeleteRetained(const RetainedRecord& record, PendingWrites* pending);
+int64_t PutRetained(StoredRecord record, PendingWrites* pending);
+// Requires: `record` is a result of ReadStored.
+int64_t DeleteRetained(const StoredRecord& record, PendingWrites* pending);
+
+// The user and message that records of one revision share.
+struct SharedNote {
+  int64_t revision = 0;
+  // 0: the revision has no such note.
+  int64_t records = 0;
+  std::string user;
+  std::string message;
+};
+absl::StatusOr<SharedNote> ReadNote(const Reader& state, int64_t revision);
+// One record more (1) or less (-1) shares the note. Returns the growth of the size.
+int64_t ShareNote(int difference, SharedNote* note, PendingWrites* pending);
 
 absl::StatusOr<bool> HasRetained(const Reader& state, Revision revision);
-// Requires: the record exists.
+// Both require that the record exists. The first reads neither its value nor its shared note.
+absl::StatusOr<StoredRecord> ReadStored(const Reader& state, Revision revision);
 absl::StatusOr<RetainedRecord> ReadRetained(const Reader& state, Revision revision,
                                             bool with_value);
-absl::Status AddRetainedValue(const Reader& state, RetainedRecord* record);
+absl::Status AddRetainedValue(const Reader& state, StoredRecord* record);
+absl::Status AddSharedNote(const Reader& state, StoredRecord* record);
 
 // Visits the records without their values until `visit` returns false: those of revision
 // `from.main` from `from.sub` on, and then those of each older revision.
 absl::Status ScanRetained(const Reader& state, Revision from,
-                          absl::FunctionRef<bool(RetainedRecord& record)> visit);
+                          absl::FunctionRef<bool(StoredRecord& record)> visit);
 
 // Iterates over the keys of a range, and over the records of each key, newest first.
 class RetainedCursor {
@@ -63,6 +88,8 @@ class RetainedCursor {
 
   // Begins at the first record of the range. `state` must outlive this.
   RetainedCursor(const Reader& state, const KeyRange& range);
+  // Has only the records of `key` that are newer than `above`.
+  RetainedCursor(const Reader& state, std::string_view key, Revision above);
 
   // These may move on to a later key.
   void Next();

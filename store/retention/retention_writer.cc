@@ -13,8 +13,8 @@ namespace store {
 namespace {
 
 // The gap keeps the time, because a lookup by time must not land before the key's creation.
-RetainedRecord GapAt(const RetainedRecord& oldest) {
-  RetainedRecord gap;
+StoredRecord GapAt(const StoredRecord& oldest) {
+  StoredRecord gap;
   gap.mutable_change()->set_key(oldest.change().key());
   gap.mutable_change()->set_mod_revision(oldest.change().mod_revision());
   gap.mutable_change()->set_written_at_ms(oldest.change().written_at_ms());
@@ -31,17 +31,63 @@ absl::Status RetentionWriter::Load() {
   return absl::OkStatus();
 }
 
+bool RetentionWriter::KeepsOneMore(std::string_view key, const Datum& replaced,
+                                   ChangeKind change) const {
+  const RuleState* const found = counts_history_ ? RuleOf(*state_, key) : nullptr;
+  return found != nullptr && (change == ChangeKind::kDelete || found->rule().age_seconds() > 0 ||
+                              replaced.timestamp < found->rule().versions());
+}
+
 void RetentionWriter::OnChange(Revision revision, const Change& change, const Origin& origin,
                                std::string_view message) {
   if (RuleOf(*state_, change.key) == nullptr) return;
-  RetainedRecord record;
-  FillChange(revision, change, origin, message, record.mutable_change());
+  Change without_user = change;
+  without_user.datum.origin.user = {};
+  RetainedRecord shown;
+  FillChange(revision, without_user, {origin.time_ms}, {}, shown.mutable_change());
+  StoredRecord record = AsStored(std::move(shown));
   record.set_sub(revision.sub);
-  Add(std::move(record));
+  record.set_shares_note(IsShared(origin.user, message));
+  if (!record.shares_note()) {
+    // Byte for byte, also if they are not UTF-8, because older members hash them so.
+    record.mutable_change()->set_written_by(std::string(origin.user));
+    record.mutable_change()->set_message(std::string(message));
+  } else if (note_.revision != revision.main) {
+    note_ = {revision.main, 0, std::string(origin.user), std::string(message)};
+  }
+  Put(std::move(record));
 }
 
-void RetentionWriter::Add(RetainedRecord record) {
+absl::Status RetentionWriter::LoadNote(int64_t revision) {
+  if (note_.revision == revision) return absl::OkStatus();
+  ASSIGN_OR_RETURN(note_, ReadNote(*pending_, revision));
+  return absl::OkStatus();
+}
+
+void RetentionWriter::Put(StoredRecord record) {
+  if (record.shares_note()) numbers_->retained_bytes += ShareNote(1, &note_, pending_);
   numbers_->retained_bytes += PutRetained(std::move(record), pending_);
+}
+
+absl::Status RetentionWriter::Add(StoredRecord record) {
+  last_drop_ = {};
+  if (record.shares_note()) {
+    StoredRecord::Change& change = *record.mutable_change();
+    RETURN_IF_ERROR(LoadNote(change.mod_revision()));
+    if (note_.records == 0) note_ = {note_.revision, 0, change.written_by(), change.message()};
+    change.clear_written_by();
+    change.clear_message();
+  }
+  Put(std::move(record));
+  return absl::OkStatus();
+}
+
+absl::Status RetentionWriter::Copy(const RetainedRecord& record) {
+  StoredRecord stored = AsStored(record);
+  ASSIGN_OR_RETURN(const bool exists, HasRetained(*pending_, RevisionOf(stored)));
+  if (exists) return absl::OkStatus();
+  stored.set_shares_note(IsShared(record.change().written_by(), record.change().message()));
+  return Add(std::move(stored));
 }
 
 void RetentionWriter::Store(RetentionState state) {
@@ -68,9 +114,9 @@ absl::Status RetentionWriter::ApplyStep(const datum::retention::Step& step, Rete
   for (const RetainedRecord& record : step.adds()) {
     const RuleState* const rule = RuleOf(*state, record.change().key());
     if (rule == nullptr || rule->has_complete_from()) continue;
-    ASSIGN_OR_RETURN(const bool exists, HasRetained(*pending_, RevisionOf(record)));
-    if (!exists) Add(record);
+    RETURN_IF_ERROR(Copy(record));
   }
+  if (step.ends_purges()) EndPurges(state);
   if (step.has_finishes()) FinishEdition(step.finishes(), state);
   return absl::OkStatus();
 }
@@ -79,19 +125,26 @@ absl::Status RetentionWriter::Drop(const datum::retention::Drop& drop, Retention
   const Revision through{drop.revision(), drop.sub()};
   std::vector<Revision> dropped;
   bool forgets_key = false;
+  const Dropped last = std::exchange(last_drop_, {});
+  const bool goes_on = last.key == drop.key() && last.through < through;
   {
-    RetainedCursor records(*pending_, {drop.key(), {}, /*single=*/true});
+    RetainedCursor records(*pending_, drop.key(), goes_on ? last.through : Revision());
     forgets_key = drop.forgets_key() && records.Valid() && records.revision() == through;
     for (records.Seek(drop.key(), through); records.Valid(); records.Next()) {
       dropped.push_back(records.revision());
     }
     RETURN_IF_ERROR(records.status());
   }
+  if (goes_on) dropped.push_back(last.gap);
+  if (!forgets_key && !dropped.empty()) last_drop_ = {drop.key(), through, dropped.back()};
   for (const Revision revision : dropped) {
-    ASSIGN_OR_RETURN(const RetainedRecord record,
-                     ReadRetained(*pending_, revision, /*with_value=*/false));
+    ASSIGN_OR_RETURN(const StoredRecord record, ReadStored(*pending_, revision));
+    if (record.shares_note()) {
+      RETURN_IF_ERROR(LoadNote(revision.main));
+      numbers_->retained_bytes += ShareNote(-1, &note_, pending_);
+    }
     numbers_->retained_bytes -= DeleteRetained(record, pending_);
-    if (!forgets_key && revision == dropped.back()) Add(GapAt(record));
+    if (!forgets_key && revision == dropped.back()) Put(GapAt(record));
     if (forgets_key && revision == through && !base::Planted("retained-key-forgotten-silently")) {
       Mark deleted_at;
       deleted_at.set_revision(revision.main);

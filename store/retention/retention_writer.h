@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -28,23 +29,48 @@ class RetentionWriter {
   // Never null. A change makes a new object, so views can share this one.
   const std::shared_ptr<const RetentionState>& state() const { return state_; }
 
+  // From now on, the rules of kFormatOfCountedHistory hold.
+  void CountHistory() { counts_history_ = true; }
+  // True if the key's rule keeps one more old version after `change` has replaced `replaced`. That
+  // version then counts towards limits, until the leader's pass counts exactly.
+  bool KeepsOneMore(std::string_view key, const Datum& replaced, ChangeKind change) const;
+
   // Does nothing if the key has no rule. Requires: a put has its value.
   void OnChange(Revision revision, const Change& change, const Origin& origin,
                 std::string_view message);
   // `time_ms` is that of the command. Errors: also kStepOutdated.
   absl::Status Apply(const datum::retention::Command& command, int64_t time_ms);
 
-  // For the import of a backup.
-  void Add(RetainedRecord record);
+  // For the import of a backup. Of the records that share a note, the first must have it.
+  absl::Status Add(StoredRecord record);
   void Store(RetentionState state);
 
  private:
+  // The key has no records from `through` back, except for its gap.
+  struct Dropped {
+    std::string key;
+    Revision through;
+    Revision gap;
+  };
+
+  bool IsShared(std::string_view user, std::string_view message) const {
+    return counts_history_ && user.size() + message.size() > kOwnNoteBytesMax;
+  }
+  absl::Status LoadNote(int64_t revision);
+  // Requires: if the record shares a note, that is note_.
+  void Put(StoredRecord record);
+  absl::Status Copy(const RetainedRecord& record);
   absl::Status ApplyStep(const datum::retention::Step& step, RetentionState* state);
   absl::Status Drop(const datum::retention::Drop& drop, RetentionState* state);
 
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
   std::shared_ptr<const RetentionState> state_ = std::make_shared<RetentionState>();
+  bool counts_history_ = false;
+  // That of the last revision which was looked at.
+  SharedNote note_;
+  // Without this, each part of a long drop would pass the deletes of all earlier parts.
+  Dropped last_drop_;
 };
 
 }  // namespace store

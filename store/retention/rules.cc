@@ -111,12 +111,16 @@ void FinishEdition(const Mark& copied_from, RetentionState* state) {
   for (RuleState& rule : *state->mutable_rules()) {
     if (!rule.has_complete_from()) *rule.mutable_complete_from() = copied_from;
   }
+  EndPurges(state);
+  state->set_finished_edition(state->edition());
+}
+
+void EndPurges(RetentionState* state) {
   if (!state->purges().empty() || state->has_removed_rule()) {
     state->set_purged_edition(state->edition());
   }
   state->clear_purges();
   state->clear_has_removed_rule();
-  state->set_finished_edition(state->edition());
 }
 
 void NoteForgotten(std::string_view key, const Mark& deleted_at, RetentionState* state) {

@@ -41,6 +41,8 @@ absl::Status AddPurge(const datum::config::RetentionPurgeRequest& purge, Retenti
 
 // A pass for the present edition has ended. It has copied the history from `copied_from` on.
 void FinishEdition(const Mark& copied_from, RetentionState* state);
+// The pass has dropped the records of purges and of removed rules.
+void EndPurges(RetentionState* state);
 // `key` has lost all its records, of which the last one was `deleted_at`.
 void NoteForgotten(std::string_view key, const Mark& deleted_at, RetentionState* state);
 

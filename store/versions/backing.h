@@ -13,6 +13,7 @@
 
 #include "store/index/late_index.h"
 #include "store/versions/compaction.h"
+#include "store/versions/retained_sweep.h"
 #include "store/versions/value_migration.h"
 #include "store/versions/value_reclaim.h"
 
@@ -24,17 +25,16 @@ struct Backing {
       : engine(std::move(state)),
         compaction(engine.get(), dropped_to),
         reclaim(engine.get()),
-        migration(engine.get()) {}
+        migration(engine.get()),
+        sweep(engine.get()) {}
 
   const std::unique_ptr<LateIndex> engine;
   Compaction compaction;
   ValueReclaim reclaim;
   ValueMigration migration;
+  RetainedSweep sweep;
   // See first_state.h. It is set before other threads see this object.
   uint64_t first_state = 0;
-  // The purge after which the files of retained history were last rewritten. Threads: that of
-  // `reclaim`.
-  int64_t purged_edition = 0;
 };
 
 }  // namespace store

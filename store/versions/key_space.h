@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "store/engine/engine.h"
+#include "store/engine/key_walk.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
 #include "store/index/key_counts.h"
@@ -53,6 +54,10 @@ class KeySpace {
   // Scans the newest keys without reading values. Requires: `range` is not a single key.
   absl::Status ScanKeys(const KeyRange& range,
                         absl::FunctionRef<void(std::string_view key)> visit) const;
+  // The same for a visitor that deletes them.
+  absl::Status Walk(const KeyRange& range, VisitKey visit) const {
+    return WalkKeys(*state_, Family::kPresence, range.begin, range.end, visit);
+  }
   // If `at` is kNewest, values are not read.
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at) const;
 

@@ -115,12 +115,14 @@ func (x *Limit) GetRequestsPerSecond() int64 {
 	return 0
 }
 
-// A limit, and what counts towards it now. Both numbers are 0 for a limit of requests only.
+// A limit, and what counts towards it now. The numbers are 0 for a limit of requests only.
 type LimitState struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Limit         *Limit                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	Keys          int64                  `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
-	Bytes         int64                  `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Limit *Limit                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	Keys  int64                  `protobuf:"varint,2,opt,name=keys,proto3" json:"keys,omitempty"`
+	Bytes int64                  `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The older versions that retention rules keep. `bytes_max` limits the sum of this and `bytes`.
+	RetainedBytes int64 `protobuf:"varint,4,opt,name=retained_bytes,json=retainedBytes,proto3" json:"retained_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -172,6 +174,13 @@ func (x *LimitState) GetKeys() int64 {
 func (x *LimitState) GetBytes() int64 {
 	if x != nil {
 		return x.Bytes
+	}
+	return 0
+}
+
+func (x *LimitState) GetRetainedBytes() int64 {
+	if x != nil {
+		return x.RetainedBytes
 	}
 	return 0
 }
@@ -453,12 +462,13 @@ const file_proto_limits_proto_rawDesc = "" +
 	"\x06prefix\x18\x03 \x01(\fR\x06prefix\x12\x19\n" +
 	"\bkeys_max\x18\x04 \x01(\x03R\akeysMax\x12\x1b\n" +
 	"\tbytes_max\x18\x05 \x01(\x03R\bbytesMax\x12.\n" +
-	"\x13requests_per_second\x18\x06 \x01(\x03R\x11requestsPerSecond\"a\n" +
+	"\x13requests_per_second\x18\x06 \x01(\x03R\x11requestsPerSecond\"\x88\x01\n" +
 	"\n" +
 	"LimitState\x12)\n" +
 	"\x05limit\x18\x01 \x01(\v2\x13.datum.limits.LimitR\x05limit\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\x03R\x04keys\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\x85\x01\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\x12%\n" +
+	"\x0eretained_bytes\x18\x04 \x01(\x03R\rretainedBytes\"\x85\x01\n" +
 	"\x0fLimitSetRequest\x12)\n" +
 	"\x05limit\x18\x01 \x01(\v2\x13.datum.limits.LimitR\x05limit\x12\x1d\n" +
 	"\n" +

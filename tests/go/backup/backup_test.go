@@ -87,11 +87,12 @@ func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 
 // restoredBy creates the data directory of each member with `snapshot restore` of datumctl or
 // etcdutl, which have the same flags.
-func restoredBy(tool, file string) func(*launcher.Cluster, *launcher.Member) error {
+func restoredBy(tool, file string, flags ...string) func(*launcher.Cluster, *launcher.Member) error {
 	return func(c *launcher.Cluster, m *launcher.Member) error {
 		command := exec.Command(tool, "snapshot", "restore", file, "--name="+m.Name,
 			"--data-dir="+m.DataDir(), "--initial-cluster="+c.InitialCluster(),
 			"--initial-cluster-token="+c.Token(), "--initial-advertise-peer-urls="+m.PeerURL)
+		command.Args = append(command.Args, flags...)
 		if output, err := command.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", strings.Join(command.Args, " "), err, output)
 		}

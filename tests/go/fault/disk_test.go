@@ -108,7 +108,7 @@ func TestAFullDisk(t *testing.T) {
 func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	d, rig := onDisks(t)
 	member := d.Members[0]
-	d.said(member, `cluster format in use format=4`)
+	d.said(member, `cluster format in use format=5`)
 	client, err := launcher.Connect(member.Endpoint())
 	d.must(err)
 	defer client.Close()

@@ -82,6 +82,7 @@ func (r *rolling) phase(name string, leaders ...*launcher.Member) {
 	for _, leader := range leaders {
 		r.leadUnderLoad(leader)
 		r.tenants.add(leader)
+		r.retain(leader)
 		r.whileIdle(func() {
 			r.tenants.check()
 			r.checkStates()

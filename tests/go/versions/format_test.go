@@ -20,7 +20,7 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 	output, err := exec.Command(os.Getenv(launcher.ServerVariable), "--version").Output()
 	must(t, err)
 	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
-		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 4\n$`
+		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 5\n$`
 	if !regexp.MustCompile(wanted).Match(output) {
 		t.Errorf("--version prints\n%s", output)
 	}
@@ -29,8 +29,8 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	cluster := launcher.ForTest(t, 3)
 	for _, member := range cluster.Members {
-		waitForLine(t, member, "cluster format in use format=4")
-		for _, name := range []string{"format-4", "lock/lock"} {
+		waitForLine(t, member, "cluster format in use format=5")
+		for _, name := range []string{"format-5", "lock/lock"} {
 			_, err := os.Stat(filepath.Join(member.DataDir(), name))
 			must(t, err)
 		}
@@ -48,7 +48,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	eventually(t, "the status shows the stopped member", func() bool {
 		return strings.Contains(datumctl(t, endpoints, "cluster", "status"), "n3, not connected")
 	})
-	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 4\n" {
+	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 5\n" {
 		t.Errorf("cluster upgrade said %q", said)
 	}
 }
@@ -56,7 +56,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
 	client, wiped := clientOf(t, cluster.Member(0)), cluster.Member(2)
-	waitForLine(t, wiped, "cluster format in use format=4")
+	waitForLine(t, wiped, "cluster format in use format=5")
 	must(t, wiped.Stop())
 	must(t, wiped.Wipe())
 	// The first segment of the log has the entry that raised the format.
@@ -79,7 +79,7 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	}
 	must(t, wiped.Restart())
 	waitForLine(t, wiped, "snapshot received")
-	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-4"))
+	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-5"))
 	must(t, err)
 }
 
@@ -92,7 +92,7 @@ func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 	for _, member := range cluster.Members[:2] {
 		must(t, member.Stop())
 	}
-	must(t, os.WriteFile(filepath.Join(first.DataDir(), "format-4"), nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(first.DataDir(), "format-5"), nil, 0o600))
 	must(t, cluster.RestartAll())
 	endpoints := "--endpoints=" + first.Endpoint()
 	eventually(t, "all members are connected", func() bool {
@@ -137,9 +137,9 @@ func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 	must(t, setLogVersion(3))
 	expectRefusal("has a later version of the log's format")
 	must(t, setLogVersion(2))
-	stated := filepath.Join(member.DataDir(), "format-5")
+	stated := filepath.Join(member.DataDir(), "format-6")
 	must(t, os.WriteFile(stated, nil, 0o600))
-	expectRefusal("has format 5")
+	expectRefusal("has format 6")
 	must(t, os.Remove(stated))
 
 	must(t, member.Restart())

@@ -108,7 +108,7 @@ func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
 	}
 	must(t, cluster.RestartAll())
 	for _, member := range cluster.Members {
-		waitForLine(t, member, "cluster format in use format=4")
+		waitForLine(t, member, "cluster format in use format=5")
 		if strings.Contains(member.LogOfThisProcess(), "flag ignored") {
 			t.Errorf("%s warns without a reason", member.Name)
 		}

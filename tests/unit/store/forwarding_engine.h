@@ -53,6 +53,9 @@ class ForwardingEngine : public Engine {
   void Compact(Family family, uint64_t room_bytes) override {
     engine_->Compact(family, room_bytes);
   }
+  bool Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes) override {
+    return engine_->Sweep(family, live_bytes, room_bytes);
+  }
   bool TidyStep(uint64_t room_bytes) override { return engine_->TidyStep(room_bytes); }
   absl::Status Checkpoint(const std::string& to) override { return engine_->Checkpoint(to); }
   uint64_t PhysicalBytes() const override { return engine_->PhysicalBytes(); }

@@ -13,6 +13,7 @@
 #include "store/bolt/bolt_reader.h"
 #include "store/format/errors.h"
 #include "store/format/key_value.h"
+#include "tests/unit/store/guard_model.h"
 
 namespace store {
 namespace {
@@ -40,7 +41,7 @@ std::string Lines(const KeyValues& kvs) {
   return lines;
 }
 
-// The lines of a backup's bucket `key`: those up to the compact revision sorted, then the others.
+// The lines of a backup's bucket `key`: those below the compact revision sorted, then the others.
 absl::StatusOr<std::string> ReadBackup(const std::string& path, int64_t compact_revision) {
   ASSIGN_OR_RETURN(const auto file, bolt::FileReader::Open(path, 0));
   std::vector<std::string> live;
@@ -51,7 +52,7 @@ absl::StatusOr<std::string> ReadBackup(const std::string& path, int64_t compact_
     if (key.ends_with('t') && key.size() == 18) {
       kv.set_mod_revision(static_cast<int64_t>(DecodeFixed64(key.data())));
     }
-    (kv.mod_revision() <= compact_revision ? live.emplace_back() : changes) += Line(kv);
+    (kv.mod_revision() < compact_revision ? live.emplace_back() : changes) += Line(kv);
     return absl::OkStatus();
   }));
   std::sort(live.begin(), live.end());
@@ -72,11 +73,7 @@ absl::Status SameAnswer(const std::string& what, const std::string& got,
 
 absl::Status ModelReads::CheckNumbers() const {
   for (const LimitState& state : machine.limits().all()) {
-    const std::string& prefix = state.limit().prefix();
-    Use use;
-    for (const mvccpb::KeyValue& kv : model.Range(prefix, prefix + "~", 0)) {
-      CountDatum(state.limit(), {kv.key(), "", kv.value().size()}, 1, &use);
-    }
+    const Use use = UseOf(model, state.limit());
     RETURN_IF_ERROR(SameAnswer("the use of a limit", absl::StrCat(state.keys(), " ", state.bytes()),
                                absl::StrCat(use.keys, " ", use.bytes)));
   }
@@ -240,8 +237,9 @@ absl::Status ModelReads::CheckLeases() const {
 
 absl::Status ModelReads::CheckBackup(const std::string& path) const {
   const int64_t compacted = model.compact_revision();
-  const std::string expected = (compacted > 0 ? Lines(model.Range(kZero, kZero, compacted)) : "") +
-                               Changes(compacted + 1, model.revision());
+  std::vector<mvccpb::KeyValue> live = model.Range(kZero, kZero, compacted);
+  std::erase_if(live, [&](const auto& kv) { return kv.mod_revision() >= compacted; });
+  const std::string expected = Lines(live) + Changes(compacted, model.revision());
   base::PosixFileSystem files;
   ASSIGN_OR_RETURN(const auto backup, machine.PlanEtcdSnapshot("3.7.0", &files, path + ".spool"));
   meanwhile();

@@ -54,6 +54,8 @@ etcdserverpb::PutRequest RandomRequests::Put(const std::string& key) {
   put.set_ignore_lease(random_->Chance(0.1));
   if (!put.ignore_value())
     put.set_value(std::string(random_->Below(sizes_.value_bytes), 'v') + key);
+  if (!put.ignore_value() && random_->Chance(0.3))
+    *put.mutable_value() += static_cast<char>(random_->Next());
   if (!put.ignore_lease()) put.set_lease(Lease());
   return put;
 }

@@ -8,7 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/utf8.h"
+#include "gtest/gtest.h"
+#include "store/format/state_format.h"
 #include "store/history/reads.h"
+#include "store/history/retention_pass.h"
+#include "store/retention/records.h"
 #include "tests/unit/store/model_reads.h"
 
 namespace store {
@@ -41,7 +46,50 @@ std::string EndOf(const std::string& prefix) {
   return prefix.empty() ? std::string(1, '\0') : EndOfPrefix(prefix);
 }
 
+// Adds up the records that the changes need, and compares them with the family and its size.
+absl::Status CheckRetainedRecords(const View& view) {
+  int64_t records = 0;
+  int64_t bytes = 0;
+  std::map<int64_t, int64_t> sharers;
+  RETURN_IF_ERROR(ScanRetained(*view.reader, {view.numbers.revision}, [&](StoredRecord& record) {
+    const StoredRecord::Change& change = record.change();
+    records += change.value_size() > 0 ? 3 : 2;
+    bytes +=
+        static_cast<int64_t>(change.key().size() + record.ByteSizeLong()) + change.value_size();
+    if (record.shares_note()) ++sharers[change.mod_revision()];
+    return true;
+  }));
+  for (const auto& [revision, count] : sharers) {
+    ASSIGN_OR_RETURN(const SharedNote note, ReadNote(*view.reader, revision));
+    RETURN_IF_ERROR(Expect(note.records == count, "a note has a wrong count"));
+    records += 2;
+    bytes += std::ssize(note.user) + std::ssize(note.message);
+  }
+  const std::unique_ptr<Cursor> stored = view.reader->NewCursor(Family::kRetained, {});
+  for (stored->Seek({}); stored->Valid(); stored->Next()) --records;
+  RETURN_IF_ERROR(stored->status());
+  RETURN_IF_ERROR(Expect(records == 0, "a retained record belongs to no change"));
+  return Expect(bytes == view.numbers.retained_bytes, "the retained size is wrong");
+}
+
 }  // namespace
+
+void RunRetentionPass(const KvMachine& machine,
+                      absl::FunctionRef<void(const etcdserverpb::InternalRaftRequest&)> apply,
+                      int step_records) {
+  const absl::Status passed = machine.WithView([&](const auto& view) {
+    for (RetentionPass pass(view, /*now_ms=*/0, step_records); !pass.done();) {
+      ASSIGN_OR_RETURN(const auto step, pass.Next());
+      if (!step.has_value()) continue;
+      etcdserverpb::InternalRaftRequest request;
+      request.set_by_server(true);
+      *request.mutable_retention()->mutable_step() = *step;
+      apply(request);
+    }
+    return absl::OkStatus();
+  });
+  EXPECT_TRUE(passed.ok()) << passed;
+}
 
 std::string RetentionModel::RandomPrefix() const {
   const std::string key = {static_cast<char>('a' + random_.Below(3)),
@@ -152,6 +200,31 @@ absl::Status RetentionModel::CheckDropped(const KvMachine& machine, const Counts
                 "bytes are retained without a rule");
 }
 
+absl::Status RetentionModel::CheckOwners(const KvMachine& machine) const {
+  RETURN_IF_ERROR(machine.WithView([](const auto& view) { return CheckRetainedRecords(*view); }));
+  if (machine.format() < kFormatOfCountedHistory) return absl::OkStatus();
+  for (const LimitState& state : machine.limits().all()) {
+    const Limit& limit = state.limit();
+    if (limit.bytes_max() == 0) continue;
+    ASSIGN_OR_RETURN(const Changes shown,
+                     HistoryOf(machine, KeyOf(limit.prefix()), EndOf(limit.prefix())));
+    int64_t bytes = 0;
+    int64_t message_bytes = 0;
+    std::set<std::string> replaced;
+    for (auto change = shown.rbegin(); change != shown.rend(); ++change) {
+      const auto& [user, message] = model_.NoteOf(change->mod_revision());
+      message_bytes += std::ssize(base::AsUtf8(message.substr(0, kMessageBytesMax)));
+      if (replaced.insert(change->key()).second || IsDelete(*change)) continue;
+      if (!limit.user().empty() && limit.user() != user) continue;
+      bytes += std::ssize(change->key()) + std::ssize(change->value());
+    }
+    RETURN_IF_ERROR(
+        Expect(state.retained_bytes() >= bytes && state.retained_bytes() <= bytes + message_bytes,
+               absl::StrCat("a limit counts ", state.retained_bytes(), " of ", bytes, " bytes")));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<RetentionModel::Changes> RetentionModel::HistoryOf(
     const KvMachine& machine, const std::string& key, const std::string& range_end) const {
   config::HistoryRequest request;
@@ -171,6 +244,16 @@ absl::StatusOr<RetentionModel::Changes> RetentionModel::HistoryOf(
     for (config::Change& change : *page.mutable_changes()) {
       RETURN_IF_ERROR(Expect(change.written_at_ms() == times_.at(change.mod_revision()),
                              "a change has a wrong time"));
+      const auto& [user, message] = model_.NoteOf(change.mod_revision());
+      RETURN_IF_ERROR(SameAnswer("the user of a change", change.written_by(),
+                                 base::AsUtf8(user.substr(0, kUserBytesMax))));
+      // A compaction before the rule has ended the message.
+      if (!change.message().empty() || change.mod_revision() > model_.compact_revision()) {
+        RETURN_IF_ERROR(SameAnswer("the message of a change", change.message(),
+                                   base::AsUtf8(message.substr(0, kMessageBytesMax))));
+      }
+      change.clear_written_by();
+      change.clear_message();
       change.clear_written_at_ms();
       change.clear_deleted();
       change.clear_value_size();

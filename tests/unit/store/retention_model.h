@@ -19,6 +19,11 @@
 
 namespace store {
 
+// Does the leader's work. `apply` must apply each step to the machine.
+void RunRetentionPass(const KvMachine& machine,
+                      absl::FunctionRef<void(const etcdserverpb::InternalRaftRequest&)> apply,
+                      int step_records = 1000);
+
 class RetentionModel {
  public:
   // By key: the number of its oldest changes.
@@ -36,9 +41,14 @@ class RetentionModel {
 
   // Returns what the pass must drop.
   Counts BeginPass(int64_t now_ms);
+  void NotePurged() { purged_prefixes_.clear(); }
   void NoteFinished();
   // After a whole pass, nothing of `dropped` may be left.
   absl::Status CheckDropped(const KvMachine& machine, const Counts& dropped) const;
+
+  // After a compaction of everything and a pass: each retained byte belongs to a change that can be
+  // read, and counts towards the quota and its limits.
+  absl::Status CheckOwners(const KvMachine& machine) const;
 
   // These read a random prefix or key, in small pages. The model must not change meanwhile.
   absl::Status CheckHistory(const KvMachine& machine) const;

@@ -17,8 +17,11 @@
 #include "store/engine/rocks_engine.h"
 #include "store/format/state_format.h"
 #include "store/kv_machine.h"
+#include "store/retention/records.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
+#include "tests/unit/store/restored_state.h"
+#include "tests/unit/store/retention_model.h"
 
 namespace store {
 namespace {
@@ -92,7 +95,19 @@ class SpaceTest : public testing::Test {
   void Apply(const InternalRaftRequest& request) {
     Append(raft::EntryKind::kCommand, request.SerializeAsString());
   }
-  void RaiseFormat() { Append(raft::EntryKind::kFormat, EncodeFormat(kFormatOfValuesApart)); }
+  void RaiseFormat(base::Format format = kFormatOfValuesApart) {
+    Append(raft::EntryKind::kFormat, EncodeFormat(format));
+  }
+
+  void Retain(int64_t versions) {
+    InternalRaftRequest request;
+    request.mutable_retention()->mutable_set()->mutable_rule()->set_versions(versions);
+    Apply(request);
+    Pass();
+  }
+  void Pass() {
+    RunRetentionPass(*machine_, [this](const InternalRaftRequest& step) { Apply(step); });
+  }
 
   static std::string Key(int number) { return absl::StrFormat("k%07d", number); }
 
@@ -247,6 +262,56 @@ TEST_F(SpaceTest, DeletedKeysLeaveNoRecordsEvenIfAReaderOutlivedTheirFlush) {
     }
     return bytes < 2000 && DiskBytes() < 50'000;
   });
+}
+
+TEST_F(SpaceTest, PurgedHistoryLeavesADiskThatHasNoRoomForItsFiles) {
+  RaiseFormat(base::kNewestFormat);
+  Retain(1000);
+  Put(1, 2000, 8);
+  for (int i = 0; i < 60; ++i) {
+    Put(0, 1, 200 << 10);
+    Put(1, 1, 50 << 10);
+  }
+  Compact();
+  ReclaimUntil([&] { return DiskBytes() < 17 * kMiB; });
+  InternalRaftRequest purge;
+  purge.mutable_retention()->mutable_purge()->set_key(Key(0));
+  Apply(purge);
+  Pass();
+  const std::string records = RecordsToRestore(*machine_).value();
+  // The restart forgets that there was a purge.
+  machine_->Flush();
+  Restart();
+  ReclaimUntil([&] { return DiskBytes() < 6 * kMiB; }, {.room_bytes = 7 * kMiB});
+  EXPECT_TRUE(RecordsToRestore(*machine_).value() == records);
+}
+
+TEST_F(SpaceTest, DroppedHistoryLeavesTheDiskWhenItsLastReaderEnds) {
+  RaiseFormat(base::kNewestFormat);
+  Retain(1);
+  Put(1, 2000, 8);
+  for (int i = 0; i < 30; ++i) Put(0, 1, 200 << 10);
+  Compact();
+  const int64_t revision = machine_->revision() - 10;
+  const ReclaimLimits limits = {.room_bytes = 2 * kMiB};
+  const auto read_after_the_drop = [&](const auto& view) {
+    Pass();
+    for (int i = 0; i < 3; ++i) ReclaimUntil([] { return true; }, limits);
+    return ReadRetained(*view->reader, {revision}, /*with_value=*/true).status();
+  };
+  EXPECT_TRUE(machine_->WithView(read_after_the_drop).ok());
+  ReclaimUntil([&] { return DiskBytes() < 2 * kMiB; }, limits);
+}
+
+TEST_F(SpaceTest, ADeleteOfManySmallKeysIsWrittenInPartsAndLeavesNothing) {
+  RaiseFormat(base::kNewestFormat);
+  Put(0, 200'000, 8);
+  written_ = {};
+  Delete(0, 200'000);
+  EXPECT_LT(written_.largest_batch, 4 * kMiB);
+  EXPECT_EQ(machine_->logical_bytes(), 0u);
+  Compact();
+  ReclaimUntil([&] { return DiskBytes() < kMiB; });
 }
 
 TEST_F(SpaceTest, AscendingKeysDoNotLeaveFilesForEachFlush) {

@@ -69,7 +69,9 @@ TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
   if (seeds < 6) return;
   for (const char* what :
        {"backup", "clean restart", "compaction", "crash", "damage reported", "interruption",
-        "limit", "reclaim", "retained copy", "retained drop", "snapshot"}) {
+        "limit", "purge", "reclaim", "recount", "refusal by a limit", "refusal by an alarm",
+        "refusal by rights", "refusal of a text", "restore", "space", "retained copy",
+        "retained drop", "snapshot"}) {
     EXPECT_GT(happened[what], 0) << what;
   }
 }
@@ -87,6 +89,7 @@ int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);
   // Each reported damage would be logged.
   FLAGS_minloglevel = google::GLOG_FATAL;
+  google::protobuf::SetLogHandler(nullptr);
   for (int i = 1; i < argc; ++i) {
     if (store::TakeNumber(argv[i], "--first_seed=", &store::first_seed)) continue;
     if (store::TakeNumber(argv[i], "--seeds=", &store::seeds)) continue;

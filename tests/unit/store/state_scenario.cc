@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -16,6 +17,7 @@
 #include "store/history/retention_pass.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
+#include "tests/unit/store/restored_state.h"
 
 namespace store {
 namespace {
@@ -47,6 +49,26 @@ absl::Status Transfer(const std::string& from, const std::string& to) {
   return staging->Finish();
 }
 
+// Large values and retained history.
+absl::StatusOr<uint64_t> ValueBytesInFiles(const KvMachine& machine) {
+  uint64_t bytes = 0;
+  RETURN_IF_ERROR(machine.WithView([&](const auto& view) {
+    for (const Family family : {Family::kValue, Family::kRetained}) {
+      ASSIGN_OR_RETURN(const std::vector<Extent> extents, view->backing->engine->Extents(family));
+      for (const Extent& extent : extents) bytes += extent.value_bytes;
+    }
+    return absl::OkStatus();
+  }));
+  return bytes;
+}
+
+const std::map<std::optional<Error>, std::string> kRefusals = {
+    {Error::kPermissionDenied, "refusal by rights"},
+    {Error::kLimitReached, "refusal by a limit"},
+    {Error::kNoSpace, "refusal by an alarm"},
+    {Error::kUndecodable, "refusal of a text"},
+};
+
 }  // namespace
 
 StateScenario::StateScenario(uint64_t seed, std::string directory, Happened* happened)
@@ -61,6 +83,7 @@ StateScenario::StateScenario(uint64_t seed, std::string directory, Happened* hap
   std::filesystem::create_directories(root_ + "/last-snapshot");
   state_ = NewStatePath();
   if (retains_) AppendFormat(kFormatOfHistory);
+  for (const InternalRaftRequest& command : guards_.FirstCommands()) Append(command);
 }
 
 StateScenario::~StateScenario() {
@@ -111,6 +134,8 @@ absl::Status StateScenario::Step() {
     // Scans come first, because other reads are more likely to notice the damage.
     RETURN_IF_ERROR(Reads().CheckWholeStore());
   }
+  if (what == 143 || what == 144) return MoveToBackup();
+  if (what == 145 || what == 146) return CheckSpace();
   if (retains_ && what >= 190) return Retain();
   if (retains_ && what >= 175) {
     RETURN_IF_ERROR(retention_.CheckHistory(*machine_));
@@ -152,15 +177,12 @@ void StateScenario::Append(const InternalRaftRequest& request) {
   entry->term = raft::Term(kTerm);
   InternalRaftRequest timed = request;
   if (retains_) timed.set_time_ms(static_cast<uint64_t>(NowMs()));
+  timed.set_by_server(!request.has_header());
   entry->command = timed.SerializeAsString();
   Logged& logged = log_.emplace_back(Logged{entry, request});
-  if (request.has_limit_set()) {
-    if (request.limit_set().counted_at() >= model_.compact_revision()) return;
-    logged.refusal = std::string(ErrorStatus(Error::kCountOutdated).message());
-  } else if (!request.has_auth_role_add() && !request.has_retention()) {
-    logged.answer = model_.Apply(request, &logged.refusal);
-    retention_.NoteTime(static_cast<int64_t>(timed.time_ms()));
-  }
+  logged.answer = guards_.Apply(timed, &logged.refusal);
+  retention_.NoteTime(static_cast<int64_t>(timed.time_ms()));
+  if (request.retention().has_purge()) ++happened_["purge"];
 }
 
 void StateScenario::AppendFormat(base::Format format) {
@@ -199,25 +221,24 @@ absl::Status StateScenario::Write() {
       request.mutable_put()->set_value(absl::StrCat(random_.Next()));
       Append(request);
     }
-  } else if (what < 14) {
-    request.mutable_auth_role_add()->set_name(absl::StrCat("role", log_.size()));
-    Append(request);
+  } else if (what >= 88) {
+    for (const InternalRaftRequest& command : guards_.NextCommands(requests_.Next()))
+      Append(command);
   } else if (what < 16) {
     // From the first of these on, large values are stored apart.
-    AppendFormat(random_.Chance(0.7) ? kFormatOfValuesApart : kFormatOfHistory);
+    AppendFormat(random_.Between(kFormatOfValuesApart, base::kNewestFormat));
   } else if (what < 24) {
     AppendReadOfOldest();
   } else {
-    for (uint64_t i = random_.Between(1, 6); i > 0; --i) Append(requests_.Next());
+    for (uint64_t i = random_.Between(1, 6); i > 0; --i) {
+      Append(guards_.FromClient(requests_.Next(), retains_));
+    }
   }
   return CatchUp();
 }
 
 absl::Status StateScenario::SetLimit() {
-  Limit limit;
-  limit.set_prefix(requests_.Key().substr(0, random_.Below(2)));
-  limit.set_name("limit" + limit.prefix());
-  limit.set_keys_max(1'000'000);
+  const Limit limit = guards_.NextLimit(requests_.Key().substr(0, random_.Below(2)), !retains_);
   InternalRaftRequest request;
   const absl::Status counted = On(Thread::kRead, [&] {
     ASSIGN_OR_RETURN(*request.mutable_limit_set(), machine_->CountFor(limit));
@@ -238,6 +259,11 @@ absl::Status StateScenario::Retain() {
     Append(request);
     RETURN_IF_ERROR(random_.Chance(0.5) ? Write() : CatchUp());
   }
+  return Pass(/*is_quiet=*/false);
+}
+
+absl::Status StateScenario::Pass(bool is_quiet) {
+  InternalRaftRequest request;
   std::optional<RetentionPass> pass;
   RETURN_IF_ERROR(machine_->WithView([&](const std::shared_ptr<const View>& view) {
     pass.emplace(view, NowMs(), static_cast<int>(random_.Between(2, 40)));
@@ -246,13 +272,17 @@ absl::Status StateScenario::Retain() {
   const RetentionModel::Counts dropped = retention_.BeginPass(NowMs());
   while (!pass->done()) {
     // The leader has changed.
-    if (random_.Chance(0.01)) return absl::OkStatus();
-    if (random_.Chance(0.1)) RETURN_IF_ERROR(Write());
+    if (!is_quiet && random_.Chance(0.01)) return absl::OkStatus();
+    if (!is_quiet && random_.Chance(0.1)) RETURN_IF_ERROR(Write());
+    bool is_refused = false;
     RETURN_IF_ERROR(machine_->WithView([&](const auto& /*view*/) {
       ASSIGN_OR_RETURN(const auto step, pass->Next());
       if (!step.has_value()) return absl::OkStatus();
       *request.mutable_retention()->mutable_step() = *step;
       Append(request);
+      is_refused = !log_.back().refusal.empty();
+      happened_["recount"] += step->recounts_size();
+      if (step->ends_purges()) retention_.NotePurged();
       happened_["retained copy"] += step->adds_size();
       happened_["retained drop"] += step->drops_size();
       // The log has the step, so it is applied even if this state is lost before that.
@@ -260,8 +290,37 @@ absl::Status StateScenario::Retain() {
       return absl::OkStatus();
     }));
     RETURN_IF_ERROR(CatchUp());
+    if (is_refused) return absl::OkStatus();
   }
   return retention_.CheckDropped(*machine_, dropped);
+}
+
+absl::Status StateScenario::CheckSpace() {
+  Append(GuardModel::Alarm(etcdserverpb::NOSPACE, false));
+  // The values at the compact revision stay, so that one gets a small put.
+  AppendReadOfOldest();
+  AppendCompaction(model_.revision());
+  RETURN_IF_ERROR(CatchUp());
+  // The second pass counts what the first has copied.
+  for (int i = 0; retains_ && i < 2; ++i) RETURN_IF_ERROR(Pass(/*is_quiet=*/true));
+  if (retains_) RETURN_IF_ERROR(retention_.CheckOwners(*machine_));
+  const uint64_t live = model_.live_bytes();
+  const uint64_t retained = machine_->retained_bytes();
+  RETURN_IF_ERROR(SameAnswer("the size for the quota", absl::StrCat(machine_->size_bytes()),
+                             absl::StrCat(live + retained)));
+  RETURN_IF_ERROR(FinishCompaction());
+  uint64_t stored = 0;
+  // RocksDB compacts on its own threads.
+  for (int steps = 0; steps < 20'000; ++steps, std::this_thread::yield()) {
+    RETURN_IF_ERROR(machine_->ReclaimStep({.dead_share = 0.005}).status());
+    ASSIGN_OR_RETURN(stored, ValueBytesInFiles(*machine_));
+    // The quota does not count the summary of a retained change.
+    if (stored > live + live / 10 + retained + retained / 2) continue;
+    ++happened_["space"];
+    return absl::OkStatus();
+  }
+  return absl::InternalError(absl::StrCat("the files have ", stored, " bytes of values for ", live,
+                                          " live and ", retained, " retained ones"));
 }
 
 absl::Status StateScenario::CatchUp() {
@@ -276,6 +335,8 @@ absl::Status StateScenario::CatchUp() {
       const Logged& logged = log_[at];
       const raft::ApplyResult& result = results.at(at - first);
       if (absl::IsUnavailable(result.status)) return result.status;
+      const auto refusal = kRefusals.find(ErrorOf(result.status));
+      if (refusal != kRefusals.end()) ++happened_[refusal->second];
       const bool compared = result.status.ok() && logged.answer.has_value();
       const std::string got = compared ? WithoutTerm(logged.request, result.response, kTerm)
                                        : std::string(result.status.message());
@@ -306,7 +367,8 @@ absl::Status StateScenario::Upkeep() {
 }
 
 absl::Status StateScenario::Reclaim() {
-  const ReclaimLimits limits = {.dead_share = random_.Chance(0.5) ? 0.01 : 0.7};
+  const ReclaimLimits limits = {.dead_share = random_.Chance(0.5) ? 0.01 : 0.7,
+                                .room_bytes = random_.Chance(0.3) ? 4000 : UINT64_MAX};
   bool more = true;
   for (uint64_t steps = random_.Between(1, 12); more && steps > 0; --steps) {
     ASSIGN_OR_RETURN(more, machine_->ReclaimStep(limits));
@@ -410,6 +472,7 @@ absl::Status StateScenario::Restart() {
   options.apart_bytes_min = sizes_.value_bytes / 2;
   options.index.recent_bytes = random_.Chance(0.3) ? 20 << 10 : 100 << 10;
   options.index.counted_block_keys = static_cast<int64_t>(random_.Between(1, 8));
+  if (random_.Chance(0.4)) options.part_bytes = 100;
   auto engine = OpenEngine(state_);
   auto opened = engine.ok() ? KvMachine::Open(*std::move(engine), options) : engine.status();
   if (!opened.ok()) {
@@ -438,10 +501,30 @@ absl::Status StateScenario::MoveToSnapshot() {
     return absl::InternalError("a file that was damaged after the checkpoint was accepted");
   }
   RETURN_IF_ERROR(Transfer(outgoing, incoming));
-  std::filesystem::remove_all(root_ + "/last-snapshot");
-  std::filesystem::copy(incoming, root_ + "/last-snapshot");
   ++happened_["snapshot"];
-  return Install(incoming);
+  return KeepAndInstall(incoming);
+}
+
+absl::Status StateScenario::MoveToBackup() {
+  // A new cluster has no alarms.
+  Append(GuardModel::Alarm(etcdserverpb::NOSPACE, false));
+  RETURN_IF_ERROR(CatchUp());
+  ASSIGN_OR_RETURN(const std::string saved, RecordsToRestore(*machine_));
+  const std::string incoming = NewStatePath();
+  ASSIGN_OR_RETURN(std::unique_ptr<Engine> engine, OpenEngine(incoming));
+  RETURN_IF_ERROR(RestoreInto(*machine_, root_ + "/backup",
+                              {.apart_bytes_min = sizes_.value_bytes / 2}, engine.get()));
+  engine.reset();
+  RETURN_IF_ERROR(KeepAndInstall(incoming));
+  ++happened_["restore"];
+  ASSIGN_OR_RETURN(const std::string restored, RecordsToRestore(*machine_));
+  return SameAnswer("the restored records", restored, saved);
+}
+
+absl::Status StateScenario::KeepAndInstall(const std::string& directory) {
+  std::filesystem::remove_all(root_ + "/last-snapshot");
+  std::filesystem::copy(directory, root_ + "/last-snapshot");
+  return Install(directory);
 }
 
 absl::Status StateScenario::Repair() {

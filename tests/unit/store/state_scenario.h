@@ -2,9 +2,9 @@
 //
 // state_scenario.h: one random life of a KvMachine on RocksDB with tiny buffers, blocks and files.
 //
-// It mixes requests, reads, background work, retention, snapshots, backups, restarts and flipped
-// bits. It has one thread. But at any read of the engine, it may do the work of the server's other
-// threads.
+// It mixes requests, reads, background work, rights, limits, alarms, retention, snapshots,
+// restores, restarts and flipped bits. It has one thread. But at any read of the engine, it may do
+// the work of the server's other threads.
 //
 // Each answer must equal that of VersionModel. The only exception is damage, and only if a bit of
 // this state was flipped and the state then counts as lost.
@@ -25,6 +25,7 @@
 #include "absl/status/status.h"
 #include "base/random.h"
 #include "store/kv_machine.h"
+#include "tests/unit/store/guard_model.h"
 #include "tests/unit/store/model_reads.h"
 #include "tests/unit/store/random_requests.h"
 #include "tests/unit/store/retention_model.h"
@@ -71,8 +72,12 @@ class StateScenario {
   void AppendReadOfOldest();
   absl::Status Write();
   absl::Status SetLimit();
-  // Perhaps changes a rule, and runs the leader's pass with writes between its steps.
+  // Perhaps changes a rule, and runs the leader's pass.
   absl::Status Retain();
+  // Unless `is_quiet`, it has writes between its steps, and may be cut off.
+  absl::Status Pass(bool is_quiet);
+  // Compacts everything. The quota and the files must then follow the live data.
+  absl::Status CheckSpace();
   int64_t NowMs() const { return static_cast<int64_t>(log_.size()) * 500; }
   // Applies the entries that the machine lacks, in random batches.
   absl::Status CatchUp();
@@ -90,8 +95,12 @@ class StateScenario {
   absl::Status Restart();
   // Makes a checkpoint, copies it like a snapshot, and continues with the copy.
   absl::Status MoveToSnapshot();
+  // Continues with a restored backup.
+  absl::Status MoveToBackup();
   // Continues with the last snapshot, as if another member had sent it.
   absl::Status Repair();
+  // Keeps a copy of the state for Repair, and installs it.
+  absl::Status KeepAndInstall(const std::string& directory);
   absl::Status Install(const std::string& directory);
   std::string NewStatePath() { return root_ + "/state-" + std::to_string(++states_); }
 
@@ -99,10 +108,11 @@ class StateScenario {
   const std::string root_;
   Happened& happened_;
   const bool flips_bits_;
-  // The cluster has the newest format from the start, and uses retention.
+  // The cluster has history from the start, and uses retention.
   const bool retains_;
   VersionModel model_;
   RetentionModel retention_{&model_, &random_};
+  GuardModel guards_{&model_, &random_};
   const RandomRequests::Sizes sizes_;
   RandomRequests requests_;
   std::vector<Logged> log_;

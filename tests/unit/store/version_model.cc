@@ -231,6 +231,7 @@ void VersionModel::EndWrite() {
 std::string VersionModel::Apply(const etcdserverpb::InternalRaftRequest& request,
                                 std::string* refusal) {
   refusal->clear();
+  notes_[revision_ + 1] = {request.header().username(), request.apply_message()};
   if (request.has_put()) {
     *refusal = CheckPut(request.put());
     if (!refusal->empty()) return "";
@@ -256,6 +257,7 @@ std::string VersionModel::Apply(const etcdserverpb::InternalRaftRequest& request
     etcdserverpb::TxnResponse response;
     next = 0;
     Run(request.txn(), branches, &next, &response);
+    if (request.has_apply_message()) response.clear_responses();
     response.mutable_header()->set_revision(Now());
     EndWrite();
     return response.SerializeAsString();

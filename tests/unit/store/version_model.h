@@ -27,6 +27,14 @@ class VersionModel {
   std::vector<mvccpb::KeyValue> Range(const std::string& key, const std::string& range_end,
                                       int64_t revision) const;
 
+  // The refusal of the put, or an empty text.
+  std::string CheckPut(const etcdserverpb::PutRequest& put) const;
+
+  struct Note {
+    std::string user;
+    std::string message;
+  };
+  const Note& NoteOf(int64_t revision) const { return notes_.at(revision); }
   // All changes in order, also compacted ones. A delete has only the key and the revision.
   const std::vector<mvccpb::KeyValue>& changes() const { return changes_; }
   int64_t revision() const { return revision_; }
@@ -47,7 +55,6 @@ class VersionModel {
               etcdserverpb::DeleteRangeResponse* response);
   bool Holds(const etcdserverpb::Compare& compare) const;
   void Choose(const etcdserverpb::TxnRequest& txn, std::vector<bool>* branches) const;
-  std::string CheckPut(const etcdserverpb::PutRequest& put) const;
   // `deleted_from` has the first key of each delete so far whose range has no end.
   std::string Check(const etcdserverpb::TxnRequest& txn, const std::vector<bool>& branches,
                     size_t* next, std::vector<std::string>* deleted_from) const;
@@ -58,6 +65,7 @@ class VersionModel {
 
   std::map<std::string, std::vector<Version>> versions_;
   std::vector<mvccpb::KeyValue> changes_;
+  std::map<int64_t, Note> notes_;
   std::set<int64_t> leases_;
   int64_t revision_ = 1;
   int64_t compact_revision_ = -1;

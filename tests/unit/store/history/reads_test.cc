@@ -221,11 +221,14 @@ TEST_F(HistoryReadsTest, RetainedHistoryCountsTowardsTheSizeAndIsInBackups) {
   EXPECT_EQ(Page("a", "b", "", 0, {.by_key = 1, .by_revision = 10}).changes_size(), 4);
 }
 
-TEST_F(HistoryReadsTest, ARestoredStoreDoesNotGuessTimes) {
-  Write("a", "1");
+TEST_F(HistoryReadsTest, ARestoredStoreHasTimesUsersAndMessagesWithoutARule) {
+  // More than are read from the file at once.
+  for (int i = 0; i < 5000; ++i) Write("b", "", kStartMs + i);
+  Write("a", "1", kStartMs + kMinuteMs, "first");
+  Write("a", std::nullopt, kStartMs + 2 * kMinuteMs, "gone");
   MoveToBackup(0);
-  EXPECT_EQ(driver_->format(), base::kUnstatedFormat);
-  EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs).status()));
+  EXPECT_EQ(Story("a"), "deleted ann gone;1 ann first;");
+  for (int i = 0; i < 5000; ++i) ASSERT_EQ(RevisionAt(kStartMs + i).value(), i + 2);
 }
 
 TEST_F(OlderFormatTest, ADeleteMakesTheMomentsAroundItUncertain) {
