@@ -92,7 +92,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
                      large_reads_.Poster()),
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
       retention_(&calls->gate, &member->state),
-      retention_keeper_(&calls->gate, &member->state, member->quota.bytes_max()),
+      retention_keeper_(&calls->gate, &member->state, &member->quota),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
   rpc::Registry* const registry = &calls->registry;

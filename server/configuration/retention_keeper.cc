@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "store/format/state_format.h"
 
 namespace server {
 namespace {
@@ -15,6 +17,7 @@ namespace {
 constexpr base::Duration kIdlePause = std::chrono::milliseconds(25);
 constexpr base::Duration kProposalPause = std::chrono::milliseconds(1);
 constexpr base::Duration kRetryPause = std::chrono::seconds(5);
+constexpr base::Duration kRecountPause = std::chrono::milliseconds(500);
 // A pass reads all retained records. Rests keep that to a small share of a core.
 constexpr int kRestPerWork = 10;
 constexpr int64_t kAgeCheckSecondsMax = 60;
@@ -28,7 +31,7 @@ base::Duration RetentionKeeper::Step() {
   const bool leads = status.leader == status.self && state_->applied_term() == status.term;
   const bool has_failed = proposal_->exchange(Proposal::kNone) == Proposal::kFailed;
   if (!leads || has_failed || term_ != status.term) pass_.reset();
-  if (!leads || has_failed || gate_->Now() < retry_at_) return kIdlePause;
+  if (!leads || has_failed || status.state_lost) return kIdlePause;
   const absl::Status advanced =
       state_->WithView([&](const auto& view) { return Advance(view, status.term); });
   if (!advanced.ok()) {
@@ -48,11 +51,17 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
   }
   const base::TimePoint now = gate_->Now();
   if (!pass_.has_value()) {
+    if (std::exchange(tried_edition_, state.edition()) == state.edition() && now < retry_at_) {
+      return absl::OkStatus();
+    }
     const bool may_drop = view->numbers.compact_revision != passed_compaction_ || now >= ages_due_;
-    const bool is_due = state.finished_edition() != state.edition() ||
-                        (!state.rules().empty() && may_drop && now >= rested_at_);
+    const bool is_due =
+        state.finished_edition() != state.edition() ||
+        (!state.rules().empty() && now >= rested_at_ && (may_drop || NeedsRecount(*view, now)));
     if (!is_due) return absl::OkStatus();
     pass_.emplace(view, gate_->CalendarMs());
+    // If this pass is cut off, another one is due.
+    ages_due_ = now;
     term_ = term;
     began_ = now;
   }
@@ -65,8 +74,7 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
 }
 
 absl::Status RetentionKeeper::Propose(datum::retention::Step step) {
-  const uint64_t size = static_cast<uint64_t>(state_->size_bytes()) + step.ByteSizeLong();
-  if (!step.adds().empty() && (state_->no_space() || size > quota_bytes_)) {
+  if (!step.adds().empty() && (state_->no_space() || step.ByteSizeLong() > quota_->SpareBytes())) {
     return absl::ResourceExhaustedError("there is no space to copy the history of a new rule");
   }
   etcdserverpb::InternalRaftRequest command;
@@ -81,6 +89,18 @@ absl::Status RetentionKeeper::Propose(datum::retention::Step step) {
         *proposal = is_applied ? Proposal::kNone : Proposal::kFailed;
       });
   return absl::OkStatus();
+}
+
+bool RetentionKeeper::NeedsRecount(const store::View& view, base::TimePoint now) {
+  if (now < recount_due_ || view.format < store::kFormatOfCountedHistory) return false;
+  recount_due_ = now + kRecountPause;
+  std::string seen;
+  for (const store::LimitState& state : state_->limits()) {
+    if (state.limit().bytes_max() <= 0) continue;
+    absl::StrAppend(&seen, state.limit().SerializeAsString(), state.retained_bytes(), " ",
+                    view.numbers.retained_bytes);
+  }
+  return std::exchange(counted_, seen) != seen;
 }
 
 void RetentionKeeper::Finish() {

@@ -3,7 +3,8 @@
 // retention_keeper.h: on the leader, runs passes over the retained history, and proposes their
 // steps one after another (store/history/retention_pass.h).
 //
-// A pass is due after a change of the rules, after a compaction, and as versions grow old.
+// A pass is due after a change of the rules, after a compaction, as versions grow old, and
+// when a limit of bytes needs a new count.
 //
 // Threads: Step from one.
 
@@ -13,10 +14,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "base/time.h"
 #include "server/replica/gate.h"
+#include "server/replica/quota.h"
 #include "server/replica/replica.h"
 #include "store/history/retention_pass.h"
 
@@ -24,9 +27,9 @@ namespace server {
 
 class RetentionKeeper {
  public:
-  // Both must outlive this object.
-  RetentionKeeper(const Gate* gate, const State* state, uint64_t quota_bytes)
-      : gate_(gate), state_(state), quota_bytes_(quota_bytes) {}
+  // All must outlive this object.
+  RetentionKeeper(const Gate* gate, const State* state, const Quota* quota)
+      : gate_(gate), state_(state), quota_(quota) {}
 
   // Returns the pause before the next call.
   base::Duration Step();
@@ -37,11 +40,13 @@ class RetentionKeeper {
   // Goes on with the pass, or begins one if that is due.
   absl::Status Advance(const std::shared_ptr<const store::View>& view, raft::Term term);
   absl::Status Propose(datum::retention::Step step);
+  // True if limits of bytes, or the history that they count, have changed since the last call.
+  bool NeedsRecount(const store::View& view, base::TimePoint now);
   void Finish();
 
   const Gate* const gate_;
   const State* const state_;
-  const uint64_t quota_bytes_;
+  const Quota* const quota_;
   // Shared with the callback of the proposal, which may outlive this object.
   const std::shared_ptr<std::atomic<Proposal>> proposal_ =
       std::make_shared<std::atomic<Proposal>>(Proposal::kNone);
@@ -50,10 +55,14 @@ class RetentionKeeper {
   base::TimePoint began_;
   // The compact revision of the last whole pass.
   int64_t passed_compaction_ = 0;
-  // No pass begins before retry_at_. Only a change of the rules begins one before rested_at_.
+  // Only a change of the rules begins a pass before retry_at_ or rested_at_.
+  int64_t tried_edition_ = 0;
   base::TimePoint retry_at_ = base::TimePoint::min();
   base::TimePoint rested_at_ = base::TimePoint::min();
   base::TimePoint ages_due_ = base::TimePoint::min();
+  // What NeedsRecount has last seen, and when it looks again.
+  std::string counted_;
+  base::TimePoint recount_due_ = base::TimePoint::min();
 };
 
 }  // namespace server

@@ -9,6 +9,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -22,15 +23,19 @@ class Quota {
   // `state` must outlive this object.
   Quota(const State* state, uint64_t bytes_max) : state_(state), bytes_max_(bytes_max) {}
 
+  bool Fits(uint64_t bytes) const { return Size() + bytes <= bytes_max_; }
+  // What the server may still take for itself. The last tenth of the quota is for clients.
+  uint64_t SpareBytes() const { return SpareEnd() - std::min(Size(), SpareEnd()); }
+
   // Returns true if `bytes` more may be written. If not, the caller must raise the alarm.
   bool Admits(size_t bytes) {
-    if (Size() + bytes <= bytes_max_) return true;
+    if (Fits(bytes)) return true;
     alarm_is_ours_.store(true);
     return false;
   }
 
   // True if the size is so far below the quota that the next write will not raise the alarm again.
-  bool HasSpaceAgain() const { return Size() <= bytes_max_ - bytes_max_ / 10; }
+  bool HasSpaceAgain() const { return Size() <= SpareEnd(); }
   // True if this member has refused a write because of the quota. This never becomes false again,
   // because an alarm that is missing in the state may still be in the log.
   bool alarm_is_ours() const { return alarm_is_ours_.load(); }
@@ -38,6 +43,7 @@ class Quota {
   uint64_t bytes_max() const { return bytes_max_; }
 
  private:
+  uint64_t SpareEnd() const { return bytes_max_ - bytes_max_ / 10; }
   uint64_t Size() const { return static_cast<uint64_t>(state_->size_bytes()); }
 
   const State* const state_;

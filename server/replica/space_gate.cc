@@ -2,11 +2,14 @@
 
 #include "server/replica/space_gate.h"
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/status.h"
 #include "server/replica/errors.h"
 #include "store/auth/rights.h"
+#include "store/kv/write_cost.h"
 
 namespace server {
 
@@ -47,11 +50,34 @@ absl::Status SpaceGate::CheckDeletes(const rpc::Call& call,
   return room;
 }
 
+uint64_t SpaceGate::CostOf(const rpc::Call& call,
+                           const etcdserverpb::InternalRaftRequest& request) const {
+  uint64_t cost = 0;
+  const auto measure = [&](const std::shared_ptr<const store::View>& view) {
+    ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+    ASSIGN_OR_RETURN(cost, store::WriteCost(request, caller.user, *view));
+    return absl::OkStatus();
+  };
+  // The gate reports an unknown caller and a lost state.
+  state_->WithView(measure).IgnoreError();
+  return cost;
+}
+
 void SpaceGate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                         rpc::UnaryDone done) const {
   // The write would be refused when it is applied, but would take space in the log until then.
   if (state_->no_space()) return done(ErrorStatus(WireError::kNoSpace), "");
-  if (quota_->Admits(request.ByteSizeLong())) return gate_->Publish(call, request, std::move(done));
+  const uint64_t bytes = request.ByteSizeLong();
+  // Far from the quota, no write needs a closer look.
+  if (quota_->Fits(bytes + store::WriteCostAtMost(request, gate_->options().max_request_bytes))) {
+    return gate_->Publish(call, request, std::move(done));
+  }
+  const uint64_t cost = std::max(bytes, CostOf(call, request));
+  // etcd raises the alarm if the request itself does not fit.
+  const bool spares_others =
+      quota_->HasSpaceAgain() && (request.has_apply_message() || quota_->Fits(bytes));
+  if (spares_others && !quota_->Fits(cost)) return done(ErrorStatus(WireError::kNoSpace), "");
+  if (quota_->Admits(cost)) return gate_->Publish(call, request, std::move(done));
   // The alarm stops all writers, so only a client that may write these keys may cause it.
   const auto caller = gate_->CallerOf(call);
   if (!caller.ok()) return done(caller.status(), "");

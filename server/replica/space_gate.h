@@ -32,11 +32,13 @@ class SpaceGate {
                             const etcdserverpb::InternalRaftRequest& request) const;
 
   // Like Gate::Publish, for a command that needs space. Errors: also kNoSpace. If the quota is the
-  // reason, the alarm is raised before `done` is called.
+  // reason, the alarm is raised before `done` is called. But one costly request does not stop the
+  // other clients while a tenth of the quota is free.
   void Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                rpc::UnaryDone done) const;
 
  private:
+  uint64_t CostOf(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request) const;
   absl::Status CheckRoomFor(const etcdserverpb::TxnRequest& txn) const;
   absl::Status CheckRights(const store::Caller& caller,
                            const etcdserverpb::InternalRaftRequest& request) const;
