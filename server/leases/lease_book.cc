@@ -12,6 +12,9 @@ namespace {
 // Leases with a longer TTL than this (136 years) never expire. So sums of times cannot overflow.
 constexpr int64_t kEndlessSeconds = int64_t{1} << 32;
 
+// How often a leader without pulses asks each member.
+constexpr base::Duration kPauseWithoutPulses = std::chrono::seconds(1);
+
 // The time that a planted bug takes from a lease.
 constexpr base::Duration kForgotten = std::chrono::minutes(1);
 
@@ -42,6 +45,8 @@ void LeaseBook::Load(const store::LeaseTtls& ttls, base::TimePoint now, Ages rem
   misfiled_.clear();
   overtakes_file_ = false;
   ++load_;
+  ++book_id_;
+  outages_.Restart(now);
   forgetful_ = true;
   remembered_ = std::move(remembered);
   for (const auto& [id, ttl] : ttls) {
@@ -58,7 +63,7 @@ void LeaseBook::Begin(int64_t id, Lease* lease, int64_t ttl_seconds, base::TimeP
   // lease.
   const auto found = remembered_.find(id);
   if (found != remembered_.end()) {
-    lease->assumed_at -= found->second;
+    lease->assumed_at = outages_.AgedUntil(now) - found->second;
     remembered_.erase(found);
   }
   if (watching_) Watch(id, lease);
@@ -72,6 +77,8 @@ void LeaseBook::Apply(const store::LeaseChange& change, base::TimePoint now) {
     leases_.erase(found);
   }
   if (!change.granted) return;
+  // Without leases, there were no pulses.
+  if (leases_.empty()) outages_.Restart(now);
   Begin(change.lease, &leases_[change.lease], change.ttl_seconds, now);
 }
 
@@ -88,7 +95,47 @@ bool LeaseBook::Note(int64_t lease, base::TimePoint now) {
   return true;
 }
 
+bool LeaseBook::NoteRound(base::TimePoint now, base::Duration pause) {
+  if (leases_.empty()) outages_.Restart(now);
+  const base::Duration outage = outages_.OnRound(now, pause);
+  if (outage == base::Duration::zero()) return false;
+  for (auto& [id, lease] : leases_) {
+    lease.assumed_at = std::min(now, lease.renewed_at() + outage);
+    if (base::Planted("lease-renewed-by-outage")) lease.assumed_at = now;
+    NoteOvertaken(id, lease);
+  }
+  forgetful_ = true;
+  ++book_id_;
+  return true;
+}
+
+datum::peer::LeaseRoundResponse LeaseBook::Answer(const datum::peer::LeaseRoundRequest& request,
+                                                  base::TimePoint now) {
+  datum::peer::LeaseRoundResponse response;
+  for (const int64_t lease : request.renewed()) {
+    if (base::Planted("lease-renewals-not-noted")) break;
+    Note(lease, now);
+  }
+  if (!std::all_of(request.renewed().begin(), request.renewed().end(),
+                   [this](int64_t lease) { return FiledInTime(lease); })) {
+    // The leader will ask again.
+    response.set_outcome(datum::peer::LeaseRoundResponse::NOT_YET);
+    return response;
+  }
+  // A leader that still collects renewals serves nobody.
+  if (!request.tell()) {
+    NoteRound(now, request.pulses() ? outages_.timing().pulse : kPauseWithoutPulses);
+  }
+  if (request.has_whole() && request.book_id() == book_id_) Adopt(request.whole(), now);
+  response.set_outcome(datum::peer::LeaseRoundResponse::NOTED);
+  response.set_forgetful(forgetful_ || outages_.InOutage(now));
+  response.set_book_id(book_id_);
+  if (request.tell()) *response.mutable_known() = Renewals(now);
+  return response;
+}
+
 datum::peer::LeaseTable LeaseBook::Renewals(base::TimePoint now) const {
+  now = outages_.AgedUntil(now);
   datum::peer::LeaseTable table;
   table.mutable_leases()->Reserve(static_cast<int>(leases_.size()));
   table.mutable_ages_us()->Reserve(static_cast<int>(leases_.size()));

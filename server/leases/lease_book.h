@@ -9,6 +9,9 @@
 // earlier boot has more exact times (server/leases/lease_file.h). This class also decides what to
 // write to that file.
 //
+// An outage moves the assumed renewals forward by its length. One member cannot tell an outage from
+// its own absence, so the record is forgetful then too.
+//
 // It has no threads and reads no clock.
 
 #pragma once
@@ -22,6 +25,7 @@
 #include "base/time.h"
 #include "proto/disk.pb.h"
 #include "proto/peer.pb.h"
+#include "server/leases/outage_clock.h"
 #include "store/kv/lease.h"
 
 namespace server {
@@ -50,6 +54,10 @@ class LeaseBook {
   // The time since the last renewal, by lease.
   using Ages = absl::flat_hash_map<int64_t, base::Duration>;
 
+  // `book_id` must be far from those of earlier boots.
+  explicit LeaseBook(const LeaseTiming& timing, uint64_t book_id = 0)
+      : outages_(timing), book_id_(book_id) {}
+
   // Loads the leases at the start of a boot, or after a snapshot. `remembered`: the renewals in the
   // lease file, which is not older than the state. The file may list leases whose log entries are
   // not applied yet.
@@ -64,8 +72,16 @@ class LeaseBook {
 
   // Renews the lease. Returns false if it does not exist or its expiry is proposed.
   bool Note(int64_t lease, base::TimePoint now);
-  // Returns the last renewal of each lease, for another member.
+  // Notes that leases can be renewed now, and that the next round begins within `pause`. Returns
+  // true if that ends an outage.
+  bool NoteRound(base::TimePoint now, base::Duration pause);
+  const OutageClock& outages() const { return outages_; }
+  // Takes part in a round of the leader. Requires: this member has applied an entry of the
+  // request's term, and knows no later term.
+  datum::peer::LeaseRoundResponse Answer(const datum::peer::LeaseRoundRequest& request,
+                                         base::TimePoint now);
 
+  // Returns the last renewal of each lease, for another member.
   datum::peer::LeaseTable Renewals(base::TimePoint now) const;
   // Takes over the renewals of all leases, which the leader has sent.
   void Adopt(const datum::peer::LeaseTable& renewals, base::TimePoint now);
@@ -132,6 +148,9 @@ class LeaseBook {
   void Unwatch(int64_t id, Lease* lease);
 
   absl::flat_hash_map<int64_t, Lease> leases_;
+  OutageClock outages_;
+  // LeaseRoundResponse::book_id.
+  uint64_t book_id_;
   bool forgetful_ = true;
   bool watching_ = false;
   // The times at which leases are checked: at the deadline or earlier. A renewal does not change

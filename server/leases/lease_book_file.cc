@@ -37,6 +37,8 @@ void List(int64_t id, base::Duration age, datum::disk::LeaseRecord* record) {
 }  // namespace
 
 LeaseBook::News LeaseBook::TakeNews(base::TimePoint now, const Filing& filing) {
+  // The next boot must not count an outage either.
+  now = outages_.AgedUntil(now);
   News news;
   news.load = load_;
   news.needed = filing.replaces_file || !misfiled_.empty();

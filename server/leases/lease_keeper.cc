@@ -44,7 +44,7 @@ LeaseLeaderOptions LeaderOptions(const LeaseKeeper::Parts& parts) {
 
 LeaseKeeper::LeaseKeeper(const Parts& parts)
     : parts_(parts),
-      book_id_(base::EntropySeed()),
+      book_({.round_timeout = parts.election_timeout}, base::EntropySeed()),
       leader_(LeaderOptions(parts), &book_),
       clients_(parts.dialer) {}
 
@@ -58,7 +58,6 @@ void LeaseKeeper::Load(const store::LeaseTtls& leases, raft::Index applied) {
   book_.Load(leases, parts_.clock->Now(), std::move(remembered));
   if (parts_.file != nullptr) book_.AwaitFile();
   applied_ = {raft::Term{}, applied};
-  book_id_ = base::EntropySeed();
   WakeLocked();
 }
 

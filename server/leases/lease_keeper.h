@@ -180,8 +180,6 @@ class LeaseKeeper final : public LeaseClock {
   bool woken_ = false;
   bool stopping_ = false;
   LeaseBook book_;
-  // Identifies the contents of book_ (LeaseRoundResponse::book_id).
-  uint64_t book_id_;
   LeaseLeader leader_;
   raft::LogPosition applied_;
   bool loaded_ = false;

@@ -30,6 +30,12 @@ void LeaseLeader::Lead(raft::Term term, const std::set<raft::NodeId>& voters, ba
     gather_until_ = now + options_.gather_patience;
     round_ = Round{.number = ++last_number_, .voters = voters};
   }
+  if (round_ && !std::ranges::includes(voters, round_->voters)) {
+    // A removed voter never answers, so the round may never get its quorum. It begins again.
+    round_ =
+        Round{.number = ++last_number_, .voters = voters, .renewals = std::move(round_->renewals)};
+    gathered_.clear();
+  }
   voters_ = voters;
   for (const raft::NodeId voter : voters) {
     if (voter != options_.self) peers_.try_emplace(voter);
@@ -108,10 +114,12 @@ void LeaseLeader::Gather(base::TimePoint now, Effects* effects) {
   bool enough = all || (IsQuorum(answered) && now >= gather_until_);
   if (base::Planted("lease-leader-asks-nobody")) enough = true;
   if (!enough) return AskInRound(now, effects);
+  const bool was_outage = book_->NoteRound(now, book_->outages().timing().pulse);
   const std::set<raft::NodeId> counted = Counted();
   std::vector<LeaseBook::ReceivedRenewals> received;
   for (const auto& [from, each] : gathered_) {
-    if (counted.count(from) > 0) received.push_back({&each.table, each.at});
+    // An outage includes the time since the answer.
+    if (counted.count(from) > 0) received.push_back({&each.table, was_outage ? now : each.at});
   }
   book_->Settle(received, counted.count(options_.self) > 0);
   book_->WatchDeadlines();
@@ -133,7 +141,7 @@ std::set<raft::NodeId> LeaseLeader::Counted() const {
 
 void LeaseLeader::Renew(base::TimePoint now, Effects* effects) {
   do {
-    if (!round_ && !waiting_.empty()) BeginRound(now, effects);
+    if (!round_ && (!waiting_.empty() || now >= pulse_due())) BeginRound(now, effects);
     if (!round_) return;
     AskInRound(now, effects);
     std::set<raft::NodeId> noted = round_->noted;
@@ -141,7 +149,7 @@ void LeaseLeader::Renew(base::TimePoint now, Effects* effects) {
     bool is_noted = IsQuorum(noted);
     if (base::Planted("lease-renewal-by-leader-alone")) is_noted = true;
     if (!is_noted) return DropLate(now, effects);
-    FinishRound(effects);
+    FinishRound(now, effects);
   } while (true);
 }
 
@@ -164,7 +172,11 @@ void LeaseLeader::BeginRound(base::TimePoint now, Effects* effects) {
       round.renewals.push_back(std::move(renewal));
     }
   }
-  if (!round.renewals.empty()) round_ = std::move(round);
+  if (!round.renewals.empty() || now >= pulse_due()) round_ = std::move(round);
+}
+
+base::TimePoint LeaseLeader::pulse_due() const {
+  return book_->size() == 0 ? base::kForever : book_->outages().round_due();
 }
 
 bool LeaseLeader::RoundIsFiled() {
@@ -173,7 +185,8 @@ bool LeaseLeader::RoundIsFiled() {
   return round_->filed;
 }
 
-void LeaseLeader::FinishRound(Effects* effects) {
+void LeaseLeader::FinishRound(base::TimePoint now, Effects* effects) {
+  book_->NoteRound(now, book_->outages().timing().pulse);
   for (Renewal& renewal : round_->renewals) {
     // The TTL is 0 if the lease was revoked meanwhile.
     const LeaseBook::Lease* lease = book_->Find(renewal.lease);
@@ -206,7 +219,8 @@ void LeaseLeader::Expire(base::TimePoint now, Effects* effects) {
     ++expiring_;
   }
   if (expiring_ >= options_.expiries_max) return;
-  for (const int64_t lease : book_->TakeDue(now, options_.expiries_max - expiring_)) {
+  const base::TimePoint until = book_->outages().ExpiresUntil(now);
+  for (const int64_t lease : book_->TakeDue(until, options_.expiries_max - expiring_)) {
     effects->expire.push_back(lease);
     ++expiring_;
   }
@@ -257,6 +271,7 @@ void LeaseLeader::Ask(raft::NodeId to, uint64_t number, base::TimePoint now,
   request.set_cluster_id(options_.cluster_id);
   request.set_to(to.value());
   request.set_term(term_.value());
+  request.set_pulses(true);
   if (peer.forgetful && !gathering_) {
     *request.mutable_whole() = book_->Renewals(now);
     request.set_book_id(peer.book_id);
@@ -279,12 +294,15 @@ base::TimePoint LeaseLeader::next_due() const {
     due = std::min(due, std::max(peer.ask_again_at, peer.asked_at + options_.look_pause));
   }
   if (gathering_) return due;
+  if (!round_) due = std::min(due, pulse_due());
   if (!doomed_.empty()) due = std::min(due, doomed_.front().deadline);
   if (round_ && !round_->renewals.empty()) {
     due = std::min(due, round_->renewals.front().deadline);
   }
   if (expiring_ < options_.expiries_max) {
-    due = std::min(due, book_->next_due());
+    // A deadline that must wait for a round or a grace is looked at again with each pulse.
+    const base::TimePoint deadline = book_->next_due();
+    if (book_->outages().ExpiresUntil(deadline) == deadline) due = std::min(due, deadline);
     if (!again_.empty()) due = std::min(due, again_.begin()->first);
   }
   return due;

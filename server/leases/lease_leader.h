@@ -129,7 +129,9 @@ class LeaseLeader {
   std::set<raft::NodeId> Counted() const;
   void Renew(base::TimePoint now, Effects* effects);
   void BeginRound(base::TimePoint now, Effects* effects);
-  void FinishRound(Effects* effects);
+  void FinishRound(base::TimePoint now, Effects* effects);
+  // When a round must begin even without renewals, to show that there is no outage.
+  base::TimePoint pulse_due() const;
   void Expire(base::TimePoint now, Effects* effects);
   // True if the expiry of this lease is proposed. False for a new lease with the same id.
   bool IsDoomed(int64_t lease) const;

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <utility>
 
-#include "base/canary.h"
 #include "rpc/typed.h"
 #include "server/leases/lease_keeper.h"
 #include "server/replica/errors.h"
@@ -88,25 +87,8 @@ LeaseRoundResponse LeaseKeeper::OnRound(const LeaseRoundRequest& request) {
     response.set_outcome(LeaseRoundResponse::NOT_YET);
     return response;
   }
-  const base::TimePoint now = parts_.clock->Now();
-  for (const uint64_t lease : request.renewed()) {
-    if (base::Planted("lease-renewals-not-noted")) break;
-    book_.Note(static_cast<int64_t>(lease), now);
-  }
-  const bool filed = std::all_of(
-      request.renewed().begin(), request.renewed().end(),
-      [this](uint64_t lease) { return book_.FiledInTime(static_cast<int64_t>(lease)); });
-  if (!filed) {
-    // The leader will ask again.
-    file_wake_.notify_one();
-    response.set_outcome(LeaseRoundResponse::NOT_YET);
-    return response;
-  }
-  if (request.has_whole() && request.book_id() == book_id_) book_.Adopt(request.whole(), now);
-  response.set_outcome(LeaseRoundResponse::NOTED);
-  response.set_forgetful(book_.forgetful());
-  response.set_book_id(book_id_);
-  if (request.tell()) *response.mutable_known() = book_.Renewals(now);
+  response = book_.Answer(request, parts_.clock->Now());
+  if (FilingIsUrgent()) file_wake_.notify_one();
   return response;
 }
 
@@ -210,7 +192,8 @@ LeaseTimeToLiveAnswer LeaseKeeper::LookUp(int64_t lease, bool keys) {
     answer.set_known(true);
     const LeaseBook::Lease* found = book_.Find(lease);
     if (found == nullptr) return answer;
-    const base::Duration gone = parts_.clock->Now() - found->renewed_at();
+    const base::TimePoint aged_until = book_.outages().AgedUntil(parts_.clock->Now());
+    const base::Duration gone = std::max(base::Duration::zero(), aged_until - found->renewed_at());
     const int64_t left = found->ttl_seconds - std::chrono::ceil<std::chrono::seconds>(gone).count();
     answer.set_found(true);
     answer.set_granted_ttl(found->ttl_seconds);

@@ -102,13 +102,18 @@ constexpr Canary kCanaries[] = {
     {"watch-progress-ahead", "watch", "a progress notification comes before its events"},
     {"watch-previous-left-out", "watch", "an event lacks the previous key-value pair"},
     {"boot-ignored", "B5", "the leader counts what a member acknowledged in an earlier boot"},
+    {"lease-ages-in-outage", "I2", "time without a quorum counts towards the TTL"},
+    {"lease-gets-no-grace", "I2", "clients get no time to reconnect after an outage"},
+    {"lease-renewed-by-outage", "I2", "each outage gives leases their whole TTL again"},
+    {"lease-graces-add-up", "I2", "each outage puts all expiries off again"},
 };
 
 // The bugs that are found within a few seeds. A test searches for them at every change.
-constexpr const char* kQuick[] = {"meta-not-synced",        "ack-before-fsync",
-                                  "one-voter-not-asked",    "read-before-applied",
-                                  "forward-taken-twice",    "idle-digests-not-compared",
-                                  "late-read-index-dropped"};
+constexpr const char* kQuick[] = {
+    "meta-not-synced",         "ack-before-fsync",     "one-voter-not-asked",
+    "read-before-applied",     "forward-taken-twice",  "idle-digests-not-compared",
+    "late-read-index-dropped", "lease-ages-in-outage", "lease-gets-no-grace",
+    "lease-renewed-by-outage", "lease-graces-add-up"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;
@@ -126,6 +131,7 @@ Found Find(const Canary& canary, const RunnerOptions& options) {
   RunnerOptions some = options;
   some.seeds = kStep;
   some.verbose = false;
+  some.leases = std::string(canary.name).starts_with("lease-");
   const uint64_t end = options.first_seed + options.seeds;
   while (some.first_seed < end && found.failure.seed == 0) {
     found.failure = RunSeeds(some, &totals);

@@ -46,6 +46,13 @@ void FaultInjector::Do(const Fault& fault) {
                    node.get());
       }
       return;
+    case FaultKind::kPauseAll:
+    case FaultKind::kCutAll: {
+      Fault each = fault;
+      each.kind = fault.kind == FaultKind::kPauseAll ? FaultKind::kPause : FaultKind::kIsolate;
+      for (const auto& node : *nodes_) DoToNode(each, node.get());
+      return;
+    }
     case FaultKind::kLeadersFall:
       leaders_fall_until_ = world_->now() + fault.length;
       return;

@@ -56,6 +56,9 @@ constexpr Row kRows[] = {
     {FaultKind::kChangeInVain, "a change in vain", 5, false, milliseconds(200), seconds(4)},
     {FaultKind::kRotAndFall, "a log rots as its leader falls", 5, false, milliseconds(200),
      seconds(3)},
+    // Only DrawOutages draws these.
+    {FaultKind::kPauseAll, "all pause", 0, false, {}, {}},
+    {FaultKind::kCutAll, "all links cut", 0, false, {}, {}},
 };
 
 const Row& RowOf(FaultKind kind) {
@@ -108,6 +111,27 @@ std::vector<Fault> DrawLeaderKills(uint64_t seed, base::Duration end) {
   std::vector<Fault> faults;
   for (base::Duration at = seconds(5); at < end; at += Between(&random, seconds(4), seconds(5))) {
     faults.push_back({FaultKind::kKill, at, seconds(2), 0, random.Next()});
+  }
+  return faults;
+}
+
+std::vector<Fault> DrawOutages(uint64_t seed, base::Duration end) {
+  using enum FaultKind;
+  constexpr FaultKind kOfLeader[] = {kPause, kIsolate, kKill, kTransfer};
+  constexpr FaultKind kOfAll[] = {kPauseAll, kCutAll, kPauseAll, kCutAll, kAllLosePower};
+  base::Random random(seed * 2 + 1);
+  // In some runs, each leader goes silent before the time to reconnect to it has passed.
+  const bool restless = random.Chance(0.4);
+  std::vector<Fault> faults;
+  for (base::Duration at = seconds(5); at < end;) {
+    Fault fault = {kOfLeader[random.Below(restless ? 2 : std::size(kOfLeader))], at,
+                   milliseconds(2200), 0, random.Next()};
+    if (!restless && random.Chance(0.6)) {
+      fault.kind = kOfAll[random.Below(std::size(kOfAll))];
+      fault.length = Between(&random, milliseconds(100), seconds(12));
+    }
+    faults.push_back(fault);
+    at += fault.length + Between(&random, milliseconds(600), milliseconds(restless ? 900 : 7000));
   }
   return faults;
 }

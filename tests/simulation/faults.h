@@ -50,6 +50,8 @@ enum class FaultKind {
   kFalsifyState,  // one put has a wrong result on one member, without an error
   kLateThenMute,  // a member receives only old messages, then its own are lost
   kRotAndFall,    // lagging members need the vote of a member with a damaged log
+  kPauseAll,
+  kCutAll,
 };
 
 struct Fault {
@@ -71,5 +73,8 @@ std::vector<Fault> DrawFaults(uint64_t seed, size_t hosts, base::Duration end);
 
 // Kills one leader after the other. Each one starts again.
 std::vector<Fault> DrawLeaderKills(uint64_t seed, base::Duration end);
+
+// Outages of the whole cluster, and leaders that fail. One fault ends before the next begins.
+std::vector<Fault> DrawOutages(uint64_t seed, base::Duration end);
 
 }  // namespace simulation

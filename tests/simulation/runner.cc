@@ -127,6 +127,7 @@ Failure RunSeeds(const RunnerOptions& options, Totals* totals) {
         run.seed = seed;
         run.length = options.length;
         run.elections = options.elections;
+        run.leases = options.leases;
         const Report report = ReportOf(run);
         PCHECK(write(reports, &report, sizeof report) == sizeof report);
         if (report.violation[0] != '\0') return;

@@ -35,6 +35,7 @@ struct RunnerOptions {
   uint64_t jobs = 2;
   base::Duration length = std::chrono::seconds(60);
   bool elections = false;
+  bool leases = false;
   // Also prints the output of the product's own checks to standard error.
   bool verbose = true;
 };

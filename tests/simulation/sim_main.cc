@@ -28,6 +28,7 @@ DEFINE_uint64(jobs, 2, "processes that run at the same time");
 DEFINE_bool(twice, false, "run each seed twice, in two processes, and compare the traces");
 DEFINE_string(only, "", "with --seed: run only the faults with these numbers, like 3,17");
 DEFINE_bool(elections, false, "only kill leaders, and check how soon there is a new one");
+DEFINE_bool(leases, false, "only cause outages, and check when leases end");
 DEFINE_bool(shrink, false, "with --seed: find a small set of faults that still fails");
 DEFINE_string(history, "", "with --seed: write the clients' history to this file");
 DEFINE_string(canary, "", "plant this bug, or 'all' in turn; exit code 0: the bugs were found");
@@ -41,6 +42,7 @@ RunOptions OptionsOf(uint64_t seed) {
   options.seed = seed;
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
+  options.leases = FLAGS_leases;
   if (FLAGS_only.empty()) return options;
   const std::vector<Fault> all = FaultsOf(options);
   std::vector<Fault> some;
@@ -60,6 +62,7 @@ RunnerOptions Seeds() {
   options.jobs = FLAGS_jobs;
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
+  options.leases = FLAGS_leases;
   return options;
 }
 

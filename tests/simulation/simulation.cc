@@ -14,6 +14,7 @@
 #include "tests/simulation/fault_injector.h"
 #include "tests/simulation/history_checker.h"
 #include "tests/simulation/network.h"
+#include "tests/simulation/sim_leases.h"
 #include "tests/simulation/sim_node.h"
 
 namespace simulation {
@@ -150,6 +151,8 @@ class Simulation {
   std::unique_ptr<Clients> clients_;
   // Null in half of the runs.
   std::unique_ptr<Administrator> administrator_;
+  // Null without RunOptions::leases.
+  std::unique_ptr<SimLeases> leases_;
   bool served_after_healing_ = false;
 };
 
@@ -165,11 +168,11 @@ Simulation::Simulation(const RunOptions& options)
   base::Random* random = world_.random();
   NetworkSettings links = DrawNetwork(random);
   if (HasSlowLinks(options.seed)) links.latency = kSlowLatency;
-  network_ = std::make_unique<Network>(&world_, &timeline_, hosts,
-                                       options.elections ? NetworkSettings() : links,
-                                       [this](size_t to, const Packet& packet, bool flipped) {
-                                         nodes_[to - 1]->Receive(packet, flipped);
-                                       });
+  network_ = std::make_unique<Network>(
+      &world_, &timeline_, hosts, options.elections || options.leases ? NetworkSettings() : links,
+      [this](size_t to, const Packet& packet, bool flipped) {
+        nodes_[to - 1]->Receive(packet, flipped);
+      });
   road_ = std::make_unique<SnapshotRoad>(
       &world_, DrawRoad(random), [this](raft::NodeId id) { return FindNode(id); },
       [this](const SimNode& from, const SimNode& to) {
@@ -188,7 +191,7 @@ Simulation::Simulation(const RunOptions& options)
 void Simulation::BuildNodes(size_t members, size_t hosts) {
   base::Random* random = world_.random();
   SimNode::Settings common = DrawNode(random, members);
-  if (options_.elections) common.stall_chance = 0;
+  if (options_.elections || options_.leases) common.stall_chance = 0;
   if (HasSlowLinks(options_.seed)) {
     // With one entry for each round trip, no member could catch up before the run ends.
     common.append_bytes_max = SimNode::Settings().append_bytes_max;
@@ -337,6 +340,10 @@ RunResult Simulation::Run() {
   operator_->Start();
   faults_->Plan(options_.faults ? *options_.faults : FaultsOf(options_));
   clients_->Start();
+  if (options_.leases) {
+    leases_ = std::make_unique<SimLeases>(&world_, network_.get(), &checker_, &nodes_);
+    leases_->Start();
+  }
   if (administrator_ != nullptr) administrator_->Start();
   RunUntil(end_ - kHealing);
   if (!Failed()) {
@@ -345,6 +352,7 @@ RunResult Simulation::Run() {
   }
   RunUntil(end_ - kQuiet);
   clients_->Stop();
+  if (leases_ != nullptr) leases_->Stop();
   if (administrator_ != nullptr) administrator_->Stop();
   operator_->Stop();
   RunUntil(end_ - milliseconds(1));
@@ -373,6 +381,7 @@ RunResult Simulation::Run() {
 
 std::vector<Fault> FaultsOf(const RunOptions& options) {
   const base::Duration end = options.length - kHealing;
+  if (options.leases) return DrawOutages(options.seed, end);
   if (options.elections) {
     // Smaller clusters have no quorum without their leader.
     return MembersOf(options.seed) < 3 ? std::vector<Fault>() : DrawLeaderKills(options.seed, end);

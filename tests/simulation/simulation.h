@@ -24,6 +24,8 @@ struct RunOptions {
   // Only leaders are killed, and the network has no faults. The next leader must follow within
   // kElectionMax.
   bool elections = false;
+  // Clients hold leases, and the only faults are those of DrawOutages.
+  bool leases = false;
   base::Duration length = std::chrono::seconds(60);
   // Replaces the faults that the seed draws.
   std::optional<std::vector<Fault>> faults;

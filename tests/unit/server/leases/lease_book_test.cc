@@ -9,6 +9,9 @@ namespace {
 
 using std::chrono::seconds;
 
+// Tests of other things than outages let hours pass without a round.
+constexpr LeaseTiming kNoOutages = {.pulse = std::chrono::hours(1000), .grace_min = {}};
+
 base::TimePoint At(int64_t second) { return base::TimePoint(seconds(1000 + second)); }
 
 store::LeaseChange Granted(int64_t lease, int64_t ttl) { return {lease, true, ttl}; }
@@ -18,7 +21,7 @@ int64_t DeadlineOf(const LeaseBook& book, int64_t lease) {
 }
 
 TEST(LeaseBookTest, ALeaseLastsFromItsGrantAndFromEachRenewal) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({}, At(0));
   book.Apply(Granted(7, 10), At(1));
   EXPECT_EQ(DeadlineOf(book, 7), 11);
@@ -32,13 +35,13 @@ TEST(LeaseBookTest, ALeaseLastsFromItsGrantAndFromEachRenewal) {
 }
 
 TEST(LeaseBookTest, AfterABootRenewalsAreAssumedUntilALeaderSendsThem) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({{7, 10}, {8, 10}}, At(100));
   EXPECT_TRUE(book.forgetful());
   EXPECT_EQ(DeadlineOf(book, 7), 110);
   ASSERT_TRUE(book.Note(8, At(102)));
 
-  LeaseBook leader;
+  LeaseBook leader{kNoOutages};
   leader.Load({}, At(0));
   leader.Apply(Granted(7, 10), At(96));
   leader.Apply(Granted(8, 10), At(97));
@@ -50,14 +53,14 @@ TEST(LeaseBookTest, AfterABootRenewalsAreAssumedUntilALeaderSendsThem) {
 }
 
 TEST(LeaseBookTest, ANewLeaderUsesTheLatestRenewalOfAnyMember) {
-  LeaseBook early;
+  LeaseBook early{kNoOutages};
   early.Load({{7, 10}, {8, 10}}, At(0));
   LeaseBook late = early;
   ASSERT_TRUE(late.Note(7, At(6)));
   const auto early_told = early.Renewals(At(9));
   const auto late_told = late.Renewals(At(9));
 
-  LeaseBook leader;
+  LeaseBook leader{kNoOutages};
   leader.Load({{7, 10}, {8, 10}, {9, 10}}, At(5));
   LeaseBook counted = leader;
   leader.Settle({{&early_told, At(9)}, {&late_told, At(9)}}, /*own_counts=*/false);
@@ -70,7 +73,7 @@ TEST(LeaseBookTest, ANewLeaderUsesTheLatestRenewalOfAnyMember) {
 }
 
 TEST(LeaseBookTest, DueLeasesAreTakenOnceInOrderAndNotRenewed) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({{1, 10}, {2, 20}, {3, 30}}, At(0));
   EXPECT_EQ(book.next_due(), base::kForever) << "deadlines are not watched yet";
   book.WatchDeadlines();
@@ -89,7 +92,7 @@ TEST(LeaseBookTest, DueLeasesAreTakenOnceInOrderAndNotRenewed) {
 }
 
 TEST(LeaseBookTest, RevokedAndNewLeasesHaveNoOldDeadline) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({}, At(0));
   book.WatchDeadlines();
   for (int i = 0; i < 1000; ++i) {
@@ -105,7 +108,7 @@ TEST(LeaseBookTest, RevokedAndNewLeasesHaveNoOldDeadline) {
 }
 
 TEST(LeaseBookTest, RenewalsInTheFileCountForTheFirstLeaseOfAnId) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({{7, 10}, {8, 10}}, At(100), {{7, seconds(4)}, {9, seconds(6)}});
   EXPECT_EQ(DeadlineOf(book, 7), 106);
   EXPECT_EQ(DeadlineOf(book, 8), 110) << "the file has no renewal of lease 8";
@@ -121,7 +124,7 @@ TEST(LeaseBookTest, RenewalsInTheFileCountForTheFirstLeaseOfAnId) {
 }
 
 TEST(LeaseBookTest, TheFileListsLeasesThatAreNotRenewed) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({{1, 60}, {2, 60}, {3, 60}, {4, store::kLeaseTtlMax}}, At(0));
   ASSERT_TRUE(book.Note(2, At(5)));
   LeaseBook::Filing filing{.replaces_file = true, .adds_quiet = true, .quiet_after = seconds(1)};
@@ -149,7 +152,7 @@ TEST(LeaseBookTest, TheFileListsLeasesThatAreNotRenewed) {
 }
 
 TEST(LeaseBookTest, TheLongestTtlsDoNotOverflow) {
-  LeaseBook book;
+  LeaseBook book{kNoOutages};
   book.Load({{1, store::kLeaseTtlMax}, {2, int64_t{1} << 31}}, At(0));
   book.WatchDeadlines();
   EXPECT_EQ(book.Find(1)->Deadline(), base::kForever);
@@ -161,6 +164,45 @@ TEST(LeaseBookTest, TheLongestTtlsDoNotOverflow) {
   wild.add_leases(1);
   book.Adopt(wild, At(5));
   EXPECT_LT(book.Find(2)->renewed_at(), At(0));
+}
+
+// Returns a follower that has taken part in a round each second, from 0 to 4.
+LeaseBook Follower(bool leader_pulses) {
+  LeaseBook book({.pulse = leader_pulses ? seconds(1) : LeaseTiming().pulse});
+  book.Load({{7, 10}}, At(0));
+  book.Adopt({}, At(0));
+  datum::peer::LeaseRoundRequest round;
+  round.set_pulses(leader_pulses);
+  for (int second = 0; second <= 4; ++second) book.Answer(round, At(second));
+  return book;
+}
+
+TEST(LeaseBookTest, ThePausesOfALeaderOfAnEarlierReleaseAreNoOutages) {
+  const LeaseBook book = Follower(/*leader_pulses=*/false);
+  EXPECT_FALSE(book.forgetful());
+  EXPECT_EQ(book.Find(7)->Deadline(), At(10));
+}
+
+TEST(LeaseBookTest, NeitherANewLeaderNorTheFileCountsAnOutage) {
+  LeaseBook book = Follower(/*leader_pulses=*/true);
+  datum::peer::LeaseRoundRequest gathering;
+  gathering.set_tell(true);
+  EXPECT_EQ(book.Answer(gathering, At(60)).known().ages_us(0), 4'000'000u);
+  EXPECT_EQ(book.TakeNews(At(61), {.replaces_file = true}).record.ages_us(0), 4'000'000u);
+}
+
+TEST(LeaseBookTest, TheLeaderCorrectsAMemberThatTookItsAbsenceForAnOutage) {
+  LeaseBook book = Follower(/*leader_pulses=*/true);
+  datum::peer::LeaseRoundRequest round;
+  round.set_book_id(book.Answer(round, At(4)).book_id());
+  round.mutable_whole()->add_leases(7);
+  round.mutable_whole()->add_ages_us(9'000'000);
+  const datum::peer::LeaseRoundResponse back = book.Answer(round, At(9));
+  EXPECT_TRUE(back.forgetful());
+  EXPECT_EQ(book.Find(7)->Deadline(), At(15));
+  round.set_book_id(back.book_id());
+  EXPECT_FALSE(book.Answer(round, At(9)).forgetful());
+  EXPECT_EQ(book.Find(7)->Deadline(), At(10));
 }
 
 }  // namespace

@@ -96,6 +96,14 @@ class LeaseKeeperTest : public testing::Test {
         .response;
   }
 
+  // A jump of the clock would be a pause of the member.
+  void Pass(base::Duration time, LeaseKeeper* keeper) {
+    for (const base::TimePoint end = clock_.now + time; clock_.now < end;) {
+      clock_.now += LeaseTiming().pulse;
+      keeper->RunOnce();
+    }
+  }
+
   LoneClock clock_;
   LoneReplica replica_;
   MachineState state_;
@@ -170,19 +178,29 @@ TEST_F(LeaseKeeperTest, TheLeaderRenewsLeasesAndExpiresThem) {
   keeper_.KeepAlive(7, base::kForever, [&](absl::StatusOr<int64_t> ttl) { answered = *ttl; });
   keeper_.RunOnce();
   EXPECT_EQ(answered, 10);
-  clock_.now += seconds(8);
-  keeper_.RunOnce();
+  Pass(seconds(8), &keeper_);
   EXPECT_EQ(TimeToLive(7).ttl(), 2);
   EXPECT_EQ(TimeToLive(7).grantedttl(), 10);
   EXPECT_EQ(TimeToLive(404).ttl(), -1);
-  clock_.now += seconds(2);
-  keeper_.RunOnce();
+  Pass(seconds(2), &keeper_);
   EXPECT_TRUE(state_.Leases()->empty());
   keeper_.RunOnce();
   keeper_.KeepAlive(7, base::kForever, [&](absl::StatusOr<int64_t> ttl) { answered = *ttl; });
   keeper_.RunOnce();
   keeper_.RunOnce();
   EXPECT_EQ(answered, 0);
+}
+
+TEST_F(LeaseKeeperTest, APauseDoesNotCountAndClientsGetTimeToReconnect) {
+  Pass(seconds(9), &keeper_);
+  clock_.now += seconds(60);
+  EXPECT_EQ(TimeToLive(7).ttl(), 1);
+  keeper_.RunOnce();
+  EXPECT_EQ(TimeToLive(7).ttl(), 1);
+  Pass(seconds(4), &keeper_);
+  EXPECT_EQ(TimeToLive(7).ttl(), 0);
+  Pass(seconds(1), &keeper_);
+  EXPECT_EQ(TimeToLive(7).ttl(), -1);
 }
 
 // The member stops and starts again, with its state, log and file.
@@ -223,7 +241,7 @@ class LeaseRestartTest : public LeaseKeeperTest {
   }
   void Live(int for_seconds) {
     for (int i = 0; i < for_seconds; ++i) {
-      clock_.now += seconds(1);
+      Pass(seconds(1), next_.get());
       Work();
     }
   }
@@ -242,7 +260,7 @@ class LeaseRestartTest : public LeaseKeeperTest {
 
 TEST_F(LeaseRestartTest, ACleanStopKeepsTheRemainingTime) {
   Live(3);
-  clock_.now += std::chrono::milliseconds(900);
+  Pass(std::chrono::milliseconds(900), next_.get());
   for (int restart = 0; restart < 5; ++restart) {
     next_->Stop();
     next_->FileLast();

@@ -12,6 +12,9 @@ using datum::peer::LeaseRoundResponse;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+// Tests of other things than outages let hours pass without a round.
+constexpr LeaseTiming kNoOutages = {.pulse = std::chrono::hours(1000), .grace_min = {}};
+
 constexpr raft::NodeId kSelf{1};
 constexpr raft::NodeId kSecond{2};
 constexpr raft::NodeId kThird{3};
@@ -66,7 +69,7 @@ class LeaseLeaderTest : public testing::Test {
   }
 
   base::TimePoint now_{std::chrono::hours(1)};
-  LeaseBook book_;
+  LeaseBook book_{kNoOutages};
   LeaseLeader leader_;
   std::vector<std::pair<int64_t, absl::StatusOr<int64_t>>> answers_;
 };
@@ -197,7 +200,7 @@ TEST_F(LeaseLeaderTest, ForgetfulMembersAreNotCountedIfTheOthersAreAQuorum) {
 
 TEST_F(LeaseLeaderTest, ForgetfulMembersAreCountedIfThereIsNoOtherQuorum) {
   Wait(seconds(4));
-  LeaseBook second;
+  LeaseBook second{kNoOutages};
   second.Load({{7, 10}, {8, 20}}, now_);
   book_.Adopt({}, now_);
   leader_.Lead(raft::Term(5), kThree, now_);
@@ -355,6 +358,17 @@ TEST_F(LeaseLeaderTest, ARoundNeedsAQuorumOfTheOldAndTheNewVoters) {
   Note(effects.questions[1]);
   Advance();
   EXPECT_EQ(answers_.size(), 1u);
+}
+
+TEST_F(LeaseLeaderTest, ARoundDoesNotWaitForARemovedVoter) {
+  Serve(4);
+  leader_.Lead(raft::Term(4), {kSelf, kSecond}, now_);
+  KeepAlive(7);
+  ASSERT_EQ(Advance().questions.size(), 1u);
+  leader_.Lead(raft::Term(4), {kSelf}, now_);
+  Advance();
+  ASSERT_EQ(answers_.size(), 1u);
+  EXPECT_EQ(answers_[0].second.value(), 10);
 }
 
 }  // namespace

@@ -73,9 +73,13 @@ class World {
 
  private:
   struct Member {
-    Member(raft::NodeId self, std::shared_ptr<base::SimulatedFileSystem> disk_of_self)
+    Member(raft::NodeId self, std::shared_ptr<base::SimulatedFileSystem> disk_of_self,
+           uint64_t boot_of_self = 1)
         : disk(std::move(disk_of_self)),
           file(disk.get(), "d"),
+          boot(boot_of_self),
+          // A grace would hide an early expiry.
+          book({.round_timeout = milliseconds(1500), .grace_min = {}, .grace_max = {}}, boot << 32),
           leader({.self = self, .gather_patience = milliseconds(100)}, &book) {}
     std::shared_ptr<base::SimulatedFileSystem> disk;
     LeaseFile file;
@@ -84,7 +88,7 @@ class World {
     raft::Term term;          // the Raft term, durable
     raft::Term applied_term;  // the term of the last applied entry, durable
     base::TimePoint wakes_at;
-    uint64_t book_id = 1;
+    uint64_t boot;
     LeaseBook book;
     LeaseLeader leader;
     bool leads = false;
@@ -111,10 +115,9 @@ class World {
     Member* old = members_[at].get();
     if (random_.Chance(0.3)) EndCleanly(old);
     random_.Chance(0.5) ? old->disk->KillProcess() : old->disk->LosePower(&random_);
-    auto member = std::make_unique<Member>(raft::NodeId(at + 1), old->disk);
+    auto member = std::make_unique<Member>(raft::NodeId(at + 1), old->disk, old->boot + 1);
     member->term = old->term;
     member->applied_term = old->applied_term;
-    member->book_id = old->book_id + 1;
     member->flushed = entries_.size();
     if (random_.Chance(0.3)) {
       member->flushed = old->flushed + random_.Below(entries_.size() - old->flushed + 1);
@@ -157,10 +160,9 @@ class World {
     news.record.set_applied_index(entries_.size());
     if (!news.needed) return;
     member->writes = true;
-    Later([this, id = IdOf(member), book_id = member->book_id, replaces_file,
-           news = std::move(news)] {
+    Later([this, id = IdOf(member), boot = member->boot, replaces_file, news = std::move(news)] {
       Member& writer = At(id);
-      if (writer.book_id != book_id) return;
+      if (writer.boot != boot) return;
       const bool sync = !news.filed.empty();
       EXPECT_TRUE(
           (replaces_file ? writer.file.Replace(news.record) : writer.file.Append(news.record, sync))
@@ -274,20 +276,7 @@ class World {
     if (member->term > term) return response;
     response.set_outcome(LeaseRoundResponse::NOT_YET);
     if (member->term < term || member->applied_term != term) return response;
-    for (const uint64_t lease : request.renewed()) {
-      member->book.Note(static_cast<int64_t>(lease), now_);
-    }
-    for (const uint64_t lease : request.renewed()) {
-      if (!member->book.FiledInTime(static_cast<int64_t>(lease))) return response;
-    }
-    if (request.has_whole() && request.book_id() == member->book_id) {
-      member->book.Adopt(request.whole(), now_);
-    }
-    response.set_outcome(LeaseRoundResponse::NOTED);
-    response.set_forgetful(member->book.forgetful());
-    response.set_book_id(member->book_id);
-    if (request.tell()) *response.mutable_known() = member->book.Renewals(now_);
-    return response;
+    return member->book.Answer(request, now_);
   }
 
   // Runs `what` later, usually soon.
