@@ -8,7 +8,6 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "server/configuration/edits.h"
 #include "server/log/log_file.h"
 
 namespace server {
@@ -74,13 +73,8 @@ PeerIdentity IdentityOf(const Storage& storage) {
           storage.identity().data_dir_uuid(), storage.peer_urls, storage.began_cluster};
 }
 
-rpc::LargerLimits LargerRequests() {
-  return {{kApplyMethod, datum::config::ApplyRequest::ENCODED_BYTES_MAX}};
-}
-
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work) {
   return {.request_bytes_max = config.max_request_bytes + kRequestOverheadBytes,
-          .larger_limits = LargerRequests(),
           .names_are_users =
               [state, certificates = config.client_tls.client_cert_auth] {
                 return certificates && state->auth_enabled();

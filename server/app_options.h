@@ -10,12 +10,12 @@
 
 #include "absl/status/statusor.h"
 #include "raft/node/node.h"
+#include "server/calls/long_work.h"
 #include "server/config/config.h"
 #include "server/disk/space_watch.h"
 #include "server/disk/storage.h"
 #include "server/http/gateway.h"
 #include "server/log/logger.h"
-#include "server/long_work.h"
 #include "server/members/peer_transport.h"
 #include "server/replica/gate.h"
 #include "store/watch/watch_hub.h"
@@ -32,8 +32,6 @@ store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& st
 SpaceWatch WatchedSpace(const Config& config, const Storage& storage);
 PeerIdentity IdentityOf(const Storage& storage);
 // `state` must outlive the gateway.
-// The methods whose requests may be larger than --max-request-bytes.
-rpc::LargerLimits LargerRequests();
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work);
 // Null if there is none. Errors: InvalidArgument if the file cannot be opened.
 absl::StatusOr<std::unique_ptr<Logger>> OpenAuditLog(const Config& config);

@@ -7,10 +7,18 @@
 #include "base/calendar.h"
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
-#include "server/auth/guard.h"
-#include "server/decoded_memory.h"
+#include "server/calls/call_path.h"
 
 namespace server {
+namespace {
+
+constexpr Method kReflection = {
+    .path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+};
+
+}  // namespace
 
 ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
                          std::unique_ptr<Logger> audit_log)
@@ -51,14 +59,15 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
 }
 
 void ClientCalls::Seal() {
-  rpc::RegisterReflection(&registry);
-  // Each step wraps the handlers, so a call passes the last one first.
-  request_limits.Guard(&registry);
-  GuardMethods(&gate, &authenticator, &member_->state, &registry);
-  if (audit_log_ != nullptr) audit_.Follow(&registry);
-  ClaimDecodedRequests(&registry);
-  long_work.TakeLargeRequests(&registry);
-  member_->metrics.calls().Measure(&registry);
+  registry.AddService({kReflection}, rpc::RegisterReflection);
+  BuildCallPath({.metrics = &member_->metrics.calls(),
+                 .long_work = &long_work,
+                 .audit = audit_log_ != nullptr ? &audit_ : nullptr,
+                 .gate = &gate,
+                 .callers = &authenticator,
+                 .state = &member_->state,
+                 .limits = &request_limits},
+                &registry);
 }
 
 void ClientCalls::Start() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// client_calls.h: the one way in for the calls of clients, whatever protocol they arrive by. It has
-// the methods, and applies identity, rights, limits, audit and metrics to each of them.
+// client_calls.h: assembles the one way in for the calls of clients: the methods, and the parts of
+// the path to them (server/calls/call_path.h).
 //
 // Threads: its functions from the thread that starts and stops the server.
 
@@ -15,16 +15,16 @@
 #include "base/thread_pool.h"
 #include "base/time.h"
 #include "base/worker.h"
-#include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
 #include "server/auth/token_reporter.h"
+#include "server/calls/long_work.h"
 #include "server/limits/request_limits.h"
 #include "server/local_member.h"
 #include "server/log/logger.h"
-#include "server/long_work.h"
 #include "server/members/clock_exchange.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/space_gate.h"
 
@@ -52,7 +52,7 @@ class ClientCalls {
   void FinishStop();
   void DrainAuditLog(base::Duration within);
 
-  rpc::Registry registry;
+  MethodRegistry registry;
   Authenticator authenticator;
   Gate gate;
   SpaceGate space_gate;

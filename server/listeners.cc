@@ -13,9 +13,8 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
+#include "server/calls/decoded_memory.h"
 #include "server/config/url.h"
-#include "server/decoded_memory.h"
-#include "server/http/api_paths.h"
 
 namespace server {
 namespace {
@@ -68,8 +67,8 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
   return options;
 }
 
-rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
-                                 const Router& router) {
+rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls, const Router& router,
+                                 const MethodRegistry& registry) {
   rpc::ServerOptions options;
   options.name = "clients";
   options.loops = static_cast<int>(config.client_threads);
@@ -77,11 +76,13 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls,
   options.addresses = ClientAddresses(config, tls, router);
   options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;
   options.http_body_bytes_max = kJsonGrowthMax * options.receive_bytes_max;
-  options.larger_limits = LargerRequests();
-  for (const ApiMethod& method : ApiMethods()) {
-    const size_t bytes = rpc::SizeLimitOf(method.rpc_path, 0, &options.larger_limits);
-    // These requests are mostly values, which base64 makes a third longer.
-    if (bytes != 0) options.larger_limits[method.http_path] = bytes / 2 * 3;
+  for (const auto& [path, method] : registry.methods()) {
+    if (method.request_bytes_max == 0) continue;
+    options.larger_limits.emplace(path, method.request_bytes_max);
+    for (const std::string_view route : method.routes) {
+      // These requests are mostly values, which base64 makes a third longer.
+      if (!route.empty()) options.larger_limits.emplace(route, method.request_bytes_max / 2 * 3);
+    }
   }
   options.concurrent_streams_max =
       static_cast<uint32_t>(std::min<uint64_t>(config.max_concurrent_streams, kClientStreamsMax));
@@ -103,13 +104,12 @@ std::vector<std::string> NacosGrpcUrls(const Config& config) {
   return urls;
 }
 
-void LogRoutes(const char* name, Port port, const Router& router) {
+void LogRoutes(const char* name, Port port, const Router& router, const MethodRegistry& registry) {
   for (const std::string& path : router.PathsOf(port)) {
     VLOG(1) << "serves route port=" << name << " path=" << path;
-    for (const ApiMethod& method : ApiMethods()) {
-      if (!method.http_path.starts_with(path)) continue;
-      VLOG(1) << "serves route port=" << name << " path=" << method.http_path
-              << " method=" << method.rpc_path;
+    for (const auto& [route, method] : registry.routes()) {
+      if (!route.starts_with(path)) continue;
+      VLOG(1) << "serves route port=" << name << " path=" << route << " method=" << method->path;
     }
   }
 }
@@ -122,15 +122,15 @@ void LogMethods(const char* name, const rpc::Registry& registry) {
 
 }  // namespace
 
-absl::Status Listeners::Open(LocalMember* member, const rpc::Registry* client_methods,
+absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_methods,
                              const Router& router, const nacos::Face* nacos) {
   const Config& config = member->config;
-  ClaimDecodedRequests(&member->peer_registry);
+  member->peer_registry.Wrap(ClaimDecodedRequests);
   ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
                                    PeerOptions(config, member->tls, router, &member->dialer.loop()),
                                    &member->peer_registry, &member->clock));
   // One server for both, so that they share the limits on memory and connections.
-  rpc::ServerOptions options = ClientOptions(config, member->tls, router);
+  rpc::ServerOptions options = ClientOptions(config, member->tls, router, *client_methods);
   const std::vector<std::string> nacos_grpc_urls = NacosGrpcUrls(config);
   if (nacos != nullptr) {
     for (rpc::ServerAddress& address :
@@ -145,16 +145,18 @@ absl::Status Listeners::Open(LocalMember* member, const rpc::Registry* client_me
       options.addresses.push_back(std::move(address));
     }
   }
-  ASSIGN_OR_RETURN(for_clients_, rpc::Server::Start(options, client_methods, &member->clock));
+  ASSIGN_OR_RETURN(for_clients_,
+                   rpc::Server::Start(options, &client_methods->handlers(), &member->clock));
   LOG_IF(INFO, nacos != nullptr) << "serving nacos clients http_urls="
                                  << absl::StrJoin(config.nacos_listen_urls, ",")
                                  << " grpc_urls=" << absl::StrJoin(nacos_grpc_urls, ",");
   open_ = true;
-  LogMethods("client", *client_methods);
+  LogMethods("client", client_methods->handlers());
   LogMethods("peer", member->peer_registry);
-  LogRoutes("client", Port::kClient, router);
-  LogRoutes("peer", Port::kPeer, router);
-  if (!config.listen_metrics_urls.empty()) LogRoutes("metrics", Port::kMetrics, router);
+  LogRoutes("client", Port::kClient, router, *client_methods);
+  LogRoutes("peer", Port::kPeer, router, *client_methods);
+  if (!config.listen_metrics_urls.empty())
+    LogRoutes("metrics", Port::kMetrics, router, *client_methods);
   return absl::OkStatus();
 }
 

@@ -15,6 +15,7 @@
 #include "rpc/server/server.h"
 #include "server/http/router.h"
 #include "server/local_member.h"
+#include "server/methods/method_registry.h"
 #include "server/nacos/face.h"
 
 namespace server {
@@ -22,7 +23,7 @@ namespace server {
 class Listeners {
  public:
   // All arguments must outlive Close. `nacos` may be null. Errors: those of rpc::Server::Start.
-  absl::Status Open(LocalMember* member, const rpc::Registry* client_methods, const Router& router,
+  absl::Status Open(LocalMember* member, const MethodRegistry* client_methods, const Router& router,
                     const nacos::Face* nacos);
   // Lets the calls of clients end for `grace`, and then stops the node of `member`.
   void Close(LocalMember* member, base::Duration grace);

@@ -19,6 +19,18 @@ constexpr size_t kBackupsMax = 2;
 // --strict-reconfig-check counts a member as connected after this time, as in etcd.
 constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
 
+constexpr Method kHealthCheck = {
+    .path = "/grpc.health.v1.Health/Check",
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+};
+
+constexpr Method kHealthWatch = {
+    .path = "/grpc.health.v1.Health/Watch",
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+};
+
 ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
   const uint64_t self = member->storage->identity().member_id();
   ClusterServiceOptions options;
@@ -95,7 +107,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       retention_keeper_(&calls->gate, &member->state, member->quota.bytes_max()),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
-  rpc::Registry* const registry = &calls->registry;
+  MethodRegistry* const registry = &calls->registry;
   range_streams_.Register(registry);
   watches_.Register(registry);
   kv_.Register(registry);
@@ -111,7 +123,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   browse_.Register(registry);
   retention_.Register(registry);
   formats_.Register(registry);
-  health_.Register(registry);
+  registry->AddService({kHealthCheck, kHealthWatch},
+                       [this](rpc::Registry* handlers) { health_.Register(handlers); });
   member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
                    .on_installed = [this] { waiters_.WakeAll(); }});
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });

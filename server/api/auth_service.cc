@@ -17,54 +17,191 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-std::string MethodPath(const char* method) { return absl::StrCat("/etcdserverpb.Auth/", method); }
-
 // A newer password may be right, so clients must try another member.
 absl::Status NotKnownAlone() {
   return absl::UnavailableError(
       "datum: there is no leader, and this member does not know this user and password");
 }
 
+constexpr Method kAuthEnable = {
+    .path = "/etcdserverpb.Auth/AuthEnable",
+    .routes = {"/v3/auth/enable"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+};
+
+constexpr Method kAuthDisable = {
+    .path = "/etcdserverpb.Auth/AuthDisable",
+    .routes = {"/v3/auth/disable"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+};
+
+constexpr Method kAuthStatus = {
+    .path = "/etcdserverpb.Auth/AuthStatus",
+    .routes = {"/v3/auth/status"},
+    .right = MethodRight::kToken,
+    .keys = kNoKeys,
+};
+
+constexpr Method kAuthenticate = {
+    .path = "/etcdserverpb.Auth/Authenticate",
+    .routes = {"/v3/auth/authenticate"},
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kUserAdd = {
+    .path = "/etcdserverpb.Auth/UserAdd",
+    .routes = {"/v3/auth/user/add"},
+    // The right is checked before the password is hashed.
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "name options no_password",
+};
+
+constexpr Method kUserGet = {
+    .path = "/etcdserverpb.Auth/UserGet",
+    .routes = {"/v3/auth/user/get"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kUserList = {
+    .path = "/etcdserverpb.Auth/UserList",
+    .routes = {"/v3/auth/user/list"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+};
+
+constexpr Method kUserDelete = {
+    .path = "/etcdserverpb.Auth/UserDelete",
+    .routes = {"/v3/auth/user/delete"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kUserChangePassword = {
+    .path = "/etcdserverpb.Auth/UserChangePassword",
+    .routes = {"/v3/auth/user/changepw"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kUserGrantRole = {
+    .path = "/etcdserverpb.Auth/UserGrantRole",
+    .routes = {"/v3/auth/user/grant"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "user role",
+};
+
+constexpr Method kUserRevokeRole = {
+    .path = "/etcdserverpb.Auth/UserRevokeRole",
+    .routes = {"/v3/auth/user/revoke"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "name role",
+};
+
+constexpr Method kRoleAdd = {
+    .path = "/etcdserverpb.Auth/RoleAdd",
+    .routes = {"/v3/auth/role/add"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kRoleGet = {
+    .path = "/etcdserverpb.Auth/RoleGet",
+    .routes = {"/v3/auth/role/get"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "role",
+};
+
+constexpr Method kRoleList = {
+    .path = "/etcdserverpb.Auth/RoleList",
+    .routes = {"/v3/auth/role/list"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+};
+
+constexpr Method kRoleDelete = {
+    .path = "/etcdserverpb.Auth/RoleDelete",
+    .routes = {"/v3/auth/role/delete"},
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "role",
+};
+
+void KeysOfRoleGrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequest& request,
+                               RequestKeys* keys) {
+  keys->AddRangeOf(request.perm());
+}
+
+constexpr Method kRoleGrantPermission = {
+    .path = "/etcdserverpb.Auth/RoleGrantPermission",
+    .routes = {"/v3/auth/role/grant"},
+    .right = MethodRight::kState,
+    .keys = kKeysBy<etcdserverpb::AuthRoleGrantPermissionRequest, KeysOfRoleGrantPermission>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name perm permType key range_end",
+};
+
+constexpr Method kRoleRevokePermission = {
+    .path = "/etcdserverpb.Auth/RoleRevokePermission",
+    .routes = {"/v3/auth/role/revoke"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<etcdserverpb::AuthRoleRevokePermissionRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "role key range_end",
+};
+
 }  // namespace
 
-void AuthService::Register(rpc::Registry* registry) const {
+void AuthService::Register(MethodRegistry* registry) const {
   AddChanges(registry);
   AddReads(registry);
   registry->AddUnary(
-      MethodPath("Authenticate"),
+      kAuthenticate,
       rpc::TypedUnary<etcdserverpb::AuthenticateRequest>(
           [this](const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
                  rpc::UnaryDone done) { Authenticate(call, request, done); }));
 }
 
-void AuthService::AddChanges(rpc::Registry* registry) const {
+void AuthService::AddChanges(MethodRegistry* registry) const {
   // Adds a method whose request becomes the command as it is.
-  const auto add = [&]<typename Request>(const char* method,
+  const auto add = [&]<typename Request>(const Method& method,
                                          Request* (InternalRaftRequest::*field)()) {
-    registry->AddUnary(MethodPath(method), rpc::TypedUnary<Request>(
-                                               [this, field](const rpc::Call& call, Request request,
-                                                             rpc::UnaryDone done) {
-                                                 InternalRaftRequest command;
-                                                 (command.*field)()->Swap(&request);
-                                                 gate_->Publish(call, command, std::move(done));
-                                               }));
+    registry->AddUnary(
+        method, rpc::TypedUnary<Request>(
+                    [this, field](const rpc::Call& call, Request request, rpc::UnaryDone done) {
+                      InternalRaftRequest command;
+                      (command.*field)()->Swap(&request);
+                      gate_->Publish(call, command, std::move(done));
+                    }));
   };
-  add("AuthEnable", &InternalRaftRequest::mutable_auth_enable);
-  add("AuthDisable", &InternalRaftRequest::mutable_auth_disable);
-  add("UserDelete", &InternalRaftRequest::mutable_auth_user_delete);
-  add("UserGrantRole", &InternalRaftRequest::mutable_auth_user_grant_role);
-  add("UserRevokeRole", &InternalRaftRequest::mutable_auth_user_revoke_role);
-  add("RoleAdd", &InternalRaftRequest::mutable_auth_role_add);
-  add("RoleDelete", &InternalRaftRequest::mutable_auth_role_delete);
-  add("RoleGrantPermission", &InternalRaftRequest::mutable_auth_role_grant_permission);
-  add("RoleRevokePermission", &InternalRaftRequest::mutable_auth_role_revoke_permission);
+  add(kAuthEnable, &InternalRaftRequest::mutable_auth_enable);
+  add(kAuthDisable, &InternalRaftRequest::mutable_auth_disable);
+  add(kUserDelete, &InternalRaftRequest::mutable_auth_user_delete);
+  add(kUserGrantRole, &InternalRaftRequest::mutable_auth_user_grant_role);
+  add(kUserRevokeRole, &InternalRaftRequest::mutable_auth_user_revoke_role);
+  add(kRoleAdd, &InternalRaftRequest::mutable_auth_role_add);
+  add(kRoleDelete, &InternalRaftRequest::mutable_auth_role_delete);
+  add(kRoleGrantPermission, &InternalRaftRequest::mutable_auth_role_grant_permission);
+  add(kRoleRevokePermission, &InternalRaftRequest::mutable_auth_role_revoke_permission);
   registry->AddUnary(
-      MethodPath("UserAdd"),
+      kUserAdd,
       rpc::TypedUnary<etcdserverpb::AuthUserAddRequest>(
           [this](const rpc::Call& call, etcdserverpb::AuthUserAddRequest request,
                  rpc::UnaryDone done) { AddUser(call, std::move(request), std::move(done)); }));
   registry->AddUnary(
-      MethodPath("UserChangePassword"),
+      kUserChangePassword,
       rpc::TypedUnary<etcdserverpb::AuthUserChangePasswordRequest>(
           [this](const rpc::Call& call, etcdserverpb::AuthUserChangePasswordRequest request,
                  rpc::UnaryDone done) {
@@ -72,33 +209,33 @@ void AuthService::AddChanges(rpc::Registry* registry) const {
           }));
 }
 
-void AuthService::AddReads(rpc::Registry* registry) const {
+void AuthService::AddReads(MethodRegistry* registry) const {
   // `response` only gives the type.
-  const auto add = [&]<typename Request, typename Response>(const char* method, const Request&,
+  const auto add = [&]<typename Request, typename Response>(const Method& method, const Request&,
                                                             const Response& response) {
-    registry->AddUnary(MethodPath(method), rpc::TypedUnary<Request>([this](const rpc::Call& call,
-                                                                           const Request& request,
-                                                                           rpc::UnaryDone done) {
-                         // `call` is valid until `done` is called.
-                         gate_->Read(call, /*serializable=*/false,
-                                     [this, &call, request, done](absl::Status ready) {
-                                       if (!ready.ok()) return done(ready, "");
-                                       const auto caller = gate_->CallerOf(call);
-                                       if (!caller.ok()) return done(caller.status(), "");
-                                       Response answer;
-                                       gate_->FillHeader(answer.mutable_header());
-                                       answer.mutable_header()->set_revision(state_->revision());
-                                       const absl::Status read = store::ReadAuth(
-                                           *state_->auth(), *caller, request, &answer);
-                                       rpc::Reply(done, FromStore(read), answer);
-                                     });
-                       }));
+    registry->AddUnary(
+        method, rpc::TypedUnary<Request>(
+                    [this](const rpc::Call& call, const Request& request, rpc::UnaryDone done) {
+                      // `call` is valid until `done` is called.
+                      gate_->Read(call, /*serializable=*/false,
+                                  [this, &call, request, done](absl::Status ready) {
+                                    if (!ready.ok()) return done(ready, "");
+                                    const auto caller = gate_->CallerOf(call);
+                                    if (!caller.ok()) return done(caller.status(), "");
+                                    Response answer;
+                                    gate_->FillHeader(answer.mutable_header());
+                                    answer.mutable_header()->set_revision(state_->revision());
+                                    const absl::Status read =
+                                        store::ReadAuth(*state_->auth(), *caller, request, &answer);
+                                    rpc::Reply(done, FromStore(read), answer);
+                                  });
+                    }));
   };
-  add("AuthStatus", etcdserverpb::AuthStatusRequest(), etcdserverpb::AuthStatusResponse());
-  add("UserGet", etcdserverpb::AuthUserGetRequest(), etcdserverpb::AuthUserGetResponse());
-  add("UserList", etcdserverpb::AuthUserListRequest(), etcdserverpb::AuthUserListResponse());
-  add("RoleGet", etcdserverpb::AuthRoleGetRequest(), etcdserverpb::AuthRoleGetResponse());
-  add("RoleList", etcdserverpb::AuthRoleListRequest(), etcdserverpb::AuthRoleListResponse());
+  add(kAuthStatus, etcdserverpb::AuthStatusRequest(), etcdserverpb::AuthStatusResponse());
+  add(kUserGet, etcdserverpb::AuthUserGetRequest(), etcdserverpb::AuthUserGetResponse());
+  add(kUserList, etcdserverpb::AuthUserListRequest(), etcdserverpb::AuthUserListResponse());
+  add(kRoleGet, etcdserverpb::AuthRoleGetRequest(), etcdserverpb::AuthRoleGetResponse());
+  add(kRoleList, etcdserverpb::AuthRoleListRequest(), etcdserverpb::AuthRoleListResponse());
 }
 
 void AuthService::AddUser(const rpc::Call& call, etcdserverpb::AuthUserAddRequest request,

@@ -13,6 +13,7 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "rpc/handler.h"
 #include "server/auth/authenticator.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
@@ -24,11 +25,11 @@ class AuthService {
   AuthService(const Gate* gate, const State* state, const Authenticator* authenticator)
       : gate_(gate), state_(state), authenticator_(authenticator) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
-  void AddChanges(rpc::Registry* registry) const;
-  void AddReads(rpc::Registry* registry) const;
+  void AddChanges(MethodRegistry* registry) const;
+  void AddReads(MethodRegistry* registry) const;
   void AddUser(const rpc::Call& call, etcdserverpb::AuthUserAddRequest request,
                rpc::UnaryDone done) const;
   void ChangePassword(const rpc::Call& call, etcdserverpb::AuthUserChangePasswordRequest request,

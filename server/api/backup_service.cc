@@ -97,9 +97,9 @@ class BackupService::Session final : public rpc::StreamHandler {
   bool started_ = false;
 };
 
-void BackupService::Register(rpc::Registry* registry) {
+void BackupService::Register(MethodRegistry* registry) {
   registry->AddStream(
-      "/etcdserverpb.Maintenance/Snapshot",
+      kSnapshotMethod,
       [this](std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
         return std::make_unique<Session>(this, std::move(stream));
       });

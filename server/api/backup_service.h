@@ -16,10 +16,23 @@
 #include "base/file.h"
 #include "base/time.h"
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
 namespace server {
+
+inline constexpr Method kSnapshotMethod = {
+    .path = "/etcdserverpb.Maintenance/Snapshot",
+    .routes = {"/v3/maintenance/snapshot"},
+    .right = MethodRight::kAdmin,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+    .durations = {.name = "etcd_disk_backend_snapshot_duration_seconds",
+                  .help = "How long it took to send a backup to a client.",
+                  .first_bound = std::chrono::milliseconds(10),
+                  .bounds = 17},
+};
 
 class BackupService {
  public:
@@ -33,7 +46,7 @@ class BackupService {
         run_long_(std::move(run_long)),
         spool_directory_(std::move(spool_directory)) {}
 
-  void Register(rpc::Registry* registry);
+  void Register(MethodRegistry* registry);
 
  private:
   class Session;

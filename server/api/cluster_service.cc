@@ -11,34 +11,69 @@
 namespace server {
 namespace {
 
-constexpr char kService[] = "/etcdserverpb.Cluster/";
-
 template <typename Request>
 std::vector<std::string> UrlsOf(const Request& request) {
   return {request.peerurls().begin(), request.peerurls().end()};
 }
 
+constexpr Method kMemberAdd = {
+    .path = "/etcdserverpb.Cluster/MemberAdd",
+    .routes = {"/v3/cluster/member/add"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "peerURLs isLearner",
+};
+
+constexpr Method kMemberRemove = {
+    .path = "/etcdserverpb.Cluster/MemberRemove",
+    .routes = {"/v3/cluster/member/remove"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "ID",
+};
+
+constexpr Method kMemberUpdate = {
+    .path = "/etcdserverpb.Cluster/MemberUpdate",
+    .routes = {"/v3/cluster/member/update"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "ID peerURLs",
+};
+
+constexpr Method kMemberList = {
+    .path = "/etcdserverpb.Cluster/MemberList",
+    .routes = {"/v3/cluster/member/list"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+};
+
+constexpr Method kMemberPromote = {
+    .path = "/etcdserverpb.Cluster/MemberPromote",
+    .routes = {"/v3/cluster/member/promote"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "ID",
+};
+
 }  // namespace
 
-void ClusterService::Register(rpc::Registry* registry) const {
+void ClusterService::Register(MethodRegistry* registry) const {
   registry->AddUnary(
-      std::string(kService) + "MemberList",
-      rpc::TypedUnary<etcdserverpb::MemberListRequest>(
-          [this](const rpc::Call& call, const etcdserverpb::MemberListRequest& request,
-                 rpc::UnaryDone done) {
-            gate_->Read(call, !request.linearizable(),
-                        [this, done = std::move(done)](absl::Status ready) {
-                          if (!ready.ok()) return done(ready, "");
-                          rpc::Reply(done, absl::OkStatus(), List());
-                        });
-          }));
+      kMemberList, rpc::TypedUnary<etcdserverpb::MemberListRequest>(
+                       [this](const rpc::Call& call, const etcdserverpb::MemberListRequest& request,
+                              rpc::UnaryDone done) {
+                         gate_->Read(call, !request.linearizable(),
+                                     [this, done = std::move(done)](absl::Status ready) {
+                                       if (!ready.ok()) return done(ready, "");
+                                       rpc::Reply(done, absl::OkStatus(), List());
+                                     });
+                       }));
   registry->AddUnary(
-      std::string(kService) + "MemberAdd",
-      rpc::TypedUnary<etcdserverpb::MemberAddRequest>(
-          [this](const rpc::Call& call, const etcdserverpb::MemberAddRequest& request,
-                 rpc::UnaryDone done) { Add(call, request, std::move(done)); }));
+      kMemberAdd, rpc::TypedUnary<etcdserverpb::MemberAddRequest>(
+                      [this](const rpc::Call& call, const etcdserverpb::MemberAddRequest& request,
+                             rpc::UnaryDone done) { Add(call, request, std::move(done)); }));
   registry->AddUnary(
-      std::string(kService) + "MemberRemove",
+      kMemberRemove,
       rpc::TypedUnary<etcdserverpb::MemberRemoveRequest>(
           [this](const rpc::Call& call, const etcdserverpb::MemberRemoveRequest& request,
                  rpc::UnaryDone done) {
@@ -54,7 +89,7 @@ void ClusterService::Register(rpc::Registry* registry) const {
                 std::move(done));
           }));
   registry->AddUnary(
-      std::string(kService) + "MemberUpdate",
+      kMemberUpdate,
       rpc::TypedUnary<etcdserverpb::MemberUpdateRequest>(
           [this](const rpc::Call& call, const etcdserverpb::MemberUpdateRequest& request,
                  rpc::UnaryDone done) {
@@ -66,7 +101,7 @@ void ClusterService::Register(rpc::Registry* registry) const {
                 std::move(done));
           }));
   registry->AddUnary(
-      std::string(kService) + "MemberPromote",
+      kMemberPromote,
       rpc::TypedUnary<etcdserverpb::MemberPromoteRequest>(
           [this](const rpc::Call& call, const etcdserverpb::MemberPromoteRequest& request,
                  rpc::UnaryDone done) {

@@ -10,6 +10,7 @@
 #include <functional>
 
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/configuration_changer.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
@@ -32,7 +33,7 @@ class ClusterService {
                  ClusterServiceOptions options)
       : gate_(gate), state_(state), changer_(changer), options_(std::move(options)) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   etcdserverpb::MemberListResponse List() const;

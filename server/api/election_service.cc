@@ -24,30 +24,85 @@ etcdserverpb::RequestOp PutOf(const std::string& key, const std::string& value, 
   return operation;
 }
 
+void AddLeaderKey(const auto& request, RequestKeys* keys) { keys->AddKey(request.leader().key()); }
+template <typename Request>
+constexpr KeyFinder kLeaderKeyOf = kKeysBy<Request, AddLeaderKey<Request>>;
+
+constexpr Method kCampaign = {
+    .path = "/v3electionpb.Election/Campaign",
+    .routes = {"/v3/election/campaign"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kQueueOf<v3electionpb::CampaignRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name lease",
+    .waits_for_others = true,
+};
+
+constexpr Method kProclaim = {
+    .path = "/v3electionpb.Election/Proclaim",
+    .routes = {"/v3/election/proclaim"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kLeaderKeyOf<v3electionpb::ProclaimRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "leader name key rev lease",
+};
+
+constexpr Method kLeader = {
+    .path = "/v3electionpb.Election/Leader",
+    .routes = {"/v3/election/leader"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kQueueOf<v3electionpb::LeaderRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name",
+};
+
+constexpr Method kObserve = {
+    .path = "/v3electionpb.Election/Observe",
+    .routes = {"/v3/election/observe"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kQueueOf<v3electionpb::LeaderRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name",
+};
+
+constexpr Method kResign = {
+    .path = "/v3electionpb.Election/Resign",
+    .routes = {"/v3/election/resign"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kLeaderKeyOf<v3electionpb::ResignRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "leader name key rev lease",
+};
+
 }  // namespace
 
-void ElectionService::Register(rpc::Registry* registry) const {
-  const auto add = [&](const char* method, rpc::UnaryHandler handler) {
-    registry->AddUnary(std::string("/v3electionpb.Election/") + method, std::move(handler));
-  };
-  add("Campaign", rpc::TypedUnary<v3electionpb::CampaignRequest>(
-                      [this](const rpc::Call& call, const v3electionpb::CampaignRequest& request,
-                             rpc::UnaryDone done) { Campaign(call, request, std::move(done)); }));
-  add("Proclaim", rpc::TypedUnary<v3electionpb::ProclaimRequest>(
-                      [this](const rpc::Call& call, const v3electionpb::ProclaimRequest& request,
-                             rpc::UnaryDone done) { Proclaim(call, request, std::move(done)); }));
-  add("Leader",
+void ElectionService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(
+      kCampaign, rpc::TypedUnary<v3electionpb::CampaignRequest>(
+                     [this](const rpc::Call& call, const v3electionpb::CampaignRequest& request,
+                            rpc::UnaryDone done) { Campaign(call, request, std::move(done)); }));
+  registry->AddUnary(
+      kProclaim, rpc::TypedUnary<v3electionpb::ProclaimRequest>(
+                     [this](const rpc::Call& call, const v3electionpb::ProclaimRequest& request,
+                            rpc::UnaryDone done) { Proclaim(call, request, std::move(done)); }));
+  registry->AddUnary(
+      kLeader,
       BoundedRead(memory_, &session_queue_->gate(),
                   rpc::TypedUnary<v3electionpb::LeaderRequest>(
                       [this](const rpc::Call& call, const v3electionpb::LeaderRequest& request,
                              rpc::UnaryDone done) { Leader(call, request, std::move(done)); })));
-  add("Resign", rpc::TypedUnary<v3electionpb::ResignRequest>(
-                    [this](const rpc::Call& call, const v3electionpb::ResignRequest& request,
-                           rpc::UnaryDone done) { Resign(call, request, std::move(done)); }));
-  registry->AddStream(
-      "/v3electionpb.Election/Observe", [this](std::shared_ptr<rpc::Stream> stream) {
-        return std::make_unique<ElectionObserver>(session_queue_, memory_, std::move(stream));
-      });
+  registry->AddUnary(kResign,
+                     rpc::TypedUnary<v3electionpb::ResignRequest>(
+                         [this](const rpc::Call& call, const v3electionpb::ResignRequest& request,
+                                rpc::UnaryDone done) { Resign(call, request, std::move(done)); }));
+  registry->AddStream(kObserve, [this](std::shared_ptr<rpc::Stream> stream) {
+    return std::make_unique<ElectionObserver>(session_queue_, memory_, std::move(stream));
+  });
 }
 
 void ElectionService::Campaign(const rpc::Call& call, const v3electionpb::CampaignRequest& request,

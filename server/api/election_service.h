@@ -11,6 +11,7 @@
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/api/session_queue.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
@@ -20,7 +21,7 @@ class ElectionService {
   ElectionService(const SessionQueue* queue, AnswerMemory* memory)
       : session_queue_(queue), memory_(memory) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   void Campaign(const rpc::Call& call, const v3electionpb::CampaignRequest& request,

@@ -32,30 +32,96 @@ bool MayTakeLong(const etcdserverpb::TxnRequest& txn) {
          std::any_of(txn.compare().begin(), txn.compare().end(), compares_range);
 }
 
+constexpr Method kRange = {
+    .path = "/etcdserverpb.KV/Range",
+    .routes = {"/v3/kv/range"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<etcdserverpb::RangeRequest>,
+    .audited_fields = "key range_end limit revision",
+    .load = MethodLoad::kRead,
+    .durations =
+        {.name = "etcd_server_range_duration_seconds",
+         .help = "The duration of Range requests, with the wait for the leader's confirmation.",
+         .first_bound = std::chrono::microseconds(100),
+         .bounds = 20,
+         .has_failures = true},
+};
+
+constexpr Method kPut = {
+    .path = "/etcdserverpb.KV/Put",
+    .routes = {"/v3/kv/put"},
+    .right = MethodRight::kState,
+    .keys = kKeyOf<etcdserverpb::PutRequest>,
+    .audited_fields = "key lease",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kDeleteRange = {
+    .path = "/etcdserverpb.KV/DeleteRange",
+    .routes = {"/v3/kv/deleterange"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<etcdserverpb::DeleteRangeRequest>,
+    .audited_fields = "key range_end",
+    .load = MethodLoad::kWrite,
+};
+
+void KeysOfTxn(const etcdserverpb::TxnRequest& request, RequestKeys* keys) {
+  for (const etcdserverpb::Compare& compare : request.compare()) keys->AddRangeOf(compare);
+  for (const auto* branch : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *branch) {
+      if (operation.has_request_range()) keys->AddRangeOf(operation.request_range());
+      if (operation.has_request_put()) keys->AddKey(operation.request_put().key());
+      if (operation.has_request_delete_range()) keys->AddRangeOf(operation.request_delete_range());
+      if (operation.has_request_txn()) KeysOfTxn(operation.request_txn(), keys);
+    }
+  }
+}
+
+constexpr Method kTxn = {
+    .path = "/etcdserverpb.KV/Txn",
+    .routes = {"/v3/kv/txn"},
+    .right = MethodRight::kState,
+    .keys = kKeysBy<etcdserverpb::TxnRequest, KeysOfTxn>,
+    .audited_fields =
+        "compare key version mod_revision lease range_end success request_range limit revision "
+        "request_put request_delete_range request_txn failure",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kCompact = {
+    .path = "/etcdserverpb.KV/Compact",
+    .routes = {"/v3/kv/compaction"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "revision physical",
+};
+
 }  // namespace
 
 using etcdserverpb::InternalRaftRequest;
 
-void KvService::Register(rpc::Registry* registry) const {
-  const auto add = [&](const char* method, rpc::UnaryHandler handler) {
-    registry->AddUnary(std::string("/etcdserverpb.KV/") + method, std::move(handler));
-  };
-  add("Range",
-      rpc::TypedUnary<etcdserverpb::RangeRequest>(
-          [this](const rpc::Call& call, etcdserverpb::RangeRequest request, rpc::UnaryDone done) {
-            Range(call, std::move(request), std::move(done));
-          }));
-  add("Put", rpc::TypedUnary<etcdserverpb::PutRequest>(
-                 [this](const rpc::Call& call, etcdserverpb::PutRequest request,
-                        rpc::UnaryDone done) { Put(call, std::move(request), std::move(done)); }));
-  add("DeleteRange",
+void KvService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(kRange, rpc::TypedUnary<etcdserverpb::RangeRequest>(
+                                 [this](const rpc::Call& call, etcdserverpb::RangeRequest request,
+                                        rpc::UnaryDone done) {
+                                   Range(call, std::move(request), std::move(done));
+                                 }));
+  registry->AddUnary(
+      kPut, rpc::TypedUnary<etcdserverpb::PutRequest>(
+                [this](const rpc::Call& call, etcdserverpb::PutRequest request,
+                       rpc::UnaryDone done) { Put(call, std::move(request), std::move(done)); }));
+  registry->AddUnary(
+      kDeleteRange,
       rpc::TypedUnary<etcdserverpb::DeleteRangeRequest>(
           [this](const rpc::Call& call, etcdserverpb::DeleteRangeRequest request,
                  rpc::UnaryDone done) { DeleteRange(call, std::move(request), std::move(done)); }));
-  add("Txn", rpc::TypedUnary<etcdserverpb::TxnRequest>(
-                 [this](const rpc::Call& call, etcdserverpb::TxnRequest request,
-                        rpc::UnaryDone done) { Txn(call, std::move(request), std::move(done)); }));
-  add("Compact",
+  registry->AddUnary(
+      kTxn, rpc::TypedUnary<etcdserverpb::TxnRequest>(
+                [this](const rpc::Call& call, etcdserverpb::TxnRequest request,
+                       rpc::UnaryDone done) { Txn(call, std::move(request), std::move(done)); }));
+  registry->AddUnary(
+      kCompact,
       rpc::TypedUnary<etcdserverpb::CompactionRequest>(
           [this](const rpc::Call& call, etcdserverpb::CompactionRequest request,
                  rpc::UnaryDone done) { Compact(call, std::move(request), std::move(done)); }));

@@ -11,6 +11,7 @@
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/api/bounded_read.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/compaction_waiters.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
@@ -34,7 +35,7 @@ class KvService {
         max_txn_ops_(max_txn_ops),
         long_reads_(ThreadsOf(std::move(run_long))) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   void Range(const rpc::Call& call, etcdserverpb::RangeRequest request, rpc::UnaryDone done) const;

@@ -28,6 +28,49 @@ constexpr size_t kUnansweredBytes = 256;
 // Unread answers above this size, per stream, count towards AnswerMemory.
 constexpr size_t kUnreadBytesFree = 64 << 10;
 
+constexpr Method kLeaseGrant = {
+    .path = "/etcdserverpb.Lease/LeaseGrant",
+    .routes = {"/v3/lease/grant"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_fields = "TTL ID",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kLeaseRevoke = {
+    .path = "/etcdserverpb.Lease/LeaseRevoke",
+    .routes = {"/v3/lease/revoke", "/v3/kv/lease/revoke"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_fields = "ID",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kLeaseKeepAlive = {
+    .path = "/etcdserverpb.Lease/LeaseKeepAlive",
+    .routes = {"/v3/lease/keepalive"},
+    // Each message is checked.
+    .right = MethodRight::kState,
+    .keys = kNoKeys,
+    .audited_fields = "ID",
+    .audited_by_default = false,
+};
+
+constexpr Method kLeaseTimeToLive = {
+    .path = "/etcdserverpb.Lease/LeaseTimeToLive",
+    .routes = {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_fields = "ID keys",
+};
+
+constexpr Method kLeaseLeases = {
+    .path = "/etcdserverpb.Lease/LeaseLeases",
+    .routes = {"/v3/lease/leases", "/v3/kv/lease/leases"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+};
+
 }  // namespace
 
 int64_t LeaseTtlMin(base::Duration election_timeout) {
@@ -184,31 +227,29 @@ std::string LeaseService::AnswerOf(int64_t lease, int64_t ttl) const {
   return response.SerializeAsString();
 }
 
-void LeaseService::Register(rpc::Registry* registry) const {
-  const auto add = [&](const char* method, rpc::UnaryHandler handler) {
-    registry->AddUnary(std::string("/etcdserverpb.Lease/") + method, std::move(handler));
-  };
-  add("LeaseGrant", rpc::TypedUnary<etcdserverpb::LeaseGrantRequest>(
-                        [this](const rpc::Call& call, etcdserverpb::LeaseGrantRequest request,
-                               rpc::UnaryDone done) { Grant(call, request, std::move(done)); }));
-  add("LeaseRevoke",
+void LeaseService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(kLeaseGrant,
+                     rpc::TypedUnary<etcdserverpb::LeaseGrantRequest>(
+                         [this](const rpc::Call& call, etcdserverpb::LeaseGrantRequest request,
+                                rpc::UnaryDone done) { Grant(call, request, std::move(done)); }));
+  registry->AddUnary(
+      kLeaseRevoke,
       rpc::TypedUnary<etcdserverpb::LeaseRevokeRequest>(
           [this](const rpc::Call& call, const etcdserverpb::LeaseRevokeRequest& request,
                  rpc::UnaryDone done) { Revoke(call, request, std::move(done)); }));
-  const auto add_read = [&](const char* method, rpc::UnaryHandler read) {
-    add(method, BoundedRead(memory_, gate_, std::move(read)));
+  const auto add_read = [&](const Method& method, rpc::UnaryHandler read) {
+    registry->AddUnary(method, BoundedRead(memory_, gate_, std::move(read)));
   };
-  add_read("LeaseTimeToLive",
+  add_read(kLeaseTimeToLive,
            rpc::TypedUnary<etcdserverpb::LeaseTimeToLiveRequest>(
                [this](const rpc::Call& call, const etcdserverpb::LeaseTimeToLiveRequest& request,
                       rpc::UnaryDone done) { TimeToLive(call, request, std::move(done)); }));
-  add_read("LeaseLeases", rpc::TypedUnary<etcdserverpb::LeaseLeasesRequest>(
-                              [this](const rpc::Call& call, const etcdserverpb::LeaseLeasesRequest&,
-                                     rpc::UnaryDone done) { Leases(call, std::move(done)); }));
-  registry->AddStream("/etcdserverpb.Lease/LeaseKeepAlive",
-                      [this](std::shared_ptr<rpc::Stream> stream) {
-                        return std::make_unique<KeepAlives>(this, std::move(stream));
-                      });
+  add_read(kLeaseLeases, rpc::TypedUnary<etcdserverpb::LeaseLeasesRequest>(
+                             [this](const rpc::Call& call, const etcdserverpb::LeaseLeasesRequest&,
+                                    rpc::UnaryDone done) { Leases(call, std::move(done)); }));
+  registry->AddStream(kLeaseKeepAlive, [this](std::shared_ptr<rpc::Stream> stream) {
+    return std::make_unique<KeepAlives>(this, std::move(stream));
+  });
 }
 
 void LeaseService::FillHeader(etcdserverpb::ResponseHeader* header) const {

@@ -12,6 +12,7 @@
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/api/lease_clock.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 #include "server/replica/space_gate.h"
@@ -34,7 +35,7 @@ class LeaseService {
         leases_(leases),
         salt_(std::move(salt)) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
   // Grants a lease with an id of the server's choice; `done` gets the LeaseGrantResponse.
   void GrantAny(const rpc::Call& call, int64_t ttl, rpc::UnaryDone done) const {

@@ -18,14 +18,35 @@ void Answer(const rpc::UnaryDone& done, const SessionQueue::Place& place,
   rpc::Reply(done, absl::OkStatus(), response);
 }
 
+constexpr Method kLock = {
+    .path = "/v3lockpb.Lock/Lock",
+    .routes = {"/v3/lock/lock"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kQueueOf<v3lockpb::LockRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name lease",
+    .waits_for_others = true,
+};
+
+constexpr Method kUnlock = {
+    .path = "/v3lockpb.Lock/Unlock",
+    .routes = {"/v3/lock/unlock"},
+    .right = MethodRight::kUser,
+    .hides_refusal_code = true,
+    .keys = kKeyOf<v3lockpb::UnlockRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "key",
+};
+
 }  // namespace
 
-void LockService::Register(rpc::Registry* registry) const {
-  registry->AddUnary("/v3lockpb.Lock/Lock",
+void LockService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(kLock,
                      rpc::TypedUnary<v3lockpb::LockRequest>(
                          [this](const rpc::Call& call, const v3lockpb::LockRequest& request,
                                 rpc::UnaryDone done) { Lock(call, request, std::move(done)); }));
-  registry->AddUnary("/v3lockpb.Lock/Unlock",
+  registry->AddUnary(kUnlock,
                      rpc::TypedUnary<v3lockpb::UnlockRequest>(
                          [this](const rpc::Call& call, const v3lockpb::UnlockRequest& request,
                                 rpc::UnaryDone done) { Unlock(call, request, std::move(done)); }));

@@ -7,6 +7,7 @@
 #include "proto/etcd/v3lock.pb.h"
 #include "rpc/handler.h"
 #include "server/api/session_queue.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
@@ -15,7 +16,7 @@ class LockService {
   // `queue` must outlive the registry's transport.
   explicit LockService(const SessionQueue* queue) : session_queue_(queue) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   void Lock(const rpc::Call& call, const v3lockpb::LockRequest& request, rpc::UnaryDone done) const;

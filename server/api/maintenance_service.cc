@@ -38,16 +38,81 @@ absl::Status CheckDowngradeTarget(const std::string& version) {
   return absl::OkStatus();
 }
 
+constexpr Method kAlarm = {
+    .path = "/etcdserverpb.Maintenance/Alarm",
+    .routes = {"/v3/maintenance/alarm"},
+    // The service lets only an administrator change an alarm.
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_fields = "action memberID alarm",
+};
+
+constexpr Method kStatus = {
+    .path = "/etcdserverpb.Maintenance/Status",
+    .routes = {"/v3/maintenance/status"},
+    .right = MethodRight::kUser,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+};
+
+constexpr Method kDefragment = {
+    .path = "/etcdserverpb.Maintenance/Defragment",
+    .routes = {"/v3/maintenance/defragment"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .durations = {.name = "etcd_disk_backend_defrag_duration_seconds",
+                  .help = "The duration of Defragment requests, which have nothing to do.",
+                  .first_bound = std::chrono::milliseconds(100),
+                  .bounds = 13},
+};
+
+constexpr Method kHash = {
+    .path = "/etcdserverpb.Maintenance/Hash",
+    .routes = {"/v3/maintenance/hash"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .durations = {.name = "etcd_mvcc_hash_duration_seconds",
+                  .help = "The duration of Hash requests.",
+                  .first_bound = std::chrono::milliseconds(10),
+                  .bounds = 15},
+};
+
+constexpr Method kHashKV = {
+    .path = "/etcdserverpb.Maintenance/HashKV",
+    .routes = {"/v3/maintenance/hashkv"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "revision",
+    .durations = {.name = "etcd_mvcc_hash_rev_duration_seconds",
+                  .help = "The duration of HashKV requests.",
+                  .first_bound = std::chrono::milliseconds(10),
+                  .bounds = 15},
+};
+
+constexpr Method kMoveLeader = {
+    .path = "/etcdserverpb.Maintenance/MoveLeader",
+    .routes = {"/v3/maintenance/transfer-leadership"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "targetID",
+};
+
+constexpr Method kDowngrade = {
+    .path = "/etcdserverpb.Maintenance/Downgrade",
+    .routes = {"/v3/maintenance/downgrade"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "action version",
+};
+
 }  // namespace
 
-void MaintenanceService::Register(rpc::Registry* registry) const {
-  const auto add = [&](const char* method, rpc::UnaryHandler handler) {
-    registry->AddUnary(std::string("/etcdserverpb.Maintenance/") + method, std::move(handler));
-  };
-  add("Status", rpc::TypedUnary<etcdserverpb::StatusRequest>(
-                    [this](const rpc::Call&, const etcdserverpb::StatusRequest&,
-                           const rpc::UnaryDone& done) { Status(done); }));
-  add("Alarm",
+void MaintenanceService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(kStatus, rpc::TypedUnary<etcdserverpb::StatusRequest>(
+                                  [this](const rpc::Call&, const etcdserverpb::StatusRequest&,
+                                         const rpc::UnaryDone& done) { Status(done); }));
+  registry->AddUnary(
+      kAlarm,
       rpc::TypedUnary<etcdserverpb::AlarmRequest>(
           [this](const rpc::Call& call, etcdserverpb::AlarmRequest request, rpc::UnaryDone done) {
             if (request.action() != etcdserverpb::AlarmRequest::GET) {
@@ -60,27 +125,30 @@ void MaintenanceService::Register(rpc::Registry* registry) const {
             command.mutable_alarm()->Swap(&request);
             gate_->Publish(call, command, std::move(done));
           }));
-  add("MoveLeader",
+  registry->AddUnary(
+      kMoveLeader,
       rpc::TypedUnary<etcdserverpb::MoveLeaderRequest>(
           [this](const rpc::Call& call, const etcdserverpb::MoveLeaderRequest& request,
                  const rpc::UnaryDone& done) { MoveLeader(call, request.targetid(), done); }));
   // There is nothing to defragment, because free space is reused without a pause. As in etcd, the
   // answer has no header.
-  add("Defragment",
+  registry->AddUnary(
+      kDefragment,
       rpc::TypedUnary<etcdserverpb::DefragmentRequest>(
           [](const rpc::Call&, const etcdserverpb::DefragmentRequest&, const rpc::UnaryDone& done) {
             rpc::Reply(done, absl::OkStatus(), etcdserverpb::DefragmentResponse());
           }));
-  add("Hash", rpc::TypedUnary<etcdserverpb::HashRequest>(
-                  [this](const rpc::Call&, const etcdserverpb::HashRequest&,
-                         const rpc::UnaryDone& done) { Hash(done); }));
-  add("HashKV",
-      rpc::TypedUnary<etcdserverpb::HashKVRequest>(
-          [this](const rpc::Call& call, const etcdserverpb::HashKVRequest& request,
-                 const rpc::UnaryDone& done) { HashKv(call, request.revision(), done); }));
-  add("Downgrade", rpc::TypedUnary<etcdserverpb::DowngradeRequest>(
-                       [this](const rpc::Call&, const etcdserverpb::DowngradeRequest& request,
-                              const rpc::UnaryDone& done) { Downgrade(request, done); }));
+  registry->AddUnary(kHash, rpc::TypedUnary<etcdserverpb::HashRequest>(
+                                [this](const rpc::Call&, const etcdserverpb::HashRequest&,
+                                       const rpc::UnaryDone& done) { Hash(done); }));
+  registry->AddUnary(
+      kHashKV, rpc::TypedUnary<etcdserverpb::HashKVRequest>(
+                   [this](const rpc::Call& call, const etcdserverpb::HashKVRequest& request,
+                          const rpc::UnaryDone& done) { HashKv(call, request.revision(), done); }));
+  registry->AddUnary(kDowngrade,
+                     rpc::TypedUnary<etcdserverpb::DowngradeRequest>(
+                         [this](const rpc::Call&, const etcdserverpb::DowngradeRequest& request,
+                                const rpc::UnaryDone& done) { Downgrade(request, done); }));
 }
 
 void MaintenanceService::Hash(const rpc::UnaryDone& done) const {

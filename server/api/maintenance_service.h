@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 #include "server/replica/transfers.h"
@@ -27,7 +28,7 @@ class MaintenanceService {
         run_long_(std::move(run_long)),
         quota_bytes_(quota_bytes) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   void Status(const rpc::UnaryDone& done) const;

@@ -18,6 +18,13 @@ namespace {
 constexpr int64_t kFirstKeys = 10;
 constexpr int64_t kKeysMax = 1 << 20;
 
+constexpr Method kRangeStream = {
+    .path = "/etcdserverpb.KV/RangeStream",
+    .right = MethodRight::kState,
+    .keys = kRangeOf<etcdserverpb::RangeRequest>,
+    .audited_fields = "key range_end limit revision",
+};
+
 }  // namespace
 
 // The state of one stream.
@@ -145,9 +152,9 @@ void RangeStreamService::SendSorted(const etcdserverpb::RangeRequest& request,
   stream->Finish(absl::OkStatus());
 }
 
-void RangeStreamService::Register(rpc::Registry* registry) {
+void RangeStreamService::Register(MethodRegistry* registry) {
   registry->AddStream(
-      "/etcdserverpb.KV/RangeStream",
+      kRangeStream,
       [this](std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
         stream->EndIfUnread();
         return std::make_unique<Session>(this, std::make_shared<Progress>(std::move(stream)));

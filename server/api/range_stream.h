@@ -15,6 +15,7 @@
 
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
@@ -27,7 +28,7 @@ class RangeStreamService {
                      uint64_t chunk_bytes_max)
       : gate_(gate), state_(state), memory_(memory), chunk_bytes_max_(chunk_bytes_max) {}
 
-  void Register(rpc::Registry* registry);
+  void Register(MethodRegistry* registry);
 
  private:
   class Session;

@@ -22,11 +22,17 @@
 #include "rpc/handler.h"
 #include "server/api/key_waiters.h"
 #include "server/api/lease_service.h"
+#include "server/methods/request_keys.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 #include "server/replica/space_gate.h"
 
 namespace server {
+
+// For declarations: the keys of the lock or election in the field `name`.
+void AddQueue(const auto& request, RequestKeys* keys) { keys->AddPrefix(request.name() + "/"); }
+template <typename Request>
+inline constexpr KeyFinder kQueueOf = kKeysBy<Request, AddQueue<Request>>;
 
 // Changes the code of an error to Unknown, unless it is Cancelled.
 absl::Status AsUnknown(const absl::Status& status);

@@ -115,12 +115,24 @@ class Refused final : public rpc::StreamHandler {
   void OnHalfClose() override {}
 };
 
+void KeysOfWatch(const etcdserverpb::WatchRequest& request, RequestKeys* keys) {
+  keys->AddRangeOf(request.create_request());
+}
+
+constexpr Method kWatch = {
+    .path = "/etcdserverpb.Watch/Watch",
+    .routes = {"/v3/watch"},
+    .right = MethodRight::kStateInResponses,
+    .keys = kKeysBy<etcdserverpb::WatchRequest, KeysOfWatch>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "create_request key range_end start_revision watch_id cancel_request",
+};
+
 }  // namespace
 
-void WatchService::Register(rpc::Registry* registry) {
-  registry->AddStream("/etcdserverpb.Watch/Watch", [this](std::shared_ptr<rpc::Stream> stream) {
-    return Open(std::move(stream));
-  });
+void WatchService::Register(MethodRegistry* registry) {
+  registry->AddStream(
+      kWatch, [this](std::shared_ptr<rpc::Stream> stream) { return Open(std::move(stream)); });
 }
 
 std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stream> stream) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "store/watch/watch_hub.h"
 
@@ -22,7 +23,7 @@ class WatchService {
   WatchService(const Gate* gate, const State* state, store::WatchHub* hub)
       : gate_(gate), state_(state), hub_(hub) {}
 
-  void Register(rpc::Registry* registry);
+  void Register(MethodRegistry* registry);
 
   // Ends the streams of clients that require a leader ("hasleader") if there is none
   // (Gate::LeaderIsGone). Must be called several times per election timeout.

@@ -25,9 +25,15 @@
 namespace server {
 namespace {
 
-constexpr char kKeepAlive[] = "/etcdserverpb.Lease/LeaseKeepAlive";
-constexpr char kWatch[] = "/etcdserverpb.Watch/Watch";
-constexpr char kRangeStream[] = "/etcdserverpb.KV/RangeStream";
+template <typename Response>
+bool RespondsWith(const DeclaredMethod& method) {
+  return method.descriptor->output_type() == Response::descriptor();
+}
+
+// If not, the first field of a response is something else, which must not be read as a header.
+bool HasHeader(const DeclaredMethod& method) {
+  return method.descriptor->output_type()->FindFieldByName("header") != nullptr;
+}
 
 // The header of a chunk is one level deeper than that of other responses.
 int64_t RevisionOfChunk(const std::string& message) {
@@ -49,31 +55,29 @@ void Forget(RequestSummary* request) { std::ignore = std::exchange(*request, {})
 
 }  // namespace
 
-struct AuditTrail::Method {
-  std::string path;
-  // An empty request. Null for a method without a description.
-  const google::protobuf::Message* request = nullptr;
-  // False if the first field of a response is something else, which must not be read as a header.
-  bool has_header = true;
-};
-
-bool AuditTrail::IsWanted(const std::string& path) const {
-  if (options_.methods.empty()) return path != kKeepAlive;
-  return std::any_of(options_.methods.begin(), options_.methods.end(),
-                     [&](const std::string& part) { return absl::StrContains(path, part); });
+bool AuditTrail::IsWanted(const DeclaredMethod& method) const {
+  if (options_.methods.empty()) return method.audited_by_default;
+  return std::ranges::any_of(options_.methods, [&](const std::string& part) {
+    return method.path.find(part) != std::string_view::npos;
+  });
 }
 
-bool AuditTrail::Begin(const Method& method, const rpc::Call& call, const std::string& request,
-                       AuditLine* line) const {
-  if (method.request != nullptr) {
-    // A large Txn has many small messages. An arena frees them at once.
-    google::protobuf::Arena arena;
-    google::protobuf::Message* const message = method.request->New(&arena);
-    if (rpc::Parse(request, message)) {
-      if (!options_.prefixes.empty() && !ConcernsPrefixes(*message, options_.prefixes))
-        return false;
-      line->request = SummaryOf(*message);
-    }
+bool AuditTrail::IsWanted(const RequestKeys& keys) const {
+  return keys.empty() || std::ranges::any_of(options_.prefixes, [&](const std::string& prefix) {
+           return keys.Touch(prefix);
+         });
+}
+
+bool AuditTrail::Begin(const DeclaredMethod& method, const rpc::Call& call,
+                       const std::string& request, AuditLine* line) const {
+  // A large Txn has many small messages. An arena frees them at once.
+  google::protobuf::Arena arena;
+  google::protobuf::Message* const message = method.empty_request->New(&arena);
+  if (rpc::Parse(request, message)) {
+    // A stream that was refused before its request may have concerned any key.
+    const bool chooses = !options_.prefixes.empty() && !request.empty();
+    if (chooses && !IsWanted(RequestKeys(*method.keys, *message))) return false;
+    line->request = SummaryOf(*message, method.audited_names);
   }
   line->user = UserOf(call);
   if (const auto certificate = call.certificate()) line->certificate = certificate->common_name();
@@ -129,16 +133,19 @@ class AuditTrail::Waiting {
 // A stream that reports its end, and the watches that it creates.
 class AuditTrail::Reported final : public rpc::ForwardedStream {
  public:
-  Reported(const AuditTrail* trail, const Method* method, std::shared_ptr<rpc::Stream> stream)
+  Reported(const AuditTrail* trail, const DeclaredMethod* method,
+           std::shared_ptr<rpc::Stream> stream)
       : ForwardedStream(std::move(stream)), trail_(*trail), method_(*method) {}
 
   size_t Write(std::string message) override {
-    if (method_.path == kWatch) {
+    if (RespondsWith<etcdserverpb::WatchResponse>(method_)) {
       ReportWatch(message);
     } else {
       std::lock_guard lock(mutex_);
       if (revision_ == 0) {
-        revision_ = method_.path == kRangeStream ? RevisionOfChunk(message) : RevisionOf(message);
+        revision_ = RespondsWith<etcdserverpb::RangeStreamResponse>(method_)
+                        ? RevisionOfChunk(message)
+                        : RevisionOf(message);
       }
     }
     return ForwardedStream::Write(std::move(message));
@@ -154,7 +161,7 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
 
   void OnRequest(const std::string& message) {
     const bool is_first = !std::exchange(has_request_, true);
-    if (method_.path == kWatch) return OnWatchRequest(message);
+    if (RespondsWith<etcdserverpb::WatchResponse>(method_)) return OnWatchRequest(message);
     AuditLine line;
     if (!is_first || !trail_.Begin(method_, *this, message, &line)) return;
     std::lock_guard lock(mutex_);
@@ -209,7 +216,7 @@ class AuditTrail::Reported final : public rpc::ForwardedStream {
   }
 
   const AuditTrail& trail_;
-  const Method& method_;
+  const DeclaredMethod& method_;
   // Only OnRequest and OnEnd use this.
   bool has_request_ = false;
   std::mutex mutex_;
@@ -243,7 +250,7 @@ class AuditTrail::Session final : public rpc::StreamHandler {
   const std::unique_ptr<rpc::StreamHandler> handler_;
 };
 
-void AuditTrail::FollowCall(const Method& method, const rpc::UnaryHandler& handler,
+void AuditTrail::FollowCall(const DeclaredMethod& method, const rpc::UnaryHandler& handler,
                             const rpc::Call& call, std::string request, rpc::UnaryDone done) const {
   AuditLine line;
   if (!Begin(method, call, request, &line))
@@ -256,41 +263,34 @@ void AuditTrail::FollowCall(const Method& method, const rpc::UnaryHandler& handl
   handler(call, std::move(request),
           [&call, &method, waiting = std::make_shared<Waiting>(this, std::move(line)),
            done = std::move(done)](absl::Status status, rpc::Answer answer) {
-            const bool has_header = method.has_header && status.ok() && !answer.pieces().empty();
+            const bool has_header = HasHeader(method) && status.ok() && !answer.pieces().empty();
             waiting->Write(call, status, has_header ? RevisionOf(answer.pieces().front()) : 0);
             done(std::move(status), std::move(answer));
           });
 }
 
-void AuditTrail::Follow(rpc::Registry* registry) const {
-  const std::vector<std::string> paths = registry->paths();
+void AuditTrail::Follow(MethodRegistry* registry) const {
+  const std::vector<std::string> paths = registry->handlers().paths();
   for (const std::string& part : options_.methods) {
     const auto matches = [&](const std::string& path) { return absl::StrContains(path, part); };
     LOG_IF(WARNING, std::none_of(paths.begin(), paths.end(), matches))
         << "--audit-log-methods matches no method value=" << base::Quoted(part)
         << " help=\"use a part of a gRPC method, such as KV/Put\"";
   }
-  registry->Wrap([this](const std::string& path, rpc::Registry::Method wrapped) {
-    if (!IsWanted(path)) return wrapped;
-    auto method = std::make_shared<Method>();
-    method->path = path;
-    if (const auto* known = rpc::DescriptorOf(path)) {
-      method->request =
-          google::protobuf::MessageFactory::generated_factory()->GetPrototype(known->input_type());
-      method->has_header = known->output_type()->FindFieldByName("header") != nullptr;
-    }
+  registry->Wrap([this](const DeclaredMethod& method, rpc::Registry::Method wrapped) {
+    if (!IsWanted(method)) return wrapped;
     if (auto* const opener = std::get_if<rpc::StreamOpener>(&wrapped)) {
       return rpc::Registry::Method(
-          [this, method, opener = std::move(*opener)](
+          [this, &method, opener = std::move(*opener)](
               std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
-            auto reported = std::make_shared<Reported>(this, method.get(), std::move(stream));
+            auto reported = std::make_shared<Reported>(this, &method, std::move(stream));
             return std::make_unique<Session>(reported, opener(reported));
           });
     }
     return rpc::Registry::Method(
-        [this, method, handler = std::get<rpc::UnaryHandler>(std::move(wrapped))](
+        [this, &method, handler = std::get<rpc::UnaryHandler>(std::move(wrapped))](
             const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-          FollowCall(*method, handler, call, std::move(request), std::move(done));
+          FollowCall(method, handler, call, std::move(request), std::move(done));
         });
   });
 }

@@ -24,12 +24,13 @@
 #include "absl/time/time.h"
 #include "rpc/handler.h"
 #include "server/audit/audit_line.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/callers.h"
 
 namespace server {
 
 struct AuditOptions {
-  // Parts of method names, such as "KV/Put" or "Auth/". Empty: all methods except LeaseKeepAlive.
+  // Parts of method names, such as "KV/Put" or "Auth/". Empty: Method::audited_by_default.
   std::vector<std::string> methods;
   // Only requests that concern a key with one of these prefixes, or no key, are reported. Empty:
   // all.
@@ -48,24 +49,24 @@ class AuditTrail {
       : options_(std::move(options)), callers_(callers), write_(std::move(write)) {}
 
   // Wraps the handlers of the reported methods. This object must outlive the transport.
-  void Follow(rpc::Registry* registry) const;
+  void Follow(MethodRegistry* registry) const;
 
  private:
   class Waiting;
   class Reported;
   class Session;
-  struct Method;
 
-  bool IsWanted(const std::string& path) const;
+  bool IsWanted(const DeclaredMethod& method) const;
+  bool IsWanted(const RequestKeys& keys) const;
   // Fills in who calls, and the request. Returns false if the request is not reported.
-  bool Begin(const Method& method, const rpc::Call& call, const std::string& request,
+  bool Begin(const DeclaredMethod& method, const rpc::Call& call, const std::string& request,
              AuditLine* line) const;
   std::string UserOf(const rpc::Call& call) const;
   // Without a status, the line says that the call has started.
   void Write(const rpc::Call& call, AuditLine line, std::optional<absl::Status> status) const;
   bool IsFull() const { return *waiting_bytes_ > options_.waiting_bytes_max; }
-  void FollowCall(const Method& method, const rpc::UnaryHandler& handler, const rpc::Call& call,
-                  std::string request, rpc::UnaryDone done) const;
+  void FollowCall(const DeclaredMethod& method, const rpc::UnaryHandler& handler,
+                  const rpc::Call& call, std::string request, rpc::UnaryDone done) const;
 
   const AuditOptions options_;
   const Callers* const callers_;

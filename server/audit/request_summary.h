@@ -2,16 +2,15 @@
 //
 // request_summary.h: what the audit log may say about a request.
 //
-// Only the fields that are listed in request_summary.cc are written. The summary has a size limit,
-// and the work ends there.
+// The summary has a size limit, and the work ends there.
 //
 // Threads: any.
 
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "google/protobuf/message.h"
 
@@ -28,10 +27,8 @@ struct RequestSummary {
   bool has_key = false;
 };
 
-RequestSummary SummaryOf(const google::protobuf::Message& request);
-
-// True if the request can concern a key with one of the prefixes, or has no keys.
-bool ConcernsPrefixes(const google::protobuf::Message& request,
-                      const std::vector<std::string>& prefixes);
+// Writes only the fields with these names.
+RequestSummary SummaryOf(const google::protobuf::Message& request,
+                         const std::set<std::string>& fields);
 
 }  // namespace server

@@ -16,9 +16,7 @@
 #include "base/status.h"
 #include "rpc/client_memory.h"
 #include "server/auth/authenticator.h"
-#include "server/auth/method_rights.h"
 #include "server/replica/errors.h"
-#include "store/format/errors.h"
 
 namespace server {
 namespace {
@@ -61,15 +59,14 @@ class ConfirmedTokens {
 class Guard {
  public:
   Guard(const Gate* gate, const Callers* callers, const State* state,
-        std::shared_ptr<ConfirmedTokens> confirmed, std::string_view path)
+        std::shared_ptr<ConfirmedTokens> confirmed, const Method& method)
       : gate_(gate),
         callers_(callers),
         state_(state),
         confirmed_(std::move(confirmed)),
-        right_(RightOf(path)),
-        is_for_emergencies_(IsForEmergencies(path)),
-        // As in etcd, these services hide the codes of refusals.
-        hides_code_(path.starts_with("/v3lockpb.") || path.starts_with("/v3electionpb.")) {}
+        right_(*method.right),
+        is_for_emergencies_(method.for_emergencies),
+        hides_code_(method.hides_refusal_code) {}
 
   bool needed() const { return right_ != MethodRight::kNone; }
 
@@ -140,8 +137,7 @@ class Guard {
       return absl::OkStatus();
     }
     RETURN_IF_ERROR(caller.status());
-    if (!right_) return store::ErrorStatus(store::Error::kPermissionDenied);
-    switch (*right_) {
+    switch (right_) {
       case MethodRight::kUser:
         return state_->auth()->CheckUser(*caller);
       case MethodRight::kAdmin:
@@ -160,7 +156,7 @@ class Guard {
   const Callers* const callers_;
   const State* const state_;
   const std::shared_ptr<ConfirmedTokens> confirmed_;
-  const std::optional<MethodRight> right_;
+  const MethodRight right_;
   const bool is_for_emergencies_;
   const bool hides_code_;
 };
@@ -297,10 +293,10 @@ rpc::StreamOpener GuardStream(std::shared_ptr<const Guard> guard, rpc::StreamOpe
 }  // namespace
 
 void GuardMethods(const Gate* gate, const Callers* callers, const State* state,
-                  rpc::Registry* registry) {
+                  MethodRegistry* registry) {
   const auto confirmed = std::make_shared<ConfirmedTokens>();
-  registry->Wrap([=](const std::string& path, rpc::Registry::Method method) {
-    const auto guard = std::make_shared<const Guard>(gate, callers, state, confirmed, path);
+  registry->Wrap([=](const Method& declared, rpc::Registry::Method method) {
+    const auto guard = std::make_shared<const Guard>(gate, callers, state, confirmed, declared);
     if (!guard->needed()) return method;
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
       return rpc::Registry::Method(GuardUnary(guard, std::move(*unary)));

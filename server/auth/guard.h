@@ -6,19 +6,20 @@
 // yet. So a token is valid on all members at once.
 //
 // A provisional token (tokens.h) waits until a quorum has confirmed the state, and must be valid in
-// that state. Without a leader, only the methods for emergencies (method_rights.h) accept it.
+// that state. Without a leader, only the methods for emergencies accept it.
 
 #pragma once
 
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/callers.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
 namespace server {
 
-// Wraps all handlers (method_rights.h). Call it after the last Add. All must outlive the transport.
+// Wraps all handlers. Call it after the last Add. All must outlive the transport.
 void GuardMethods(const Gate* gate, const Callers* callers, const State* state,
-                  rpc::Registry* registry);
+                  MethodRegistry* registry);
 
 }  // namespace server

@@ -30,6 +30,50 @@ absl::Status CheckSearch(config::SearchRequest* request) {
              : absl::InvalidArgumentError("datum: the scope of the search is not known");
 }
 
+constexpr Method kHistory = {
+    .path = "/datum.config.Configuration/History",
+    .routes = {"/datum/v1/history"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<config::HistoryRequest>,
+    .audited_fields = "key range_end at revision time_ms ago_ms limit with_values",
+    .load = MethodLoad::kRead,
+};
+
+constexpr Method kRead = {
+    .path = "/datum.config.Configuration/Read",
+    .routes = {"/datum/v1/read"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<config::ReadRequest>,
+    .audited_fields = "key range_end at revision time_ms ago_ms limit",
+    .load = MethodLoad::kRead,
+};
+
+constexpr Method kSearch = {
+    .path = "/datum.config.Configuration/Search",
+    .routes = {"/datum/v1/search"},
+    .right = MethodRight::kUser,
+    .keys = kPrefixOf<config::SearchRequest>,
+    // The text may be a secret.
+    .audited_fields = "prefix limit",
+    .load = MethodLoad::kRead,
+};
+
+void KeysOfApply(const config::ApplyRequest& request, RequestKeys* keys) {
+  for (const config::Edit& edit : request.edits()) keys->AddKey(edit.key());
+  if (request.unchanged_since() > 0) keys->AddPrefix(request.prefix());
+}
+
+constexpr Method kApply = {
+    .path = "/datum.config.Configuration/Apply",
+    .routes = {"/datum/v1/apply"},
+    // A stranger's large request is not even decoded.
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<config::ApplyRequest, KeysOfApply>,
+    .request_bytes_max = config::ApplyRequest::ENCODED_BYTES_MAX,
+    .audited_fields = "edits key action mod_revision lease message prefix unchanged_since",
+    .load = MethodLoad::kWrite,
+};
+
 }  // namespace
 
 template <typename Request, typename Response, typename Check, typename Read>
@@ -42,26 +86,23 @@ rpc::UnaryHandler ConfigurationService::Reading(Check check, Read read) const {
       });
 }
 
-void ConfigurationService::Register(rpc::Registry* registry) const {
+void ConfigurationService::Register(MethodRegistry* registry) const {
   const auto check_keys_at = [this](auto* request) {
     if (request->key().empty()) return ErrorStatus(WireError::kEmptyKey);
     return Resolve(request->mutable_at());
   };
   const auto history = [](auto&&... arguments) { return store::ReadHistory(arguments...); };
   registry->AddUnary(
-      "/datum.config.Configuration/History",
-      Reading<config::HistoryRequest, config::HistoryResponse>(check_keys_at, history));
+      kHistory, Reading<config::HistoryRequest, config::HistoryResponse>(check_keys_at, history));
   registry->AddUnary(
-      "/datum.config.Configuration/Read",
-      Reading<config::ReadRequest, config::ReadResponse>(check_keys_at, store::ReadMoment));
+      kRead, Reading<config::ReadRequest, config::ReadResponse>(check_keys_at, store::ReadMoment));
   registry->AddUnary(
-      "/datum.config.Configuration/Search",
-      Reading<config::SearchRequest, config::SearchResponse>(CheckSearch, store::Search));
-  registry->AddUnary(kApplyMethod, rpc::TypedUnary<config::ApplyRequest>(
-                                       [this](const rpc::Call& call, config::ApplyRequest request,
-                                              rpc::UnaryDone done) {
-                                         Apply(call, std::move(request), std::move(done));
-                                       }));
+      kSearch, Reading<config::SearchRequest, config::SearchResponse>(CheckSearch, store::Search));
+  registry->AddUnary(
+      kApply, rpc::TypedUnary<config::ApplyRequest>(
+                  [this](const rpc::Call& call, config::ApplyRequest request, rpc::UnaryDone done) {
+                    Apply(call, std::move(request), std::move(done));
+                  }));
 }
 
 absl::Status ConfigurationService::Resolve(config::Moment* moment) const {

@@ -10,6 +10,7 @@
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/configuration/view_reads.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 #include "server/replica/space_gate.h"
@@ -26,7 +27,7 @@ class ConfigurationService {
         state_(state),
         reads_(gate, state, memory, std::move(run_long)) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   // ViewReads::Handler for a function of store/history/reads.h, which leaves out the header.

@@ -46,21 +46,59 @@ std::pair<int64_t, int64_t> EditionsOf(const State& state) {
   return editions;
 }
 
+void KeysOfRetentionSet(const config::RetentionSetRequest& request, RequestKeys* keys) {
+  keys->AddPrefix(request.rule().prefix());
+}
+
+constexpr Method kRetentionSet = {
+    .path = "/datum.config.Configuration/RetentionSet",
+    .routes = {"/datum/v1/retention/set"},
+    .right = MethodRight::kAdmin,
+    .keys = kKeysBy<config::RetentionSetRequest, KeysOfRetentionSet>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "rule prefix versions age_seconds",
+};
+
+constexpr Method kRetentionRemove = {
+    .path = "/datum.config.Configuration/RetentionRemove",
+    .routes = {"/datum/v1/retention/remove"},
+    .right = MethodRight::kAdmin,
+    .keys = kPrefixOf<config::RetentionRemoveRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "prefix",
+};
+
+constexpr Method kRetentionPurge = {
+    .path = "/datum.config.Configuration/RetentionPurge",
+    .routes = {"/datum/v1/retention/purge"},
+    .right = MethodRight::kAdmin,
+    .keys = kRangeOf<config::RetentionPurgeRequest>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "key range_end",
+};
+
+constexpr Method kRetentionList = {
+    .path = "/datum.config.Configuration/RetentionList",
+    .routes = {"/datum/v1/retention/list"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+};
+
 }  // namespace
 
-void RetentionService::Register(rpc::Registry* registry) {
-  const auto add_change = [&]<typename Request>(const char* method, Request* (Command::*field)()) {
+void RetentionService::Register(MethodRegistry* registry) {
+  const auto add_change = [&]<typename Request>(const Method& method,
+                                                Request* (Command::*field)()) {
     const auto change = [this, field](const rpc::Call& call, Request request, rpc::UnaryDone done) {
       Command command;
       *(command.*field)() = std::move(request);
       Change(call, std::move(command), std::move(done));
     };
-    registry->AddUnary(std::string("/datum.config.Configuration/") + method,
-                       rpc::TypedUnary<Request>(change));
+    registry->AddUnary(method, rpc::TypedUnary<Request>(change));
   };
-  add_change("RetentionSet", &Command::mutable_set);
-  add_change("RetentionRemove", &Command::mutable_remove);
-  add_change("RetentionPurge", &Command::mutable_purge);
+  add_change(kRetentionSet, &Command::mutable_set);
+  add_change(kRetentionRemove, &Command::mutable_remove);
+  add_change(kRetentionPurge, &Command::mutable_purge);
   const auto list = [this](const rpc::Call& call, const config::RetentionListRequest&,
                            rpc::UnaryDone done) {
     gate_->Read(call, /*serializable=*/false,
@@ -69,8 +107,7 @@ void RetentionService::Register(rpc::Registry* registry) {
                   Answer(0, done);
                 });
   };
-  registry->AddUnary("/datum.config.Configuration/RetentionList",
-                     rpc::TypedUnary<config::RetentionListRequest>(list));
+  registry->AddUnary(kRetentionList, rpc::TypedUnary<config::RetentionListRequest>(list));
 }
 
 void RetentionService::Change(const rpc::Call& call, Command command, rpc::UnaryDone done) {

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "proto/retention.pb.h"
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
@@ -26,7 +27,7 @@ class RetentionService {
   // Both must outlive the registry's transport.
   RetentionService(const Gate* gate, const State* state) : gate_(gate), state_(state) {}
 
-  void Register(rpc::Registry* registry);
+  void Register(MethodRegistry* registry);
   // Answers the calls whose change is finished or whose deadline is near. All, if the server stops.
   void EndWaits();
 

@@ -70,13 +70,29 @@ SessionResponse SessionOf(const store::AuthView& users, const absl::StatusOr<sto
   return session;
 }
 
+constexpr Method kSession = {
+    .path = "/datum.console.Console/Session",
+    .routes = {"/datum/v1/session"},
+    .right = MethodRight::kAnyToken,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+};
+
+constexpr Method kFolder = {
+    .path = "/datum.console.Console/Folder",
+    .routes = {"/datum/v1/folder"},
+    .right = MethodRight::kUser,
+    .keys = kPrefixOf<datum::console::FolderRequest>,
+    .audited_fields = "prefix separator limit",
+};
+
 }  // namespace
 
-void BrowseService::Register(rpc::Registry* registry) const {
+void BrowseService::Register(MethodRegistry* registry) const {
   const auto session = [this](const rpc::Call& call, const SessionRequest&, rpc::UnaryDone done) {
     Session(call, std::move(done));
   };
-  registry->AddUnary("/datum.console.Console/Session",
+  registry->AddUnary(kSession,
                      BoundedRead(memory_, gate_, rpc::TypedUnary<SessionRequest>(session)));
   const auto folder = [this](const store::View& view, const store::Caller& caller,
                              const FolderRequest& request, FolderResponse* response) {
@@ -87,8 +103,7 @@ void BrowseService::Register(rpc::Registry* registry) const {
       return gate_->Now() >= *end;
     });
   };
-  registry->AddUnary("/datum.console.Console/Folder",
-                     reads_.Handler<FolderRequest, FolderResponse>(CheckFolder, folder));
+  registry->AddUnary(kFolder, reads_.Handler<FolderRequest, FolderResponse>(CheckFolder, folder));
 }
 
 void BrowseService::Session(const rpc::Call& call, rpc::UnaryDone done) const {

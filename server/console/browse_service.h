@@ -10,6 +10,7 @@
 #include "rpc/handler.h"
 #include "server/api/answer_memory.h"
 #include "server/configuration/view_reads.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
@@ -25,7 +26,7 @@ class BrowseService {
         memory_(memory),
         reads_(gate, state, memory, std::move(run_long)) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   void Session(const rpc::Call& call, rpc::UnaryDone done) const;

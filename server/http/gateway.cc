@@ -2,6 +2,7 @@
 
 #include "server/http/gateway.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,10 +12,10 @@
 #include "rpc/grpc/message_reader.h"
 #include "rpc/queued_handler.h"
 #include "rpc/tls/certificate.h"
-#include "server/http/api_paths.h"
 #include "server/http/json_messages.h"
 #include "server/http/json_values.h"
 #include "server/http/respond.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 namespace {
@@ -30,12 +31,21 @@ std::unique_ptr<rpc::StreamHandler> Refuse(rpc::HttpExchange* exchange,
   return IgnoreBody();
 }
 
+// Null if no method has this route.
+const DeclaredMethod* FindRoute(const MethodRegistry& registry, std::string path) {
+  // etcd still serves the paths of its earlier versions.
+  constexpr std::string_view kOldPrefix = "/v3beta/";
+  if (path.starts_with(kOldPrefix)) path.replace(0, kOldPrefix.size(), kEtcdPrefix);
+  const auto found = registry.routes().find(path);
+  return found == registry.routes().end() ? nullptr : found->second;
+}
+
 }  // namespace
 
 // Reads the body of one request, and passes its messages to the handler of the RPC.
 class Gateway::Request final : public rpc::QueueableHandler {
  public:
-  Request(Gateway* gateway, const ApiMethod* method, const rpc::Registry::Method* handler,
+  Request(Gateway* gateway, const DeclaredMethod* method, const rpc::Registry::Method* handler,
           std::shared_ptr<GatewayCall> call, bool websocket)
       : gateway_(*gateway),
         method_(*method),
@@ -43,8 +53,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
         opener_(std::get_if<rpc::StreamOpener>(handler)),
         call_(std::move(call)),
         websocket_(websocket),
-        bytes_max_(rpc::SizeLimitOf(method->rpc_path, gateway->options_.request_bytes_max,
-                                    &gateway->options_.larger_limits)),
+        bytes_max_(std::max(gateway->options_.request_bytes_max, method->request_bytes_max)),
         memory_(call_->account()) {}
 
   bool IsQuick(size_t piece_bytes) const override {
@@ -73,7 +82,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
     }
     // An empty body counts as an empty request. A WebSocket that closes without a message has sent
     // no request.
-    if (!has_request_ && !method_.client_streams) {
+    if (!has_request_ && !method_.descriptor->client_streaming()) {
       if (websocket_) return call_->Finish(absl::OkStatus());
       Deliver("");
       if (call_->ended()) return;
@@ -99,10 +108,13 @@ class Gateway::Request final : public rpc::QueueableHandler {
 
  private:
   // As in etcd, what follows the only request of a call is ignored.
-  bool Reads() const { return !call_->ended() && (method_.client_streams || !has_request_); }
+  bool Reads() const {
+    return !call_->ended() && (method_.descriptor->client_streaming() || !has_request_);
+  }
 
   void Take(const std::string& json) {
-    absl::StatusOr<std::string> message = MessageOfJson(method_.request_type, json);
+    absl::StatusOr<std::string> message =
+        MessageOfJson(method_.descriptor->input_type()->full_name(), json);
     if (!message.ok()) return call_->Finish(message.status());
     if (message->size() > bytes_max_) {
       return call_->Finish(rpc::MessageTooLarge(message->size(), bytes_max_));
@@ -150,7 +162,7 @@ class Gateway::Request final : public rpc::QueueableHandler {
   }
 
   Gateway& gateway_;
-  const ApiMethod& method_;
+  const DeclaredMethod& method_;
   // One of them is null.
   const rpc::UnaryHandler* const unary_;
   const rpc::StreamOpener* const opener_;
@@ -168,13 +180,13 @@ class Gateway::Request final : public rpc::QueueableHandler {
   std::atomic<rpc::StreamHandler*> drains_ = nullptr;
 };
 
-Gateway::Gateway(const GatewayOptions& options, const rpc::Registry* registry,
+Gateway::Gateway(const GatewayOptions& options, const MethodRegistry* registry,
                  const base::Clock* clock)
     : options_(options), registry_(*registry), clock_(clock) {}
 
 std::unique_ptr<rpc::StreamHandler> Gateway::Open(std::shared_ptr<rpc::HttpExchange> exchange) {
   const rpc::HttpRequest& request = exchange->request();
-  const ApiMethod* const method = FindApiMethod(request.path);
+  const DeclaredMethod* const method = FindRoute(registry_, request.path);
   if (method == nullptr) return Refuse(exchange.get(), absl::NotFoundError("Not Found"));
   if (request.method != "POST" && !request.websocket) {
     return Refuse(exchange.get(), absl::UnimplementedError("Method Not Allowed"));
@@ -188,10 +200,7 @@ std::unique_ptr<rpc::StreamHandler> Gateway::Open(std::shared_ptr<rpc::HttpExcha
         "as expected\n");
     return IgnoreBody();
   }
-  const rpc::Registry::Method* const handler = registry_.Find(method->rpc_path);
-  if (handler == nullptr) {
-    return Refuse(exchange.get(), registry_.UnknownMethod(method->rpc_path));
-  }
+  const rpc::Registry::Method* const handler = registry_.Find(method->path);
   absl::StatusOr<CallFields> fields = CallFields::Read(request, clock_->Now());
   if (!fields.ok()) return Refuse(exchange.get(), fields.status());
   const bool websocket = request.websocket;

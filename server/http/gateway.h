@@ -21,8 +21,8 @@
 #include "base/time.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
-#include "rpc/size_limit.h"
 #include "server/http/gateway_call.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
@@ -30,10 +30,9 @@ namespace server {
 inline constexpr size_t kJsonGrowthMax = 4;
 
 struct GatewayOptions {
-  // A request that is larger, when encoded for gRPC, is refused with ResourceExhausted.
+  // A request that is larger, when encoded for gRPC, is refused with ResourceExhausted, unless its
+  // method allows more.
   size_t request_bytes_max = 2 << 20;
-  // Exceptions, by gRPC method.
-  rpc::LargerLimits larger_limits;
   // Returns true while the common name of a client's certificate is a user. As in etcd, clients
   // with such a name must then use gRPC.
   std::function<bool()> names_are_users;
@@ -44,7 +43,7 @@ struct GatewayOptions {
 class Gateway {
  public:
   // `registry` and `clock` must outlive the gateway. The gateway must outlive the exchanges.
-  Gateway(const GatewayOptions& options, const rpc::Registry* registry, const base::Clock* clock);
+  Gateway(const GatewayOptions& options, const MethodRegistry* registry, const base::Clock* clock);
 
   // The handler of all paths that begin with "/v3".
   std::unique_ptr<rpc::StreamHandler> Open(std::shared_ptr<rpc::HttpExchange> exchange);
@@ -56,7 +55,7 @@ class Gateway {
   class Request;
 
   const GatewayOptions options_;
-  const rpc::Registry& registry_;
+  const MethodRegistry& registry_;
   const base::Clock* const clock_;
 
   std::mutex mutex_;

@@ -21,7 +21,7 @@ const rpc::HttpFields& FieldsOfSuccess() {
 
 }  // namespace
 
-GatewayCall::GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const ApiMethod* method,
+GatewayCall::GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const DeclaredMethod* method,
                          CallFields fields, const base::Clock* clock)
     : exchange_(std::move(exchange)),
       method_(*method),
@@ -77,7 +77,8 @@ size_t GatewayCall::Write(std::string message) {
   }
   std::vector<std::string> pieces;
   pieces.push_back(std::move(message));
-  absl::StatusOr<std::string> json = JsonOfMessage(method_.response_type, pieces);
+  absl::StatusOr<std::string> json =
+      JsonOfMessage(method_.descriptor->output_type()->full_name(), pieces);
   if (!json.ok()) {
     Abort(json.status());
     return 0;
@@ -104,7 +105,7 @@ void GatewayCall::Abort(absl::Status status) {
 
 void GatewayCall::SendError(Sent before, const absl::Status& status) {
   const int http_status = HttpStatusOf(status.code());
-  if (!method_.server_streams) {
+  if (!method_.descriptor->server_streaming()) {
     return Respond(exchange_.get(), http_status, {{"content-type", kJsonType}},
                    JsonOfError(status));
   }
@@ -122,7 +123,8 @@ void GatewayCall::Reply(const absl::Status& status, rpc::Answer answer) {
   const std::function<void()> dropped = TakeOnCancel();
   if (!status.ok()) return Finish(status);
   if (ended()) return;
-  absl::StatusOr<std::string> json = JsonOfMessage(method_.response_type, answer.pieces());
+  absl::StatusOr<std::string> json =
+      JsonOfMessage(method_.descriptor->output_type()->full_name(), answer.pieces());
   if (!json.ok()) return Finish(json.status());
   if (!End()) return;
   exchange_->Hold(answer.held());

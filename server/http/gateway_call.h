@@ -26,19 +26,19 @@
 #include "rpc/client_memory.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
-#include "server/http/api_paths.h"
 #include "server/http/call_fields.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
 class GatewayCall final : public rpc::Stream {
  public:
   // `method` and `clock` must outlive the call.
-  GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const ApiMethod* method,
+  GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const DeclaredMethod* method,
               CallFields fields, const base::Clock* clock);
 
   // For the handler of the RPC.
-  std::string_view method() const override { return method_.rpc_path; }
+  std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     return fields_.Metadata(name);
   }
@@ -81,7 +81,7 @@ class GatewayCall final : public rpc::Stream {
   std::function<void()> TakeOnCancel();
 
   const std::shared_ptr<rpc::HttpExchange> exchange_;
-  const ApiMethod& method_;
+  const DeclaredMethod& method_;
   const CallFields fields_;
   const base::Clock* const clock_;
   // The text after each message of a stream.

@@ -12,9 +12,9 @@
 #include "absl/strings/str_split.h"
 #include "glog/logging.h"
 #include "server/http/added_fields.h"
-#include "server/http/api_paths.h"
 #include "server/http/json_messages.h"
 #include "server/http/respond.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 namespace {

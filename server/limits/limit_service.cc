@@ -25,28 +25,53 @@ bool IsValid(const store::Limit& limit) {
   return !limit.name().empty() && limit.name().size() <= kNameBytesMax && least >= 0 && most > 0;
 }
 
+void KeysOfSet(const datum::limits::LimitSetRequest& request, RequestKeys* keys) {
+  keys->AddPrefix(request.limit().prefix());
+}
+
+constexpr Method kSet = {
+    .path = "/datum.limits.Limits/Set",
+    .routes = {"/datum/v1/limits/set"},
+    .right = MethodRight::kAdmin,
+    .keys = kKeysBy<datum::limits::LimitSetRequest, KeysOfSet>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "limit name user prefix keys_max bytes_max requests_per_second keys",
+};
+
+constexpr Method kRemove = {
+    .path = "/datum.limits.Limits/Remove",
+    .routes = {"/datum/v1/limits/remove"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+    .audited_fields = "name",
+};
+
+constexpr Method kList = {
+    .path = "/datum.limits.Limits/List",
+    .routes = {"/datum/v1/limits/list"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+};
+
 }  // namespace
 
-void LimitService::Register(rpc::Registry* registry) const {
+void LimitService::Register(MethodRegistry* registry) const {
   registry->AddUnary(
-      "/datum.limits.Limits/Set",
-      rpc::TypedUnary<LimitSetRequest>(
-          [this](const rpc::Call& call, const LimitSetRequest& request, rpc::UnaryDone done) {
-            if (!IsValid(request.limit())) return done(ErrorStatus(WireError::kBadLimit), "");
-            Set(call, request.limit(), kTries, std::move(done));
-          }));
+      kSet, rpc::TypedUnary<LimitSetRequest>(
+                [this](const rpc::Call& call, const LimitSetRequest& request, rpc::UnaryDone done) {
+                  if (!IsValid(request.limit())) return done(ErrorStatus(WireError::kBadLimit), "");
+                  Set(call, request.limit(), kTries, std::move(done));
+                }));
   registry->AddUnary(
-      "/datum.limits.Limits/Remove",
-      rpc::TypedUnary<LimitRemoveRequest>(
-          [this](const rpc::Call& call, LimitRemoveRequest request, rpc::UnaryDone done) {
-            etcdserverpb::InternalRaftRequest command;
-            command.mutable_limit_remove()->Swap(&request);
-            gate_->Publish(call, command, std::move(done));
-          }));
-  registry->AddUnary("/datum.limits.Limits/List",
-                     rpc::TypedUnary<LimitListRequest>(
-                         [this](const rpc::Call& call, const LimitListRequest&,
-                                rpc::UnaryDone done) { List(call, std::move(done)); }));
+      kRemove, rpc::TypedUnary<LimitRemoveRequest>(
+                   [this](const rpc::Call& call, LimitRemoveRequest request, rpc::UnaryDone done) {
+                     etcdserverpb::InternalRaftRequest command;
+                     command.mutable_limit_remove()->Swap(&request);
+                     gate_->Publish(call, command, std::move(done));
+                   }));
+  registry->AddUnary(kList, rpc::TypedUnary<LimitListRequest>(
+                                [this](const rpc::Call& call, const LimitListRequest&,
+                                       rpc::UnaryDone done) { List(call, std::move(done)); }));
 }
 
 void LimitService::Set(const rpc::Call& call, const store::Limit& limit, int tries,

@@ -9,6 +9,7 @@
 
 #include "proto/limits.pb.h"
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"
 
@@ -23,7 +24,7 @@ class LimitService {
   LimitService(const Gate* gate, const State* state, RunLong run_long)
       : gate_(gate), state_(state), run_long_(std::move(run_long)) {}
 
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
  private:
   // Counts the keys, and proposes the limit. If the count is outdated then, tries again up to

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/limits/request_keys.h"
+#include "server/methods/request_keys.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
 
@@ -21,21 +21,26 @@ namespace {
 constexpr size_t kRemembered = 10'000;
 constexpr base::Duration kBurst = std::chrono::seconds(1);
 
+bool IsLimited(const Method& method) {
+  if (method.rate_limit == RateLimit::kIfItHasKeys) return method.keys->find != nullptr;
+  return method.rate_limit == RateLimit::kAlways;
+}
+
 }  // namespace
 
 // Counts a stream with its first message.
 class RequestLimits::LimitedStream final : public rpc::StreamHandler {
  public:
-  LimitedStream(RequestLimits* limits, std::string method, std::shared_ptr<rpc::Stream> stream,
+  LimitedStream(RequestLimits* limits, const KeyFinder& finder, std::shared_ptr<rpc::Stream> stream,
                 std::unique_ptr<rpc::StreamHandler> handler)
       : limits_(limits),
-        method_(std::move(method)),
+        finder_(finder),
         stream_(std::move(stream)),
         handler_(std::move(handler)) {}
 
   void OnMessage(std::string message) override {
     if (!taken_.has_value()) {
-      taken_ = limits_->Take(*stream_, method_, message);
+      taken_ = limits_->Take(*stream_, finder_, message);
       if (!taken_->ok()) stream_->Finish(*taken_);
     }
     if (taken_->ok()) handler_->OnMessage(std::move(message));
@@ -46,37 +51,34 @@ class RequestLimits::LimitedStream final : public rpc::StreamHandler {
 
  private:
   RequestLimits* const limits_;
-  const std::string method_;
+  const KeyFinder finder_;
   const std::shared_ptr<rpc::Stream> stream_;
   const std::unique_ptr<rpc::StreamHandler> handler_;
   std::optional<absl::Status> taken_;
 };
 
-void RequestLimits::Guard(rpc::Registry* registry) {
-  registry->Wrap([this](const std::string& path, rpc::Registry::Method method) {
-    const bool uses_keys =
-        path.starts_with("/etcdserverpb.KV/") || path == "/datum.console.Console/Folder" ||
-        path == "/datum.console.Console/Watchers" || path == "/datum.nacos.Nacos/Listen" ||
-        (path.starts_with("/datum.config.") && path.find("/Retention") == std::string::npos);
-    if (!uses_keys) return method;
+void RequestLimits::Guard(MethodRegistry* registry) {
+  registry->Wrap([this](const Method& declared, rpc::Registry::Method method) {
+    if (!IsLimited(declared)) return method;
+    const KeyFinder finder = *declared.keys;
     if (auto* const opener = std::get_if<rpc::StreamOpener>(&method)) {
       return rpc::Registry::Method(
-          [this, path, opener = std::move(*opener)](
+          [this, finder, opener = std::move(*opener)](
               std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
-            return std::make_unique<LimitedStream>(this, path, stream, opener(stream));
+            return std::make_unique<LimitedStream>(this, finder, stream, opener(stream));
           });
     }
     return rpc::Registry::Method(
-        [this, path, handler = std::get<rpc::UnaryHandler>(std::move(method))](
+        [this, finder, handler = std::get<rpc::UnaryHandler>(std::move(method))](
             const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-          const absl::Status taken = Take(call, path, request);
+          const absl::Status taken = Take(call, finder, request);
           if (!taken.ok()) return done(taken, "");
           handler(call, std::move(request), std::move(done));
         });
   });
 }
 
-absl::Status RequestLimits::Take(const rpc::Call& call, const std::string& method,
+absl::Status RequestLimits::Take(const rpc::Call& call, const KeyFinder& finder,
                                  const std::string& request) {
   const std::shared_ptr<const std::vector<store::Limit>> limits = state_->request_limits();
   if (limits == nullptr) return absl::OkStatus();
@@ -87,7 +89,7 @@ absl::Status RequestLimits::Take(const rpc::Call& call, const std::string& metho
   for (const store::Limit& limit : *limits) {
     if (!limit.user().empty() && limit.user() != caller->user) continue;
     if (!limit.prefix().empty()) {
-      if (!keys) keys.emplace(method, request);
+      if (!keys) keys.emplace(finder, request);
       if (!keys->Touch(limit.prefix())) continue;
     }
     concerned.push_back(&limit);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// request_limits.h: refuses requests of the KV service above the limits of requests a second.
+// request_limits.h: refuses requests above the limits of requests a second.
 //
 // Each member counts the requests that it gets, for each limit and user. A user who was silent for
 // a second may send the requests of a whole second at once.
@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/time.h"
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/callers.h"
 #include "server/replica/replica.h"
 
@@ -29,9 +30,9 @@ class RequestLimits {
   RequestLimits(const State* state, const Callers* callers, const base::Clock* clock)
       : state_(state), callers_(callers), clock_(clock) {}
 
-  // Wraps the handlers of the KV service. Call it before GuardMethods, so that only requests count
-  // whose user is known.
-  void Guard(rpc::Registry* registry);
+  // Wraps the handlers of the limited methods. Call it before GuardMethods, so that only requests
+  // count whose user is known.
+  void Guard(MethodRegistry* registry);
 
   // How many requests were refused, by the name of the limit.
   std::map<std::string, uint64_t> refusals() const;
@@ -40,7 +41,7 @@ class RequestLimits {
   class LimitedStream;
 
   // ResourceExhausted if the request is above a limit. Otherwise it is counted.
-  absl::Status Take(const rpc::Call& call, const std::string& method, const std::string& request);
+  absl::Status Take(const rpc::Call& call, const KeyFinder& finder, const std::string& request);
   absl::Status Take(const std::vector<const store::Limit*>& limits, const std::string& user);
 
   const State* const state_;

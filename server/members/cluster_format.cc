@@ -54,11 +54,23 @@ bool MayRaise(const FormatStatusResponse& status) {
          Obstacles(status, base::kNewestFormat).empty();
 }
 
+constexpr Method kStatus = {
+    .path = "/datum.format.ClusterFormat/Status",
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+};
+
+constexpr Method kUpgrade = {
+    .path = "/datum.format.ClusterFormat/Upgrade",
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
+};
+
 }  // namespace
 
-void ClusterFormat::Register(rpc::Registry* registry) const {
+void ClusterFormat::Register(MethodRegistry* registry) const {
   registry->AddUnary(
-      "/datum.format.ClusterFormat/Status",
+      kStatus,
       rpc::TypedUnary<FormatStatusRequest>([this](const rpc::Call& call, const FormatStatusRequest&,
                                                   const rpc::UnaryDone& done) {
         // A learner serves only reads of its own state.
@@ -68,17 +80,16 @@ void ClusterFormat::Register(rpc::Registry* registry) const {
             [this, done](const absl::Status& read) { rpc::Reply(done, read, CurrentStatus()); });
       }));
   registry->AddUnary(
-      "/datum.format.ClusterFormat/Upgrade",
-      rpc::TypedUnary<UpgradeRequest>(
-          [this](const rpc::Call& call, const UpgradeRequest&, const rpc::UnaryDone& done) {
-            // The read makes sure that all members are known here. `call` is valid until `done` is
-            // called.
-            parts_.gate->Read(call, /*serializable=*/false,
-                              [this, &call, done](const absl::Status& read) {
-                                if (!read.ok()) return done(read, "");
-                                Upgrade(call, done);
-                              });
-          }));
+      kUpgrade, rpc::TypedUnary<UpgradeRequest>([this](const rpc::Call& call, const UpgradeRequest&,
+                                                       const rpc::UnaryDone& done) {
+        // The read makes sure that all members are known here. `call` is valid until `done` is
+        // called.
+        parts_.gate->Read(call, /*serializable=*/false,
+                          [this, &call, done](const absl::Status& read) {
+                            if (!read.ok()) return done(read, "");
+                            Upgrade(call, done);
+                          });
+      }));
 }
 
 std::optional<PeerBuild> ClusterFormat::BuildOf(uint64_t id) const {

@@ -21,6 +21,7 @@
 #include "raft/node/node.h"
 #include "rpc/handler.h"
 #include "server/members/peer_build.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/membership.h"
 
@@ -47,7 +48,7 @@ class ClusterFormat {
       : parts_(std::move(parts)), own_(OwnBuild(began_cluster)), may_be_new_(began_cluster) {}
 
   // Adds the service datum.format.ClusterFormat.
-  void Register(rpc::Registry* registry) const;
+  void Register(MethodRegistry* registry) const;
 
   // Starts a thread that calls RunOnce until the format is the newest. `clock` must outlive it.
   void Start(const base::Clock* clock);

@@ -12,7 +12,6 @@
 #include "absl/strings/strip.h"
 #include "google/protobuf/descriptor.h"
 #include "rpc/forwarded_stream.h"
-#include "rpc/typed.h"
 
 namespace server {
 namespace {
@@ -41,21 +40,6 @@ bool IsMeasured(const std::string& service) {
          service == "etcdserverpb.Auth";
 }
 
-// These calls wait for other clients. So they are not logged as slow.
-bool WaitsForOthers(const std::string& method) { return method == "Lock" || method == "Campaign"; }
-
-// The load of a member. What only asks about the cluster is left out, because monitors and the
-// console do that all the time.
-constexpr std::string_view kReads[] = {
-    "/etcdserverpb.KV/Range", "/datum.config.Configuration/History",
-    "/datum.config.Configuration/Read", "/datum.config.Configuration/Search"};
-constexpr std::string_view kWrites[] = {"/etcdserverpb.KV/Put",
-                                        "/etcdserverpb.KV/DeleteRange",
-                                        "/etcdserverpb.KV/Txn",
-                                        "/etcdserverpb.Lease/LeaseGrant",
-                                        "/etcdserverpb.Lease/LeaseRevoke",
-                                        "/datum.config.Configuration/Apply"};
-
 }  // namespace
 
 // From 10 microseconds to half a minute, two for each doubling. etcd's bounds begin at a
@@ -67,20 +51,6 @@ std::vector<uint64_t> CallMetrics::LoadBounds() {
   }
   return bounds;
 }
-
-const CallMetrics::OwnMetric CallMetrics::kOwnMetrics[] = {
-    {"/etcdserverpb.KV/Range", "etcd_server_range_duration_seconds",
-     "The duration of Range requests, with the wait for the leader's confirmation.",
-     std::chrono::microseconds(100), 20, true},
-    {"/etcdserverpb.Maintenance/Hash", "etcd_mvcc_hash_duration_seconds",
-     "The duration of Hash requests.", std::chrono::milliseconds(10), 15, false},
-    {"/etcdserverpb.Maintenance/HashKV", "etcd_mvcc_hash_rev_duration_seconds",
-     "The duration of HashKV requests.", std::chrono::milliseconds(10), 15, false},
-    {"/etcdserverpb.Maintenance/Snapshot", "etcd_disk_backend_snapshot_duration_seconds",
-     "How long it took to send a backup to a client.", std::chrono::milliseconds(10), 17, false},
-    {"/etcdserverpb.Maintenance/Defragment", "etcd_disk_backend_defrag_duration_seconds",
-     "The duration of Defragment requests, which have nothing to do.",
-     std::chrono::milliseconds(100), 13, false}};
 
 // Records how the service ends the call.
 class CallMetrics::CountedStream final : public rpc::ForwardedStream {
@@ -156,36 +126,33 @@ class CallMetrics::CountedHandler final : public rpc::StreamHandler {
   std::optional<StatusCode> code_at_end_;
 };
 
-void CallMetrics::Measure(rpc::Registry* registry) {
-  registry->Wrap([this](const std::string& path, rpc::Registry::Method handler) {
+void CallMetrics::Measure(MethodRegistry* registry) {
+  registry->Wrap([this](const DeclaredMethod& declared, rpc::Registry::Method handler) {
     if (auto* unary = std::get_if<rpc::UnaryHandler>(&handler)) {
-      return rpc::Registry::Method(MeasureUnary(AddMethod(path, true), std::move(*unary)));
+      return rpc::Registry::Method(MeasureUnary(AddMethod(declared, true), std::move(*unary)));
     }
     return rpc::Registry::Method(
-        MeasureStream(AddMethod(path, false), std::get<rpc::StreamOpener>(std::move(handler))));
+        MeasureStream(AddMethod(declared, false), std::get<rpc::StreamOpener>(std::move(handler))));
   });
 }
 
-CallMetrics::Method* CallMetrics::AddMethod(const std::string& path, bool unary) {
+CallMetrics::Method* CallMetrics::AddMethod(const DeclaredMethod& declared, bool unary) {
   auto method = std::make_unique<Method>();
-  const size_t slash = path.rfind('/');
-  method->service = path.substr(1, slash - 1);
-  method->name = path.substr(slash + 1);
-  method->type = unary ? "unary" : "bidi_stream";
-  if (unary && !WaitsForOthers(method->name)) method->logged_path = path;
-  const auto* known = rpc::DescriptorOf(path);
-  if (known != nullptr) {
-    if (!unary && !known->client_streaming()) method->type = "server_stream";
-    if (unary && IsMeasured(method->service)) {
-      method->request = std::string(absl::StripSuffix(known->input_type()->name(), "Request"));
-    }
+  const google::protobuf::MethodDescriptor* const known = declared.descriptor;
+  method->service = known->service()->full_name();
+  method->name = known->name();
+  const char* const stream = known->client_streaming() ? "bidi_stream" : "server_stream";
+  method->type = unary ? "unary" : stream;
+  if (unary && !declared.waits_for_others) method->logged_path = declared.path;
+  if (unary && IsMeasured(method->service)) {
+    method->request = std::string(absl::StripSuffix(known->input_type()->name(), "Request"));
   }
   if (extensive_) method->handling = std::make_unique<base::Histogram>(HandlingBounds());
-  for (const OwnMetric& metric : kOwnMetrics) {
-    if (path == metric.path) method->own = std::make_unique<OwnDurations>(metric);
+  if (declared.durations.name != nullptr) {
+    method->own = std::make_unique<OwnDurations>(declared.durations);
   }
-  if (std::count(std::begin(kReads), std::end(kReads), path) > 0) method->load = &reads_;
-  if (std::count(std::begin(kWrites), std::end(kWrites), path) > 0) method->load = &writes_;
+  if (declared.load == MethodLoad::kRead) method->load = &reads_;
+  if (declared.load == MethodLoad::kWrite) method->load = &writes_;
   methods_.push_back(std::move(method));
   return methods_.back().get();
 }
@@ -321,16 +288,15 @@ void CallMetrics::WriteDurations(MetricsPage* page) const {
     durations.Add(method->failed, kNanosecondsPerSecond,
                   {{"type", method->request}, {"success", "false"}});
   }
-  for (const OwnMetric& metric : kOwnMetrics) {
+  for (const auto& method : methods_) {
+    if (method->own == nullptr) continue;
+    const DurationMetric& metric = method->own->metric;
     MetricsPage::Metric own = page->Histogram(metric.name, metric.help);
-    for (const auto& method : methods_) {
-      if (method->own == nullptr || &method->own->metric != &metric) continue;
-      const MetricLabels good = {{"success", "true"}};
-      own.Add(method->own->succeeded, kNanosecondsPerSecond,
-              metric.has_failures ? good : MetricLabels());
-      if (!metric.has_failures) continue;
-      own.Add(method->own->failed, kNanosecondsPerSecond, {{"success", "false"}});
-    }
+    const MetricLabels good = {{"success", "true"}};
+    own.Add(method->own->succeeded, kNanosecondsPerSecond,
+            metric.has_failures ? good : MetricLabels());
+    if (!metric.has_failures) continue;
+    own.Add(method->own->failed, kNanosecondsPerSecond, {{"success", "false"}});
   }
   if (!extensive_) return;
   MetricsPage::Metric handling = page->Histogram(

@@ -19,6 +19,7 @@
 #include "base/metrics.h"
 #include "base/time.h"
 #include "rpc/handler.h"
+#include "server/methods/method_registry.h"
 #include "server/metrics/client_versions.h"
 #include "server/metrics/page.h"
 #include "server/metrics/slow_calls.h"
@@ -33,7 +34,7 @@ class CallMetrics {
       : clock_(*clock), extensive_(extensive), slow_(*slow) {}
 
   // Must be called once, after the last handler was added. This object must outlive the transport.
-  void Measure(rpc::Registry* registry);
+  void Measure(MethodRegistry* registry);
 
   void WriteTo(MetricsPage* page) const;
 
@@ -49,21 +50,10 @@ class CallMetrics {
   enum Count { kStarted, kReceived, kSent, kReceivedBytes, kSentBytes, kHandled };
   static constexpr int kCodes = 17;
 
-  // A metric of etcd that has the durations of one method.
-  struct OwnMetric {
-    const char* path;
-    const char* name;
-    const char* help;
-    base::Duration first_bound;
-    size_t bounds;
-    // If false, calls that fail do not count.
-    bool has_failures;
-  };
-  static const OwnMetric kOwnMetrics[];
   struct OwnDurations {
-    explicit OwnDurations(const OwnMetric& of)
+    explicit OwnDurations(const DurationMetric& of)
         : metric(of), succeeded(of.first_bound, of.bounds), failed(of.first_bound, of.bounds) {}
-    const OwnMetric& metric;
+    const DurationMetric metric;
     base::Histogram succeeded;
     base::Histogram failed;
   };
@@ -91,7 +81,7 @@ class CallMetrics {
   static MetricLabels LabelsOf(const Method& method);
   // `count` is a Count, or kHandled + code. Returns 0 if there is no such method.
   double TotalOf(std::string_view service, std::string_view name, int count) const;
-  Method* AddMethod(const std::string& path, bool unary);
+  Method* AddMethod(const DeclaredMethod& declared, bool unary);
   rpc::UnaryHandler MeasureUnary(Method* method, rpc::UnaryHandler handler) const;
   rpc::StreamOpener MeasureStream(Method* method, rpc::StreamOpener opener) const;
   // Returns how long the call took.

@@ -26,7 +26,7 @@ constexpr int64_t kHistorySeconds = int64_t{30} * 24 * 3600;
 Face::Face(const Parts& parts)
     : gate_(parts.gate),
       state_(parts.state),
-      backend_{.methods = parts.methods,
+      backend_{.methods = &parts.methods->handlers(),
                .clock = parts.clock,
                .passwords = &passwords_,
                .request_bytes_max = gate_->options().max_request_bytes,

@@ -32,7 +32,7 @@ class Face {
     const State* state = nullptr;
     const base::Clock* clock = nullptr;
     // The methods for all clients. The face adds one, and calls them.
-    rpc::Registry* methods = nullptr;
+    MethodRegistry* methods = nullptr;
     // See Backend::run_long.
     std::function<void(const std::string& connection, std::function<void()> job)> run_long;
     std::chrono::seconds token_ttl{};

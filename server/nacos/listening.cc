@@ -23,6 +23,17 @@ absl::Status TooManyInterests() {
   return absl::InvalidArgumentError("datum: one request can listen to 10000 keys");
 }
 
+void KeysOfListen(const ListenRequest& request, RequestKeys* keys) {
+  for (const std::string& topic : request.keys()) keys->AddRange(topic, EndOfTopic(topic));
+}
+
+constexpr Method kListen = {
+    .path = kListenMethod,
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<ListenRequest, KeysOfListen>,
+    .audited_fields = "keys",
+};
+
 }  // namespace
 
 void Interests::Add(const ConfigId& id, std::string md5) {
@@ -39,9 +50,9 @@ absl::StatusOr<std::vector<Interest>> Interests::Take() {
   return std::move(legal_);
 }
 
-Listening::Listening(const Gate* gate, const State* state, rpc::Registry* registry)
+Listening::Listening(const Gate* gate, const State* state, MethodRegistry* registry)
     : gate_(gate), state_(state) {
-  registry->AddUnary(kListenMethod,
+  registry->AddUnary(kListen,
                      [this](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
                        // `call` is valid until `done` is called.
                        gate_->Read(call, /*serializable=*/false,

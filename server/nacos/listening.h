@@ -20,6 +20,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/batch_queue.h"
 #include "base/named_thread.h"
+#include "server/methods/method_registry.h"
 #include "server/nacos/client.h"
 #include "server/nacos/listener_index.h"
 #include "server/replica/gate.h"
@@ -46,7 +47,7 @@ class Interests {
 class Listening {
  public:
   // Adds the method Listen, and starts the thread. The pointers must outlive this object.
-  Listening(const Gate* gate, const State* state, rpc::Registry* registry);
+  Listening(const Gate* gate, const State* state, MethodRegistry* registry);
   ~Listening() { Stop(); }
 
   // Ends all listeners. Later ones are refused.

@@ -13,22 +13,20 @@
 #include "glog/logging.h"
 #include "google/protobuf/message.h"
 #include "nlohmann/json.hpp"
-#include "proto/etcd/rpc.pb.h"
 #include "rpc/typed.h"
 #include "server/audit/audit_line.h"
 #include "server/audit/request_summary.h"
+#include "tests/unit/server/auth/guarded_member.h"
 
 namespace {
 
-const google::protobuf::Descriptor* TypeOf(uint8_t choice) {
-  const std::array deep = {
-      etcdserverpb::TxnRequest::descriptor(), etcdserverpb::PutRequest::descriptor(),
-      etcdserverpb::AuthUserAddRequest::descriptor(), etcdserverpb::WatchRequest::descriptor()};
-  if (choice < deep.size()) return deep[choice];
-  const google::protobuf::FileDescriptor* const file = deep[0]->file();
-  const google::protobuf::ServiceDescriptor* const service =
-      file->service(choice % file->service_count());
-  return service->method(choice / file->service_count() % service->method_count())->input_type();
+const server::DeclaredMethod& MethodOf(uint8_t choice) {
+  static const auto* const kMember = new server::GuardedMember;
+  const auto& methods = kMember->registry.methods();
+  const std::array deep = {"/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Put",
+                           "/etcdserverpb.Auth/UserAdd", "/etcdserverpb.Watch/Watch"};
+  if (choice < deep.size()) return methods.at(deep[choice]);
+  return std::next(methods.begin(), choice % methods.size())->second;
 }
 
 }  // namespace
@@ -39,8 +37,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   const google::protobuf::LogSilencer silence;
   if (size == 0) return 0;
   const std::string input(reinterpret_cast<const char*>(bytes) + 1, size - 1);
-  const std::unique_ptr<google::protobuf::Message> request(
-      google::protobuf::MessageFactory::generated_factory()->GetPrototype(TypeOf(bytes[0]))->New());
+  const server::DeclaredMethod& method = MethodOf(bytes[0]);
+  const std::unique_ptr<google::protobuf::Message> request(method.empty_request->New());
   // Names and errors can be any bytes.
   server::AuditLine line = {.user = input,
                             .certificate = input,
@@ -49,8 +47,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   if (size % 2 == 0) line.status = absl::UnknownError(input);
   if (size % 3 == 0) line.status = absl::OkStatus();
   if (rpc::Parse(input, request.get())) {
-    line.request = server::SummaryOf(*request);
-    server::ConcernsPrefixes(*request, {"a/", "\xff"});
+    line.request = server::SummaryOf(*request, method.audited_names);
+    const server::RequestKeys keys(*method.keys, *request);
+    CHECK_EQ(keys.Touch(""), !keys.empty());
   }
   const std::string text = line.Text();
   CHECK_LE(text.size(), server::kAuditLineBytesMax);

@@ -33,6 +33,7 @@
 #include "server/http/json_messages.h"
 #include "server/http/json_values.h"
 #include "server/http/router.h"
+#include "tests/unit/server/auth/guarded_member.h"
 
 namespace server {
 namespace {
@@ -102,10 +103,9 @@ class FuzzExchange final : public rpc::HttpExchange {
 class GatewayFuzz {
  public:
   GatewayFuzz() {
-    for (const ApiMethod& method : ApiMethods()) {
-      // Several paths may call the same RPC.
-      if (registry_.Find(method.rpc_path) == nullptr) AddMethod(method);
-    }
+    member_.registry.Wrap([this](const DeclaredMethod& method, const MethodRegistry::Handler&) {
+      return StandInFor(method);
+    });
   }
 
   void Run(std::string_view input) {
@@ -129,7 +129,7 @@ class GatewayFuzz {
   // Answers each message. A watch stays open until its client leaves.
   class Stream final : public rpc::StreamHandler {
    public:
-    Stream(GatewayFuzz* fuzz, const ApiMethod* method, std::shared_ptr<rpc::Stream> stream)
+    Stream(GatewayFuzz* fuzz, const DeclaredMethod* method, std::shared_ptr<rpc::Stream> stream)
         : fuzz_(*fuzz), method_(*method), stream_(std::move(stream)) {
       ++fuzz_.open_;
     }
@@ -139,13 +139,13 @@ class GatewayFuzz {
       stream_->Write(*std::move(answer));
     }
     void OnHalfClose() override {
-      if (!method_.http_path.ends_with("watch")) stream_->Finish(absl::OkStatus());
+      if (!method_.routes[0].ends_with("watch")) stream_->Finish(absl::OkStatus());
     }
     void OnDone() override { --fuzz_.open_; }
 
    private:
     GatewayFuzz& fuzz_;
-    const ApiMethod& method_;
+    const DeclaredMethod& method_;
     const std::shared_ptr<rpc::Stream> stream_;
   };
 
@@ -174,36 +174,33 @@ class GatewayFuzz {
     return request;
   }
 
-  void AddMethod(const ApiMethod& method) {
-    if (method.client_streams || method.server_streams) {
-      registry_.AddStream(method.rpc_path, [this, &method](std::shared_ptr<rpc::Stream> stream) {
+  MethodRegistry::Handler StandInFor(const DeclaredMethod& method) {
+    if (method.descriptor->client_streaming() || method.descriptor->server_streaming()) {
+      return rpc::StreamOpener([this, &method](std::shared_ptr<rpc::Stream> stream) {
         return std::make_unique<Stream>(this, &method, std::move(stream));
       });
-      return;
     }
-    const bool waits = method.http_path == "/v3/lock/lock";
-    registry_.AddUnary(method.rpc_path,
-                       [this, &method, waits](const rpc::Call& call, const std::string& request,
-                                              const rpc::UnaryDone& done) {
-                         ++open_;
-                         absl::StatusOr<std::string> answer = Answer(method, request);
-                         const auto end = [this, done, answer = std::move(answer)] {
-                           --open_;
-                           done(answer.status(), answer.ok() ? *answer : "");
-                         };
-                         if (!waits) return end();
-                         call.WhenCancelled(end);
-                       });
+    const bool waits = method.routes[0] == "/v3/lock/lock";
+    return rpc::UnaryHandler([this, &method, waits](const rpc::Call& call,
+                                                    const std::string& request,
+                                                    const rpc::UnaryDone& done) {
+      ++open_;
+      absl::StatusOr<std::string> answer = Answer(method, request);
+      const auto end = [this, done, answer = std::move(answer)] {
+        --open_;
+        done(answer.status(), answer.ok() ? *answer : "");
+      };
+      if (!waits) return end();
+      call.WhenCancelled(end);
+    });
   }
 
-  absl::StatusOr<std::string> Answer(const ApiMethod& method, const std::string& request) {
-    const auto* type = google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(
-        method.request_type);
-    const std::unique_ptr<google::protobuf::Message> message(
-        google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
+  absl::StatusOr<std::string> Answer(const DeclaredMethod& method, const std::string& request) {
+    const std::unique_ptr<google::protobuf::Message> message(method.empty_request->New());
     CHECK(message->ParseFromString(request)) << first_object_;
     // Otherwise the time of a stream would be its messages times the size of the first one.
-    return MessageOfJson(method.response_type, std::exchange(first_object_, "{}"));
+    return MessageOfJson(method.descriptor->output_type()->full_name(),
+                         std::exchange(first_object_, "{}"));
   }
 
   void Send(rpc::HttpRequest request, const std::vector<std::string>& pieces) {
@@ -225,14 +222,15 @@ class GatewayFuzz {
   int open_ = 0;
   std::string first_object_;
   FuzzClock clock_;
-  rpc::Registry registry_;
+  // Only its declarations are used.
+  GuardedMember member_;
   const std::shared_ptr<rpc::ClientMemory> memory_ = std::make_shared<rpc::ClientMemory>(1 << 20);
   std::deque<std::function<void()>> jobs_;
   Gateway gateway_{
       {.request_bytes_max = 50'000,
        .run_long = [this](const std::string&,
                           std::function<void()> job) { jobs_.push_back(std::move(job)); }},
-      &registry_,
+      &member_.registry,
       &clock_};
   const HealthHandlers health_{
       {.no_space_alarm = [] { return false; },

@@ -60,7 +60,7 @@ void AddNode(const raft::NodeDetails& node, base::TimePoint now, console::Member
 
 }  // namespace
 
-ClusterReport::ClusterReport(const Survey::Parts& parts, Sources sources, rpc::Registry* registry)
+ClusterReport::ClusterReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry)
     : parts_(parts),
       sources_(std::move(sources)),
       started_at_(parts.clock->Now()),
@@ -69,7 +69,7 @@ ClusterReport::ClusterReport(const Survey::Parts& parts, Sources sources, rpc::R
                 rpc::Reply(done, absl::OkStatus(), OwnReport());
               }) {
   registry->AddUnary(
-      "/datum.console.Console/Cluster",
+      kClusterMethod,
       rpc::TypedUnary<console::ClusterRequest>(
           [this](const rpc::Call&, const console::ClusterRequest&, rpc::UnaryDone done) {
             survey_.Ask(

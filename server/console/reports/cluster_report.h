@@ -16,8 +16,17 @@
 #include "raft/node/node.h"
 #include "rpc/handler.h"
 #include "server/console/reports/survey.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
+
+inline constexpr Method kClusterMethod = {
+    .path = "/datum.console.Console/Cluster",
+    .routes = {"/datum/v1/cluster"},
+    .right = MethodRight::kUser,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+};
 
 class ClusterReport {
  public:
@@ -33,7 +42,7 @@ class ClusterReport {
   };
 
   // Adds the method to `registry`.
-  ClusterReport(const Survey::Parts& parts, Sources sources, rpc::Registry* registry);
+  ClusterReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 

@@ -58,7 +58,7 @@ absl::Status AddPrefixes(const store::KeySpace& keys, std::vector<store::PrefixS
 
 }  // namespace
 
-HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, rpc::Registry* registry)
+HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry)
     : parts_(parts),
       sources_(std::move(sources)),
       survey_(parts, "health report", "/datum.Peer/HealthReport",
@@ -66,7 +66,7 @@ HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, rpc::Reg
                 rpc::Reply(done, absl::OkStatus(), OwnHealth());
               }) {
   registry->AddUnary(
-      "/datum.console.Console/Health",
+      kHealthMethod,
       rpc::TypedUnary<console::HealthRequest>(
           [this](const rpc::Call&, const console::HealthRequest&, rpc::UnaryDone done) {
             survey_.Ask(

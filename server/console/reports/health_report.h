@@ -18,10 +18,19 @@
 #include "server/backups/scheduled_backups.h"
 #include "server/console/reports/load_history.h"
 #include "server/console/reports/survey.h"
+#include "server/methods/method_registry.h"
 #include "server/tls/tls_contexts.h"
 #include "store/kv_machine.h"
 
 namespace server {
+
+inline constexpr Method kHealthMethod = {
+    .path = "/datum.console.Console/Health",
+    .routes = {"/datum/v1/health"},
+    .right = MethodRight::kAdmin,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+};
 
 class HealthReport {
  public:
@@ -37,7 +46,7 @@ class HealthReport {
   };
 
   // Adds the method to `registry`.
-  HealthReport(const Survey::Parts& parts, Sources sources, rpc::Registry* registry);
+  HealthReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 

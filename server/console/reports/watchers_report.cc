@@ -55,7 +55,7 @@ std::string Combine(const std::vector<Survey::Reply>& replies, const store::Acce
 }  // namespace
 
 WatchersReport::WatchersReport(const Survey::Parts& parts, const Gate* gate, store::WatchHub* hub,
-                               AddOthers add_others, rpc::Registry* registry)
+                               AddOthers add_others, MethodRegistry* registry)
     : state_(parts.state),
       gate_(gate),
       hub_(hub),
@@ -65,7 +65,7 @@ WatchersReport::WatchersReport(const Survey::Parts& parts, const Gate* gate, sto
                 ListOwn(question, done);
               }) {
   registry->AddUnary(
-      "/datum.console.Console/Watchers",
+      kWatchersMethod,
       rpc::TypedUnary<console::WatchersRequest>(
           [this](const rpc::Call& call, console::WatchersRequest request, rpc::UnaryDone done) {
             Serve(call, std::move(request), std::move(done));

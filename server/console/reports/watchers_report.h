@@ -14,10 +14,19 @@
 #include "proto/console.pb.h"
 #include "rpc/handler.h"
 #include "server/console/reports/survey.h"
+#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "store/watch/watch_hub.h"
 
 namespace server {
+
+inline constexpr Method kWatchersMethod = {
+    .path = "/datum.console.Console/Watchers",
+    .routes = {"/datum/v1/watchers"},
+    .right = MethodRight::kUser,
+    .keys = kKeyOf<datum::console::WatchersRequest>,
+    .audited_fields = "key",
+};
 
 class WatchersReport {
  public:
@@ -29,7 +38,7 @@ class WatchersReport {
   // Adds the method to `registry`. `gate` and `hub` must outlive this object. `add_others` may be
   // null.
   WatchersReport(const Survey::Parts& parts, const Gate* gate, store::WatchHub* hub,
-                 AddOthers add_others, rpc::Registry* registry);
+                 AddOthers add_others, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 

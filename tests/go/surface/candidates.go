@@ -11,8 +11,8 @@ import (
 
 var (
 	pathLiteral = regexp.MustCompile(`"(/[\w./-]+)"`)
-	// A row of the table in server/http/api_paths.cc.
-	gatewayRow = regexp.MustCompile(`\{"([a-z/-]+)", "[A-Z]\w+", "[A-Z]\w+"\}`)
+	// Such a route is also served under the prefix of earlier versions.
+	etcdRoute = regexp.MustCompile(`"/v3/([a-z/-]+)"`)
 	// The name of a check of /livez or /readyz is some word in server/http/health.cc.
 	word       = regexp.MustCompile(`"([a-z_]+)"`)
 	grpcMethod = regexp.MustCompile(`^/[\w.]+\.[A-Z]\w+/\w+$`)
@@ -42,7 +42,7 @@ func pathsInSource(source string) ([]string, error) {
 			}
 		}
 		add(pathLiteral, "")
-		add(gatewayRow, "/v3/", "/v3beta/", "/datum/v1/")
+		add(etcdRoute, "/v3beta/")
 		if file == "server/http/health.cc" {
 			add(word, "/livez/", "/readyz/")
 		}

@@ -164,7 +164,7 @@ class LoneStream final : public rpc::Stream {
 template <typename Response>
 struct Asked {
   template <typename Request>
-  Asked(const rpc::Registry& registry, const std::string& path, const Request& request,
+  Asked(const auto& registry, const std::string& path, const Request& request,
         const std::map<std::string, std::string>& metadata = {}) {
     call.metadata = metadata;
     const auto& handler = std::get<rpc::UnaryHandler>(*registry.Find(path));

@@ -49,7 +49,7 @@ class LeaseServiceTest : public testing::Test {
   AnswerMemory memory_{200 << 10, 10};
   RenewsAll renews_;
   LeaseService service_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 TEST_F(LeaseServiceTest, UnreadKeepAliveAnswersCountTowardsTheAnswerMemory) {

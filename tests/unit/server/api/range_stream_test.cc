@@ -56,7 +56,7 @@ class RangeStreamTest : public testing::Test {
   Gate gate_;
   AnswerMemory memory_{1'500, 10};
   RangeStreamService streams_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 TEST_F(RangeStreamTest, AChunkHoldsMemoryUntilItIsSent) {

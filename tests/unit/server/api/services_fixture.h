@@ -255,7 +255,7 @@ class ServicesTest : public testing::Test {
   MaintenanceService maintenance_;
   ConfigurationChanger changer_;
   ClusterService cluster_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 inline etcdserverpb::PutRequest PutOf(const std::string& key) {

@@ -211,7 +211,7 @@ TxnRequest TxnsInside(int depth) {
 TEST_F(ServicesTest, ATxnMayBeNestedAsDeeplyAsItsLimitAllows) {
   replica_.outcome = {PublishOutcome::Kind::kApplied, {absl::OkStatus(), ""}};
   const KvService deep(&gate_, &space_, &state_, &memory_, &compactions_, 128, RunNow);
-  rpc::Registry registry;
+  MethodRegistry registry;
   deep.Register(&registry);
   const auto ask = [&](int depth) {
     absl::Status status;
@@ -412,7 +412,7 @@ TEST_F(ServicesTest, NothingIsReadForClientsThatHaveGone) {
   constexpr size_t kCalls = 5;
   AnswerMemory memory(1000, kCalls);
   const KvService kv(&gate_, &space_, &state_, &memory, &compactions_, 4, RunNow);
-  rpc::Registry registry;
+  MethodRegistry registry;
   kv.Register(&registry);
   auto full = memory.NewClaim();
   ASSERT_TRUE(full->Grow(1000));

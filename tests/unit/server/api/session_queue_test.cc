@@ -97,7 +97,7 @@ class SessionQueueTest : public testing::Test {
   SessionQueue session_queue_;
   LockService locks_;
   ElectionService elections_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 TEST_F(SessionQueueTest, SessionsGetTheLockInOrder) {

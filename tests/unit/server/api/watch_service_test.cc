@@ -47,7 +47,7 @@ class WatchServiceTest : public testing::Test {
   Gate gate_;
   store::WatchHub hub_;
   WatchService watches_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 TEST_F(WatchServiceTest, AWatchContinuesAfterAHalfClose) {

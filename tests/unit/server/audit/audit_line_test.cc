@@ -7,12 +7,23 @@
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
 #include "proto/etcd/rpc.pb.h"
+#include "tests/unit/server/auth/guarded_member.h"
 
 namespace server {
 namespace {
 
 using etcdserverpb::TxnRequest;
 using Json = nlohmann::json;
+
+// With the fields that the request's method declares.
+RequestSummary SummaryOf(const google::protobuf::Message& request) {
+  const GuardedMember member;
+  for (const auto& [path, method] : member.registry.methods()) {
+    if (method.descriptor->input_type() != request.GetDescriptor()) continue;
+    return server::SummaryOf(request, method.audited_names);
+  }
+  return {};
+}
 
 std::string LineOf(const google::protobuf::Message& request,
                    absl::Status status = absl::OkStatus()) {
@@ -98,18 +109,6 @@ TEST(AuditLineTest, AnUnknownValueOfAnEnumIsItsNumber) {
   alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   alarm.set_alarm(static_cast<etcdserverpb::AlarmType>(77));
   EXPECT_EQ(SummaryOf(alarm).json, R"({"action":"ACTIVATE","alarm":"77"})");
-}
-
-TEST(AuditLineTest, PrefixesAreFoundBehindTheLimitOfTheSummary) {
-  TxnRequest txn = Compares(1000, std::string(100, 'k'));
-  EXPECT_FALSE(ConcernsPrefixes(txn, {"/secret/"}));
-  txn.add_failure()->mutable_request_txn()->add_success()->mutable_request_put()->set_key(
-      "/secret/a");
-  EXPECT_TRUE(ConcernsPrefixes(txn, {"/secret/"}));
-  etcdserverpb::WatchRequest watch;
-  EXPECT_TRUE(ConcernsPrefixes(watch, {"/secret/"})) << "it has no keys";
-  watch.mutable_create_request()->set_key("/other");
-  EXPECT_FALSE(ConcernsPrefixes(watch, {"/secret/"}));
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
 #include "proto/console.pb.h"
@@ -139,16 +141,54 @@ TEST_F(AuditTrailTest, AFolderIsChosenByItsPrefix) {
   EXPECT_EQ(lines[0]["request"], Json({{"prefix", "/a/b/"}, {"separator", "/"}}));
 }
 
+TEST_F(AuditTrailTest, EachKindOfKeyIsChosenByItsPrefix) {
+  Follow({.prefixes = {"/secret/"}});
+  const std::map<std::string, std::string> requests = {
+      {"/datum.config.Configuration/Search", "prefix: '@/' text: 'x'"},
+      {"/datum.config.Configuration/Apply", "edits {key: 'k'} prefix: '@/' unchanged_since: 1"},
+      {"/datum.config.Configuration/RetentionSet", "rule {prefix: '@/'}"},
+      {"/datum.config.Configuration/RetentionRemove", "prefix: '@/'"},
+      {"/datum.config.Configuration/RetentionPurge", "key: '@/k'"},
+      {"/datum.limits.Limits/Set", "limit {prefix: '@/'}"},
+      {"/etcdserverpb.Auth/RoleGrantPermission", "perm {key: '@/k'}"},
+      {"/etcdserverpb.KV/Txn", "failure {request_txn {success {request_put {key: '@/k'}}}}"},
+      {"/v3lockpb.Lock/Lock", "name: '@'"},
+      {"/v3lockpb.Lock/Unlock", "key: '@/1'"},
+      {"/v3electionpb.Election/Campaign", "name: '@'"},
+      {"/v3electionpb.Election/Leader", "name: '@'"},
+      {"/v3electionpb.Election/Resign", "leader {key: '@/1'}"}};
+  for (const auto& [path, text] : requests) {
+    for (const std::string folder : {"/secret", "/other"}) {
+      const std::unique_ptr<google::protobuf::Message> request(
+          member_.registry.methods().at(path).empty_request->New());
+      ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(
+          absl::StrReplaceAll(text, {{"@", folder}}), request.get()));
+      lines_.clear();
+      EXPECT_FALSE(member_.Ask<etcdserverpb::PutResponse>("", path, *request).ok());
+      EXPECT_EQ(lines_.size(), folder == "/secret" ? 1u : 0u) << path << " " << folder;
+    }
+  }
+}
+
+TEST_F(AuditTrailTest, PrefixesAreFoundBehindTheLimitOfTheSummary) {
+  Follow({.prefixes = {"/secret/"}});
+  etcdserverpb::TxnRequest txn;
+  for (int i = 0; i < 100; ++i) txn.add_compare()->set_key(std::string(1000, 'k'));
+  txn.add_failure()->mutable_request_put()->set_key("/secret/a");
+  EXPECT_TRUE(member_.Ask<etcdserverpb::TxnResponse>(root_, "/etcdserverpb.KV/Txn", txn).ok());
+  EXPECT_TRUE(Parsed().at(0)["request"].contains("truncated"));
+}
+
 TEST_F(AuditTrailTest, AResponseWithoutAHeaderHasNoRevision) {
   constexpr char kWatchers[] = "/datum.console.Console/Watchers";
-  member_.registry = {};
-  member_.registry.AddUnary(kWatchers,
-                            [](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
-                              datum::console::WatchersResponse response;
-                              // It has the same field numbers as the revision in a header.
-                              response.add_members()->set_count(5);
-                              done(absl::OkStatus(), response.SerializeAsString());
-                            });
+  member_.registry.Wrap([](const Method&, const MethodRegistry::Handler&) {
+    return rpc::UnaryHandler([](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
+      datum::console::WatchersResponse response;
+      // It has the same field numbers as the revision in a header.
+      response.add_members()->set_count(5);
+      done(absl::OkStatus(), response.SerializeAsString());
+    });
+  });
   Follow();
   EXPECT_TRUE(member_
                   .Ask<datum::console::WatchersResponse>(root_, kWatchers,
@@ -199,14 +239,15 @@ class FullAuditTrailTest : public AuditTrailTest {
   };
 
   FullAuditTrailTest() {
-    registry_.AddUnary("/etcdserverpb.KV/Put",
+    registry_.AddUnary(member_.registry.methods().at("/etcdserverpb.KV/Put"),
                        [this](const rpc::Call&, const std::string&, rpc::UnaryDone done) {
                          answers_.push_back(std::move(done));
                        });
-    registry_.AddStream("/etcdserverpb.Watch/Watch", [this](std::shared_ptr<rpc::Stream> stream) {
-      watches_ = std::move(stream);
-      return std::make_unique<Silent>();
-    });
+    registry_.AddStream(member_.registry.methods().at("/etcdserverpb.Watch/Watch"),
+                        [this](std::shared_ptr<rpc::Stream> stream) {
+                          watches_ = std::move(stream);
+                          return std::make_unique<Silent>();
+                        });
     small_.Follow(&registry_);
   }
 
@@ -216,7 +257,7 @@ class FullAuditTrailTest : public AuditTrailTest {
   const AuditTrail small_{{.waiting_bytes_max = 2500},
                           &member_.authenticator,
                           [this](absl::Time, std::string line) { lines_.push_back(line); }};
-  rpc::Registry registry_;
+  MethodRegistry registry_;
   std::vector<rpc::UnaryDone> answers_;
   std::shared_ptr<rpc::Stream> watches_;
 };

@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "server/replica/errors.h"
 #include "tests/unit/server/auth/guarded_member.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -65,11 +66,12 @@ class GuardTest : public testing::Test {
 
   GuardTest() : late_(&member_.replica), gate_({}, &late_, &member_.clock, &callers_) {
     member_.Enable();
-    registry_.AddUnary(kUnary, [this](const rpc::Call&, std::string, rpc::UnaryDone done) {
-      ++handled_;
-      done(absl::OkStatus(), "");
-    });
-    registry_.AddStream(kStream, [](std::shared_ptr<rpc::Stream> stream) {
+    registry_.AddUnary(OpenMethod(kUnary),
+                       [this](const rpc::Call&, std::string, rpc::UnaryDone done) {
+                         ++handled_;
+                         done(absl::OkStatus(), "");
+                       });
+    registry_.AddStream(OpenMethod(kStream), [](std::shared_ptr<rpc::Stream> stream) {
       return std::make_unique<Echo>(std::move(stream));
     });
     GuardMethods(&gate_, &callers_, &member_.state, &registry_);
@@ -83,7 +85,7 @@ class GuardTest : public testing::Test {
   LateReplica late_;
   LateCallers callers_;
   Gate gate_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
   int handled_ = 0;
 };
 
@@ -100,7 +102,7 @@ TEST_F(GuardTest, AReadIsRefusedIfItsTokenEndsWhileItWaits) {
   const Gate gate({}, &late_, &member_.clock, &member_.authenticator);
   const KvService kv(&gate, &member_.space, &member_.state, &member_.memory, &member_.compactions,
                      128, GuardedMember::RunNow);
-  rpc::Registry registry;
+  MethodRegistry registry;
   kv.Register(&registry);
   GuardMethods(&gate, &member_.authenticator, &member_.state, &registry);
   const std::string token = member_.LogIn("root", "secret").value();

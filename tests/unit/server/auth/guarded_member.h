@@ -10,6 +10,7 @@
 #include <string>
 
 #include "server/api/auth_service.h"
+#include "server/api/backup_service.h"
 #include "server/api/cluster_service.h"
 #include "server/api/election_service.h"
 #include "server/api/kv_service.h"
@@ -24,6 +25,9 @@
 #include "server/configuration/configuration_service.h"
 #include "server/configuration/retention_service.h"
 #include "server/console/browse_service.h"
+#include "server/console/reports/cluster_report.h"
+#include "server/console/reports/health_report.h"
+#include "server/console/reports/watchers_report.h"
 #include "server/limits/limit_service.h"
 #include "server/members/cluster_format.h"
 #include "server/replica/configuration_changer.h"
@@ -72,15 +76,13 @@ class GuardedMember {
     browse.Register(&registry);
     retention.Register(&registry);
     formats.Register(&registry);
-    registry.AddStream("/etcdserverpb.Maintenance/Snapshot", [](std::shared_ptr<rpc::Stream>) {
+    registry.AddStream(kSnapshotMethod, [](std::shared_ptr<rpc::Stream>) {
       return std::make_unique<EmptySnapshot>();
     });
     // The real ones ask other members. Only the guard in front of them is tested here.
-    for (const std::string name : {"Watchers", "Cluster", "Health"}) {
-      registry.AddUnary("/datum.console.Console/" + name,
-                        [](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
-                          done(absl::OkStatus(), "");
-                        });
+    for (const Method& method : {kWatchersMethod, kClusterMethod, kHealthMethod}) {
+      registry.AddUnary(method, [](const rpc::Call&, const std::string&,
+                                   const rpc::UnaryDone& done) { done(absl::OkStatus(), ""); });
     }
     GuardMethods(&gate, &authenticator, &state, &registry);
   }
@@ -219,7 +221,7 @@ class GuardedMember {
                          .membership = [] { return Membership(); },
                          .directory_format = [] { return base::kNewestFormat; }},
                         /*began_cluster=*/false};
-  rpc::Registry registry;
+  MethodRegistry registry;
 };
 
 }  // namespace server

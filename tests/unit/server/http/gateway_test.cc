@@ -14,6 +14,7 @@
 #include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "tests/unit/server/http/fake_exchange.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -73,8 +74,9 @@ class WatchHandler final : public rpc::StreamHandler {
 class GatewayTest : public testing::Test {
  protected:
   GatewayTest() {
+    google::protobuf::LinkMessageReflection<v3lockpb::LockRequest>();
     registry_.AddUnary(
-        "/etcdserverpb.KV/Range",
+        OpenMethod("/etcdserverpb.KV/Range", "/v3/kv/range"),
         rpc::TypedUnary<RangeRequest>(
             [this](const rpc::Call& call, RangeRequest request, const rpc::UnaryDone& done) {
               method_ = call.method();
@@ -86,28 +88,33 @@ class GatewayTest : public testing::Test {
               rpc::Reply(done, range_status_, response);
             }));
     // Answers only when the call is cancelled.
-    registry_.AddUnary("/v3lockpb.Lock/Lock",
+    registry_.AddUnary(OpenMethod("/v3lockpb.Lock/Lock", "/v3/lock/lock"),
                        [this](const rpc::Call& call, std::string, const rpc::UnaryDone& done) {
                          lock_done_ = done;
                          lock_ = &call;
                          call.WhenCancelled([this] { ++cancelled_; });
                        });
-    registry_.AddStream("/etcdserverpb.Lease/LeaseKeepAlive",
+    registry_.AddStream(OpenMethod("/etcdserverpb.Lease/LeaseKeepAlive", "/v3/lease/keepalive"),
                         [](std::shared_ptr<rpc::Stream> stream) {
                           return std::make_unique<KeepAlive>(std::move(stream));
                         });
-    registry_.AddStream("/etcdserverpb.Watch/Watch", [this](std::shared_ptr<rpc::Stream> stream) {
-      watch_.stream = std::move(stream);
-      return std::make_unique<WatchHandler>(&watch_);
+    registry_.AddStream(OpenMethod("/etcdserverpb.Watch/Watch", "/v3/watch"),
+                        [this](std::shared_ptr<rpc::Stream> stream) {
+                          watch_.stream = std::move(stream);
+                          return std::make_unique<WatchHandler>(&watch_);
+                        });
+    constexpr Method kSnapshot =
+        OpenMethod("/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot");
+    registry_.AddService({kSnapshot}, [&](rpc::Registry* handlers) {
+      handlers->AddServerStream(std::string(kSnapshot.path),
+                                [](std::shared_ptr<rpc::Stream> stream, std::string) {
+                                  etcdserverpb::SnapshotResponse response;
+                                  response.set_blob("f");
+                                  stream->Write(response.SerializeAsString());
+                                  stream->Write(response.SerializeAsString());
+                                  stream->Finish(absl::OkStatus());
+                                });
     });
-    registry_.AddServerStream("/etcdserverpb.Maintenance/Snapshot",
-                              [](std::shared_ptr<rpc::Stream> stream, std::string) {
-                                etcdserverpb::SnapshotResponse response;
-                                response.set_blob("f");
-                                stream->Write(response.SerializeAsString());
-                                stream->Write(response.SerializeAsString());
-                                stream->Finish(absl::OkStatus());
-                              });
   }
 
   std::shared_ptr<FakeExchange> Post(const std::string& path, const std::string& body,
@@ -140,7 +147,7 @@ class GatewayTest : public testing::Test {
   rpc::UnaryDone lock_done_;
   int cancelled_ = 0;
   Watch watch_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
   FakeClock clock_;
   // If set, long work waits in jobs_. Otherwise it runs at once.
   bool jobs_wait_ = false;
@@ -204,7 +211,7 @@ TEST_F(GatewayTest, RefusesRequestsThatItCannotPassOn) {
   for (const Case& refused : {
            Case{"POST", "/v3/kv/zzz", "", 404, R"("code":5,"message":"Not Found"})"},
            Case{"GET", "/v3/kv/range", "", 501, R"("code":12,"message":"Method Not Allowed"})"},
-           Case{"POST", "/v3/kv/put", "{}", 501, R"("message":"unknown method Put for service)"},
+           Case{"POST", "/v3/kv/range/", "{}", 404, R"("code":5,"message":"Not Found"})"},
            Case{"POST", "/v3/kv/range", "{", 400, R"("code":3,"message":"unexpected EOF"})"},
            Case{"POST", "/v3/kv/range", "key=x", 400, R"("message":"invalid character 'k')"},
            Case{"POST", "/v3/kv/range", R"({"key":"!"})", 400, R"("message":"proto: (key): inv)"},

@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "gtest/gtest.h"
+#include "proto/configuration.pb.h"
+#include "proto/console.pb.h"
 #include "server/http/respond.h"
 #include "tests/unit/server/http/fake_exchange.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -33,7 +36,22 @@ class RouterTest : public testing::Test {
   }
 
   const base::SystemClock clock_;
-  const rpc::Registry registry_;
+  // The gateway shows that it has found one of these methods by the status 501.
+  struct Unimplemented : MethodRegistry {
+    Unimplemented() {
+      google::protobuf::LinkMessageReflection<datum::console::SessionRequest>();
+      google::protobuf::LinkMessageReflection<datum::config::ReadRequest>();
+      for (const Method& method :
+           {OpenMethod("/etcdserverpb.KV/Range", "/v3/kv/range"),
+            OpenMethod("/datum.console.Console/Session", "/datum/v1/session"),
+            OpenMethod("/datum.config.Configuration/Read", "/datum/v1/read")}) {
+        AddUnary(method, [](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
+          done(absl::UnimplementedError("only a route"), "");
+        });
+      }
+    }
+  };
+  const Unimplemented registry_;
   Gateway gateway_{{}, &registry_, &clock_};
   const HealthHandlers health_{
       {.no_space_alarm = [] { return false; },
@@ -128,7 +146,6 @@ TEST_F(RouterTest, OurOwnPathsServeOnlyTheirOwnOrigin) {
     fields.emplace_back("host", host);
     SCOPED_TRACE(testing::PrintToString(fields));
     const auto post = Ask(Port::kClient, "POST", "/datum/v1/session", fields);
-    // The registry of this test has no methods.
     EXPECT_EQ(post->status, is_served ? 501 : 403);
     EXPECT_EQ(post->Field("access-control-allow-origin"), "none");
     EXPECT_EQ(Ask(Port::kClient, "POST", "/v3/kv/range", fields)->status, 501);

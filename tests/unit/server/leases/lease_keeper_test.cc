@@ -42,7 +42,7 @@ class LeaseKeeperTest : public testing::Test {
           keeper_.OnCommit(batch, numbers);
         });
     keeper_.Load({}, raft::Index{});
-    keeper_.Register(&registry_);
+    keeper_.Register(&peer_registry_);
     service_.Register(&registry_);
     Found();
     Grant(7, 10);
@@ -76,7 +76,8 @@ class LeaseKeeperTest : public testing::Test {
     return asked.response;
   }
   LeaseRoundResponse Round(const LeaseRoundRequest& request) {
-    return Asked<LeaseRoundResponse>(registry_, kLeaseRoundMethod, request, other_.MetadataFor(22))
+    return Asked<LeaseRoundResponse>(peer_registry_, kLeaseRoundMethod, request,
+                                     other_.MetadataFor(22))
         .response;
   }
   LeaseRoundRequest InTerm(uint64_t term) {
@@ -120,7 +121,8 @@ class LeaseKeeperTest : public testing::Test {
   SpaceGate space_;
   AnswerMemory memory_{1 << 20, 1};
   LeaseService service_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
+  rpc::Registry peer_registry_;
   absl::Status grant_status_;
 };
 
@@ -144,11 +146,11 @@ TEST_F(LeaseKeeperTest, AMemberAnswersOnlyInTheTermOfItsLastAppliedEntry) {
 TEST_F(LeaseKeeperTest, OnlyMembersGetAnswersOnThePeerPort) {
   for (const char* method : {kLeaseRoundMethod, kLeaseKeepAliveMethod, kLeaseTimeToLiveMethod}) {
     using Nothing = datum::peer::LeaseKeepAliveAnswers;
-    EXPECT_TRUE(
-        absl::IsFailedPrecondition(Asked<Nothing>(registry_, method, LeaseRoundRequest()).result))
+    EXPECT_TRUE(absl::IsFailedPrecondition(
+        Asked<Nothing>(peer_registry_, method, LeaseRoundRequest()).result))
         << method;
-    EXPECT_TRUE(
-        Asked<Nothing>(registry_, method, LeaseRoundRequest(), other_.MetadataFor(22)).result.ok());
+    EXPECT_TRUE(Asked<Nothing>(peer_registry_, method, LeaseRoundRequest(), other_.MetadataFor(22))
+                    .result.ok());
   }
 }
 

@@ -28,7 +28,8 @@ class RequestLimitsTest : public testing::Test {
     member_.range_streams.Register(&registry_);
     member_.leases.Register(&registry_);
     member_.browse.Register(&registry_);
-    registry_.AddUnary(kWatchers, std::get<rpc::UnaryHandler>(*member_.registry.Find(kWatchers)));
+    registry_.AddUnary(kWatchersMethod,
+                       std::get<rpc::UnaryHandler>(*member_.registry.Find(kWatchers)));
     service_.Register(&registry_);
     limits_.Guard(&registry_);
     GuardMethods(&member_.gate, &member_.authenticator, &member_.state, &registry_);
@@ -74,7 +75,7 @@ class RequestLimitsTest : public testing::Test {
   GuardedMember member_;
   RequestLimits limits_{&member_.state, &member_.authenticator, &member_.clock};
   LimitService service_{&member_.gate, &member_.state, GuardedMember::RunNow};
-  rpc::Registry registry_;
+  MethodRegistry registry_;
 };
 
 TEST_F(RequestLimitsTest, FoldersAndWatchersCountByTheirKeys) {

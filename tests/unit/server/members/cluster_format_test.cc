@@ -36,7 +36,7 @@ class ClusterFormatTest : public ServicesTest {
 
   absl::Status Upgrade() {
     const ClusterFormat formats(Parts(), /*began_cluster=*/false);
-    rpc::Registry registry;
+    MethodRegistry registry;
     formats.Register(&registry);
     absl::Status result = absl::UnknownError("no answer");
     std::get<rpc::UnaryHandler> (*registry.Find("/datum.format.ClusterFormat/Upgrade"))(

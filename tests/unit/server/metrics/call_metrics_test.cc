@@ -7,6 +7,7 @@
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.pb.h"
 #include "tests/unit/server/lone_member.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -32,16 +33,21 @@ class Keeps final : public rpc::StreamHandler {
 class CallMetricsTest : public testing::Test {
  protected:
   CallMetricsTest() {
-    registry_.AddUnary(kPut, [this](const rpc::Call&, std::string, rpc::UnaryDone done) {
+    Method put = OpenMethod(kPut);
+    put.load = MethodLoad::kWrite;
+    registry_.AddUnary(put, [this](const rpc::Call&, std::string, rpc::UnaryDone done) {
       clock_.now += std::chrono::milliseconds(3);
       done(result_, "12345");
     });
-    registry_.AddStream(kWatch, [this](std::shared_ptr<rpc::Stream> stream) {
+    registry_.AddStream(OpenMethod(kWatch), [this](std::shared_ptr<rpc::Stream> stream) {
       method_ = stream->method();
       return std::make_unique<Keeps>(std::move(stream));
     });
-    registry_.AddServerStream("/etcdserverpb.Maintenance/Snapshot",
-                              [](std::shared_ptr<rpc::Stream>, std::string) {});
+    constexpr Method kSnapshot = OpenMethod("/etcdserverpb.Maintenance/Snapshot");
+    registry_.AddService({kSnapshot}, [&](rpc::Registry* handlers) {
+      handlers->AddServerStream(std::string(kSnapshot.path),
+                                [](std::shared_ptr<rpc::Stream>, std::string) {});
+    });
     metrics_.Measure(&registry_);
   }
 
@@ -67,7 +73,7 @@ class CallMetricsTest : public testing::Test {
   LoneClock clock_;
   absl::Status result_;
   std::string method_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
   const WriteStages stages_;
   SlowCalls slow_{std::chrono::seconds(1), &stages_};
   CallMetrics metrics_{&clock_, /*extensive=*/true, &slow_};
@@ -172,8 +178,8 @@ TEST_F(CallMetricsTest, AStreamKeepsTheNameOfItsMethod) {
 }
 
 TEST_F(CallMetricsTest, BasicMetricsHaveNoHandlingTimes) {
-  rpc::Registry registry;
-  registry.AddUnary(kPut, [](const rpc::Call&, std::string, rpc::UnaryDone) {});
+  MethodRegistry registry;
+  registry.AddUnary(OpenMethod(kPut), [](const rpc::Call&, std::string, rpc::UnaryDone) {});
   CallMetrics basic(&clock_, /*extensive=*/false, &slow_);
   basic.Measure(&registry);
   MetricsPage page;

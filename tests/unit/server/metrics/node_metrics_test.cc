@@ -8,6 +8,7 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "server/metrics/call_metrics.h"
 #include "tests/unit/server/lone_member.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -136,11 +137,12 @@ TEST_F(NodeMetricsTest, ASlowWriteIsLoggedWithItsStages) {
   constexpr char kPut[] = "/etcdserverpb.KV/Put";
   HoldingReplica holding;
   Replica* const measured = metrics_.Measure(&holding);
-  rpc::Registry registry;
-  registry.AddUnary(kPut, [&](const rpc::Call&, std::string request, rpc::UnaryDone done) {
-    measured->Publish(std::move(request), base::kForever,
-                      [done](const raft::PublishOutcome&) { done(absl::OkStatus(), "1234"); });
-  });
+  MethodRegistry registry;
+  registry.AddUnary(
+      OpenMethod(kPut), [&](const rpc::Call&, std::string request, rpc::UnaryDone done) {
+        measured->Publish(std::move(request), base::kForever,
+                          [done](const raft::PublishOutcome&) { done(absl::OkStatus(), "1234"); });
+      });
   SlowCalls slow(milliseconds(300), &metrics_.write_stages());
   CallMetrics calls(&clock_, /*extensive=*/false, &slow);
   calls.Measure(&registry);

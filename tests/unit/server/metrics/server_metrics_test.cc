@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/unit/server/auth/guarded_member.h"
 #include "tests/unit/server/http/fake_exchange.h"
 #include "tests/unit/server/lone_member.h"
 
@@ -172,6 +173,9 @@ TEST_F(ServerMetricsTest, AlertsAndDashboardsFindTheirMetrics) {
 }
 
 TEST_F(ServerMetricsTest, DocsListExactlyTheseMetrics) {
+  // Some methods declare metrics of their own.
+  GuardedMember member;
+  metrics_.calls().Measure(&member.registry);
   std::set<std::string> listed;
   const std::vector<std::string> lines = absl::StrSplit(ReadDocs("metrics.md"), '\n');
   for (const std::string& line : lines) {

@@ -11,6 +11,7 @@
 #include "server/metrics/call_metrics.h"
 #include "server/metrics/node_metrics.h"
 #include "tests/unit/server/lone_member.h"
+#include "tests/unit/server/open_method.h"
 
 namespace server {
 namespace {
@@ -49,7 +50,7 @@ rpc::UnaryHandler PutTo(Replica* replica) {
 }
 
 // The time of one write. The fastest of many short rounds was not interrupted by other processes.
-double NanosecondsOfAWrite(const rpc::Registry& registry) {
+double NanosecondsOfAWrite(const MethodRegistry& registry) {
   const base::SystemClock clock;
   const LoneCall call;
   const auto& put = std::get<rpc::UnaryHandler>(*registry.Find(kPut));
@@ -72,10 +73,10 @@ TEST(WriteCostTest, CountingAWriteTakesLittleTime) {
   NodeMetrics node(&clock);
   SlowCalls slow(std::chrono::hours(1), &node.write_stages());
   CallMetrics calls(&clock, /*extensive=*/false, &slow);
-  rpc::Registry plain;
-  rpc::Registry measured;
-  plain.AddUnary(kPut, PutTo(&replica));
-  measured.AddUnary(kPut, PutTo(node.Measure(&replica)));
+  MethodRegistry plain;
+  MethodRegistry measured;
+  plain.AddUnary(OpenMethod(kPut), PutTo(&replica));
+  measured.AddUnary(OpenMethod(kPut), PutTo(node.Measure(&replica)));
   calls.Measure(&measured);
   const double cost = NanosecondsOfAWrite(measured) - NanosecondsOfAWrite(plain);
   LOG(INFO) << "nanoseconds=" << cost;

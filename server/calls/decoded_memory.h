@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 #include "google/protobuf/descriptor.h"
@@ -19,8 +20,8 @@ namespace server {
 // Counts up to the first malformed field.
 size_t DecodedBytes(std::string_view message, const google::protobuf::Descriptor* type);
 
-// Makes the methods of `registry` refuse requests for which their client has no memory. A claim
+// Makes `method` refuse requests for which their client has no memory. A claim
 // lasts until the call ends, or, for a stream of requests, until each was handled.
-void ClaimDecodedRequests(rpc::Registry* registry);
+rpc::Registry::Method ClaimDecodedRequests(const std::string& path, rpc::Registry::Method method);
 
 }  // namespace server

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/decoded_memory.h"
+#include "server/calls/decoded_memory.h"
 
 #include <memory>
 #include <string>
@@ -46,7 +46,7 @@ TEST(DecodedMemoryTest, ARequestIsClaimedUntilItIsAnsweredOrIsRefused) {
                     [&waiting](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
                       waiting = done;
                     });
-  ClaimDecodedRequests(&registry);
+  registry.Wrap(ClaimDecodedRequests);
   const auto memory = std::make_shared<rpc::ClientMemory>(200'000);
   LoneStream call;
   call.memory_account = memory->OpenAccount(0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/long_work.h"
+#include "server/calls/long_work.h"
 
 #include <future>
 #include <memory>
@@ -39,9 +39,9 @@ TEST(LongWorkTest, OnlyLargeRequestsLeaveTheCallingThread) {
     stayed.push_back(std::this_thread::get_id() == caller);
   });
   LongWork work;
-  work.TakeLargeRequests(&registry);
   const LoneStream call;
-  const auto& handler = std::get<rpc::UnaryHandler>(*registry.Find("/t.T/Any"));
+  const auto handler =
+      std::get<rpc::UnaryHandler>(work.TakeLargeRequests(*registry.Find("/t.T/Any")));
   handler(call, std::string(LongWork::kQuickRequestBytes, 'x'), nullptr);
   handler(call, std::string(LongWork::kQuickRequestBytes + 1, 'x'), nullptr);
   work.Stop();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/long_work.h"
+#include "server/calls/long_work.h"
 
 #include <memory>
 #include <utility>
@@ -69,11 +69,9 @@ void LongWork::TakeTurn(const std::string& connection) {
   } while (!threads_.Post([this, connection] { TakeTurn(connection); }));
 }
 
-void LongWork::TakeLargeRequests(rpc::Registry* registry) {
-  registry->Wrap([this](const std::string&, rpc::Registry::Method method) -> rpc::Registry::Method {
-    if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) return Take(std::move(*unary));
-    return Take(std::get<rpc::StreamOpener>(std::move(method)));
-  });
+rpc::Registry::Method LongWork::TakeLargeRequests(rpc::Registry::Method method) {
+  if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) return Take(std::move(*unary));
+  return Take(std::get<rpc::StreamOpener>(std::move(method)));
 }
 
 rpc::HttpHandler LongWork::TakePage(rpc::HttpHandler page) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/decoded_memory.h"
+#include "server/calls/decoded_memory.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -125,20 +125,18 @@ size_t DecodedBytes(std::string_view message, const Descriptor* type) {
   return bytes;
 }
 
-void ClaimDecodedRequests(rpc::Registry* registry) {
-  registry->Wrap([](const std::string& path, rpc::Registry::Method method) {
-    const MethodDescriptor* const known = rpc::DescriptorOf(path);
-    // The Raft messages between members are frames of our own.
-    if (known == nullptr) return method;
-    if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
-      return rpc::Registry::Method(ClaimingUnary(known->input_type(), std::move(*unary)));
-    }
-    return rpc::Registry::Method(
-        rpc::StreamOpener([known, open = std::get<rpc::StreamOpener>(std::move(method))](
-                              const std::shared_ptr<rpc::Stream>& stream) {
-          return std::make_unique<ClaimingHandler>(known, stream, open);
-        }));
-  });
+rpc::Registry::Method ClaimDecodedRequests(const std::string& path, rpc::Registry::Method method) {
+  const MethodDescriptor* const known = rpc::DescriptorOf(path);
+  // The Raft messages between members are frames of our own.
+  if (known == nullptr) return method;
+  if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
+    return rpc::Registry::Method(ClaimingUnary(known->input_type(), std::move(*unary)));
+  }
+  return rpc::Registry::Method(
+      rpc::StreamOpener([known, open = std::get<rpc::StreamOpener>(std::move(method))](
+                            const std::shared_ptr<rpc::Stream>& stream) {
+        return std::make_unique<ClaimingHandler>(known, stream, open);
+      }));
 }
 
 }  // namespace server

@@ -31,8 +31,8 @@ class LongWork {
 
   // `connection` is Call::peer. After Stop, the job runs at once.
   void Post(const std::string& connection, std::function<void()> job);
-  // Makes the methods of `registry` handle larger requests here.
-  void TakeLargeRequests(rpc::Registry* registry);
+  // Makes `method` handle larger requests here.
+  rpc::Registry::Method TakeLargeRequests(rpc::Registry::Method method);
   // Makes `page` run here. It must respond before it returns, without reading the request's body.
   rpc::HttpHandler TakePage(rpc::HttpHandler page);
   // Returns when all jobs have run.

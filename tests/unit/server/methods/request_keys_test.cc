@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/limits/request_keys.h"
+#include "server/methods/request_keys.h"
 
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.pb.h"
+#include "tests/unit/server/auth/guarded_member.h"
 
 namespace server {
 namespace {
 
-constexpr char kRange[] = "/etcdserverpb.KV/Range";
-constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
+constexpr KeyFinder kRange = kRangeOf<etcdserverpb::RangeRequest>;
+
+KeyFinder OfTxn() { return *GuardedMember().registry.methods().at("/etcdserverpb.KV/Txn").keys; }
 
 bool RangeTouches(const std::string& key, const std::string& end, const std::string& prefix) {
   etcdserverpb::RangeRequest range;
@@ -37,7 +39,7 @@ TEST(RequestKeysTest, ATxnTouchesThePrefixesOfAllItsParts) {
   nested->add_success()->mutable_request_put()->set_key("put");
   nested->add_failure()->mutable_request_range()->set_key("read");
   txn.add_success()->mutable_request_delete_range()->set_key("deleted");
-  const RequestKeys keys(kTxn, txn.SerializeAsString());
+  const RequestKeys keys(OfTxn(), txn.SerializeAsString());
   for (const char* prefix : {"compared", "put", "read", "deleted"}) {
     EXPECT_TRUE(keys.Touch(prefix)) << prefix;
   }
@@ -52,14 +54,14 @@ TEST(RequestKeysTest, ARangeIsNotHiddenByThoseThatBeginInsideIt) {
     txn.add_compare()->set_key(key);
     txn.mutable_compare()->rbegin()->set_range_end(end);
   }
-  const RequestKeys keys(kTxn, txn.SerializeAsString());
+  const RequestKeys keys(OfTxn(), txn.SerializeAsString());
   for (const char* prefix : {"b", "cc", "e", "l", "p", "z"})
     EXPECT_TRUE(keys.Touch(prefix)) << prefix;
   for (const char* prefix : {"a", "m", "pp", "v"}) EXPECT_FALSE(keys.Touch(prefix)) << prefix;
 }
 
 TEST(RequestKeysTest, OtherRequestsHaveNoKeys) {
-  EXPECT_FALSE(RequestKeys("/etcdserverpb.KV/Compact", "").Touch("a"));
+  EXPECT_FALSE(RequestKeys(kNoKeys, "").Touch("a"));
   EXPECT_FALSE(RequestKeys(kRange, "not a message").Touch("n"));
 }
 

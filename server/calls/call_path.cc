@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/calls/call_path.h"
+
+#include <string>
+#include <utility>
+
+#include "server/calls/decoded_memory.h"
+
+namespace server {
+
+// Each step wraps the handlers, so a call passes the last one first.
+void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
+  // Behind the guard, so that only calls count whose user is known.
+  steps.limits->Guard(registry);
+  GuardMethods(steps.gate, steps.callers, steps.state, registry);
+  // In front of the guard, so that refused calls are logged too.
+  if (steps.audit != nullptr) steps.audit->Follow(registry);
+  // In front of all that decodes a request.
+  registry->Wrap([&](const Method& method, MethodRegistry::Handler handler) {
+    return steps.long_work->TakeLargeRequests(
+        ClaimDecodedRequests(std::string(method.path), std::move(handler)));
+  });
+  steps.metrics->Measure(registry);
+}
+
+}  // namespace server
