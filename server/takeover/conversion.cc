@@ -11,9 +11,12 @@
 #include "absl/strings/str_cat.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "server/api/lease_service.h"
 #include "server/disk/state_options.h"
 #include "server/takeover/etcd_command.h"
+#include "server/takeover/etcd_rights.h"
 #include "store/auth/auth_change.h"
+#include "store/auth/auth_record.h"
 #include "store/backup/first_state.h"
 #include "store/backup/snapshot_import.h"
 #include "store/kv_machine.h"
@@ -25,8 +28,6 @@ using datum::etcd_log::Entry;
 
 constexpr size_t kBatchEntries = 10'000;
 constexpr size_t kBatchBytes = 4 << 20;
-// That of etcd with its default election timeout.
-constexpr int64_t kTtlMin = 2;
 
 absl::StatusOr<store::ImportOptions> ImportOptionsOf(const EtcdData& etcd) {
   store::ImportOptions options;
@@ -62,6 +63,7 @@ class Replay {
         config_(config),
         machine_(*machine),
         proceed_(proceed),
+        auth_(*machine->auth()),
         last_(machine->applied()) {}
 
   absl::Status Run() {
@@ -71,18 +73,22 @@ class Replay {
     return ApplyBatch();
   }
 
+  // etcd's users and roles.
+  const store::AuthView& auth() const { return auth_; }
+
  private:
   absl::Status Take(const Entry& entry) {
     absl::Status applied;
-    const auto has_keys = [&](int64_t lease) {
-      applied = ApplyBatch();
-      const auto keys = machine_.KeysOfLease(lease);
-      return keys.ok() && !keys->empty();
+    const auto keys_of_lease = [&](int64_t lease) {
+      applied.Update(ApplyBatch());
+      auto keys = machine_.KeysOfLease(lease);
+      applied.Update(keys.status());
+      return keys;
     };
-    const std::shared_ptr<const store::AuthView> auth = machine_.auth();
-    const auto request = TranslateEtcdCommand(entry.type() == Entry::COMMAND ? entry.data() : "",
-                                              {*auth, has_keys, etcd_.minor_version == 4,
-                                               static_cast<int>(config_.bcrypt_cost), kTtlMin});
+    const auto request = TranslateEtcdCommand(
+        entry.type() == Entry::COMMAND ? entry.data() : "",
+        {auth_, keys_of_lease, etcd_.minor_version == 4, static_cast<int>(config_.bcrypt_cost),
+         LeaseTtlMin(config_.election_timeout)});
     RETURN_IF_ERROR(applied);
     if (!request.ok()) {
       return {
@@ -94,10 +100,13 @@ class Replay {
     } else {
       Add(raft::EntryKind::kLeaderStart, "");
     }
-    // The next translation needs the new users.
-    const bool changes_users = request->has_value() && store::AuthChange::Handles(**request);
+    if (request->has_value() && store::AuthChange::Handles(**request)) {
+      // The next translation needs the new users.
+      RETURN_IF_ERROR(ApplyBatch());
+      if (results_.back().status.ok()) auth_ = EtcdAuthAfter(auth_, **request, *machine_.auth());
+    }
     const bool is_full = batch_.size() >= kBatchEntries || batch_bytes_ >= kBatchBytes;
-    return changes_users || is_full ? ApplyBatch() : absl::OkStatus();
+    return is_full ? ApplyBatch() : absl::OkStatus();
   }
 
   void Add(raft::EntryKind kind, std::string command) {
@@ -109,8 +118,7 @@ class Replay {
 
   absl::Status ApplyBatch() {
     // A refusal was the response to the client, in etcd too.
-    std::vector<raft::ApplyResult> responses;
-    machine_.Apply(batch_, &responses);
+    machine_.Apply(batch_, &results_);
     if (machine_.lost()) return absl::DataLossError("the new state is damaged; check the disk");
     machine_.SettleIfDue();
     batch_.clear();
@@ -123,11 +131,25 @@ class Replay {
   const Config& config_;
   store::KvMachine& machine_;
   const Proceed& proceed_;
+  store::AuthView auth_;
   // That of the last entry in batch_, or of the state.
   raft::LogPosition last_;
   std::vector<raft::ApplyItem> batch_;
   size_t batch_bytes_ = 0;
+  // Those of the last batch.
+  std::vector<raft::ApplyResult> results_;
 };
+
+// No command of Datum makes a role with one range twice. So the roles are stored as if etcd's
+// database had had them.
+void StoreRoles(const store::AuthView& auth, store::Engine* engine) {
+  for (const auto& [name, role] : auth.roles) {
+    const std::string key = std::string(store::kAuthRolePrefix) + name;
+    const std::string value = role->SerializeAsString();
+    const store::WriteOperation put = {.family = store::Family::kAuth, .key = key, .value = value};
+    engine->Write({&put, 1});
+  }
+}
 
 }  // namespace
 
@@ -143,9 +165,12 @@ absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& co
   };
   ASSIGN_OR_RETURN(auto engine, OpenStateEngine(config, directory));
   RETURN_IF_ERROR(store::ImportSnapshot(*etcd.database, options, engine.get()).status());
+  store::Engine* const state = engine.get();
   ASSIGN_OR_RETURN(const auto machine,
                    store::KvMachine::Open(std::move(engine), MachineOptionsOf(config)));
-  RETURN_IF_ERROR(Replay(etcd, config, machine.get(), proceed).Run());
+  Replay replay(etcd, config, machine.get(), proceed);
+  RETURN_IF_ERROR(replay.Run());
+  StoreRoles(replay.auth(), state);
   machine->Flush();
   ASSIGN_OR_RETURN(const raft::LogPosition durable, machine->persisted_applied());
   if (durable != machine->applied()) return absl::DataLossError("the new state was not written");

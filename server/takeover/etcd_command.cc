@@ -7,7 +7,9 @@
 
 #include "absl/strings/escaping.h"
 #include "proto/etcd_log.pb.h"
+#include "rpc/typed.h"
 #include "server/auth/password.h"
+#include "server/takeover/etcd_rights.h"
 #include "store/auth/auth_change.h"
 
 namespace server {
@@ -16,12 +18,13 @@ namespace {
 using Request = etcdserverpb::InternalRaftRequest;
 
 bool WritesKeys(const Request& request) {
-  return request.has_put() || request.has_delete_range() || request.has_txn();
+  return request.has_put() || request.has_delete_range() || request.has_txn() ||
+         request.has_lease_revoke();
 }
 
 bool HasEffect(const Request& request) {
   return WritesKeys(request) || request.has_compaction() || request.has_lease_grant() ||
-         request.has_lease_revoke() || request.has_alarm() ||
+         request.has_alarm() ||
          (store::AuthChange::Handles(request) && !request.has_authenticate());
 }
 
@@ -37,25 +40,28 @@ bool HasOnlyFieldsOfEtcd(const Request& request) {
 
 // True if etcd has refused the sender, and Datum might not.
 bool IsRefused(const Request& request, const EtcdCommandContext& context) {
-  if (!context.auth.enabled) return false;
-  const bool is_admin = context.auth.CheckAdmin({request.header().username()}).ok();
-  if (request.has_auth_user_change_password()) return !is_admin;
-  // In etcd, each change of users or roles refuses the writes that were sent before it.
-  if (request.header().auth_revision() >= context.auth.revision) return false;
-  return WritesKeys(request) ||
-         (request.has_lease_revoke() && !is_admin && context.has_keys(request.lease_revoke().id()));
+  if (WritesKeys(request)) return !EtcdAllowsWrite(context.auth, request, context.keys_of_lease);
+  return request.has_auth_user_change_password() &&
+         !context.auth.CheckAdmin({request.header().username()}).ok();
+}
+
+// Like Go, which requires padding, skips only line breaks, and ignores unused bits.
+bool DecodeBase64(std::string text, std::string* bytes) {
+  std::erase_if(text, [](char letter) { return letter == '\r' || letter == '\n'; });
+  return text.size() % 4 == 0 && text.find_first_of(". \t\v\f") == std::string::npos &&
+         absl::Base64Unescape(text, bytes);
 }
 
 // Puts the hash of bcrypt into the field for it. False if etcd has refused the password.
 template <typename Change>
-bool SetHash(const EtcdCommandContext& context, Change* change) {
+bool SetHash(const EtcdCommandContext& context, bool no_password, Change* change) {
   std::string hash;
   if (change->hashedpassword().empty() && (context.logs_passwords || !change->password().empty())) {
     // The bcrypt of etcd 3.4 ignores the rest of a longer password.
     constexpr size_t kPasswordBytesMax = 72;
     hash = HashPassword(change->password().substr(0, kPasswordBytesMax), context.bcrypt_cost)
                .value_or("");
-  } else if (!absl::Base64Unescape(change->hashedpassword(), &hash)) {
+  } else if (!DecodeBase64(change->hashedpassword(), &hash) && !no_password) {
     return false;
   }
   change->clear_password();
@@ -71,7 +77,7 @@ absl::StatusOr<std::optional<Request>> TranslateEtcdCommand(const std::string& c
   datum::etcd_log::V2Command old;
   if (old.ParseFromString(command) && !old.method().empty()) return std::nullopt;
   Request request;
-  if (!request.ParseFromString(command)) return absl::DataLossError("its command cannot be read");
+  if (!rpc::Parse(command, &request)) return absl::DataLossError("its command cannot be read");
   if (!HasOnlyFieldsOfEtcd(request)) {
     return absl::FailedPreconditionError("its command is that of an unknown version of etcd");
   }
@@ -80,15 +86,22 @@ absl::StatusOr<std::optional<Request>> TranslateEtcdCommand(const std::string& c
   request.DiscardUnknownFields();
   // IsRefused has judged it, and Datum would take it for the age of a token.
   request.mutable_header()->clear_auth_revision();
+  // Datum's roles may allow less than etcd's, so it must not judge the write again.
+  request.set_by_server(WritesKeys(request));
   if (request.has_lease_grant()) {
     request.mutable_lease_grant()->set_ttl(std::max(request.lease_grant().ttl(), context.ttl_min));
   }
-  if (request.has_auth_user_add() && !SetHash(context, request.mutable_auth_user_add())) {
+  if (request.has_auth_user_add() &&
+      !SetHash(context, request.auth_user_add().options().no_password(),
+               request.mutable_auth_user_add())) {
     return std::nullopt;
   }
-  if (request.has_auth_user_change_password() &&
-      !SetHash(context, request.mutable_auth_user_change_password())) {
-    return std::nullopt;
+  if (request.has_auth_user_change_password()) {
+    auto* const change = request.mutable_auth_user_change_password();
+    const store::AuthView::User* const user = context.auth.Find(change->name());
+    if (user == nullptr || !SetHash(context, user->record.options().no_password(), change)) {
+      return std::nullopt;
+    }
   }
   return request;
 }

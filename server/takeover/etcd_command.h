@@ -2,8 +2,8 @@
 //
 // etcd_command.h: turns a command of etcd's log into the command that has the same effect here.
 //
-// Both use the same messages. But etcd's log has reads and commands of API v2 too, and etcd refuses
-// a few commands that Datum accepts.
+// Both use the same messages. But etcd's log has reads and commands of API v2 too, and etcd judges
+// a few commands differently.
 //
 // Threads: any.
 
@@ -13,18 +13,17 @@
 #include <optional>
 #include <string>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "store/auth/auth_view.h"
+#include "store/auth/rights.h"
 
 namespace server {
 
 struct EtcdCommandContext {
-  // The users and rights before the command.
+  // etcd's users and roles before the command (etcd_rights.h).
   const store::AuthView& auth;
-  // True if a key has this lease.
-  absl::FunctionRef<bool(int64_t lease)> has_keys;
+  store::Rights::KeysOfLease keys_of_lease;
   // etcd 3.4 has passwords in its log, and hashes them when it applies them.
   bool logs_passwords = false;
   int bcrypt_cost = 0;

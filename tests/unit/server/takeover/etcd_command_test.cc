@@ -19,8 +19,10 @@ using Request = etcdserverpb::InternalRaftRequest;
 class EtcdCommandTest : public testing::Test {
  protected:
   absl::StatusOr<std::optional<Request>> FromBytes(const std::string& bytes) const {
-    const auto has_keys = [](int64_t lease) { return lease == 1; };
-    return TranslateEtcdCommand(bytes, {auth_, has_keys, logs_passwords_, kBcryptCostMin, 2});
+    const auto keys = [](int64_t lease) {
+      return std::vector<std::string>(lease == 1 ? 1 : 0, "a");
+    };
+    return TranslateEtcdCommand(bytes, {auth_, keys, logs_passwords_, kBcryptCostMin, 2});
   }
 
   std::optional<Request> FromText(const std::string& text) const {
