@@ -21,22 +21,32 @@ bool IsIn(std::string_view key, std::string_view begin, std::string_view end) {
 void KeyCounts::Add(std::string_view key, int64_t revision, int difference) {
   std::lock_guard<std::mutex> lock(mutex_);
   events_.push_back({revision, difference, std::string(key)});
-  if (events_.size() > kEventsMax) {
+  event_bytes_ += events_.back().bytes();
+  while (events_.size() > kEventsMax || event_bytes_ > kEventBytesMax) {
     remembered_from_ = events_.front().revision;
-    events_.pop_front();
+    ForgetOldestEvent();
   }
   const auto block = std::prev(blocks_.upper_bound(key));
   if (block->second == kNotCounted) return;
   block->second += difference;
   if (difference > 0 && block->second == 2 * block_keys_ + 1) large_.push_back(block->first);
-  // Neighbours with few keys become one block.
-  const int64_t joined_max = block_keys_ / 4;
-  if (difference > 0 || block->second > joined_max) return;
+  if (difference > 0 || JoinWithNext(block)) return;
+  // Deletes in key order would otherwise leave all their empty blocks behind.
+  if (block != blocks_.begin()) JoinWithNext(std::prev(block));
+}
+
+bool KeyCounts::JoinWithNext(Blocks::iterator block) {
   const auto next = std::next(block);
-  if (next == blocks_.end() || next->second == kNotCounted) return;
-  if (block->second + next->second > joined_max) return;
+  if (next == blocks_.end() || next->second == kNotCounted) return false;
+  if (block->second + next->second > block_keys_ / 4) return false;
   block->second += next->second;
   blocks_.erase(next);
+  return true;
+}
+
+void KeyCounts::ForgetOldestEvent() {
+  event_bytes_ -= events_.front().bytes();
+  events_.pop_front();
 }
 
 int64_t KeyCounts::ChangedSince(int64_t revision, std::string_view begin,
@@ -95,13 +105,16 @@ void KeyCounts::RememberBack(int64_t revision, int64_t through, std::vector<Even
   // Another thread was faster, or events were forgotten meanwhile.
   if (through != remembered_from_) return;
   // Some events from before the first task of the background thread are there already.
-  while (!events_.empty() && events_.front().revision <= through) events_.pop_front();
-  if (events_.size() + events.size() > kEventsMax) {
+  while (!events_.empty() && events_.front().revision <= through) ForgetOldestEvent();
+  size_t bytes = event_bytes_;
+  for (const Event& event : events) bytes += event.bytes();
+  if (events_.size() + events.size() > kEventsMax || bytes > kEventBytesMax) {
     too_old_ = std::max(too_old_, revision);
     return;
   }
   events_.insert(events_.begin(), std::make_move_iterator(events.begin()),
                  std::make_move_iterator(events.end()));
+  event_bytes_ = bytes;
   remembered_from_ = revision;
 }
 

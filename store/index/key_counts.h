@@ -53,7 +53,11 @@ class KeyCounts {
   // Nothing if `from` is too old.
   std::optional<int64_t> Growth(const KeyRange& range, int64_t from, int64_t to) const;
 
+  // The memory for events. A count at a revision before them reads the keys.
+  static constexpr size_t kEventBytesMax = 8 << 20;
   struct Event {
+    size_t bytes() const { return sizeof(Event) + key.size(); }
+
     int64_t revision = 0;
     int difference = 0;
     std::string key;
@@ -61,7 +65,8 @@ class KeyCounts {
   // If `revision` is too old for Count: the revision up to which the caller should read the
   // creations and deletions since, for RememberBack. Nothing if these are too many to read.
   std::optional<int64_t> MissingThrough(int64_t revision) const;
-  // `events`: all creations and deletions after `revision` and up to `through`, in order.
+  // `events`: all creations and deletions after `revision` and up to `through`, in order. The
+  // caller may stop as soon as they exceed kEventBytesMax.
   void RememberBack(int64_t revision, int64_t through, std::vector<Event> events);
 
   // Returns a block that must be counted or divided. The caller counts its first keys, up to
@@ -83,8 +88,11 @@ class KeyCounts {
 
   // What later events have added to this part since `revision`. Requires: mutex_ is held.
   int64_t ChangedSince(int64_t revision, std::string_view begin, std::string_view end) const;
-  // Requires: mutex_ is held.
+  // These three require that mutex_ is held.
   std::string EndOf(Blocks::const_iterator block) const;
+  void ForgetOldestEvent();
+  // Makes one block of this and the next, if they have few keys. That invalidates iterators.
+  bool JoinWithNext(Blocks::iterator block);
 
   const int64_t block_keys_;
   std::atomic<bool> wanted_{false};
@@ -95,6 +103,7 @@ class KeyCounts {
   std::vector<std::string> large_;
   // The newest creations and deletions. All after `remembered_from_` are there.
   std::deque<Event> events_;
+  size_t event_bytes_ = 0;
   int64_t remembered_from_ = std::numeric_limits<int64_t>::max();
   // There are too many events since this revision.
   int64_t too_old_ = 0;

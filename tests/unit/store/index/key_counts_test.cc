@@ -88,6 +88,29 @@ TEST_F(KeyCountsTest, CountsAtAnyRecentRevisionWhileKeysChange) {
   EXPECT_GT(counted, 5'000);
 }
 
+TEST_F(KeyCountsTest, LongKeysAreForgottenSooner) {
+  const KeyRange range{"k", "", false};
+  counts_.Count(range, 0);
+  ASSERT_TRUE(counts_.NextTask(0).has_value());
+  const std::string key(KeyCounts::kEventBytesMax / 8, 'k');
+  for (int at = 1; at <= 10; ++at) counts_.Add(key + std::to_string(at), at, 1);
+  EXPECT_EQ(counts_.Growth(range, 3, 10), 7);
+  EXPECT_FALSE(counts_.Growth(range, 2, 10).has_value());
+  counts_.RememberBack(2, 3, {{3, 1, key + "3"}});
+  EXPECT_FALSE(counts_.Growth(range, 2, 10).has_value());
+}
+
+TEST_F(KeyCountsTest, DeletesInKeyOrderLeaveNoEmptyBlocks) {
+  for (int i = 0; i < 400; ++i) Change();
+  const KeyRange range{"2", "8", false};
+  counts_.Count(range, revision());
+  while (CountStep()) {
+  }
+  ASSERT_TRUE(counts_.Count(range, revision()).has_value());
+  for (const std::string& key : after_.back()) counts_.Add(key, revision() + 1, -1);
+  EXPECT_FALSE(counts_.Count(range, revision() + 1).has_value());
+}
+
 TEST_F(KeyCountsTest, OlderEventsCanBeReadLater) {
   for (int i = 0; i < 400; ++i) Change();
   EXPECT_FALSE(counts_.MissingThrough(300).has_value()) << "nobody has asked for a count";
