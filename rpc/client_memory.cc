@@ -52,12 +52,11 @@ MemoryAccount::~MemoryAccount() {
 
 void MemoryClaim::Set(size_t bytes) {
   if (account_ == nullptr) return;
-  // The events of one revision can be larger than the limit. Their watcher must still get them, and
-  // the limit of watches counts all of them.
+  // One response can be larger than the limit. Its client must still get it.
   Change(std::min(Rounded(bytes), std::max(bytes_, account_->memory_->bytes_max_ / 2)));
 }
 
-absl::Status MemoryClaim::TrySet(size_t bytes) {
+absl::Status MemoryClaim::TrySet(size_t bytes, size_t beside) {
   if (account_ == nullptr) return absl::OkStatus();
   bytes = Rounded(bytes);
   if (bytes > bytes_) {
@@ -67,6 +66,12 @@ absl::Status MemoryClaim::TrySet(size_t bytes) {
     const size_t all = memory.bytes_ + (bytes - bytes_);
     const bool is_small = bytes <= kSmallClaimBytes && own <= limit / 16;
     if (own > limit / 4 * 3 || all > (is_small ? limit : memory.comfortable_bytes())) {
+      if (bytes + beside > limit / 4 * 3) {
+        return absl::ResourceExhaustedError(absl::StrCat(
+            "datum: the request needs more memory than one client may use; ask for less at once "
+            "(--rpc-memory-bytes is ",
+            limit, ")"));
+      }
       return absl::ResourceExhaustedError(absl::StrCat(
           "datum: too many requests are being received; try again (--rpc-memory-bytes is ", limit,
           ")"));

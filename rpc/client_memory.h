@@ -92,8 +92,10 @@ class MemoryClaim {
   // For bytes that must be kept, such as a response.
   void Set(size_t bytes);
   // For bytes that can be refused, such as a request. A claim can always shrink.
-  // Errors: ResourceExhausted, with the limit. The claim then stays as it was.
-  absl::Status TrySet(size_t bytes);
+  // `beside`: what the same request holds in other claims.
+  // Errors: ResourceExhausted, with the limit. The claim then stays as it was. The text says "try
+  //         again" only if the request would fit into an idle server.
+  absl::Status TrySet(size_t bytes, size_t beside = 0);
 
   // What to claim for a request of this size while a handler works on it.
   size_t BytesOfRequest(size_t size) const;

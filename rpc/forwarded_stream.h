@@ -35,6 +35,9 @@ class ForwardedStream : public Stream {
   }
   std::shared_ptr<MemoryAccount> account() const override { return stream_->account(); }
   size_t Write(std::string message) override { return stream_->Write(std::move(message)); }
+  size_t WriteShared(SharedMessage message) override {
+    return stream_->WriteShared(std::move(message));
+  }
   void Finish(absl::Status status) override { stream_->Finish(std::move(status)); }
   void Abort(absl::Status status) override { stream_->Abort(std::move(status)); }
   void EndIfUnread() override { stream_->EndIfUnread(); }

@@ -75,6 +75,25 @@ class Call {
   mutable std::optional<Identity> identity_;
 };
 
+// Bytes to be sent in order, which other messages may have too.
+using SharedPieces = std::vector<std::shared_ptr<const std::string>>;
+
+// A message that counts towards another memory limit than client_memory.h.
+struct SharedMessage {
+  size_t bytes() const {
+    size_t bytes = 0;
+    for (const auto& piece : pieces) bytes += piece->size();
+    return bytes;
+  }
+
+  SharedPieces pieces;
+  // Released when the message has been sent. Not null.
+  std::shared_ptr<const void> held;
+  // A stream that must convert the message calls this with the size of its copy, before WriteShared
+  // returns.
+  std::function<void(size_t bytes)> on_copy;
+};
+
 // The bytes of an answer: one string, or several pieces that are sent in order. `held` is released
 // when the transport no longer needs the bytes. It stands for another memory limit, so such an
 // answer does not count towards client_memory.h. The transport cancels a call if its client does
@@ -124,6 +143,12 @@ class Stream : public Call {
   // memory for clients, connections are closed. So a service that may send faster than its client
   // reads must have its own limit. When the queue reaches it, the service must wait for OnDrained.
   virtual size_t Write(std::string message) = 0;
+  // Like Write, for bytes that go to many clients. Transports override it to save the copy.
+  virtual size_t WriteShared(SharedMessage message) {
+    std::string whole;
+    for (const auto& piece : message.pieces) whole += *piece;
+    return Write(std::move(whole));
+  }
   // Ends the call after all queued messages are sent. Only the first Finish has an effect.
   virtual void Finish(absl::Status status) = 0;
   // Ends the call at once, even if the client does not read. Queued messages are dropped. The

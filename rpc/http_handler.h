@@ -57,7 +57,7 @@ class HttpExchange : public Stream {
   // A WebSocket is open when the handler returns, unless the handler has finished the exchange.
   // Then it is too late for a status and fields.
   virtual void Begin(int status, HttpFields fields, std::optional<size_t> length) = 0;
-  // Like Answer::held, for what is written next. Keeps `held` until all of that has been sent.
+  // Like Answer::held, for the next Write. Keeps `held` until those bytes have been sent.
   virtual void Hold(std::shared_ptr<const void> held) = 0;
 };
 

@@ -76,7 +76,7 @@ rpc::UnaryHandler ClaimingUnary(const Descriptor* type, rpc::UnaryHandler handle
     const size_t bytes = BytesToClaim(request, type);
     if (bytes == 0) return handler(call, std::move(request), std::move(done));
     auto claim = std::make_shared<rpc::MemoryClaim>(call.account());
-    const absl::Status claimed = claim->TrySet(bytes);
+    const absl::Status claimed = claim->TrySet(bytes, claim->BytesOfRequest(request.size()));
     if (!claimed.ok()) return done(claimed, "");
     handler(call, std::move(request),
             [claim, done = std::move(done)](absl::Status status, rpc::Answer answer) {

@@ -12,11 +12,19 @@
 namespace rpc {
 
 void MessageQueue::Add(Answer message) {
-  Message& added = messages_.emplace_back();
-  AppendMessagePrefix(message.bytes(), &added.prefix);
-  added.bytes = added.prefix.size() + message.bytes();
-  added.held = message.held();
-  added.pieces = message.TakePieces();
+  const size_t bytes = message.bytes();
+  Push({.pieces = message.TakePieces(), .held = message.held()}, bytes);
+}
+
+void MessageQueue::Add(SharedMessage message) {
+  const size_t bytes = message.bytes();
+  Push({.shared = std::move(message.pieces), .held = std::move(message.held)}, bytes);
+}
+
+void MessageQueue::Push(Message message, size_t bytes) {
+  Message& added = messages_.emplace_back(std::move(message));
+  AppendMessagePrefix(bytes, &added.prefix);
+  added.bytes = added.prefix.size() + bytes;
   bytes_ += added.bytes;
   added.memory_bytes = sizeof(Message) + added.pieces.size() * sizeof(std::string) +
                        (added.held == nullptr ? added.bytes : 0);
@@ -52,8 +60,7 @@ size_t MessageQueue::Take(std::string* out) {
 
 std::string_view MessageQueue::NextPiece() const {
   const Message& message = messages_.front();
-  const std::string& piece = message.prefix_sent ? message.pieces[message.piece] : message.prefix;
-  return std::string_view(piece).substr(message.offset);
+  return std::string_view(message.current()).substr(message.offset);
 }
 
 size_t MessageQueue::Advance(size_t bytes) {
@@ -61,18 +68,20 @@ size_t MessageQueue::Advance(size_t bytes) {
   message.offset += bytes;
   // Empty pieces are skipped, so NextPiece is never empty.
   for (;;) {
-    const size_t size =
-        message.prefix_sent ? message.pieces[message.piece].size() : message.prefix.size();
-    if (message.offset < size) return 0;
+    if (message.offset < message.current().size()) return 0;
     message.offset = 0;
     if (message.prefix_sent) {
       // Each piece is freed as soon as it is sent, not when the whole message is sent.
-      // Assigning an empty string would keep the buffer.
-      std::string().swap(message.pieces[message.piece]);
+      if (message.shared.empty()) {
+        // Assigning an empty string would keep the buffer.
+        std::string().swap(message.pieces[message.piece]);
+      } else {
+        message.shared[message.piece].reset();
+      }
       ++message.piece;
     }
     message.prefix_sent = true;
-    if (message.piece == message.pieces.size()) break;
+    if (message.piece == message.pieces.size() + message.shared.size()) break;
   }
   const size_t completed = message.bytes;
   memory_bytes_ -= message.memory_bytes;

@@ -8,7 +8,9 @@
 
 #include <cstddef>
 #include <list>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,6 +22,7 @@ class MessageQueue {
  public:
   // `message` is sent uncompressed, after its prefix.
   void Add(Answer message);
+  void Add(SharedMessage message);
   // Drops all messages, but keeps the bytes that Promise has returned.
   void Clear();
 
@@ -40,8 +43,16 @@ class MessageQueue {
 
  private:
   struct Message {
+    // The prefix or the piece that has the next byte.
+    const std::string& current() const {
+      if (!prefix_sent) return prefix;
+      return shared.empty() ? pieces[piece] : *shared[piece];
+    }
+
     std::string prefix;
+    // One of these two is empty.
     std::vector<std::string> pieces;
+    SharedPieces shared;
     std::shared_ptr<const void> held;
     size_t bytes = 0;
     size_t memory_bytes = 0;
@@ -51,6 +62,8 @@ class MessageQueue {
     size_t offset = 0;
   };
 
+  // Adds a message whose pieces have this size.
+  void Push(Message message, size_t bytes);
   // The bytes that follow in the current piece of the first message.
   std::string_view NextPiece() const;
   // Returns the size of the first message if this completes it, else 0.

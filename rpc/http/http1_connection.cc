@@ -245,6 +245,7 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   }
 
   void EndResponse(bool complete) override {
+    is_cut_ = !complete;
     if (websocket_ != nullptr) {
       std::string frame;
       websocket_->Close(&frame);
@@ -272,6 +273,8 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
       if (result.bytes > 0) output_timer_.Clear();
       out_.Remove(result.bytes);
       if (result.bytes == next.size()) continue;
+      // The rest of a failed response is not worth its memory.
+      if (is_cut_) return End();
       if (!output_timer_.set()) output_timer_.Set(loop_.now() + options_.unread_max);
       return ListenFor(EPOLLOUT);
     }
@@ -338,6 +341,7 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
   bool request_read_ = false;
   bool head_sent_ = false;
   bool response_ended_ = false;
+  bool is_cut_ = false;
   bool keep_alive_ = true;
   bool chunks_allowed_ = true;
   bool chunked_ = false;

@@ -66,7 +66,7 @@ std::shared_ptr<ServedExchange> ServedExchange::Start(Loop* loop, HttpRequest re
 }
 
 void ServedExchange::CountMemory() {
-  memory_.Set(request_bytes_ + (held_ == nullptr ? queued_bytes_ : 0));
+  memory_.Set(request_bytes_ + queued_bytes_ - std::min(queued_bytes_, held_bytes_));
 }
 
 void ServedExchange::OnBody(std::string piece) {
@@ -80,26 +80,33 @@ void ServedExchange::OnBodyEnd() {
 void ServedExchange::OnSent(size_t bytes) {
   bool drained;
   // Destroyed after the lock, because that may let other calls continue.
-  std::shared_ptr<const void> released;
+  std::list<HeldWrite> released;
   {
     std::lock_guard lock(mutex_);
     queued_bytes_ -= std::min(queued_bytes_, bytes);
     drained = queued_bytes_ == 0;
-    if (drained) released.swap(held_);
+    sent_bytes_ += bytes;
+    while (!held_.empty() && held_.front().end <= sent_bytes_) {
+      held_bytes_ -= held_.front().bytes;
+      released.splice(released.end(), held_, held_.begin());
+    }
     CountMemory();
   }
+  released.clear();
   if (drained && handler_ != nullptr) handler_->OnDrained();
 }
 
 void ServedExchange::Close() {
   output_ = nullptr;
-  std::shared_ptr<const void> released;
+  std::list<HeldWrite> released;
+  std::shared_ptr<const void> unused;
   {
     std::lock_guard lock(mutex_);
     closed_ = true;
     written_.clear();
     queued_bytes_ = 0;
     released.swap(held_);
+    unused.swap(next_held_);
     CountMemory();
   }
   cancel_hook_.Close(/*cancelled=*/!ended_);
@@ -161,7 +168,7 @@ void ServedExchange::Begin(int status, HttpFields fields, std::optional<size_t> 
 
 void ServedExchange::Hold(std::shared_ptr<const void> held) {
   std::lock_guard lock(mutex_);
-  if (!closed_) held_.swap(held);
+  if (!closed_) next_held_.swap(held);
 }
 
 size_t ServedExchange::Write(std::string message) {
@@ -169,6 +176,10 @@ size_t ServedExchange::Write(std::string message) {
   HandOver([&] {
     if (status_) return false;
     waiting = queued_bytes_ += message.size();
+    if (next_held_ != nullptr) {
+      held_.push_back({std::move(next_held_), message.size(), sent_bytes_ + queued_bytes_});
+      held_bytes_ += message.size();
+    }
     written_.push_back(std::move(message));
     CountMemory();
     return true;

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -88,6 +89,13 @@ class ServedExchange final : public HttpExchange,
     HttpFields fields;
     std::optional<size_t> length;
   };
+  // A Write that followed a Hold.
+  struct HeldWrite {
+    std::shared_ptr<const void> held;
+    size_t bytes = 0;
+    // The position in the body at which it ends.
+    size_t end = 0;
+  };
 
   ServedExchange(Loop* loop, HttpRequest request, std::string peer,
                  std::shared_ptr<MemoryAccount> account, Output* output);
@@ -121,7 +129,10 @@ class ServedExchange final : public HttpExchange,
   bool closed_ = false;
   bool arriving_ = false;
   size_t queued_bytes_ = 0;
-  std::shared_ptr<const void> held_;
+  size_t sent_bytes_ = 0;
+  std::shared_ptr<const void> next_held_;
+  std::list<HeldWrite> held_;
+  size_t held_bytes_ = 0;
   MemoryClaim memory_;
 };
 

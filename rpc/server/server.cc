@@ -261,7 +261,9 @@ class ServerImpl final : public Server {
     on->http1.ForEach(add_connection);
     on->http2.ForEach(add_connection);
     for (const auto& [greeting, account] : on->accounts_of_greetings) add(greeting, *account);
-    Shed(std::move(holders), memory_->comfortable_bytes() / loops_.size());
+    const size_t used = memory_->bytes();
+    const size_t wanted = memory_->comfortable_bytes();
+    if (used > wanted) Shed(std::move(holders), wanted / loops_.size(), used - wanted);
   }
 
   void ForEachLoop(const std::function<void(ServerLoop*)>& visit) {

@@ -196,12 +196,14 @@ void ServerCall::HandOver(const Change& change) {
   loop_.Bring(this);
 }
 
-void ServerCall::Add(Answer message) {
+template <typename Message>
+void ServerCall::Add(Message message) {
   queued_bytes_ += message.bytes() + kMessagePrefixBytes;
-  handover_.messages.push_back(std::move(message));
+  handover_.messages.emplace_back(std::move(message));
 }
 
-size_t ServerCall::Write(std::string message) {
+template <typename Message>
+size_t ServerCall::WriteMessage(Message message) {
   size_t waiting = 0;
   HandOver([&] {
     if (closed_ || ends_) return false;
@@ -211,6 +213,10 @@ size_t ServerCall::Write(std::string message) {
   });
   return waiting;
 }
+
+size_t ServerCall::Write(std::string message) { return WriteMessage(Answer(std::move(message))); }
+
+size_t ServerCall::WriteShared(SharedMessage message) { return WriteMessage(std::move(message)); }
 
 void ServerCall::Finish(absl::Status status) {
   HandOver([&] {
@@ -272,7 +278,9 @@ void ServerCall::Arrive() {
   // The response of a unary call begins only with its status.
   if (unary_ != nullptr && !taken.status) return;
   if (aborted) queue_.Clear();
-  for (Answer& message : taken.messages) queue_.Add(std::move(message));
+  for (auto& message : taken.messages) {
+    std::visit([this](auto& each) { queue_.Add(std::move(each)); }, message);
+  }
   if (taken.status) SetStatus(*taken.status);
   if (finished_) DropRequest();
   memory_.Set(MemoryBytes());

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -49,6 +50,7 @@ class ServerCall final : public ServerStream,
   void WhenCancelled(std::function<void()> on_cancel) const override;
   std::shared_ptr<MemoryAccount> account() const override { return memory_.account(); }
   size_t Write(std::string message) override;
+  size_t WriteShared(SharedMessage message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
   void EndIfUnread() override;
@@ -56,7 +58,7 @@ class ServerCall final : public ServerStream,
  private:
   // The data that other threads hand over to the loop.
   struct Handover {
-    std::vector<Answer> messages;
+    std::vector<std::variant<Answer, SharedMessage>> messages;
     std::optional<absl::Status> status;
     bool end_if_unread = false;
     bool end_at_deadline = false;
@@ -103,8 +105,11 @@ class ServerCall final : public ServerStream,
   // Threads: any.
   template <typename Change>
   void HandOver(const Change& change);
+  template <typename Message>
+  size_t WriteMessage(Message message);
   // Requires: mutex_ is held.
-  void Add(Answer message);
+  template <typename Message>
+  void Add(Message message);
   bool Ends() const;
   // Destroys the call if nothing needs it any more.
   void ReleaseIfDone();

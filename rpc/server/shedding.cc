@@ -8,13 +8,14 @@
 
 namespace rpc {
 
-void Shed(std::vector<MemoryHolder> holders, size_t bytes_max) {
+void Shed(std::vector<MemoryHolder> holders, size_t bytes_max, size_t excess_bytes) {
   constexpr size_t kHarmlessBytes = 8 << 10;
   // Requests of clients that have left do not count here. Closing others would not free them.
   size_t bytes = 0;
   for (const MemoryHolder& holder : holders) {
     bytes += holder.connection_bytes + holder.claimed_bytes;
   }
+  bytes_max = std::max(bytes_max, bytes - std::min(bytes, excess_bytes));
   std::sort(holders.begin(), holders.end(), [](const MemoryHolder& a, const MemoryHolder& b) {
     return a.claimed_bytes > b.claimed_bytes;
   });

@@ -19,8 +19,9 @@ struct MemoryHolder {
   std::function<void()> close;
 };
 
-// Closes the connections with the largest claims, until the others need at most `bytes_max`.
+// Closes the connections with the largest claims, until the others need at most `bytes_max`, or
+// `excess_bytes` are freed: a loop may use more than its share while the other loops use less.
 // Connections with only a few small calls are never closed.
-void Shed(std::vector<MemoryHolder> holders, size_t bytes_max);
+void Shed(std::vector<MemoryHolder> holders, size_t bytes_max, size_t excess_bytes);
 
 }  // namespace rpc

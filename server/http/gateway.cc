@@ -54,8 +54,8 @@ class Gateway::Request final : public rpc::QueueableHandler {
 
   void OnMessage(std::string bytes) override {
     if (!Reads()) return;
-    absl::Status status = values_.Add(bytes, [this](const std::string& json) {
-      if (Reads()) Take(json);
+    absl::Status status = values_.Add(bytes, [this](std::string json) {
+      if (Reads()) Take(std::move(json));
     });
     const size_t json_bytes_max = kJsonGrowthMax * bytes_max_;
     if (status.ok() && values_.bytes() > json_bytes_max) {
@@ -101,12 +101,15 @@ class Gateway::Request final : public rpc::QueueableHandler {
   // As in etcd, what follows the only request of a call is ignored.
   bool Reads() const { return !call_->ended() && (method_.client_streams || !has_request_); }
 
-  void Take(const std::string& json) {
+  void Take(std::string json) {
     absl::StatusOr<std::string> message = MessageOfJson(method_.request_type, json);
     if (!message.ok()) return call_->Finish(message.status());
     if (message->size() > bytes_max_) {
       return call_->Finish(rpc::MessageTooLarge(message->size(), bytes_max_));
     }
+    // The message takes the place of its text. A large request has no room for both claims.
+    std::string().swap(json);
+    memory_.Set(0);
     Deliver(*std::move(message));
   }
 

@@ -69,21 +69,36 @@ std::optional<GatewayCall::Sent> GatewayCall::End() {
   return begun_ ? Sent::kMessages : Sent::kNothing;
 }
 
-size_t GatewayCall::Write(std::string message) {
+std::optional<std::string> GatewayCall::NextLine(const std::vector<std::string_view>& pieces) {
   {
     std::lock_guard lock(mutex_);
-    if (ended_) return 0;
+    if (ended_) return std::nullopt;
     if (!std::exchange(begun_, true)) exchange_->Begin(200, FieldsOfSuccess(), std::nullopt);
   }
-  std::vector<std::string> pieces;
-  pieces.push_back(std::move(message));
-  absl::StatusOr<std::string> json = JsonOfMessage(method_.response_type, pieces);
-  if (!json.ok()) {
-    Abort(json.status());
-    return 0;
+  absl::StatusOr<std::string> line =
+      JsonOfMessage(method_.response_type, pieces, "{\"result\":", "}" + std::string(line_end_));
+  if (!line.ok()) {
+    Abort(line.status());
+    return std::nullopt;
   }
   unsent_ = true;
-  return exchange_->Write(absl::StrCat("{\"result\":", *json, "}", std::string(line_end_)));
+  return *std::move(line);
+}
+
+size_t GatewayCall::Write(std::string message) {
+  std::optional<std::string> line = NextLine({message});
+  return line ? exchange_->Write(*std::move(line)) : 0;
+}
+
+size_t GatewayCall::WriteShared(rpc::SharedMessage message) {
+  std::vector<std::string_view> pieces;
+  pieces.reserve(message.pieces.size());
+  for (const auto& piece : message.pieces) pieces.emplace_back(*piece);
+  std::optional<std::string> line = NextLine(pieces);
+  if (!line) return 0;
+  message.on_copy(line->size());
+  exchange_->Hold(std::move(message.held));
+  return exchange_->Write(*std::move(line));
 }
 
 void GatewayCall::Finish(absl::Status status) {
@@ -122,7 +137,8 @@ void GatewayCall::Reply(const absl::Status& status, rpc::Answer answer) {
   const std::function<void()> dropped = TakeOnCancel();
   if (!status.ok()) return Finish(status);
   if (ended()) return;
-  absl::StatusOr<std::string> json = JsonOfMessage(method_.response_type, answer.pieces());
+  absl::StatusOr<std::string> json =
+      JsonOfMessage(method_.response_type, {answer.pieces().begin(), answer.pieces().end()});
   if (!json.ok()) return Finish(json.status());
   if (!End()) return;
   exchange_->Hold(answer.held());

@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/time.h"
@@ -51,6 +52,7 @@ class GatewayCall final : public rpc::Stream {
   void WhenCancelled(std::function<void()> on_cancel) const override;
   std::shared_ptr<rpc::MemoryAccount> account() const override { return exchange_->account(); }
   size_t Write(std::string message) override;
+  size_t WriteShared(rpc::SharedMessage message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
   void EndIfUnread() override { exchange_->EndIfUnread(); }
@@ -77,6 +79,8 @@ class GatewayCall final : public rpc::Stream {
 
   // Ends the call and returns what has been sent before. Empty if it has ended already.
   std::optional<Sent> End();
+  // Begins the response, and returns the message as a line of it. Empty if the call has ended.
+  std::optional<std::string> NextLine(const std::vector<std::string_view>& pieces);
   void SendError(Sent before, const absl::Status& status);
   std::function<void()> TakeOnCancel();
 

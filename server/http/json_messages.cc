@@ -19,6 +19,22 @@ namespace {
 namespace io = google::protobuf::io;
 
 constexpr char kTypes[] = "type.googleapis.com";
+constexpr size_t kLargeMessageBytes = 1 << 20;
+// For short keys and values. Long ones grow by a third.
+constexpr size_t kJsonGrowthUsual = 4;
+
+// Unlike StringOutputStream, it does not fill the unused capacity of the string.
+class Appender final : public io::CopyingOutputStream {
+ public:
+  explicit Appender(std::string* text) : text_(text) {}
+  bool Write(const void* bytes, int size) override {
+    text_->append(static_cast<const char*>(bytes), size);
+    return true;
+  }
+
+ private:
+  std::string* const text_;
+};
 
 google::protobuf::util::TypeResolver* Types() {
   // Never destroyed, because calls may still use it while the process exits.
@@ -49,10 +65,13 @@ absl::StatusOr<std::string> MessageOfJson(const std::string& type, std::string_v
 }
 
 absl::StatusOr<std::string> JsonOfMessage(const std::string& type,
-                                          const std::vector<std::string>& pieces) {
+                                          const std::vector<std::string_view>& pieces,
+                                          std::string_view before, std::string_view after) {
   std::vector<std::unique_ptr<io::ArrayInputStream>> parts;
   std::vector<io::ZeroCopyInputStream*> inputs;
-  for (const std::string& piece : pieces) {
+  size_t bytes = 0;
+  for (const std::string_view piece : pieces) {
+    bytes += piece.size();
     parts.push_back(
         std::make_unique<io::ArrayInputStream>(piece.data(), static_cast<int>(piece.size())));
     inputs.push_back(parts.back().get());
@@ -60,10 +79,15 @@ absl::StatusOr<std::string> JsonOfMessage(const std::string& type,
   io::ConcatenatingInputStream input(inputs.data(), static_cast<int>(inputs.size()));
   google::protobuf::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
-  std::string json;
-  io::StringOutputStream output(&json);
+  std::string json(before);
+  // A string that grows is in memory twice. Reserved pages cost nothing until they are written.
+  if (bytes > kLargeMessageBytes) json.reserve(kJsonGrowthUsual * bytes);
+  Appender appender(&json);
+  io::CopyingOutputStreamAdaptor output(&appender);
   const auto status =
       google::protobuf::util::BinaryToJsonStream(Types(), UrlOf(type), &input, &output, options);
+  output.Flush();
+  json.append(after);
   if (status.ok()) return json;
   return absl::InternalError(
       absl::StrCat("datum: the response cannot be converted to JSON: ",

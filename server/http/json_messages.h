@@ -22,10 +22,13 @@ namespace server {
 // Errors: InvalidArgument with the reason.
 absl::StatusOr<std::string> MessageOfJson(const std::string& type, std::string_view json);
 
-// `pieces` are the encoded message, which must be valid.
+// `pieces` are the encoded message, which must be valid. The result begins with `before`, and
+// ends with `after`.
 // Errors: Internal if it is nested too deeply.
 absl::StatusOr<std::string> JsonOfMessage(const std::string& type,
-                                          const std::vector<std::string>& pieces);
+                                          const std::vector<std::string_view>& pieces,
+                                          std::string_view before = "",
+                                          std::string_view after = "");
 
 // The text as a JSON string, with its quotes. Bytes that are not UTF-8 become U+FFFD.
 std::string JsonString(std::string_view text);

@@ -93,6 +93,11 @@ class CallMetrics::CountedStream final : public rpc::ForwardedStream {
     method_.counts.Add(kSentBytes, message.size());
     return ForwardedStream::Write(std::move(message));
   }
+  size_t WriteShared(rpc::SharedMessage message) override {
+    method_.counts.Add(kSent);
+    method_.counts.Add(kSentBytes, message.bytes());
+    return ForwardedStream::WriteShared(std::move(message));
+  }
   void Finish(absl::Status status) override {
     int none = kNone;
     code_.compare_exchange_strong(none, static_cast<int>(status.code()));

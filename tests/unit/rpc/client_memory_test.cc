@@ -36,6 +36,16 @@ TEST_F(ClientMemoryTest, OneConnectionLeavesRoomForLargeRequestsOfOthers) {
   EXPECT_TRUE(MemoryClaim(memory_->OpenAccount(0)).TrySet(8 * kMiB).ok());
 }
 
+TEST_F(ClientMemoryTest, ARequestThatCanNeverFitIsNotToldToTryAgain) {
+  constexpr char kFinal[] =
+      "datum: the request needs more memory than one client may use; ask for less at once "
+      "(--rpc-memory-bytes is 67108864)";
+  MemoryClaim received(memory_->OpenAccount(0));
+  EXPECT_EQ(received.TrySet(49 * kMiB).message(), kFinal);
+  ASSERT_TRUE(received.TrySet(32 * kMiB).ok());
+  EXPECT_EQ(MemoryClaim(received.account()).TrySet(17 * kMiB, 32 * kMiB).message(), kFinal);
+}
+
 TEST_F(ClientMemoryTest, LargeRequestsLeaveRoomForSmallOnes) {
   MemoryClaim first(memory_->OpenAccount(0));
   MemoryClaim second(memory_->OpenAccount(0));

@@ -13,14 +13,15 @@ namespace rpc {
 namespace {
 
 // Returns the claims of the connections that were closed, in KiB.
-std::vector<size_t> Closed(const std::vector<size_t>& claims_kib, size_t max_kib) {
+std::vector<size_t> Closed(const std::vector<size_t>& claims_kib, size_t max_kib,
+                           size_t excess_kib = 1 << 20) {
   std::vector<size_t> closed;
   std::vector<MemoryHolder> holders;
   holders.reserve(claims_kib.size());
   for (const size_t kib : claims_kib) {
     holders.push_back({1024, kib << 10, "", [&closed, kib] { closed.push_back(kib); }});
   }
-  Shed(holders, max_kib << 10);
+  Shed(holders, max_kib << 10, excess_kib << 10);
   return closed;
 }
 
@@ -28,6 +29,10 @@ TEST(SheddingTest, ClosesTheLargestHoldersUntilTheRestFits) {
   EXPECT_EQ(Closed({100, 400, 200, 300}, 400), (std::vector<size_t>{400, 300}));
   EXPECT_TRUE(Closed({100, 200}, 400).empty());
   EXPECT_EQ(Closed({4, 4, 100}, 1), std::vector<size_t>{100});
+}
+
+TEST(SheddingTest, ALoopAboveItsShareFreesOnlyWhatTheServerLacks) {
+  EXPECT_EQ(Closed({100, 400, 200, 300}, 50, /*excess_kib=*/10), std::vector<size_t>{400});
 }
 
 TEST(SheddingTest, AClientThatDoesNotReadIsClosedAndOthersAreServed) {
