@@ -31,6 +31,15 @@ bool AnswerMemory::Claim::GrowWithin(uint64_t bytes) {
   return true;
 }
 
+bool AnswerMemory::Claim::GrowInTurn(uint64_t bytes) {
+  std::lock_guard lock(memory_->mutex_);
+  if (bytes <= bytes_) return true;
+  if (memory_->bytes_ - bytes_ >= memory_->bytes_max_) return false;
+  memory_->bytes_ += bytes - bytes_;
+  bytes_ = bytes;
+  return true;
+}
+
 void AnswerMemory::Claim::Shrink(uint64_t bytes) {
   if (bytes < bytes_) memory_->GiveBack(bytes_ - bytes);
   bytes_ = std::min(bytes_, bytes);

@@ -7,7 +7,7 @@
 // the memory is full, a large answer waits until other answers have been sent. It is refused if
 // that takes too long. So clients that do not read cannot use up the memory of a member.
 //
-// The limit can be exceeded by one answer for each reading thread, by the answers of writes (a
+// The limit can be exceeded by one answer to a Range or a Txn, by the answers of writes (a
 // write that was applied must be answered), and by the keys of leases that come from the leader.
 // Threads: any.
 
@@ -47,6 +47,9 @@ class AnswerMemory {
     bool Grow(uint64_t bytes);
     // Like Grow, but returns false whenever the memory is full.
     bool GrowWithin(uint64_t bytes);
+    // Like Grow, but returns false if the other claims fill the memory. So of the answers that are
+    // read at the same time, only one grows beyond the limit.
+    bool GrowInTurn(uint64_t bytes);
     // Returns all memory above `bytes`.
     void Shrink(uint64_t bytes);
 

@@ -164,10 +164,16 @@ void KvService::AnswerLarge(std::shared_ptr<const Read<Request>> read) const {
   const std::shared_ptr<AnswerMemory::Claim> claim = memory_->NewClaim();
   store::Pieces pieces;
   const absl::StatusOr<bool> encoded = Encode(
-      *read, [&](uint64_t bytes) { return !read->call->cancelled() && claim->Grow(bytes); },
+      *read, [&](uint64_t bytes) { return !read->call->cancelled() && claim->GrowInTurn(bytes); },
       &pieces);
   if (!encoded.ok()) return read->done(FromStore(encoded.status()), "");
-  if (*encoded) return read->done(absl::OkStatus(), rpc::Answer(std::move(pieces), claim));
+  if (*encoded) {
+    rpc::Answer answer(std::move(pieces), claim);
+    // Sorting needs more than its result.
+    claim->Shrink(answer.bytes());
+    return read->done(absl::OkStatus(), std::move(answer));
+  }
+  pieces.clear();
   if (HasGone(*read->call, memory_)) return read->done(ErrorStatus(WireError::kTimeout), "");
   WhenMemoryIsFree(memory_, long_reads_, gate_, read->deadline, ToLarge(read));
 }

@@ -86,7 +86,7 @@ std::vector<Flag> MemoryFlags() {
        SetNumber(&Config::watch_stream_bytes)},
       {"watch-memory-bytes", kGroup, "bytes", "268435456",
        "The same limit for all watch streams together. Beyond it, the limit of each stream is "
-       "65536 bytes.",
+       "65536 bytes, and large revisions wait their turn.",
        SetNumber(&Config::watch_memory_bytes)},
       {"answer-memory-bytes", kGroup, "bytes", "134217728",
        "The memory limit for all responses above 4096 bytes of KV, Lease and Election, and for the "

@@ -117,6 +117,14 @@ std::vector<std::string> FitToMachine(const Machine& machine, const std::set<std
   share("rpc-memory-bytes", &Config::rpc_memory_bytes,
         std::max(64 * kMiB, 8 * config->max_request_bytes));
   share("", &Config::queue_bytes, 8 * kMiB);
+  // A message is in memory as a whole, and for a moment also as JSON or as objects. The largest
+  // write must fit, together with the values that it replaces.
+  const uint64_t message_bytes =
+      std::max(std::max(config->memory_bytes, kMemoryBytesMin) / 4, 3 * config->max_request_bytes);
+  config->answer_bytes_max =
+      std::min(usual.answer_bytes_max, std::max(message_bytes, config->answer_memory_bytes));
+  config->watch_revision_bytes_max =
+      std::min(usual.watch_revision_bytes_max, std::max(message_bytes, config->watch_memory_bytes));
   // A cache allocates its table at the start, which fails for a size far beyond the machine's.
   limit("datum-cache-bytes", &config->datum_cache_bytes);
   limit("value-cache-bytes", &config->value_cache_bytes);

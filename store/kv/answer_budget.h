@@ -11,7 +11,12 @@
 
 #include <cstdint>
 
+#include "absl/functional/function_ref.h"
+
 namespace store {
+
+// Called before a response grows to `bytes`. If it returns false, encoding ends.
+using Grows = absl::FunctionRef<bool(uint64_t bytes)>;
 
 class AnswerBudget {
  public:

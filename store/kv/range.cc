@@ -75,7 +75,16 @@ class Collector {
     FillKeyValue(key, datum, kv);
     if (request_.with_writer()) FillOrigin(datum.origin, kv);
     bytes_ += AnswerBytes(*kv);
+    // A short page of a long range needs little memory.
+    if (memory_bytes() > kStepBytes && response_->kvs_size() / 2 > limit_) MakeRoom();
     return bytes_ <= bytes_max_ || MakeRoom();
+  }
+
+  // False if `grows` refuses the memory of the datums so far.
+  bool Claim(Grows grows) {
+    if (memory_bytes() <= claimed_bytes_) return true;
+    claimed_bytes_ = memory_bytes() + kStepBytes;
+    return grows(claimed_bytes_);
   }
 
   void SortAndCut() {
@@ -94,6 +103,10 @@ class Collector {
   }
 
  private:
+  static constexpr uint64_t kStepBytes = 1 << 20;
+  static constexpr uint64_t kObjectBytes = sizeof(mvccpb::KeyValue) + 2 * sizeof(std::string);
+
+  uint64_t memory_bytes() const { return bytes_ + response_->kvs_size() * kObjectBytes; }
   bool HasOrder() const {
     return request_.sort_order() != RangeRequest::NONE ||
            request_.sort_target() != RangeRequest::KEY;
@@ -115,6 +128,7 @@ class Collector {
   RangeResponse* const response_;
   // The size of the present response.
   uint64_t bytes_ = 0;
+  uint64_t claimed_bytes_ = kStepBytes;
 };
 
 // The number of keys in the range after `last_key`.
@@ -148,12 +162,18 @@ uint64_t AnswerBytes(const mvccpb::KeyValue& kv) {
 
 absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, AnswerBudget* budget,
                        RangeResponse* response) {
+  const auto always = [](uint64_t) { return true; };
+  return ReadRange(keys, request, always, budget, response).status();
+}
+
+absl::StatusOr<bool> ReadRange(const KeySpace& keys, const RangeRequest& request, Grows grows,
+                               AnswerBudget* budget, RangeResponse* response) {
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
   const int64_t at = std::max<int64_t>(request.revision(), kNewest);
   if (request.count_only()) {
     ASSIGN_OR_RETURN(const int64_t count, keys.Count(range, at));
     response->set_count(count);
-    return absl::OkStatus();
+    return true;
   }
   const bool sorted = request.sort_order() != RangeRequest::NONE;
   const bool filtered = HasFilter(request);
@@ -164,6 +184,7 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
 
   Collector collector(request, limit, budget->left(), response);
   bool fits = true;
+  bool allowed = true;
   int64_t seen = 0;
   std::optional<std::string> stopped_at;
   const KeySpace read = keys.WithoutValues(request.keys_only() && !by_value);
@@ -173,16 +194,18 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
       Datum wanted = datum;
       if (request.keys_only() && !by_value) wanted.value = {};
       fits = collector.Add(key, wanted);
-      if (!fits) return false;
+      allowed = !fits || collector.Claim(grows);
+      if (!fits || !allowed) return false;
     }
     // Read one datum more than the limit, to know whether there is more.
     if (!stop_early || seen <= limit) return true;
     stopped_at.emplace(key);
     return false;
   }));
+  if (!allowed) return false;
   if (!fits) {
     budget->Exceed();
-    return absl::OkStatus();
+    return true;
   }
   if (stopped_at.has_value()) {
     ASSIGN_OR_RETURN(const int64_t rest, CountRest(keys, range, at, *stopped_at));
@@ -194,7 +217,7 @@ absl::Status ReadRange(const KeySpace& keys, const RangeRequest& request, Answer
     for (auto& kv : *response->mutable_kvs()) kv.clear_value();
   }
   budget->Take(collector.CountBytes());
-  return absl::OkStatus();
+  return true;
 }
 
 }  // namespace store

@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "store/format/datum.h"
 #include "store/format/key_value.h"
@@ -29,6 +30,10 @@ absl::Status CheckTxnReadRevision(int64_t revision, int64_t current_revision,
 // the response must not be used. Requires: the request's revision was checked.
 absl::Status ReadRange(const KeySpace& keys, const etcdserverpb::RangeRequest& request,
                        AnswerBudget* budget, etcdserverpb::RangeResponse* response);
+// The same, but asks `grows` before it keeps many datums. Returns false if that refuses.
+absl::StatusOr<bool> ReadRange(const KeySpace& keys, const etcdserverpb::RangeRequest& request,
+                               Grows grows, AnswerBudget* budget,
+                               etcdserverpb::RangeResponse* response);
 
 // The size of a KeyValue in the budget.
 uint64_t AnswerBytes(const mvccpb::KeyValue& kv);

@@ -79,7 +79,8 @@ absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& reque
   RangeResponse part;
   *part.mutable_header() = header;
   if (!ComesAsRead(request)) {
-    RETURN_IF_ERROR(ReadRange(keys, request, budget, &part));
+    ASSIGN_OR_RETURN(const bool allowed, ReadRange(keys, request, grows, budget, &part));
+    if (!allowed) return false;
     // ReadRange has already counted the response in `budget`.
     AnswerBudget rest(budget->bytes_max());
     return budget->exceeded() || Encoder(grows, &rest, pieces).Add(part);

@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "store/kv/answer_budget.h"
@@ -28,9 +27,6 @@ inline constexpr uint64_t kSmallAnswerBytes = 4 << 10;
 // The memory that a write with values in its answer claims before it is proposed. Thousands of such
 // writes can be applied at once, so a small claim would not limit their memory.
 inline constexpr uint64_t kWriteAnswerBytes = 64 << 10;
-
-// Called before a response grows to `bytes`. If it returns false, encoding ends.
-using Grows = absl::FunctionRef<bool(uint64_t bytes)>;
 
 // Like ReadRange (range.h), but includes the header. Returns false if `grows` returned false.
 // `pieces` must then not be used.
