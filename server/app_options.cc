@@ -57,6 +57,7 @@ store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& st
   options.stream_bytes_max = config.watch_stream_bytes;
   options.change_bytes_max = config.queue_bytes;
   options.sent_bytes_max = config.watch_memory_bytes;
+  options.revision_bytes_max = config.watch_revision_bytes_max;
   options.response_bytes = config.max_request_bytes + kRequestOverheadBytes;
   options.progress_interval = config.watch_progress_notify_interval;
   options.random_seed = base::EntropySeed();

@@ -86,8 +86,8 @@ void KvReader::FillHeader(int64_t revision, uint64_t raft_term,
   header->set_raft_term(raft_term);
 }
 
-absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
-                                                  size_t bytes_max) const {
+absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through, size_t bytes_max,
+                                                  const OnPart& on_part) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   if (through > view->numbers.revision) {
@@ -95,24 +95,30 @@ absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
   }
   if (from < view->numbers.compact_revision) return ErrorStatus(Error::kCompacted);
   ChangeBatch batch(from - 1);
-  batch.set_through(through);
   const std::unique_ptr<Cursor> cursor =
       view->reader->NewCursor(Family::kRevision, RevisionKey({through + 1, 0}));
   int64_t last = 0;
+  bool has_parts = false;
   for (cursor->Seek(RevisionKey({from, 0})); cursor->Valid(); cursor->Next()) {
     if (cursor->key().size() != kRevisionBytes) {
       return Checked(absl::DataLossError("a change's key has a wrong length"), *view->backing);
     }
     const Revision revision = DecodeRevision(cursor->key().data());
-    if (last != 0 && revision.main != last && batch.bytes() >= bytes_max) {
-      batch.set_through(last);
+    const bool is_full = last != 0 && batch.bytes() >= bytes_max;
+    if (revision.main != last && (is_full || has_parts)) {
+      through = last;
       break;
+    }
+    if (is_full && on_part) {
+      RETURN_IF_ERROR(on_part(std::exchange(batch, ChangeBatch(last - 1))));
+      has_parts = true;
     }
     last = revision.main;
     batch.Add(revision, cursor->value());
     RETURN_IF_ERROR(Checked(AddValueApart(*view->reader, cursor->value(), &batch), *view->backing));
   }
   RETURN_IF_ERROR(Checked(cursor->status(), *view->backing));
+  batch.set_through(through);
   return batch;
 }
 

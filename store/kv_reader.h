@@ -70,8 +70,8 @@ class KvReader : public ChangeReader {
                                 etcdserverpb::RangeResponse* page) const;
 
   // For watchers (change_batch.h).
-  absl::StatusOr<ChangeBatch> ReadChanges(int64_t from, int64_t through,
-                                          size_t bytes_max) const override;
+  absl::StatusOr<ChangeBatch> ReadChanges(int64_t from, int64_t through, size_t bytes_max,
+                                          const OnPart& on_part = nullptr) const override;
   absl::StatusOr<bool> ReadPrevious(Revision revision, const Change& change,
                                     OnDatum on_datum) const override;
 

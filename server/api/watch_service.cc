@@ -30,6 +30,11 @@ class StreamSink final : public store::WatchSink {
         ends_on_denial_(IgnoresCancellations(*stream_)),
         memory_(stream_->account()) {}
   size_t Send(std::string response) override { return stream_->Write(std::move(response)); }
+  size_t SendShared(store::SharedResponse response) override {
+    store::EventCharge* const charge = response.charge.get();
+    return stream_->WriteShared({std::move(response.pieces), std::move(response.charge),
+                                 [charge](size_t bytes) { charge->Add(bytes); }});
+  }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();

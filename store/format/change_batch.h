@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,7 +20,8 @@
 
 namespace store {
 
-// The changes of all revisions in (`after`, `through`]. Revisions are never split between batches.
+// The changes of all revisions in (`after`, `through`]. Revisions are not split between batches,
+// except for ChangeReader::OnPart.
 class ChangeBatch {
  public:
   explicit ChangeBatch(int64_t after = 0) : after_(after), through_(after) {}
@@ -70,12 +72,15 @@ class ChangeReader {
   virtual int64_t revision() const = 0;
   virtual int64_t compact_revision() const = 0;
 
+  using OnPart = std::function<absl::Status(const ChangeBatch& part)>;
   // Returns the changes of revisions `from` to `through`, up to about `bytes_max`. Revisions are
-  // never split, and at least one is returned.
-  // Errors: kCompacted if `from` is below the compact revision; Unavailable if `through` is above
+  // read whole, and at least one. If the last goes on beyond `bytes_max`, `on_part` gets the
+  // changes in parts of that size, and only the rest is returned. Without it, the result has any
+  // size. Errors: kCompacted if `from` is below the compact revision; Unavailable if `through` is
+  // above
   //         revision(), which may fall (ChangeObserver::OnInstall); those of the engine's reads.
-  virtual absl::StatusOr<ChangeBatch> ReadChanges(int64_t from, int64_t through,
-                                                  size_t bytes_max) const = 0;
+  virtual absl::StatusOr<ChangeBatch> ReadChanges(int64_t from, int64_t through, size_t bytes_max,
+                                                  const OnPart& on_part = nullptr) const = 0;
 
   // Reads the datum that `change`, made at `revision`, replaced. False if there was none, or if it
   // was compacted. Errors: those of the engine's reads.
@@ -95,7 +100,8 @@ class ChangeObserver {
   // nobody gets changes that were made after his right was taken away.
   virtual void OnRights() {}
   // A snapshot at `revision` replaced the state, which was at `revision_before`. The new revision
-  // can be lower only if the old state was lost.
+  // can be lower only if the old state was lost. Also stands for changes that are too many for a
+  // ChangeBatch.
   virtual void OnInstall(int64_t revision_before, int64_t revision) = 0;
 };
 

@@ -3,7 +3,6 @@
 #include "store/watch/watch_catchup.h"
 
 #include "base/canary.h"
-#include "base/status.h"
 #include "glog/logging.h"
 #include "store/format/errors.h"
 
@@ -14,9 +13,19 @@ absl::Status WatchCatchup::Step(int64_t live_revision) {
   if (first == waiting_.end()) first = waiting_.begin();
   const int64_t from = first->first;
   CHECK_LE(from, live_revision);
-  const absl::StatusOr<ChangeBatch> batch = reader_->ReadChanges(from, live_revision, part_bytes_);
-  if (!batch.ok()) {
-    if (ErrorOf(batch.status()) != Error::kCompacted) return batch.status();
+  const auto collect = [&](const ChangeBatch& part) {
+    return fanout_->Collect(part, [&](Watcher* watcher, int64_t revision) {
+      // Watchers on full streams are left out. They are not in waiting_, and will continue from
+      // their next revision later.
+      return !watcher->synced && !watcher->stream->full && watcher->next_revision >= from &&
+             watcher->next_revision <= revision;
+    });
+  };
+  const absl::StatusOr<ChangeBatch> batch =
+      reader_->ReadChanges(from, live_revision, part_bytes_, collect);
+  if (absl::Status read = batch.ok() ? collect(*batch) : batch.status(); !read.ok()) {
+    fanout_->Drop();
+    if (ErrorOf(read) != Error::kCompacted) return read;
     if (CancelCompacted()) return absl::OkStatus();
     return absl::InternalError("the store reports changes above its compact revision as compacted");
   }
@@ -24,20 +33,11 @@ absl::Status WatchCatchup::Step(int64_t live_revision) {
   CHECK_GE(through, from);
   served_through_ = through;
   std::vector<Watcher*> left;
-  const absl::Status sent = fanout_->Distribute(
-      {&*batch, 1},
-      [&](Watcher* watcher, int64_t revision) {
-        // Watchers on full streams are left out. They are not in waiting_, and will continue from
-        // their next revision later.
-        return !watcher->synced && !watcher->stream->full && watcher->next_revision >= from &&
-               watcher->next_revision <= revision;
-      },
-      [&](Watcher* watcher, int64_t revision) {
-        Remove(watcher);
-        watcher->next_revision = revision;
-        left.push_back(watcher);
-      });
-  RETURN_IF_ERROR(sent);
+  fanout_->Send([&](Watcher* watcher, int64_t revision) {
+    Remove(watcher);
+    watcher->next_revision = revision;
+    left.push_back(watcher);
+  });
   MoveOn(from, through, live_revision);
   for (Watcher* watcher : left) Add(watcher);
   return absl::OkStatus();

@@ -41,7 +41,7 @@ class WatchCatchup {
   size_t size() const { return waiting_.size(); }
 
   // Reads and sends one part. Watchers that have reached `live_revision` become synced and are
-  // removed. Requires: !idle(). Errors: those of ReadChanges and WatchFanout::Distribute.
+  // removed. Requires: !idle(). Errors: those of ReadChanges and WatchFanout::Collect.
   absl::Status Step(int64_t live_revision);
 
  private:

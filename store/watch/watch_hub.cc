@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
+#include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/format/errors.h"
@@ -22,6 +23,9 @@ using etcdserverpb::WatchResponse;
 constexpr size_t kRequestOverhead = 256;
 // The watch id in responses for a whole stream, as in etcd.
 constexpr int64_t kNoWatchId = -1;
+// The transport frees memory piece by piece, and reports only an empty queue. So the hub looks this
+// often while streams wait for room.
+constexpr base::Duration kRoomInterval = std::chrono::milliseconds(50);
 
 // No key means the first one, as in etcd.
 std::string KeyOf(const WatchCreateRequest& request) {
@@ -40,25 +44,16 @@ WatchHub::WatchHub(const WatchHubOptions& options, const ChangeReader* reader, R
     : options_(options),
       reader_(reader),
       raft_term_(std::move(raft_term)),
+      memory_(std::make_shared<EventMemory>(options.sent_bytes_max)),
       random_(options.random_seed),
-      fanout_(
-          reader, options.response_bytes,
-          [this](int64_t revision, etcdserverpb::ResponseHeader* header) {
-            FillHeader(revision, header);
-          },
-          [this](WatchStream* stream, std::string response) {
-            SendEvents(stream, std::move(response));
-          }),
+      fanout_({.response_bytes = options.response_bytes,
+               .copied_bytes_max = options.copied_bytes_max,
+               .round_bytes = options.round_bytes,
+               .revision_bytes_max = options.revision_bytes_max},
+              reader, memory_, this),
       catchup_(reader, &fanout_, options.part_bytes,
                [this](Watcher* watcher, int64_t compact_revision) {
-                 WatchResponse gone;
-                 gone.set_watch_id(watcher->id);
-                 gone.set_canceled(true);
-                 gone.set_compact_revision(compact_revision);
-                 WatchStream* const stream = watcher->stream;
-                 Remove(watcher);
-                 FillHeader(0, gone.mutable_header());
-                 SendControl(stream, std::move(gone));
+                 CancelCompacted(watcher, compact_revision, "");
                }),
       live_revision_(reader->revision()) {}
 
@@ -160,6 +155,7 @@ void WatchHub::Stop() {
 }
 
 bool WatchHub::Turn(base::TimePoint now) {
+  now_ = now;
   std::vector<ChangeBatch> batches;
   for (Item& item : inbox_.TakeNow()) {
     if (item.kind == Item::Kind::kChanges) {
@@ -168,14 +164,16 @@ bool WatchHub::Turn(base::TimePoint now) {
       continue;
     }
     Live(std::exchange(batches, {}));
-    Handle(&item, now);
+    Handle(&item);
   }
   Live(std::move(batches));
+  GiveTurns();
   CatchUp();
-  NotifyProgress(now);
+  NotifyProgress();
+  if (AnyAwaitsRoom()) next_due_ = std::min(next_due_, now + kRoomInterval);
   ListNext();
   behind_.store(catchup_.size(), std::memory_order_relaxed);
-  unread_bytes_.store(sent_bytes_, std::memory_order_relaxed);
+  unread_copies_.store(copied_bytes_, std::memory_order_relaxed);
   return !catchup_.idle() || !listings_.empty();
 }
 
@@ -184,10 +182,10 @@ WatchHub::Usage WatchHub::usage() const {
           .watchers = watchers_,
           .behind = behind_,
           .waiting_bytes = change_bytes_ + request_bytes_,
-          .unread_bytes = unread_bytes_};
+          .unread_bytes = unread_copies_ + memory_->bytes()};
 }
 
-void WatchHub::Handle(Item* item, base::TimePoint now) {
+void WatchHub::Handle(Item* item) {
   WatchStream* const stream = item->stream.get();
   switch (item->kind) {
     case Item::Kind::kChanges:
@@ -198,7 +196,7 @@ void WatchHub::Handle(Item* item, base::TimePoint now) {
       request_bytes_.fetch_sub(bytes);
       if (stream->ended) break;
       streams_.insert(item->stream);
-      Serve(stream, *item->request, now);
+      Serve(stream, *item->request);
       break;
     }
     case Item::Kind::kDrained:
@@ -245,12 +243,17 @@ void WatchHub::Live(std::vector<ChangeBatch> batches) {
   const auto send = [&] {
     if (round.empty()) return;
     const int64_t through = round.back().through();
-    const absl::Status sent = fanout_.Distribute(round, wants, left_out);
+    absl::Status read;
+    for (size_t i = 0; i < round.size() && read.ok(); ++i) read = fanout_.Collect(round[i], wants);
     round.clear();
     round_bytes = 0;
     live_revision_ = through;
-    if (!sent.ok()) EndEach(absl::UnavailableError(sent.message()));
-    SettleFull();
+    if (!read.ok()) {
+      fanout_.Drop();
+      return EndEach(absl::UnavailableError(read.message()));
+    }
+    fanout_.Send(left_out);
+    SettleRound();
   };
   for (ChangeBatch& batch : batches) {
     // Limits the size of a round, because a stream is marked as full only at the end of a round.
@@ -286,7 +289,7 @@ void WatchHub::CatchUp() {
   const absl::Status served = catchup_.Step(live_revision_);
   // The clients get Unavailable, because another member may be able to read the changes.
   if (!served.ok()) EndEach(absl::UnavailableError(served.message()));
-  SettleFull();
+  SettleRound();
 }
 
 // One in each turn. A listing visits the same watchers as a change of its key, so it delays the
@@ -299,10 +302,10 @@ void WatchHub::ListNext() {
   listings_waiting_.fetch_sub(1);
 }
 
-void WatchHub::Serve(WatchStream* stream, const WatchRequest& request, base::TimePoint now) {
+void WatchHub::Serve(WatchStream* stream, const WatchRequest& request) {
   switch (request.request_union_case()) {
     case WatchRequest::kCreateRequest:
-      return Create(stream, request.create_request(), now);
+      return Create(stream, request.create_request());
     case WatchRequest::kCancelRequest:
       return Cancel(stream, request.cancel_request().watch_id(), "");
     case WatchRequest::kProgressRequest:
@@ -333,7 +336,7 @@ std::string WatchHub::Refusal(const WatchStream& stream, const WatchCreateReques
   return "";
 }
 
-void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request, base::TimePoint now) {
+void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request) {
   WatchResponse created;
   created.set_created(true);
   // The first watcher does not need the changes that were applied before it started.
@@ -365,7 +368,7 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request, ba
   watcher->fragment = request.fragment();
   watcher->progress_notify = request.progress_notify();
   watcher->next_revision = request.start_revision() == 0 ? newest + 1 : request.start_revision();
-  if (watcher->progress_notify && stream->progress_due == base::kForever) ArmProgress(stream, now);
+  if (watcher->progress_notify && stream->progress_due == base::kForever) ArmProgress(stream);
   created.set_watch_id(id);
   SendControl(stream, std::move(created));
   if (stream->ended) return stream->sink->Release(bytes);
@@ -404,6 +407,19 @@ void WatchHub::Cancel(WatchStream* stream, int64_t watch_id, const std::string& 
   SendControl(stream, std::move(gone));
 }
 
+void WatchHub::CancelCompacted(Watcher* watcher, int64_t compact_revision,
+                               const std::string& reason) {
+  WatchResponse gone;
+  FillHeader(0, gone.mutable_header());
+  gone.set_watch_id(watcher->id);
+  gone.set_canceled(true);
+  gone.set_compact_revision(compact_revision);
+  gone.set_cancel_reason(reason);
+  WatchStream* const stream = watcher->stream;
+  Remove(watcher);
+  SendControl(stream, std::move(gone));
+}
+
 void WatchHub::TellProgress(WatchStream* stream) {
   // A progress response for the whole stream is allowed only if it is true for all its watchers, as
   // in etcd.
@@ -419,8 +435,8 @@ void WatchHub::TellProgress(WatchStream* stream) {
   SendControl(stream, std::move(progress));
 }
 
-void WatchHub::NotifyProgress(base::TimePoint now) {
-  while (!progress_.empty() && progress_.begin()->first <= now) {
+void WatchHub::NotifyProgress() {
+  while (!progress_.empty() && progress_.begin()->first <= now_) {
     WatchStream* const stream = progress_.begin()->second;
     progress_.erase(progress_.begin());
     for (const auto& [id, watcher] : stream->watchers) {
@@ -430,51 +446,109 @@ void WatchHub::NotifyProgress(base::TimePoint now) {
       WatchResponse progress;
       FillHeader(live_revision_, progress.mutable_header());
       progress.set_watch_id(id);
-      Count(stream, stream->sink->Send(progress.SerializeAsString()));
+      SendCopy(stream, progress.SerializeAsString());
     }
-    ArmProgress(stream, now);
+    ArmProgress(stream);
   }
   next_due_ = progress_.empty() ? base::kForever : progress_.begin()->first;
 }
 
-void WatchHub::ArmProgress(WatchStream* stream, base::TimePoint now) {
+void WatchHub::ArmProgress(WatchStream* stream) {
   const auto jitter = random_.Below(static_cast<uint64_t>(options_.progress_interval.count()) / 10);
-  stream->progress_due = now + options_.progress_interval + base::Duration(jitter);
+  stream->progress_due = now_ + options_.progress_interval + base::Duration(jitter);
   progress_.emplace(stream->progress_due, stream);
   next_due_ = progress_.begin()->first;
 }
 
 void WatchHub::SendEvents(WatchStream* stream, std::string response) {
-  if (stream->ended) return;
-  Count(stream, stream->sink->Send(std::move(response)));
-  const bool scarce = sent_bytes_ > options_.sent_bytes_max;
-  const size_t bytes_max = scarce ? options_.stream_bytes_min : options_.stream_bytes_max;
-  // A watcher that has got a part of the round also gets the rest. The other watchers of the stream
-  // wait.
-  if (stream->queued > bytes_max && !std::exchange(stream->filled, true)) {
-    filled_.push_back(stream);
-  }
+  SendCopy(stream, std::move(response));
+  if (HasTooMuchQueued(*stream)) MarkFilled(stream);
 }
 
-void WatchHub::SettleFull() {
+void WatchHub::SendEvents(WatchStream* stream, SharedResponse response) {
+  stream->unread = response.charge;
+  Count(stream, stream->sink->SendShared(std::move(response)));
+  stream->read_due = now_ + options_.read_patience +
+                     std::chrono::seconds(stream->queued / options_.read_bytes_per_second);
+  if (HasTooMuchQueued(*stream)) MarkFilled(stream);
+}
+
+void WatchHub::OnNoRoom(WatchStream* stream, Lane lane) {
+  awaiting_[static_cast<size_t>(lane)].insert(stream);
+  MarkFilled(stream);
+}
+
+void WatchHub::OnTooLarge(const Watcher& watcher, int64_t revision) {
+  too_large_.push_back({watcher.stream, watcher.id, revision});
+}
+
+bool WatchHub::HasTooMuchQueued(const WatchStream& stream) const {
+  const bool scarce = copied_bytes_ + memory_->bytes() > options_.sent_bytes_max;
+  return stream.queued > (scarce ? options_.stream_bytes_min : options_.stream_bytes_max);
+}
+
+// A watcher that has got a part of the round also gets the rest. The other watchers of the stream
+// wait.
+void WatchHub::MarkFilled(WatchStream* stream) {
+  if (!std::exchange(stream->filled, true)) filled_.push_back(stream);
+}
+
+void WatchHub::SettleRound() {
   for (WatchStream* stream : std::exchange(filled_, {})) {
     stream->filled = false;
     if (!stream->ended) SetFull(stream, true);
   }
+  for (const auto& [stream, watch_id, revision] : std::exchange(too_large_, {})) {
+    if (stream->ended) continue;
+    const std::string reason =
+        absl::StrCat("datum: the events of revision ", revision, " are larger than max (",
+                     options_.revision_bytes_max,
+                     " bytes); watch fewer keys or without prev_kv, or raise --memory-bytes");
+    LOG_EVERY_T(WARNING, 1) << "watch cancelled peer=" << stream->sink->client().address
+                            << " cause=" << base::Quoted(reason);
+    // After any other error, clients would ask for the same revision again.
+    CancelCompacted(stream->watchers.at(watch_id).get(), revision + 1, reason);
+  }
 }
 
-// Control responses may exceed the limit for events, but only up to twice the stream's limit.
+void WatchHub::GiveTurns() {
+  for (const Lane lane : {Lane::kUsual, Lane::kLarge}) {
+    if (!memory_->HasRoom(lane)) continue;
+    // All at once, so that those at the same revision share it.
+    for (WatchStream* stream : std::exchange(awaiting_[static_cast<size_t>(lane)], {})) {
+      if (!HasTooMuchQueued(*stream)) SetFull(stream, false);
+    }
+  }
+  if (!AnyAwaitsRoom() || now_ < slow_streams_due_) return;
+  slow_streams_due_ = now_ + kRoomInterval;
+  for (const auto& stream : streams_) {
+    if (stream->ended || now_ < stream->read_due || stream->unread.expired()) continue;
+    LOG_EVERY_T(WARNING, 1) << "watch stream ended peer=" << stream->sink->client().address
+                            << " unread_bytes=" << stream->queued;
+    End(stream.get(), absl::UnavailableError("datum: the client does not read its events, and "
+                                             "others wait for their memory"));
+  }
+}
+
+void WatchHub::SendCopy(WatchStream* stream, std::string response) {
+  const size_t bytes = response.size();
+  Count(stream, stream->sink->Send(std::move(response)), bytes);
+}
+
+// Control responses may exceed the limit for events, but only up to twice the stream's limit. A
+// large revision in the queue is no sign of a client that does not read.
 void WatchHub::SendControl(WatchStream* stream, WatchResponse response) {
   if (stream->ended) return;
-  Count(stream, stream->sink->Send(response.SerializeAsString()));
-  if (stream->queued <= 2 * options_.stream_bytes_max) return;
+  SendCopy(stream, response.SerializeAsString());
+  if (stream->queued_copies <= 2 * options_.stream_bytes_max) return;
   End(stream, absl::ResourceExhaustedError("datum: the client does not read its watch stream"));
 }
 
-void WatchHub::Count(WatchStream* stream, size_t queued) {
-  sent_bytes_ += queued;
-  sent_bytes_ -= stream->queued;
+void WatchHub::Count(WatchStream* stream, size_t queued, size_t copied) {
+  copied_bytes_ -= stream->queued_copies;
   stream->queued = queued;
+  stream->queued_copies = std::min(queued, stream->queued_copies + copied);
+  copied_bytes_ += stream->queued_copies;
 }
 
 void WatchHub::SetFull(WatchStream* stream, bool full) {
@@ -516,6 +590,7 @@ void WatchHub::End(WatchStream* stream, const absl::Status& why) {
   if (std::exchange(stream->ended, true)) return;
   while (!stream->watchers.empty()) Remove(stream->watchers.begin()->second.get());
   if (stream->progress_due != base::kForever) progress_.erase({stream->progress_due, stream});
+  for (auto& streams : awaiting_) streams.erase(stream);
   Count(stream, 0);
   stream->sink->End(why);
 }

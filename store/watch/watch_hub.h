@@ -14,11 +14,13 @@
 // everything before it. A watcher that misses a round catches up from there.
 //
 // Memory: limits in bytes apply to pending changes, to pending requests, and to responses that
-// clients have not read yet. The number of watchers is limited too.
+// clients have not read yet. A stream whose next events find no room waits for it. The number of
+// watchers is limited too.
 // Threads: Turn on the watch thread; the others on any. No method blocks, except Stop.
 
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +39,7 @@
 #include "base/time.h"
 #include "proto/etcd/rpc.pb.h"
 #include "store/format/change_batch.h"
+#include "store/watch/event_memory.h"
 #include "store/watch/watch_catchup.h"
 #include "store/watch/watch_fanout.h"
 #include "store/watch/watcher.h"
@@ -55,14 +58,24 @@ struct WatchHubOptions {
   size_t request_bytes_max = 64 << 20;
   // Responses that were sent on a stream and not read yet. Beyond this limit its watchers get no
   // events. If all streams together exceed sent_bytes_max, the limit of each stream is
-  // stream_bytes_min.
+  // stream_bytes_min. sent_bytes_max is also the limit of EventMemory.
   size_t stream_bytes_max = 4 << 20;
   size_t stream_bytes_min = 64 << 10;
   size_t sent_bytes_max = 256 << 20;
   // The approximate size above which a response is split (WatchFanout), and the approximate size of
-  // a round.
+  // the changes of a round.
   size_t response_bytes = 1 << 20;
   size_t part_bytes = 1 << 20;
+  // Up to this size, a watcher gets a copy of its events, and does not wait for room.
+  size_t copied_bytes_max = 4 << 10;
+  // The encoded events of a round. A revision with more for one watcher is large (Lane).
+  size_t round_bytes = 4 << 20;
+  // A watcher is cancelled at a revision that has more for it.
+  size_t revision_bytes_max = 512 << 20;
+  // While others wait for room, a stream has this time to read its responses, plus what they take
+  // at this rate. Then it is ended.
+  base::Duration read_patience = std::chrono::seconds(5);
+  size_t read_bytes_per_second = 256 << 10;
   // Calls of List that wait for the watch thread.
   size_t listings_max = 64;
   base::Duration progress_interval = std::chrono::minutes(10);
@@ -70,7 +83,7 @@ struct WatchHubOptions {
   uint64_t random_seed = 0;
 };
 
-class WatchHub final : public ChangeObserver {
+class WatchHub final : public ChangeObserver, private WatchFanout::Output {
  public:
   using RaftTerm = std::function<uint64_t()>;
 
@@ -103,7 +116,7 @@ class WatchHub final : public ChangeObserver {
 
   // Does all pending work. True if Turn should be called again at once.
   bool Turn(base::TimePoint now);
-  // The time of the next progress notification.
+  // When Turn must be called, if nothing happens before.
   base::TimePoint next_due() const { return next_due_; }
 
   // Starts the watch thread. The simulator calls Turn instead. `clock` must outlive Stop.
@@ -155,8 +168,13 @@ class WatchHub final : public ChangeObserver {
     int64_t revision = 0;
     bool went_back = false;
   };
+  struct TooLarge {
+    WatchStream* stream = nullptr;
+    int64_t watch_id = 0;
+    int64_t revision = 0;
+  };
 
-  void Handle(Item* item, base::TimePoint now);
+  void Handle(Item* item);
   void Live(std::vector<ChangeBatch> batches);
   // Continues after `revision` without sending the changes before it. Watchers that miss some of
   // them catch up.
@@ -164,35 +182,49 @@ class WatchHub final : public ChangeObserver {
   void CatchUp();
   void ListNext();
 
-  void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request, base::TimePoint now);
-  void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request,
-              base::TimePoint now);
+  void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request);
+  void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request);
   // The reason why the request is refused. Empty if it is accepted.
   std::string Refusal(const WatchStream& stream,
                       const etcdserverpb::WatchCreateRequest& request) const;
   // `reason` may be empty.
   void Cancel(WatchStream* stream, int64_t watch_id, const std::string& reason);
+  // The client must read its keys again, and can then watch from `compact_revision` or later.
+  void CancelCompacted(Watcher* watcher, int64_t compact_revision, const std::string& reason);
   void CancelDenied();
   void TellProgress(WatchStream* stream);
-  void NotifyProgress(base::TimePoint now);
-  void ArmProgress(WatchStream* stream, base::TimePoint now);
+  void NotifyProgress();
+  void ArmProgress(WatchStream* stream);
 
-  void SendEvents(WatchStream* stream, std::string response);
+  // The functions of WatchFanout::Output.
+  void FillHeader(int64_t revision, etcdserverpb::ResponseHeader* header) const override;
+  void SendEvents(WatchStream* stream, std::string response) override;
+  void SendEvents(WatchStream* stream, SharedResponse response) override;
+  void OnNoRoom(WatchStream* stream, Lane lane) override;
+  void OnTooLarge(const Watcher& watcher, int64_t revision) override;
+
+  void SendCopy(WatchStream* stream, std::string response);
   void SendControl(WatchStream* stream, etcdserverpb::WatchResponse response);
-  void Count(WatchStream* stream, size_t queued);
-  // Marks the streams that became full during the round as full.
-  void SettleFull();
+  // `queued`: what the sink reports, after it got a copy of size `copied`.
+  void Count(WatchStream* stream, size_t queued, size_t copied = 0);
+  bool HasTooMuchQueued(const WatchStream& stream) const;
+  void MarkFilled(WatchStream* stream);
+  // Does what had to wait for the end of a round: marks streams as full, and cancels watchers.
+  void SettleRound();
+  // Continues the streams that have room now. If others remain, ends those that keep it from them.
+  void GiveTurns();
+  bool AnyAwaitsRoom() const { return !awaiting_[0].empty() || !awaiting_[1].empty(); }
   void SetFull(WatchStream* stream, bool full);
   // The watcher is no longer synced: it catches up from `next_revision` on.
   void FallBack(Watcher* watcher, int64_t next_revision);
   void Remove(Watcher* watcher);
   void End(WatchStream* stream, const absl::Status& why);
   void EndEach(const absl::Status& why);
-  void FillHeader(int64_t revision, etcdserverpb::ResponseHeader* header) const;
 
   const WatchHubOptions options_;
   const ChangeReader* const reader_;
   const RaftTerm raft_term_;
+  const std::shared_ptr<EventMemory> memory_;
   base::BatchQueue<Item> inbox_;
   std::atomic<size_t> change_bytes_{0};
   std::atomic<size_t> request_bytes_{0};
@@ -201,7 +233,7 @@ class WatchHub final : public ChangeObserver {
   std::atomic<size_t> listings_waiting_{0};
   // Copies of the watch thread's numbers, for usage().
   std::atomic<size_t> behind_{0};
-  std::atomic<size_t> unread_bytes_{0};
+  std::atomic<size_t> unread_copies_{0};
 
   // Used by the watch thread only.
   base::Random random_;
@@ -211,8 +243,15 @@ class WatchHub final : public ChangeObserver {
   int64_t live_revision_;
   std::set<std::shared_ptr<WatchStream>> streams_;
   std::set<std::pair<base::TimePoint, WatchStream*>> progress_;
-  size_t sent_bytes_ = 0;
+  // The sum of WatchStream::queued_copies.
+  size_t copied_bytes_ = 0;
   std::vector<WatchStream*> filled_;
+  std::vector<TooLarge> too_large_;
+  // The streams that wait for room, by Lane.
+  std::array<std::set<WatchStream*>, 2> awaiting_;
+  // The beginning of this turn.
+  base::TimePoint now_;
+  base::TimePoint slow_streams_due_;
   std::deque<Listing> listings_;
   base::TimePoint next_due_ = base::kForever;
 

@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "base/time.h"
 #include "store/format/datum.h"
+#include "store/watch/event_memory.h"
 
 namespace store {
 
@@ -31,12 +32,25 @@ struct WatchClient {
   std::string_view user_agent;
 };
 
+// An encoded WatchResponse, in pieces that other responses may have too.
+struct SharedResponse {
+  std::vector<std::shared_ptr<const std::string>> pieces;
+  // Must be kept until the response is sent. Whoever copies the pieces adds the size of the copy.
+  std::shared_ptr<EventCharge> charge;
+};
+
 // Sends the responses of a stream to the client. Threads: called on the watch thread.
 class WatchSink {
  public:
   virtual ~WatchSink() = default;
   // Queues one encoded WatchResponse. Returns the size of all responses that are not sent yet.
   virtual size_t Send(std::string response) = 0;
+  // The same. A sink that keeps the pieces saves the copy.
+  virtual size_t SendShared(SharedResponse response) {
+    std::string whole;
+    for (const auto& piece : response.pieces) whole += *piece;
+    return Send(std::move(whole));
+  }
   // Ends the stream at once. Queued responses may be lost. The client can watch again from the last
   // revision that it has received.
   virtual void End(absl::Status status) = 0;
@@ -86,8 +100,9 @@ struct Watcher {
   size_t place = 0;
   // The watcher was sent something since its stream's last progress notifications.
   bool heard = false;
-  // The events of this round that must still be sent, by their number.
-  std::vector<uint32_t> pending;
+  // Its position among the deliveries of WatchFanout's current round.
+  static constexpr size_t kNoDelivery = SIZE_MAX;
+  size_t delivery = kNoDelivery;
 };
 
 // Ordered, so that the order of responses is deterministic.
@@ -112,7 +127,12 @@ struct WatchStream {
   size_t unsynced = 0;
   // The size of the responses that are not sent yet, as last reported by the sink.
   size_t queued = 0;
-  // Too much is queued: the watchers get no events until it has been sent.
+  // The part of `queued` that EventMemory does not count, at most.
+  size_t queued_copies = 0;
+  // Expires when the last shared response has been sent. That should be done by `read_due`.
+  std::weak_ptr<const void> unread;
+  base::TimePoint read_due = base::kForever;
+  // The watchers get no events, because too much is queued or the stream waits for room.
   bool full = false;
   // The stream will be marked as full at the end of this round.
   bool filled = false;

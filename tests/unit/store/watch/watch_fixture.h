@@ -22,20 +22,26 @@ namespace store {
 class TestSink final : public WatchSink {
  public:
   size_t Send(std::string response) override {
-    queued_ += response.size();
+    return SendShared({{std::make_shared<const std::string>(std::move(response))}, nullptr});
+  }
+  size_t SendShared(SharedResponse response) override {
+    for (const auto& piece : response.pieces) queued_ += piece->size();
     waiting_.push_back(std::move(response));
     return queued_;
   }
   void End(absl::Status status) override {
     if (!ended_.has_value()) ended_ = status;
+    waiting_.clear();
   }
 
   // The next response. Empty if there is none.
   std::optional<etcdserverpb::WatchResponse> Read() {
     if (waiting_.empty()) return std::nullopt;
     etcdserverpb::WatchResponse response;
-    EXPECT_TRUE(response.ParseFromString(waiting_.front()));
-    queued_ -= waiting_.front().size();
+    std::string bytes;
+    for (const auto& piece : waiting_.front().pieces) bytes += *piece;
+    EXPECT_TRUE(response.ParseFromString(bytes));
+    queued_ -= bytes.size();
     waiting_.pop_front();
     return response;
   }
@@ -43,7 +49,7 @@ class TestSink final : public WatchSink {
   const std::optional<absl::Status>& ended() const { return ended_; }
 
  private:
-  std::deque<std::string> waiting_;
+  std::deque<SharedResponse> waiting_;
   size_t queued_ = 0;
   std::optional<absl::Status> ended_;
 };
@@ -97,7 +103,7 @@ class WatchFixture {
       while (auto response = sink(stream).Read()) all.push_back(*response);
       hub->Drained(stream);
       Settle();
-    } while (sink(stream).queued() > 0);
+    } while (sink(stream).queued() > 0 && !sink(stream).ended().has_value());
     return all;
   }
 

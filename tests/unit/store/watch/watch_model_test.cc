@@ -29,9 +29,10 @@ class Scenario {
   // Returns the first violation that is found.
   Verdict Go() {
     for (int step = 0; step < 300 && !verdict_; ++step) Step();
-    for (Stream& stream : streams_) {
-      while (!verdict_ && Read(&stream, SIZE_MAX) > 0) {
-      }
+    // A stream may wait for the memory that another one holds.
+    for (size_t read = 1; read > 0 && !verdict_;) {
+      read = 0;
+      for (Stream& stream : streams_) read += Read(&stream, SIZE_MAX);
     }
     const int64_t revision = fixture_.driver->revision();
     for (const Stream& stream : streams_) {
@@ -60,6 +61,9 @@ class Scenario {
     options.stream_bytes_min = 100;
     options.response_bytes = random_.Between(60, 600);
     options.part_bytes = random_.Between(60, 1'000);
+    options.copied_bytes_max = random_.Below(200);
+    options.round_bytes = random_.Chance(0.5) ? random_.Between(20, 400) : 1 << 20;
+    options.read_patience = std::chrono::hours(1);
     options.progress_interval = std::chrono::milliseconds(100);
     return options;
   }
