@@ -11,6 +11,7 @@ namespace server {
 namespace {
 
 constexpr std::string_view kBlanks = " \t\r\n";
+constexpr size_t kLargeObjectBytes = 1 << 20;
 
 // The texts are etcd's.
 absl::Status NoObject(char first) {
@@ -50,13 +51,19 @@ absl::Status JsonValues::End() const {
   return depth_ == 0 ? absl::OkStatus() : absl::InvalidArgumentError("unexpected EOF");
 }
 
+size_t JsonValues::memory_bytes() const {
+  // Reserved pages cost nothing until they are written.
+  return object_.size() < kLargeObjectBytes ? object_.capacity() : object_.size();
+}
+
 // A string doubles its capacity, and the capacity counts against the client's memory. An object
 // within its size limit would then be refused or not, by the size of its first piece.
 void JsonValues::Append(std::string_view bytes) {
   const size_t needed = object_.size() + bytes.size();
   if (needed > object_.capacity()) {
     std::string larger;
-    larger.reserve(needed + needed / 8);
+    // The allocator keeps freed buffers for a while, so a large object must not move often.
+    larger.reserve(needed < kLargeObjectBytes ? needed + needed / 8 : 8 * needed);
     larger += object_;
     object_.swap(larger);
   }

@@ -40,7 +40,7 @@ class JsonValues {
 
   // The size of the incomplete object.
   size_t bytes() const { return object_.size(); }
-  size_t memory_bytes() const { return object_.capacity(); }
+  size_t memory_bytes() const;
 
  private:
   // Returns how many of these bytes belong to the object that has begun.
