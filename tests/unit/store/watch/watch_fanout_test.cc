@@ -29,7 +29,7 @@ class LargeRevisionTest : public testing::Test {
   }
 
   void PutAtOnce(const std::string& prefix, int keys) {
-    InternalRaftRequest request;
+    etcdserverpb::InternalRaftRequest request;
     for (int i = 0; i < keys; ++i) {
       auto* const put = request.mutable_txn()->add_success()->mutable_request_put();
       put->set_key(prefix + std::to_string(i));
