@@ -8,7 +8,6 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "server/configuration/edits.h"
 #include "server/log/log_file.h"
 
 namespace server {
@@ -57,6 +56,7 @@ store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& st
   options.stream_bytes_max = config.watch_stream_bytes;
   options.change_bytes_max = config.queue_bytes;
   options.sent_bytes_max = config.watch_memory_bytes;
+  options.revision_bytes_max = config.watch_revision_bytes_max;
   options.response_bytes = config.max_request_bytes + kRequestOverheadBytes;
   options.progress_interval = config.watch_progress_notify_interval;
   options.random_seed = base::EntropySeed();
@@ -74,13 +74,8 @@ PeerIdentity IdentityOf(const Storage& storage) {
           storage.identity().data_dir_uuid(), storage.peer_urls, storage.began_cluster};
 }
 
-rpc::LargerLimits LargerRequests() {
-  return {{kApplyMethod, datum::config::ApplyRequest::ENCODED_BYTES_MAX}};
-}
-
 GatewayOptions GatewayOptionsOf(const Config& config, const State* state, LongWork* long_work) {
   return {.request_bytes_max = config.max_request_bytes + kRequestOverheadBytes,
-          .larger_limits = LargerRequests(),
           .names_are_users =
               [state, certificates = config.client_tls.client_cert_auth] {
                 return certificates && state->auth_enabled();

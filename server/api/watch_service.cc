@@ -30,6 +30,11 @@ class StreamSink final : public store::WatchSink {
         ends_on_denial_(IgnoresCancellations(*stream_)),
         memory_(stream_->account()) {}
   size_t Send(std::string response) override { return stream_->Write(std::move(response)); }
+  size_t SendShared(store::SharedResponse response) override {
+    store::EventCharge* const charge = response.charge.get();
+    return stream_->WriteShared({std::move(response.pieces), std::move(response.charge),
+                                 [charge](size_t bytes) { charge->Add(bytes); }});
+  }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();
@@ -115,12 +120,24 @@ class Refused final : public rpc::StreamHandler {
   void OnHalfClose() override {}
 };
 
+void KeysOfWatch(const etcdserverpb::WatchRequest& request, RequestKeys* keys) {
+  keys->AddRangeOf(request.create_request());
+}
+
+constexpr Method kWatch = {
+    .path = "/etcdserverpb.Watch/Watch",
+    .routes = {"/v3/watch"},
+    .right = MethodRight::kStateInResponses,
+    .keys = kKeysBy<etcdserverpb::WatchRequest, KeysOfWatch>,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "create_request key range_end start_revision watch_id cancel_request",
+};
+
 }  // namespace
 
-void WatchService::Register(rpc::Registry* registry) {
-  registry->AddStream("/etcdserverpb.Watch/Watch", [this](std::shared_ptr<rpc::Stream> stream) {
-    return Open(std::move(stream));
-  });
+void WatchService::Register(MethodRegistry* registry) {
+  registry->AddStream(
+      kWatch, [this](std::shared_ptr<rpc::Stream> stream) { return Open(std::move(stream)); });
 }
 
 std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stream> stream) {

@@ -20,25 +20,26 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/time.h"
 #include "rpc/client_memory.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
-#include "server/http/api_paths.h"
 #include "server/http/call_fields.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
 class GatewayCall final : public rpc::Stream {
  public:
   // `method` and `clock` must outlive the call.
-  GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const ApiMethod* method,
+  GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const DeclaredMethod* method,
               CallFields fields, const base::Clock* clock);
 
   // For the handler of the RPC.
-  std::string_view method() const override { return method_.rpc_path; }
+  std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     return fields_.Metadata(name);
   }
@@ -51,6 +52,7 @@ class GatewayCall final : public rpc::Stream {
   void WhenCancelled(std::function<void()> on_cancel) const override;
   std::shared_ptr<rpc::MemoryAccount> account() const override { return exchange_->account(); }
   size_t Write(std::string message) override;
+  size_t WriteShared(rpc::SharedMessage message) override;
   void Finish(absl::Status status) override;
   void Abort(absl::Status status) override;
   void EndIfUnread() override { exchange_->EndIfUnread(); }
@@ -77,11 +79,13 @@ class GatewayCall final : public rpc::Stream {
 
   // Ends the call and returns what has been sent before. Empty if it has ended already.
   std::optional<Sent> End();
+  // Begins the response, and returns the message as a line of it. Empty if the call has ended.
+  std::optional<std::string> NextLine(const std::vector<std::string_view>& pieces);
   void SendError(Sent before, const absl::Status& status);
   std::function<void()> TakeOnCancel();
 
   const std::shared_ptr<rpc::HttpExchange> exchange_;
-  const ApiMethod& method_;
+  const DeclaredMethod& method_;
   const CallFields fields_;
   const base::Clock* const clock_;
   // The text after each message of a stream.

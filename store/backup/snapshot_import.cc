@@ -62,6 +62,11 @@ absl::StatusOr<int64_t> ReadCompactRevision(const bolt::FileReader& file) {
   RETURN_IF_ERROR(
       file.ForEach("meta", [&](std::string_view name, std::string_view value) -> absl::Status {
         if (name != "scheduledCompactRev" && name != "finishedCompactRev") return absl::OkStatus();
+        // No change has revision 0, but a client can compact there.
+        if (value.size() == kBucketKeyBytes && DecodeFixed64(value.data()) == 0) {
+          compact_revision = std::max<int64_t>(compact_revision, 0);
+          return absl::OkStatus();
+        }
         ASSIGN_OR_RETURN(const BucketKey compacted, DecodeBucketKey(value));
         compact_revision = std::max(compact_revision, compacted.revision.main);
         return absl::OkStatus();

@@ -169,11 +169,13 @@ absl::Status KeySpace::RecallCounts(int64_t revision) const {
   const std::optional<int64_t> through = counts_->MissingThrough(revision);
   if (!through.has_value()) return absl::OkStatus();
   std::vector<KeyCounts::Event> events;
+  size_t bytes = 0;
   RETURN_IF_ERROR(
       history_.ForEachChange(revision, *through, [&](int64_t changed_at, const Change& change) {
         const bool deletes = change.kind == ChangeKind::kDelete;
-        if (!deletes && !change.creates()) return;
+        if ((!deletes && !change.creates()) || bytes > KeyCounts::kEventBytesMax) return;
         events.push_back({changed_at, deletes ? -1 : 1, std::string(change.key)});
+        bytes += events.back().bytes();
       }));
   counts_->RememberBack(revision, *through, std::move(events));
   return absl::OkStatus();

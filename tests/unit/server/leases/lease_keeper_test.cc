@@ -42,7 +42,7 @@ class LeaseKeeperTest : public testing::Test {
           keeper_.OnCommit(batch, numbers);
         });
     keeper_.Load({}, raft::Index{});
-    keeper_.Register(&registry_);
+    keeper_.Register(&peer_registry_);
     service_.Register(&registry_);
     Found();
     Grant(7, 10);
@@ -76,7 +76,8 @@ class LeaseKeeperTest : public testing::Test {
     return asked.response;
   }
   LeaseRoundResponse Round(const LeaseRoundRequest& request) {
-    return Asked<LeaseRoundResponse>(registry_, kLeaseRoundMethod, request, other_.MetadataFor(22))
+    return Asked<LeaseRoundResponse>(peer_registry_, kLeaseRoundMethod, request,
+                                     other_.MetadataFor(22))
         .response;
   }
   LeaseRoundRequest InTerm(uint64_t term) {
@@ -96,6 +97,14 @@ class LeaseKeeperTest : public testing::Test {
         .response;
   }
 
+  // A jump of the clock would be a pause of the member.
+  void Pass(base::Duration time, LeaseKeeper* keeper) {
+    for (const base::TimePoint end = clock_.now + time; clock_.now < end;) {
+      clock_.now += LeaseTiming().pulse;
+      keeper->RunOnce();
+    }
+  }
+
   LoneClock clock_;
   LoneReplica replica_;
   MachineState state_;
@@ -112,7 +121,8 @@ class LeaseKeeperTest : public testing::Test {
   SpaceGate space_;
   AnswerMemory memory_{1 << 20, 1};
   LeaseService service_;
-  rpc::Registry registry_;
+  MethodRegistry registry_;
+  rpc::Registry peer_registry_;
   absl::Status grant_status_;
 };
 
@@ -136,11 +146,11 @@ TEST_F(LeaseKeeperTest, AMemberAnswersOnlyInTheTermOfItsLastAppliedEntry) {
 TEST_F(LeaseKeeperTest, OnlyMembersGetAnswersOnThePeerPort) {
   for (const char* method : {kLeaseRoundMethod, kLeaseKeepAliveMethod, kLeaseTimeToLiveMethod}) {
     using Nothing = datum::peer::LeaseKeepAliveAnswers;
-    EXPECT_TRUE(
-        absl::IsFailedPrecondition(Asked<Nothing>(registry_, method, LeaseRoundRequest()).result))
+    EXPECT_TRUE(absl::IsFailedPrecondition(
+        Asked<Nothing>(peer_registry_, method, LeaseRoundRequest()).result))
         << method;
-    EXPECT_TRUE(
-        Asked<Nothing>(registry_, method, LeaseRoundRequest(), other_.MetadataFor(22)).result.ok());
+    EXPECT_TRUE(Asked<Nothing>(peer_registry_, method, LeaseRoundRequest(), other_.MetadataFor(22))
+                    .result.ok());
   }
 }
 
@@ -170,19 +180,29 @@ TEST_F(LeaseKeeperTest, TheLeaderRenewsLeasesAndExpiresThem) {
   keeper_.KeepAlive(7, base::kForever, [&](absl::StatusOr<int64_t> ttl) { answered = *ttl; });
   keeper_.RunOnce();
   EXPECT_EQ(answered, 10);
-  clock_.now += seconds(8);
-  keeper_.RunOnce();
+  Pass(seconds(8), &keeper_);
   EXPECT_EQ(TimeToLive(7).ttl(), 2);
   EXPECT_EQ(TimeToLive(7).grantedttl(), 10);
   EXPECT_EQ(TimeToLive(404).ttl(), -1);
-  clock_.now += seconds(2);
-  keeper_.RunOnce();
+  Pass(seconds(2), &keeper_);
   EXPECT_TRUE(state_.Leases()->empty());
   keeper_.RunOnce();
   keeper_.KeepAlive(7, base::kForever, [&](absl::StatusOr<int64_t> ttl) { answered = *ttl; });
   keeper_.RunOnce();
   keeper_.RunOnce();
   EXPECT_EQ(answered, 0);
+}
+
+TEST_F(LeaseKeeperTest, APauseDoesNotCountAndClientsGetTimeToReconnect) {
+  Pass(seconds(9), &keeper_);
+  clock_.now += seconds(60);
+  EXPECT_EQ(TimeToLive(7).ttl(), 1);
+  keeper_.RunOnce();
+  EXPECT_EQ(TimeToLive(7).ttl(), 1);
+  Pass(seconds(4), &keeper_);
+  EXPECT_EQ(TimeToLive(7).ttl(), 0);
+  Pass(seconds(1), &keeper_);
+  EXPECT_EQ(TimeToLive(7).ttl(), -1);
 }
 
 // The member stops and starts again, with its state, log and file.
@@ -223,7 +243,7 @@ class LeaseRestartTest : public LeaseKeeperTest {
   }
   void Live(int for_seconds) {
     for (int i = 0; i < for_seconds; ++i) {
-      clock_.now += seconds(1);
+      Pass(seconds(1), next_.get());
       Work();
     }
   }
@@ -242,7 +262,7 @@ class LeaseRestartTest : public LeaseKeeperTest {
 
 TEST_F(LeaseRestartTest, ACleanStopKeepsTheRemainingTime) {
   Live(3);
-  clock_.now += std::chrono::milliseconds(900);
+  Pass(std::chrono::milliseconds(900), next_.get());
   for (int restart = 0; restart < 5; ++restart) {
     next_->Stop();
     next_->FileLast();
