@@ -359,6 +359,14 @@ func (c *Cluster) Connect(endpoints ...string) (*clientv3.Client, error) {
 	return clientv3.New(c.clientConfig(endpoints))
 }
 
+// Connect returns a clientv3 client for this member alone. It uses TLS if the member does.
+func (m *Member) Connect() (*clientv3.Client, error) {
+	if m.Certificates == nil {
+		return Connect(m.Endpoint())
+	}
+	return clientv3.New(configOf(m.Certificates.ForClients(), []string{m.Endpoint()}))
+}
+
 func (c *Cluster) connectAsNeeded(endpoint string) (*clientv3.Client, error) {
 	if c.asRoot {
 		return c.ConnectAs("root", endpoint)

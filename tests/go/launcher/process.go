@@ -28,6 +28,18 @@ func (m *Member) CPUTime() (time.Duration, error) {
 	return time.Duration(ticks) * 10 * time.Millisecond, nil // the clock tick of Linux
 }
 
+// Memory returns a field of the running process's status in bytes, such as "RssAnon" or "VmHWM".
+func (m *Member) Memory(field string) (int64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.Pid()))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(text), field+":")
+	var kibibytes int64
+	_, err = fmt.Sscan(rest, &kibibytes)
+	return kibibytes << 10, err
+}
+
 // WaitIdle waits until the process has used almost no CPU time for a second: it has then written
 // its buffers to the disk, and nothing else runs in the background.
 func (m *Member) WaitIdle(timeout time.Duration) error {

@@ -4,9 +4,6 @@ package sizing
 
 import (
 	"fmt"
-	"os"
-	"regexp"
-	"strconv"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -35,11 +32,9 @@ func TestAMemberStaysWithinItsMemoryWhileItFillsAndEmpties(t *testing.T) {
 	must(t, err)
 	_, err = client.Compact(ctx, deleted.Header.Revision, clientv3.WithCompactPhysical())
 	must(t, err)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", member.Pid()))
+	peak, err := member.Memory("VmHWM")
 	must(t, err)
-	peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+)`).FindStringSubmatch(string(status))[1])
-	must(t, err)
-	if deleted.Deleted != writers*puts || peak<<10 > limit {
-		t.Errorf("%d keys were deleted, and the peak was %d MiB", deleted.Deleted, peak>>10)
+	if deleted.Deleted != writers*puts || peak > limit {
+		t.Errorf("%d keys were deleted, and the peak was %d MiB", deleted.Deleted, peak>>20)
 	}
 }
