@@ -86,7 +86,7 @@ func restingRevision(ctx context.Context, cluster *launcher.Cluster) (int64, err
 
 func contents(ctx context.Context, member *launcher.Member, revision int64,
 	lookAt func(member, key, value string)) (image, error) {
-	client, err := launcher.Connect(member.Endpoint())
+	client, err := member.Connect()
 	if err != nil {
 		return image{}, err
 	}
@@ -116,7 +116,7 @@ func contents(ctx context.Context, member *launcher.Member, revision int64,
 
 func hashKV(ctx context.Context, member *launcher.Member, revision int64,
 	hashes map[string]uint32) error {
-	client, err := launcher.Connect(member.Endpoint())
+	client, err := member.Connect()
 	if err != nil {
 		return err
 	}

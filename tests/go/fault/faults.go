@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ var faults = []fault{
 	{"kill-all", false, time.Second, beginKillAll},
 	{"restart", false, 4 * time.Second, beginRestart},
 	{"pause", false, 8 * time.Second, beginPause},
+	{"no-quorum", false, 3 * time.Second, beginNoQuorum},
 	{"transfer", false, time.Second, beginTransfer},
 	{"grow-shrink", false, 3 * time.Second, beginGrow},
 	{"wipe", false, time.Second, beginWipe},
@@ -51,13 +53,32 @@ func FaultNames() []string {
 	return names
 }
 
+// Cause begins a fault, mends it after `shortest` plus a random time, and describes it.
+func (r *Rig) Cause(name string, shortest time.Duration, random *rand.Rand) (string, error) {
+	fault := faults[slices.Index(FaultNames(), name)]
+	ctx, cancel := context.WithTimeout(context.Background(), faultTakes)
+	defer cancel()
+	words, mend, err := fault.begin(ctx, r, random)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	time.Sleep(shortest + time.Duration(random.Int64N(int64(fault.longest))))
+	if err := mend(ctx, r); err != nil {
+		return "", fmt.Errorf("after %q: %w", words, err)
+	}
+	return words, nil
+}
+
 // victim chooses the leader in two of three cases, because faults of the leader matter most.
 func victim(ctx context.Context, rig *Rig, random *rand.Rand) (int, error) {
-	leader, err := rig.LeaderNumber(ctx)
-	if err != nil || random.IntN(3) > 0 {
-		return leader, err
+	i, err := rig.LeaderNumber(ctx)
+	if random.IntN(3) == 0 {
+		i = random.IntN(len(rig.Members))
 	}
-	return random.IntN(len(rig.Members)), nil
+	if rig.Member(i) == rig.Spared {
+		i = (i + 1) % len(rig.Members)
+	}
+	return i, err
 }
 
 func beginKill(ctx context.Context, rig *Rig, random *rand.Rand) (string, mending, error) {
@@ -99,6 +120,22 @@ func beginPause(ctx context.Context, rig *Rig, random *rand.Rand) (string, mendi
 	return "SIGSTOP " + rig.Member(i).Name, func(context.Context, *Rig) error {
 		return rig.Member(i).Resume()
 	}, rig.Member(i).Pause()
+}
+
+// beginNoQuorum disconnects all members from each other. A local rig pauses them instead.
+func beginNoQuorum(_ context.Context, rig *Rig, _ *rand.Rand) (string, mending, error) {
+	forAll := func(do func(i int) error) (err error) {
+		for i := range rig.Members {
+			err = errors.Join(err, do(i))
+		}
+		return err
+	}
+	if rig.network != nil {
+		return "isolate all", healNetwork, forAll(rig.cutFromMembers)
+	}
+	return "SIGSTOP all", func(context.Context, *Rig) error {
+		return forAll(func(i int) error { return rig.Member(i).Resume() })
+	}, forAll(func(i int) error { return rig.Member(i).Pause() })
 }
 
 func beginTransfer(ctx context.Context, rig *Rig, random *rand.Rand) (string, mending, error) {
@@ -284,7 +321,7 @@ func beginOneWay(ctx context.Context, rig *Rig, random *rand.Rand) (string, mend
 // placeOf returns the number of the namespace of member i.
 func (r *Rig) placeOf(i int) int {
 	for number, place := range r.places {
-		if place.Directory == r.Member(i).Place.Directory {
+		if place.Host == r.Member(i).Place.Host {
 			return number
 		}
 	}

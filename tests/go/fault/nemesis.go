@@ -186,18 +186,10 @@ func keysOf(round int64) []string {
 
 func (n *nemesis) oneRound() error {
 	round := n.round.Add(1)
-	fault := n.nextFault()
-	ctx, cancel := context.WithTimeout(context.Background(), faultTakes)
-	defer cancel()
 	began := time.Now()
-	words, mend, err := fault.begin(ctx, n.rig, n.random)
+	words, err := n.rig.Cause(n.nextFault().name, 200*time.Millisecond, n.random)
 	if err != nil {
-		return fmt.Errorf("round %d: %s: %w", round, fault.name, err)
-	}
-	stay := time.Duration(n.random.Int64N(int64(fault.longest))) + 200*time.Millisecond
-	time.Sleep(stay)
-	if err := mend(ctx, n.rig); err != nil {
-		return fmt.Errorf("round %d: after %q: %w", round, words, err)
+		return fmt.Errorf("round %d: %w", round, err)
 	}
 	n.aim()
 	mended := time.Now()

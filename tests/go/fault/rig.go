@@ -21,6 +21,9 @@ import (
 // and does not need root.
 type Rig struct {
 	*launcher.Cluster
+	// Faults of one member never choose this one. May be nil.
+	Spared *launcher.Member
+
 	network *Network
 	disks   []*Disk
 	places  []launcher.Place
@@ -41,6 +44,12 @@ func NewRig(binary string, local bool, flags ...string) (*Rig, error) {
 }
 
 func newRig(binary string, local bool, diskMegabytes int, flags ...string) (*Rig, error) {
+	return NewRigWith(launcher.Options{Binary: binary, Flags: flags}, local, diskMegabytes)
+}
+
+// NewRigWith is NewRig with more options. It sets Members and Places. With 0 for diskMegabytes, the
+// members have no disks of their own.
+func NewRigWith(options launcher.Options, local bool, diskMegabytes int) (*Rig, error) {
 	rig := &Rig{places: make([]launcher.Place, rigPlaces)}
 	if !local {
 		if err := rig.makePlaces(diskMegabytes); err != nil {
@@ -49,8 +58,8 @@ func newRig(binary string, local bool, diskMegabytes int, flags ...string) (*Rig
 		}
 	}
 	var err error
-	rig.Cluster, err = launcher.StartWith(launcher.Options{
-		Members: 3, Binary: binary, Flags: flags, Places: rig.places})
+	options.Members, options.Places = 3, rig.places
+	rig.Cluster, err = launcher.StartWith(options)
 	if err != nil {
 		rig.End()
 		return nil, err
@@ -64,12 +73,15 @@ func (r *Rig) makePlaces(diskMegabytes int) error {
 		return err
 	}
 	for i := range r.places {
+		r.places[i] = r.network.Place(i)
+		if diskMegabytes == 0 {
+			continue
+		}
 		disk, err := NewDisk(fmt.Sprintf("member%d", i+1), diskMegabytes)
 		if err != nil {
 			return err
 		}
 		r.disks = append(r.disks, disk)
-		r.places[i] = r.network.Place(i)
 		r.places[i].Directory = disk.Path
 	}
 	return nil
@@ -124,7 +136,7 @@ func (r *Rig) Ask(ctx context.Context, try func(context.Context, *clientv3.Clien
 
 func askOne(ctx context.Context, member *launcher.Member,
 	try func(context.Context, *clientv3.Client) error) error {
-	client, err := launcher.Connect(member.Endpoint())
+	client, err := member.Connect()
 	if err != nil {
 		return err
 	}
@@ -195,7 +207,7 @@ func (r *Rig) WaitVoters(ctx context.Context, members []*launcher.Member) error 
 // level waits until every member serves a linearizable read.
 func level(ctx context.Context, cluster *launcher.Cluster) error {
 	for _, member := range cluster.Members {
-		client, err := launcher.Connect(member.Endpoint())
+		client, err := member.Connect()
 		if err != nil {
 			return err
 		}

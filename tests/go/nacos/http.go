@@ -22,6 +22,7 @@ type HTTP struct {
 	Address string            // host:port
 	Token   string            // sent as the parameter accessToken
 	Headers map[string]string // sent with each request
+	HTTPS   *http.Client      // for a port with TLS
 }
 
 // Response is a whole HTTP response.
@@ -33,7 +34,11 @@ type Response struct {
 
 // Send sends any request. `target` is a path, and may have a query.
 func (h HTTP) Send(method, target, body string, headers map[string]string) (Response, error) {
-	request, err := http.NewRequest(method, "http://"+h.Address+target, strings.NewReader(body))
+	client, scheme := web, "http://"
+	if h.HTTPS != nil {
+		client, scheme = h.HTTPS, "https://"
+	}
+	request, err := http.NewRequest(method, scheme+h.Address+target, strings.NewReader(body))
 	if err != nil {
 		return Response{}, err
 	}
@@ -50,7 +55,7 @@ func (h HTTP) Send(method, target, body string, headers map[string]string) (Resp
 			request.Header.Set(name, value)
 		}
 	}
-	response, err := web.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return Response{}, err
 	}

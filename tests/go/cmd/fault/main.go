@@ -14,11 +14,12 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/soak"
 )
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: fault failover|nemesis|power [flags]")
+		fmt.Fprintln(os.Stderr, "usage: fault failover|nemesis|power|soak [flags]")
 		os.Exit(2)
 	}
 	// Ctrl-C also ends the members. The next run removes their namespaces and disks.
@@ -42,6 +43,8 @@ func dispatch(verb string, arguments []string) int {
 		good, err = nemesis(arguments)
 	case "power":
 		good, err = power(arguments)
+	case "soak":
+		good, err = runSoak(arguments)
 	default:
 		fmt.Fprintf(os.Stderr, "fault: there is no verb %q\n", verb)
 		return 2
@@ -105,6 +108,18 @@ func nemesis(arguments []string) (bool, error) {
 		options.Only = strings.Split(*only, ",")
 	}
 	return true, fault.RunNemesis(options)
+}
+
+func runSoak(arguments []string) (bool, error) {
+	flags := flag.NewFlagSet("soak", flag.ExitOnError)
+	server := flags.String("server", os.Getenv(launcher.ServerVariable), "the binary of our server")
+	datumctl := flags.String("datumctl", os.Getenv("DATUMCTL"), "the binary of datumctl")
+	minutes := flags.Float64("minutes", 20, "duration of the run")
+	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()%1_000_000), "seed for the order of the faults")
+	local := flags.Bool("local", os.Geteuid() != 0, "run without root, so with pauses for partitions")
+	_ = flags.Parse(arguments)
+	return true, soak.Run(soak.Options{Server: *server, Datumctl: *datumctl, Seed: *seed, Local: *local,
+		Length: time.Duration(*minutes * float64(time.Minute)), Print: printWithTime})
 }
 
 func power(arguments []string) (bool, error) {

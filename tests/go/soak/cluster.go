@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package soak
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"datum.dev/tests/fault"
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/nacos"
+)
+
+const (
+	memoryBytes = 256 << 20
+	// The user of the workloads. It has the keys that begin with a slash.
+	appUser = "app"
+	// The common name of the launcher's certificate for clients.
+	rigUser = "test-client"
+)
+
+type object = launcher.Object
+
+// cluster is the rig, and the clients of the current round.
+type cluster struct {
+	*fault.Rig
+	datumctl string
+	// gRPC's clients are known by their certificate. The gateway wants one without a name.
+	named, nameless *tls.Config
+
+	sessions []*session // one for each member
+	// Both use the first member.
+	etcd *clientv3.Client
+	root launcher.Gateway
+}
+
+// session is how appUser reaches one member.
+type session struct {
+	etcd    *clientv3.Client
+	gateway launcher.Gateway
+	nacos   nacos.HTTP
+	admin   *clientv3.Client // only administrators may compact
+	next    *session         // that of another member
+}
+
+func startCluster(options Options) (*cluster, error) {
+	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
+		Prepare: launcher.ServeNacos, Flags: []string{
+			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
+			"--backup-dir=" + backupDirectory, "--backup-interval=10s", fmt.Sprint("--backup-keep=", backupsKept),
+			// Members need snapshots, and the log soon has its full size.
+			"--log-reserve-bytes=1",
+			// With less, a busy machine causes elections during the checks.
+			"--election-timeout=2000",
+		}}, options.Local, 0)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{Rig: rig, datumctl: options.Datumctl}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	defer cancel()
+	for _, do := range []action{addUsers, connect, addRules} {
+		if err := do(ctx, c); err != nil {
+			c.end()
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+func (c *cluster) end() {
+	c.disconnect()
+	c.End()
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func addUsers(ctx context.Context, c *cluster) (err error) {
+	if c.named, err = c.Certificates.ClientNamed(appUser); err != nil {
+		return err
+	}
+	if c.nameless, err = c.Certificates.ClientNamed(""); err != nil {
+		return err
+	}
+	client, err := c.Member(0).Connect()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	err = errors.Join(errorOf(client.RoleAdd(ctx, "root")), errorOf(client.RoleAdd(ctx, appUser)),
+		errorOf(client.RoleGrantPermission(ctx, appUser, "/", "0", clientv3.PermissionType(clientv3.PermReadWrite))))
+	for user, role := range map[string]string{"root": "root", rigUser: "root", appUser: appUser} {
+		err = errors.Join(err, errorOf(client.UserAdd(ctx, user, launcher.Password)),
+			errorOf(client.UserGrantRole(ctx, user, role)))
+	}
+	return errors.Join(err, errorOf(client.AuthEnable(ctx)))
+}
+
+func addRules(ctx context.Context, c *cluster) error {
+	// The members add this rule when the cluster has its format. It would keep all versions.
+	err := waitFor("Nacos's retention rule", func() (bool, error) {
+		var list struct{ Rules []any }
+		err := c.root.Call(ctx, "/datum/v1/retention/list", object{}, &list)
+		return len(list.Rules) > 0, err
+	})
+	for _, prefix := range []string{"/nacos/config/", retainedFolder.prefix, historyLimited} {
+		err = errors.Join(err, c.root.Call(ctx, "/datum/v1/retention/set",
+			object{"rule": object{"prefix": []byte(prefix), "versions": versionsRetained}}, nil))
+	}
+	for _, limit := range limits {
+		err = errors.Join(err, c.root.Call(ctx, "/datum/v1/limits/set", object{"limit": limit}, nil))
+	}
+	// A lease for the backups, because the others end with their round.
+	const lease = 1
+	return errors.Join(err, c.root.Call(ctx, "/v3/lease/grant", object{"ID": lease, "TTL": 1 << 24}, nil),
+		errorOf(c.etcd.Put(ctx, "/lease/lasting", "", clientv3.WithLease(lease))))
+}
+
+// connect replaces all connections and tokens. So the members must also free the old ones.
+func connect(ctx context.Context, c *cluster) (err error) {
+	c.disconnect()
+	for _, member := range c.Members {
+		opened, err := c.openSession(ctx, member)
+		if err != nil {
+			return err
+		}
+		c.sessions = append(c.sessions, opened)
+	}
+	for i, each := range c.sessions {
+		each.next = c.sessions[(i+1)%len(c.sessions)]
+	}
+	c.etcd = c.sessions[0].etcd
+	c.root, err = c.logIn(ctx, c.Member(0), "root")
+	return err
+}
+
+func (c *cluster) openSession(ctx context.Context, member *launcher.Member) (*session, error) {
+	gateway, err := c.logIn(ctx, member, appUser)
+	if err != nil {
+		return nil, err
+	}
+	web := &http.Client{Transport: gateway.Client.Transport, Timeout: stepPatience}
+	configs, err := nacos.HTTP{Address: member.NacosAddress, HTTPS: web}.LogIn(appUser, launcher.Password)
+	if err != nil {
+		return nil, err
+	}
+	etcd, etcdErr := dial(member, c.named)
+	admin, adminErr := dial(member, c.Certificates.ForClients())
+	return &session{etcd: etcd, gateway: gateway, nacos: configs, admin: admin}, errors.Join(etcdErr, adminErr)
+}
+
+func dial(member *launcher.Member, security *tls.Config) (*clientv3.Client, error) {
+	const redial = 200 * time.Millisecond
+	return clientv3.New(clientv3.Config{Endpoints: []string{member.Endpoint()}, TLS: security,
+		Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
+			MinConnectTimeout: stepPatience})}})
+}
+
+func (c *cluster) logIn(ctx context.Context, member *launcher.Member, user string) (launcher.Gateway, error) {
+	gateway := launcher.Gateway{URL: member.ClientURL, Client: &http.Client{
+		Transport: &http.Transport{TLSClientConfig: c.nameless, IdleConnTimeout: 5 * time.Second}}}
+	var result struct{ Token string }
+	err := gateway.Call(ctx, "/v3/auth/authenticate", object{"name": user, "password": launcher.Password}, &result)
+	gateway.Token = result.Token
+	return gateway, err
+}
+
+func (c *cluster) disconnect() {
+	for _, each := range c.sessions {
+		each.etcd.Close()
+		each.admin.Close()
+	}
+	c.sessions = nil
+}
+
+// checkMembers extends the checks of the workloads from the first member to all.
+func checkMembers(ctx context.Context, c *cluster) error {
+	for _, member := range c.Members {
+		// A member repairs itself, so no answer would show this.
+		if strings.Contains(member.Log(), "state lost") {
+			return wrong("%s has found damage in its state", member.Name)
+		}
+	}
+	return errorOf(fault.CheckEqual(ctx, c.Cluster, func(_, _, _ string) {}))
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package soak
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/nacos"
+)
+
+func optionsFor(t *testing.T) Options {
+	return Options{Server: os.Getenv(launcher.ServerVariable), Datumctl: os.Getenv("DATUMCTL"),
+		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: os.Geteuid() != 0,
+		Print: t.Logf}
+}
+
+func TestAMinuteWithEverythingOn(t *testing.T) {
+	t.Parallel()
+	nacos.Must(t, Run(optionsFor(t)))
+}
+
+func expectWrong(t *testing.T, err error, text string) {
+	t.Helper()
+	if !errors.Is(err, errWrong) || !strings.Contains(err.Error(), text) {
+		t.Errorf("want a wrong answer with %q, got: %v", text, err)
+	}
+}
+
+func asRoot(path string, request object) action {
+	return func(ctx context.Context, c *cluster) error { return c.root.Call(ctx, path, request, nil) }
+}
+
+func overwrite(key string) action {
+	return asRoot("/v3/kv/put", object{"key": []byte(key), "value": []byte("0")})
+}
+
+func purgeRetained(ctx context.Context, c *cluster) error {
+	_, revision, err := list(ctx, c.etcd, retainedFolder.prefix)
+	return errors.Join(err, c.compact(ctx, revision), asRoot("/datum/v1/retention/purge",
+		object{"key": []byte("/"), "range_end": []byte("0")})(ctx, c))
+}
+
+func addBackups(_ context.Context, c *cluster) (err error) {
+	for i := range 3 * backupsKept {
+		name := fmt.Sprintf("n9-20000101T000000Z-0-%d.db", i)
+		err = errors.Join(err, os.MkdirAll(filepath.Join(c.Home(), backupDirectory, name), 0o700))
+	}
+	return err
+}
+
+// An administrator does behind the back of each workload what a bug would do.
+func TestTheChecksFindDamage(t *testing.T) {
+	t.Parallel()
+	options := optionsFor(t)
+	options.Local = true
+	c, err := startCluster(options)
+	nacos.Must(t, err)
+	defer c.end()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	defer cancel()
+	stepOnce := func(w workload) error {
+		if len(w.clients) == 0 {
+			return nil
+		}
+		var mended load
+		mended.mendedAt.Store(new(time.Now()))
+		return mended.repeat(w.clients[0], c.sessions[0], 0)
+	}
+	for _, each := range []struct {
+		workload workload
+		damage   action
+		finding  string
+	}{
+		{registers(), overwrite("/register/1/0"), "no order"},
+		{ledger(), overwrite("/ledger/000000001"), "is lost"},
+		{releases(retainedFolder), purgeRetained, "of 2 versions"},
+		{releases(retainedFolder), overwrite("/retained/1"), "is not of release"},
+		{configurations(), overwrite(counterConfig.Key()), "was acknowledged"},
+		{keyLimit(), overwrite(keysLimited + "uncounted"), "and the limits are"},
+		{watchers(), overwrite("unwatched"), "follows revision"},
+		{backups(), addBackups, "too many"},
+		{leases(), asRoot("/v3/kv/deleterange", object{"key": []byte("/lease/renewed")}), "lost its key"},
+		{rights(), asRoot("/v3/auth/user/grant", object{"user": appUser, "role": "root"}), "may read"},
+	} {
+		w := each.workload
+		if w.begin != nil {
+			nacos.Must(t, w.begin(ctx, c))
+		}
+		nacos.Must(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
+		if w.check != nil && w.name != "leases" {
+			expectWrong(t, w.check(ctx, c), each.finding)
+		} else {
+			expectWrong(t, stepOnce(w), each.finding)
+		}
+	}
+	removeLimit := asRoot("/datum/v1/limits/remove", object{"name": "history"})
+	expectWrong(t, checkSameAnswers(ctx, c, removeLimit), "limits: ")
+	expectWrong(t, historyLimit().begin(ctx, c), "has taken 10")
+}
+
+func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
+	quiet := func(string, ...any) {}
+	for i, resource := range resources {
+		swings, grows := make([]sample, 300), make([]sample, 300)
+		for second := range int64(len(swings)) {
+			swings[second].used[i] = resource.max * (second % 20) / 20
+			grows[second].used[i] = swings[second].used[i] + resource.swing*second/50
+		}
+		nacos.Must(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
+		expectWrong(t, checkTrends(grows, quiet), resource.name)
+		expectWrong(t, checkPeaks(grows, quiet), resource.name)
+	}
+}
