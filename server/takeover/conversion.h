@@ -23,8 +23,8 @@
 
 namespace server {
 
-// The format of the new state. All releases that can take over know it.
-inline constexpr base::Format kFormatOfTakeover = store::kFormatOfHistory;
+// The format of the new state. All members take over together, with one release.
+inline constexpr base::Format kFormatOfTakeover = base::kNewestFormat;
 
 struct Converted {
   raft::LogPosition position;

@@ -73,7 +73,7 @@ func TestAKillBeforeAChangeOfANameLosesNothing(t *testing.T) {
 				requireKilled(t, member)
 				must(t, cluster.RestartAll())
 				requireValue(t, "etcd", member)
-				shell(t, member, `ls -d "$DATA"/set-aside-?????????/{log,meta,meta-copy,state-1,format-4}`)
+				shell(t, member, `ls -d "$DATA"/set-aside-?????????/{log,meta,meta-copy,state-1,format-5}`)
 				if complete {
 					break
 				}

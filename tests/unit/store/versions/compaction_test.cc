@@ -31,7 +31,7 @@ class CompactionTest : public ::testing::Test {
     return Write([&](ChangeWriter* writer) {
       Prior prior;
       EXPECT_TRUE(writer->ReadPrior(key, false, &prior).ok());
-      writer->Delete(key, prior);
+      ASSERT_TRUE(writer->Delete(key, prior).ok());
     });
   }
 
