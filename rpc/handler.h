@@ -94,6 +94,15 @@ struct SharedMessage {
   std::function<void(size_t bytes)> on_copy;
 };
 
+// The pieces of an answer that wait outside the memory until they are sent.
+class StoredPieces {
+ public:
+  virtual ~StoredPieces() = default;
+  virtual size_t bytes() const = 0;
+  // Puts the stored bytes of this piece, if it has any, before those in `piece`.
+  virtual void Load(size_t number, std::string* piece) const = 0;
+};
+
 // The bytes of an answer: one string, or several pieces that are sent in order. `held` is released
 // when the transport no longer needs the bytes. It stands for another memory limit, so such an
 // answer does not count towards client_memory.h. The transport cancels a call if its client does
@@ -104,14 +113,17 @@ class Answer {
   Answer() = default;
   Answer(std::string bytes) { pieces_.push_back(std::move(bytes)); }  // NOLINT: implicit
   Answer(const char* bytes) : Answer(std::string(bytes)) {}           // NOLINT
-  Answer(std::vector<std::string> pieces, std::shared_ptr<const void> held)
-      : pieces_(std::move(pieces)), held_(std::move(held)) {}
+  Answer(std::vector<std::string> pieces, std::shared_ptr<const void> held,
+         std::shared_ptr<const StoredPieces> stored = nullptr)
+      : pieces_(std::move(pieces)), held_(std::move(held)), stored_(std::move(stored)) {}
 
   const std::vector<std::string>& pieces() const { return pieces_; }
   std::vector<std::string> TakePieces() { return std::move(pieces_); }
   const std::shared_ptr<const void>& held() const { return held_; }
+  // Null if pieces() has all bytes. The first piece is never stored.
+  const std::shared_ptr<const StoredPieces>& stored() const { return stored_; }
   size_t bytes() const {
-    size_t bytes = 0;
+    size_t bytes = stored_ == nullptr ? 0 : stored_->bytes();
     for (const std::string& piece : pieces_) bytes += piece.size();
     return bytes;
   }
@@ -120,13 +132,17 @@ class Answer {
   operator std::string() && {  // NOLINT: for callers that need one string
     if (pieces_.empty()) return "";
     std::string all = std::move(pieces_.front());
-    for (size_t i = 1; i < pieces_.size(); ++i) all += pieces_[i];
+    for (size_t i = 1; i < pieces_.size(); ++i) {
+      if (stored_ != nullptr) stored_->Load(i, &pieces_[i]);
+      all += std::exchange(pieces_[i], {});
+    }
     return all;
   }
 
  private:
   std::vector<std::string> pieces_;
   std::shared_ptr<const void> held_;
+  std::shared_ptr<const StoredPieces> stored_;
 };
 
 // Ends a unary call. Must be called exactly once. `response` is used only if `status` is OK.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "server/disk/space_watch.h"
 
 namespace server {
 namespace {
@@ -74,6 +75,17 @@ std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
                                             &member->clock);
 }
 
+AnswerFileOptions AnswerFilesOf(const LocalMember& member) {
+  if (member.config.answer_bytes_max == Config().answer_bytes_max) return {};
+  const std::string& directory = member.storage->directory->path();
+  // A read must not cause the NOSPACE alarm.
+  const auto has_room = [directory, reserve = 2 * member.config.min_free_bytes] {
+    const absl::StatusOr<DiskSpace> space = ReadDiskSpace(directory);
+    return space.ok() && space->free_bytes > reserve + (64 << 20);
+  };
+  return {member.config.answer_bytes_max, directory, has_room};
+}
+
 }  // namespace
 
 Services::Services(LocalMember* member, ClientCalls* calls)
@@ -82,8 +94,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
-          &member->compactions, static_cast<int>(member->config.max_txn_ops),
-          large_reads_.Poster()),
+          &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
+          AnswerFilesOf(*member)),
       range_streams_(&calls->gate, &member->state, &calls->answer_memory,
                      member->config.max_request_bytes),
       watches_(&calls->gate, &member->state, &member->watch_hub),
@@ -103,7 +115,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       configuration_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
                      large_reads_.Poster()),
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
-      retention_(&calls->gate, &member->state),
+      retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
       retention_keeper_(&calls->gate, &member->state, &member->quota),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {

@@ -296,6 +296,8 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
                            std::vector<raft::ApplyResult>* results) {
   AppliedRecord& numbers = bench_->numbers;
   LateIndex* const engine = bench_->backing->engine.get();
+  const uint64_t answer_bytes_max =
+      std::min(options_.answer_bytes_max, options_.write_answer_bytes_max);
   int64_t answer_room = answer_room_ ? answer_room_() : INT64_MAX;
   for (size_t i = 0; i < items.size(); ++i) {
     if (i % kPrefetchedEntries == 0) PrefetchDatums(items.subspan(i), engine->cache());
@@ -308,9 +310,8 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
     CHECK_EQ(entry.index, numbers.applied.index + 1) << "entries must come without gaps";
     raft::ApplyResult& result = (*results)[i];
     BeginEntry(entry);
-    result.status =
-        ApplyEntry(items[i], answer_room > 0 ? options_.answer_bytes_max : kWriteAnswerBytes,
-                   items[i].response_wanted ? &result.response : nullptr);
+    result.status = ApplyEntry(items[i], answer_room > 0 ? answer_bytes_max : kWriteAnswerBytes,
+                               items[i].response_wanted ? &result.response : nullptr);
     answer_room -= std::ssize(result.response);
     if (bench_->parts.has_value() && (result.status.ok() || ErrorOf(result.status).has_value())) {
       if (absl::Status written = bench_->WritePart(); !written.ok()) result.status = written;

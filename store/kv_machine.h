@@ -52,6 +52,8 @@ struct KvMachineOptions {
   // The size limit of a response. A response is encoded in memory in one piece, and protobuf cannot
   // encode 2 GiB or more.
   uint64_t answer_bytes_max = 512 << 20;
+  // A lower limit for the response to a write, which cannot wait in a file.
+  uint64_t write_answer_bytes_max = UINT64_MAX;
   // An entry that writes several times this much is written in parts of this size (batch_parts.h).
   size_t part_bytes = 4 << 20;
   // Must be equal on all members.

@@ -13,7 +13,7 @@ namespace rpc {
 
 void MessageQueue::Add(Answer message) {
   const size_t bytes = message.bytes();
-  Push({.pieces = message.TakePieces(), .held = message.held()}, bytes);
+  Push({.pieces = message.TakePieces(), .held = message.held(), .stored = message.stored()}, bytes);
 }
 
 void MessageQueue::Add(SharedMessage message) {
@@ -82,6 +82,8 @@ size_t MessageQueue::Advance(size_t bytes) {
     }
     message.prefix_sent = true;
     if (message.piece == message.pieces.size() + message.shared.size()) break;
+    if (message.stored != nullptr)
+      message.stored->Load(message.piece, &message.pieces[message.piece]);
   }
   const size_t completed = message.bytes;
   memory_bytes_ -= message.memory_bytes;

@@ -54,6 +54,7 @@ class MessageQueue {
     std::vector<std::string> pieces;
     SharedPieces shared;
     std::shared_ptr<const void> held;
+    std::shared_ptr<const StoredPieces> stored;
     size_t bytes = 0;
     size_t memory_bytes = 0;
     // The place of the next byte. The prefix comes before piece 0.

@@ -229,12 +229,17 @@ template <typename Request>
 void KvService::AnswerLarge(std::shared_ptr<const Read<Request>> read) const {
   const std::shared_ptr<AnswerMemory::Claim> claim = memory_->NewClaim();
   store::Pieces pieces;
-  const absl::StatusOr<bool> encoded = Encode(
-      *read, [&](uint64_t bytes) { return !read->call->cancelled() && claim->GrowInTurn(bytes); },
-      &pieces);
+  const auto file = std::make_shared<AnswerFile>(&answer_files_);
+  absl::Status fits;
+  const auto grows = [&](uint64_t bytes) {
+    if (read->call->cancelled() || !claim->GrowInTurn(bytes)) return false;
+    return (fits = file->MakeRoom(bytes, &pieces)).ok();
+  };
+  const absl::StatusOr<bool> encoded = Encode(*read, grows, &pieces);
+  if (!fits.ok()) return read->done(FromStore(fits), "");
   if (!encoded.ok()) return read->done(FromStore(encoded.status()), "");
   if (*encoded) {
-    rpc::Answer answer(std::move(pieces), claim);
+    rpc::Answer answer(std::move(pieces), claim, file->bytes() > 0 ? file : nullptr);
     // Sorting needs more than its result.
     claim->Shrink(answer.bytes());
     return read->done(absl::OkStatus(), std::move(answer));

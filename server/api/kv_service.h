@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "rpc/handler.h"
+#include "server/api/answer_file.h"
 #include "server/api/answer_memory.h"
 #include "server/api/bounded_read.h"
 #include "server/methods/method_registry.h"
@@ -26,14 +27,16 @@ class KvService {
 
   // All must outlive the registry's transport.
   KvService(const Gate* gate, const SpaceGate* space, const State* state, AnswerMemory* memory,
-            CompactionWaiters* compactions, int max_txn_ops, RunLong run_long)
+            CompactionWaiters* compactions, int max_txn_ops, RunLong run_long,
+            AnswerFileOptions answer_files = {})
       : gate_(gate),
         space_(space),
         state_(state),
         memory_(memory),
         compactions_(compactions),
         max_txn_ops_(max_txn_ops),
-        long_reads_(ThreadsOf(std::move(run_long))) {}
+        long_reads_(ThreadsOf(std::move(run_long))),
+        answer_files_(std::move(answer_files)) {}
 
   void Register(MethodRegistry* registry) const;
 
@@ -91,6 +94,7 @@ class KvService {
   CompactionWaiters* const compactions_;
   const int max_txn_ops_;
   const Threads long_reads_;
+  const AnswerFileOptions answer_files_;
 };
 
 }  // namespace server

@@ -140,8 +140,8 @@ struct Config {
   uint64_t rpc_memory_bytes = 1 << 30;
   // The limit of each queue of entries, recent keys or changes. It has no flag of its own.
   uint64_t queue_bytes = 64 << 20;
-  // The limits of one response, and of the events that one revision has for one watcher. They have
-  // no flags of their own.
+  // The limits of one response in memory, and of the events that one revision has for one watcher.
+  // They have no flags of their own.
   uint64_t answer_bytes_max = 512 << 20;
   uint64_t watch_revision_bytes_max = 1 << 30;
   // FitToMachine (machine.h) replaces each 0.

@@ -15,8 +15,6 @@
 
 namespace server {
 
-inline constexpr char kApplyMethod[] = "/datum.config.Configuration/Apply";
-
 // Moves the values out of `request`. One key and its value may have `put_bytes_max`.
 // Errors: InvalidArgument, which names the limit or the key.
 absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(datum::config::ApplyRequest* request,

@@ -6,9 +6,12 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "rpc/typed.h"
 #include "server/configuration/header.h"
 #include "server/replica/errors.h"
+#include "store/history/retention_pass.h"
 
 namespace server {
 namespace {
@@ -35,15 +38,15 @@ absl::Status Check(const Command& command) {
   return absl::OkStatus();
 }
 
-// The newest edition and the last finished one. Both are 0 if the state is lost.
-std::pair<int64_t, int64_t> EditionsOf(const State& state) {
-  std::pair<int64_t, int64_t> editions;
+// Empty if the state is lost.
+std::shared_ptr<const store::RetentionState> RetentionOf(const State& state) {
+  auto retention = std::make_shared<const store::RetentionState>();
   const auto read = [&](const std::shared_ptr<const store::View>& view) {
-    editions = {view->retention->edition(), view->retention->finished_edition()};
+    retention = view->retention;
     return absl::OkStatus();
   };
   state.WithView(read).IgnoreError();
-  return editions;
+  return retention;
 }
 
 void KeysOfRetentionSet(const config::RetentionSetRequest& request, RequestKeys* keys) {
@@ -86,6 +89,11 @@ constexpr Method kRetentionList = {
 
 }  // namespace
 
+bool RetentionService::Awaited::IsFinished(const store::RetentionState& state) const {
+  if (only_drops && state.purged_edition() >= edition) return true;
+  return state.finished_edition() >= (edition != 0 ? edition : state.edition());
+}
+
 void RetentionService::Register(MethodRegistry* registry) {
   const auto add_change = [&]<typename Request>(const Method& method,
                                                 Request* (Command::*field)()) {
@@ -104,7 +112,7 @@ void RetentionService::Register(MethodRegistry* registry) {
     gate_->Read(call, /*serializable=*/false,
                 [this, done = std::move(done)](const absl::Status& ready) {
                   if (!ready.ok()) return done(ready, "");
-                  Answer(0, done);
+                  Answer({}, done);
                 });
   };
   registry->AddUnary(kRetentionList, rpc::TypedUnary<config::RetentionListRequest>(list));
@@ -113,21 +121,47 @@ void RetentionService::Register(MethodRegistry* registry) {
 void RetentionService::Change(const rpc::Call& call, Command command, rpc::UnaryDone done) {
   const absl::Status checked = Check(command);
   if (!checked.ok()) return done(checked, "");
+  if (!command.has_set()) return Publish(call, std::move(command), std::move(done));
+  // `call` is valid until `done` is called.
+  ContinueOn(long_reads_, gate_, gate_->DeadlineOf(call),
+             [this, &call, command, done = std::move(done)](const absl::Status& ready) {
+               const absl::Status room = ready.ok() ? CheckRoom(command.set().rule()) : ready;
+               if (!room.ok()) return done(room, "");
+               Publish(call, command, done);
+             });
+}
+
+absl::Status RetentionService::CheckRoom(const config::RetentionRule& rule) const {
+  uint64_t needed = 0;
+  RETURN_IF_ERROR(FromStore(state_->WithView([&](const std::shared_ptr<const store::View>& view) {
+    ASSIGN_OR_RETURN(needed, store::BytesToRetain(*view, rule.prefix()));
+    return absl::OkStatus();
+  })));
+  const uint64_t spare = quota_->SpareBytes();
+  if (needed <= spare) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("datum: the rule needs ", needed,
+                   " bytes for a copy of the present history, but the quota can spare ", spare,
+                   "; compact, choose a longer prefix, or raise --quota-backend-bytes"));
+}
+
+void RetentionService::Publish(const rpc::Call& call, Command command, rpc::UnaryDone done) {
+  const bool only_drops = !command.has_set();
   etcdserverpb::InternalRaftRequest request;
   *request.mutable_retention() = std::move(command);
   const base::TimePoint now = gate_->Now();
   const base::TimePoint until = now + (gate_->DeadlineOf(call) - now) / 2;
-  gate_->Publish(
-      call, request,
-      [this, until, done = std::move(done)](const absl::Status& status, const rpc::Answer&) {
-        if (!status.ok()) return done(status, "");
-        const int64_t edition = EditionsOf(*state_).first;
-        {
-          const std::lock_guard lock(mutex_);
-          waiting_.push_back({edition, until, done});
-        }
-        if (gate_->stopping()) EndWaits();
-      });
+  gate_->Publish(call, request,
+                 [this, until, only_drops, done = std::move(done)](const absl::Status& status,
+                                                                   const rpc::Answer&) {
+                   if (!status.ok()) return done(status, "");
+                   const int64_t edition = RetentionOf(*state_)->edition();
+                   {
+                     const std::lock_guard lock(mutex_);
+                     waiting_.push_back({{edition, only_drops}, until, done});
+                   }
+                   if (gate_->stopping()) EndWaits();
+                 });
 }
 
 void RetentionService::EndWaits() {
@@ -135,23 +169,24 @@ void RetentionService::EndWaits() {
   {
     const std::lock_guard lock(mutex_);
     if (waiting_.empty()) return;
-    const int64_t finished = EditionsOf(*state_).second;
+    const auto state = RetentionOf(*state_);
     for (Waiting& call : std::exchange(waiting_, {})) {
-      const bool ends = call.edition <= finished || call.until <= gate_->Now() || gate_->stopping();
+      const bool ends =
+          call.change.IsFinished(*state) || call.until <= gate_->Now() || gate_->stopping();
       (ends ? ended : waiting_).push_back(std::move(call));
     }
   }
-  for (const Waiting& call : ended) Answer(call.edition, call.done);
+  for (const Waiting& call : ended) Answer(call.change, call.done);
 }
 
-void RetentionService::Answer(int64_t edition, const rpc::UnaryDone& done) const {
+void RetentionService::Answer(const Awaited& change, const rpc::UnaryDone& done) const {
   config::RetentionResponse response;
   const absl::Status read = state_->WithView([&](const std::shared_ptr<const store::View>& view) {
     const auto& state = *view->retention;
     FillHeader(*gate_, view->numbers.revision, response.mutable_header());
     for (const auto& rule : state.rules()) *response.add_rules() = rule.rule();
     response.set_retained_bytes(view->numbers.retained_bytes);
-    response.set_unfinished(state.finished_edition() < (edition != 0 ? edition : state.edition()));
+    response.set_unfinished(!change.IsFinished(state));
     response.set_compact_revision(view->numbers.compact_revision);
     return absl::OkStatus();
   });

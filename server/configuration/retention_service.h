@@ -11,39 +11,55 @@
 
 #include <cstdint>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
 #include "proto/retention.pb.h"
 #include "rpc/handler.h"
+#include "server/api/bounded_read.h"
 #include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
+#include "server/replica/quota.h"
 #include "server/replica/replica.h"
 
 namespace server {
 
 class RetentionService {
  public:
-  // Both must outlive the registry's transport.
-  RetentionService(const Gate* gate, const State* state) : gate_(gate), state_(state) {}
+  // All must outlive the registry's transport.
+  RetentionService(const Gate* gate, const State* state, const Quota* quota, Threads long_reads)
+      : gate_(gate), state_(state), quota_(quota), long_reads_(std::move(long_reads)) {}
 
   void Register(MethodRegistry* registry);
   // Answers the calls whose change is finished or whose deadline is near. All, if the server stops.
   void EndWaits();
 
  private:
-  struct Waiting {
+  struct Awaited {
+    bool IsFinished(const store::RetentionState& state) const;
+
+    // 0: the newest.
     int64_t edition = 0;
+    // A purge or a removal does not wait for the copies of new rules.
+    bool only_drops = false;
+  };
+  struct Waiting {
+    Awaited change;
     base::TimePoint until;
     rpc::UnaryDone done;
   };
 
   void Change(const rpc::Call& call, datum::retention::Command command, rpc::UnaryDone done);
-  // `edition` is the one that the client waits for. 0: the newest.
-  void Answer(int64_t edition, const rpc::UnaryDone& done) const;
+  // Refuses a rule whose copy would take the room of the clients.
+  absl::Status CheckRoom(const datum::config::RetentionRule& rule) const;
+  void Publish(const rpc::Call& call, datum::retention::Command command, rpc::UnaryDone done);
+  void Answer(const Awaited& change, const rpc::UnaryDone& done) const;
 
   const Gate* const gate_;
   const State* const state_;
+  const Quota* const quota_;
+  const Threads long_reads_;
   std::mutex mutex_;
   // Guarded by mutex_.
   std::vector<Waiting> waiting_;

@@ -23,6 +23,7 @@ store::KvMachineOptions MachineOptionsOf(const Config& config) {
   options.index.cache_bytes = config.datum_cache_bytes;
   options.index.value_cache_bytes = config.value_cache_bytes;
   options.index.recent_bytes = config.queue_bytes;
+  options.write_answer_bytes_max = config.answer_bytes_max;
   // A start keeps the commands in memory that were not flushed.
   options.flush_bytes = std::min(options.flush_bytes, 8 * config.queue_bytes);
   return options;

@@ -138,6 +138,11 @@ void GatewayCall::Reply(const absl::Status& status, rpc::Answer answer) {
   const std::function<void()> dropped = TakeOnCancel();
   if (!status.ok()) return Finish(status);
   if (ended()) return;
+  if (answer.stored() != nullptr) {
+    return Finish(
+        absl::ResourceExhaustedError("datum: the answer is too large for this member's memory as "
+                                     "JSON; use gRPC, or ask for less at once, with a limit"));
+  }
   absl::StatusOr<std::string> json =
       JsonOfMessage(method_.descriptor->output_type()->full_name(),
                     {answer.pieces().begin(), answer.pieces().end()});

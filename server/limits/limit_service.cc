@@ -57,11 +57,20 @@ constexpr Method kList = {
 
 void LimitService::Register(MethodRegistry* registry) const {
   registry->AddUnary(
-      kSet, rpc::TypedUnary<LimitSetRequest>(
-                [this](const rpc::Call& call, const LimitSetRequest& request, rpc::UnaryDone done) {
-                  if (!IsValid(request.limit())) return done(ErrorStatus(WireError::kBadLimit), "");
-                  Set(call, request.limit(), kTries, std::move(done));
-                }));
+      kSet,
+      rpc::TypedUnary<LimitSetRequest>(
+          [this](const rpc::Call& call, const LimitSetRequest& request, rpc::UnaryDone done) {
+            if (!IsValid(request.limit())) return done(ErrorStatus(WireError::kBadLimit), "");
+            // A datum has only so much of its user's name, so such a limit would count nothing.
+            if (store::HasCount(request.limit()) &&
+                request.limit().user().size() > store::kUserBytesMax) {
+              return done(
+                  absl::InvalidArgumentError(
+                      "datum: a limit counts only for users whose names have up to 65535 bytes"),
+                  "");
+            }
+            Set(call, request.limit(), kTries, std::move(done));
+          }));
   registry->AddUnary(
       kRemove, rpc::TypedUnary<LimitRemoveRequest>(
                    [this](const rpc::Call& call, LimitRemoveRequest request, rpc::UnaryDone done) {

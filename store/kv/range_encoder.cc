@@ -22,8 +22,8 @@ constexpr size_t kPieceBytes = 1 << 20;
 // decoder merges them.
 class Encoder {
  public:
-  Encoder(Grows grows, AnswerBudget* budget, Pieces* pieces)
-      : grows_(grows), budget_(budget), pieces_(pieces) {}
+  Encoder(Grows grows, AnswerBudget* budget, Pieces* pieces, uint64_t* total)
+      : grows_(grows), budget_(budget), pieces_(pieces), total_(total) {}
 
   // False if `grows` refused or the budget is exceeded.
   bool Add(const RangeResponse& part) {
@@ -36,6 +36,7 @@ class Encoder {
     budget_->Take(bytes);
     if (budget_->exceeded()) return false;
     bytes_ += bytes;
+    if (total_ != nullptr) *total_ += bytes;
     if (pieces_->empty() || pieces_->back().size() + bytes > kPieceBytes) {
       pieces_->emplace_back();
       // The first piece grows as needed, so that a small response uses little memory.
@@ -49,6 +50,7 @@ class Encoder {
   const Grows grows_;
   AnswerBudget* const budget_;
   Pieces* const pieces_;
+  uint64_t* const total_;
   uint64_t bytes_ = 0;
   // The size that `grows` has allowed.
   uint64_t allowed_bytes_ = kSmallAnswerBytes;
@@ -74,8 +76,8 @@ void AddDatum(std::string_view key, Datum datum, const RangeRequest& request, Ra
 
 absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& request,
                                  const etcdserverpb::ResponseHeader& header, Grows grows,
-                                 AnswerBudget* budget, Pieces* pieces) {
-  Encoder encoder(grows, budget, pieces);
+                                 AnswerBudget* budget, Pieces* pieces, uint64_t* bytes) {
+  Encoder encoder(grows, budget, pieces, bytes);
   RangeResponse part;
   *part.mutable_header() = header;
   if (!ComesAsRead(request)) {
@@ -83,7 +85,7 @@ absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& reque
     if (!allowed) return false;
     // ReadRange has already counted the response in `budget`.
     AnswerBudget rest(budget->bytes_max());
-    return budget->exceeded() || Encoder(grows, &rest, pieces).Add(part);
+    return budget->exceeded() || Encoder(grows, &rest, pieces, bytes).Add(part);
   }
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
   const int64_t at = std::max<int64_t>(request.revision(), kNewest);

@@ -29,9 +29,10 @@ inline constexpr uint64_t kSmallAnswerBytes = 4 << 10;
 inline constexpr uint64_t kWriteAnswerBytes = 64 << 10;
 
 // Like ReadRange (range.h), but includes the header. Returns false if `grows` returned false.
-// `pieces` must then not be used.
+// `pieces` must then not be used. `grows` may take the bytes out of pieces that are larger than
+// kSmallAnswerBytes. The size of the response is added to `bytes`, unless that is null.
 absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const etcdserverpb::RangeRequest& request,
                                  const etcdserverpb::ResponseHeader& header, Grows grows,
-                                 AnswerBudget* budget, Pieces* pieces);
+                                 AnswerBudget* budget, Pieces* pieces, uint64_t* bytes = nullptr);
 
 }  // namespace store

@@ -28,19 +28,11 @@ std::string FieldHead(int number, uint64_t bytes) {
   return {head.data(), end};
 }
 
-uint64_t BytesOf(const Pieces& pieces) {
-  uint64_t bytes = 0;
-  for (const std::string& piece : pieces) bytes += piece.size();
-  return bytes;
-}
-
-// Joins small pieces, and moves large ones.
-void Append(std::string piece, Pieces* pieces) {
-  if (pieces->empty() || pieces->back().size() + piece.size() > kSmallAnswerBytes) {
-    pieces->push_back(std::move(piece));
-  } else {
-    pieces->back().append(piece);
-  }
+// Joins the pieces from `first` on, and the one before them if that is small too.
+void JoinFrom(size_t first, Pieces* pieces) {
+  if ((*pieces)[first - 1].size() <= kSmallAnswerBytes) --first;
+  for (size_t i = first + 1; i < pieces->size(); ++i) (*pieces)[first] += (*pieces)[i];
+  pieces->resize(first + 1);
 }
 
 class TxnEncoder {
@@ -55,23 +47,26 @@ class TxnEncoder {
     TxnResponse head;
     *head.mutable_header() = header;
     head.set_succeeded(branches_[next_branch_++]);
-    if (!Add(head.SerializeAsString(), pieces)) return false;
+    if (!Add(head.SerializeAsString(), &pieces->back())) return false;
     for (const auto& operation : OperationsOf(txn, head.succeeded())) {
-      Pieces inner;
+      // The size precedes the response, so it gets a piece that is filled afterwards.
+      const size_t size_piece = pieces->size();
+      pieces->resize(size_piece + 2);
+      const uint64_t before = bytes_;
       const bool is_txn = operation.has_request_txn();
       // The header is empty in a nested Txn, as in etcd.
-      ASSIGN_OR_RETURN(const bool allowed, is_txn ? Txn(operation.request_txn(), {}, &inner)
-                                                  : Range(operation.request_range(), &inner));
+      ASSIGN_OR_RETURN(const bool allowed, is_txn ? Txn(operation.request_txn(), {}, pieces)
+                                                  : Range(operation.request_range(), pieces));
       if (!allowed || budget_->exceeded()) return allowed;
-      const uint64_t bytes = BytesOf(inner);
+      const uint64_t bytes = bytes_ - before;
       const std::string field = FieldHead(
           is_txn ? ResponseOp::kResponseTxnFieldNumber : ResponseOp::kResponseRangeFieldNumber,
           bytes);
       if (!Add(FieldHead(TxnResponse::kResponsesFieldNumber, field.size() + bytes) + field,
-               pieces)) {
+               &(*pieces)[size_piece])) {
         return false;
       }
-      for (std::string& piece : inner) Append(std::move(piece), pieces);
+      if (bytes <= kSmallAnswerBytes) JoinFrom(size_piece, pieces);
     }
     return true;
   }
@@ -80,12 +75,13 @@ class TxnEncoder {
   absl::StatusOr<bool> Range(const etcdserverpb::RangeRequest& range, Pieces* pieces) {
     const uint64_t before = encoded_bytes();
     const auto grows = [&](uint64_t bytes) { return grows_(before + bytes); };
-    return EncodeRange(keys_, range, range_header_, grows, budget_, pieces);
+    return EncodeRange(keys_, range, range_header_, grows, budget_, pieces, &bytes_);
   }
 
-  bool Add(std::string bytes, Pieces* pieces) {
+  bool Add(const std::string& bytes, std::string* piece) {
     budget_->Take(bytes.size());
-    Append(std::move(bytes), pieces);
+    bytes_ += bytes.size();
+    *piece += bytes;
     return budget_->exceeded() || encoded_bytes() <= kSmallAnswerBytes || grows_(encoded_bytes());
   }
 
@@ -97,6 +93,8 @@ class TxnEncoder {
   AnswerBudget* const budget_;
   ResponseHeader range_header_;
   size_t next_branch_ = 0;
+  // The exact size so far. The budget only estimates that of a sorted range.
+  uint64_t bytes_ = 0;
 };
 
 }  // namespace
@@ -104,6 +102,7 @@ class TxnEncoder {
 absl::StatusOr<bool> EncodeTxn(const KeySpace& keys, const TxnRequest& request,
                                const Branches& branches, const ResponseHeader& header, Grows grows,
                                AnswerBudget* budget, Pieces* pieces) {
+  pieces->emplace_back();
   return TxnEncoder(keys, branches, header.revision(), grows, budget).Txn(request, header, pieces);
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -179,18 +180,32 @@ func TestTooManyPreviousValuesCancelOnlyTheirWatcher(t *testing.T) {
 	}
 }
 
-func TestATxnOfManyLargeRangesGetsAFinalError(t *testing.T) {
+func TestATxnOfManyLargeRangesGetsThrough(t *testing.T) {
+	s := startSmall(t)
+	s.fill(30)
 	get := clientv3.OpGet("a", clientv3.WithPrefix())
-	for name, first := range map[string]clientv3.Op{"reads": get, "writes": clientv3.OpPut("b", "")} {
-		t.Run(name, func(t *testing.T) {
-			s := startSmall(t)
-			s.fill(30)
-			operations := append([]clientv3.Op{first}, slices.Repeat([]clientv3.Op{get}, 127)...)
-			_, err := s.client.Txn(s.ctx).Then(operations...).Commit()
-			if err == nil || !strings.Contains(err.Error(), "larger than max (67108864 bytes)") {
-				t.Errorf("the error is %v", err)
-			}
-		})
+	want, err := s.client.Do(s.ctx, get)
+	must(t, err)
+	// Small responses lie between the large ones.
+	inner := clientv3.OpTxn(nil, []clientv3.Op{get, clientv3.OpGet("b"), get}, nil)
+	got, err := s.client.Txn(s.ctx).Then(slices.Repeat([]clientv3.Op{inner}, 64)...).Commit()
+	must(t, err)
+	same := func(a, b *mvccpb.KeyValue) bool { return bytes.Equal(a.Value, b.Value) }
+	for i := range 128 {
+		kvs := got.Responses[i/2].GetResponseTxn().Responses[i%2*2].GetResponseRange().Kvs
+		if !slices.EqualFunc(kvs, want.Get().Kvs, same) {
+			t.Fatalf("range %d differs", i)
+		}
+	}
+}
+
+func TestAWriteWithTooLargeAResponseGetsAFinalError(t *testing.T) {
+	s := startSmall(t)
+	s.fill(30)
+	ranges := slices.Repeat([]clientv3.Op{clientv3.OpGet("a", clientv3.WithPrefix())}, 127)
+	_, err := s.client.Txn(s.ctx).Then(append(ranges, clientv3.OpPut("b", ""))...).Commit()
+	if err == nil || !strings.Contains(err.Error(), "larger than max (67108864 bytes)") {
+		t.Errorf("the error is %v", err)
 	}
 }
 

@@ -215,7 +215,8 @@ class GuardedMember {
   LimitService limits{&gate, &state, RunNow};
   ConfigurationService configuration{&gate, &space, &state, &memory, RunNow};
   BrowseService browse{&gate, &state, &memory, RunNow};
-  RetentionService retention{&gate, &state};
+  RetentionService retention{&gate, &state, &quota,
+                             [](const GoOn& go_on) { go_on(absl::OkStatus()); }};
   ClusterFormat formats{{.gate = &gate,
                          .format = [] { return base::kNewestFormat; },
                          .membership = [] { return Membership(); },

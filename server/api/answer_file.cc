@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/api/answer_file.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/random.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "store/format/errors.h"
+#include "store/kv/range_encoder.h"
+
+namespace server {
+
+absl::Status AnswerFile::MakeRoom(uint64_t answer_bytes, std::vector<std::string>* pieces) {
+  if (answer_bytes <= options_.memory_bytes) return absl::OkStatus();
+  absl::Status stored;
+  size_t number = places_.empty() ? 1 : places_.rbegin()->first + 1;
+  for (; stored.ok() && number + 1 < pieces->size(); ++number) {
+    std::string& piece = (*pieces)[number];
+    if (piece.size() > store::kSmallAnswerBytes) stored = Store(number, &piece);
+  }
+  if (answer_bytes <= bytes_ + options_.memory_bytes) return absl::OkStatus();
+  LOG_IF(WARNING, !stored.ok()) << "large answer refused cause=" << base::Quoted(stored.message());
+  return store::ReadAnswerTooLarge(options_.memory_bytes);
+}
+
+absl::Status AnswerFile::Store(size_t number, std::string* piece) {
+  if (!options_.has_room()) return absl::ResourceExhaustedError("the disk is nearly full");
+  if (file_ == nullptr) {
+    base::PosixFileSystem files;
+    const std::string path = absl::StrCat(options_.directory, "/answer-", base::EntropySeed());
+    ASSIGN_OR_RETURN(file_, files.Open(path, /*create=*/true));
+    RETURN_IF_ERROR(files.Remove(path));
+  }
+  RETURN_IF_ERROR(file_->WriteAt(bytes_, *piece));
+  places_[number] = {bytes_, piece->size()};
+  bytes_ += piece->size();
+  // Assigning an empty string would keep the buffer.
+  std::string().swap(*piece);
+  return absl::OkStatus();
+}
+
+void AnswerFile::Load(size_t number, std::string* piece) const {
+  const auto place = places_.find(number);
+  if (place == places_.end()) return;
+  absl::StatusOr<std::string> bytes = file_->ReadAt(place->second.offset, place->second.bytes);
+  LOG_IF(FATAL, !bytes.ok() || bytes->size() != place->second.bytes)
+      << "the disk has lost a part of a large answer: " << bytes.status();
+  bytes->append(*piece).swap(*piece);
+}
+
+}  // namespace server
