@@ -104,7 +104,7 @@ bool LeaseBook::NoteRound(base::TimePoint now, base::Duration pause) {
     if (base::Planted("lease-renewed-by-outage")) lease.assumed_at = now;
     NoteOvertaken(id, lease);
   }
-  forgetful_ = true;
+  saw_outage_ = true;
   ++book_id_;
   return true;
 }
@@ -128,7 +128,8 @@ datum::peer::LeaseRoundResponse LeaseBook::Answer(const datum::peer::LeaseRoundR
   }
   if (request.has_whole() && request.book_id() == book_id_) Adopt(request.whole(), now);
   response.set_outcome(datum::peer::LeaseRoundResponse::NOTED);
-  response.set_forgetful(forgetful_ || outages_.InOutage(now));
+  response.set_forgetful(forgetful_ || saw_outage_ || outages_.InOutage(now));
+  response.set_has_renewals(!forgetful_);
   response.set_book_id(book_id_);
   if (request.tell()) *response.mutable_known() = Renewals(now);
   return response;
@@ -155,7 +156,7 @@ void LeaseBook::Adopt(const datum::peer::LeaseTable& renewals, base::TimePoint n
     Lease& lease = found->second;
     lease.assumed_at = std::min(lease.assumed_at, now - AgeOf(renewals, i));
   }
-  forgetful_ = false;
+  forgetful_ = saw_outage_ = false;
 }
 
 void LeaseBook::Settle(const std::vector<ReceivedRenewals>& received, bool own_counts) {
@@ -175,7 +176,7 @@ void LeaseBook::Settle(const std::vector<ReceivedRenewals>& received, bool own_c
     if (!own_counts) lease.assumed_at = found->second;
     NoteOvertaken(id, lease);
   }
-  forgetful_ = false;
+  forgetful_ = saw_outage_ = false;
   // A leader has applied all entries of earlier terms. So it has applied the grants of all leases
   // in the file.
   remembered_.clear();

@@ -10,7 +10,7 @@
 // write to that file.
 //
 // An outage moves the assumed renewals forward by its length. One member cannot tell an outage from
-// its own absence, so the record is forgetful then too.
+// its own absence, so it asks for the leader's renewals then too.
 //
 // It has no threads and reads no clock.
 
@@ -69,6 +69,8 @@ class LeaseBook {
   size_t size() const { return leases_.size(); }
   // True if acknowledged renewals may be missing here.
   bool forgetful() const { return forgetful_; }
+  // True if renewals were moved by an outage that no leader has confirmed.
+  bool saw_outage() const { return saw_outage_; }
 
   // Renews the lease. Returns false if it does not exist or its expiry is proposed.
   bool Note(int64_t lease, base::TimePoint now);
@@ -152,6 +154,7 @@ class LeaseBook {
   // LeaseRoundResponse::book_id.
   uint64_t book_id_;
   bool forgetful_ = true;
+  bool saw_outage_ = false;
   bool watching_ = false;
   // The times at which leases are checked: at the deadline or earlier. A renewal does not change
   // this set.

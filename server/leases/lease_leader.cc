@@ -81,7 +81,8 @@ void LeaseLeader::OnAnswer(raft::NodeId from, raft::Term term, uint64_t number,
   peer.book_id = answer->book_id();
   if (!round_ || round_->number != number) return;
   round_->noted.insert(from);
-  if (gathering_) gathered_[from] = {answer->known(), now, answer->forgetful()};
+  if (gathering_)
+    gathered_[from] = {answer->known(), now, answer->forgetful(), answer->has_renewals()};
 }
 
 void LeaseLeader::OnExpiryEnded(raft::Term term, int64_t lease, base::TimePoint now) {
@@ -129,13 +130,17 @@ void LeaseLeader::Gather(base::TimePoint now, Effects* effects) {
 }
 
 std::set<raft::NodeId> LeaseLeader::Counted() const {
+  std::set<raft::NodeId> exact;
   std::set<raft::NodeId> complete;
   std::set<raft::NodeId> all = {options_.self};
   if (!book_->forgetful()) complete.insert(options_.self);
+  if (!book_->forgetful() && !book_->saw_outage()) exact.insert(options_.self);
   for (const auto& [from, answer] : gathered_) {
     all.insert(from);
-    if (!answer.forgetful) complete.insert(from);
+    if (!answer.forgetful || answer.has_renewals) complete.insert(from);
+    if (!answer.forgetful) exact.insert(from);
   }
+  if (IsQuorum(exact)) return exact;
   return IsQuorum(complete) ? complete : all;
 }
 

@@ -112,6 +112,7 @@ class LeaseLeader {
     datum::peer::LeaseTable table;
     base::TimePoint at;
     bool forgetful = false;
+    bool has_renewals = false;
   };
   // One question to all voters. While gathering_ is true, it asks for the renewals that they have
   // noted. Later, it sends them new renewals.
@@ -124,8 +125,8 @@ class LeaseLeader {
   };
 
   void Gather(base::TimePoint now, Effects* effects);
-  // The members whose renewals are used: those that are not forgetful, if they are a quorum.
-  // Otherwise all that have answered.
+  // The members whose renewals are used: the first quorum among those that are not forgetful, those
+  // that have at most seen an outage, and all that have answered.
   std::set<raft::NodeId> Counted() const;
   void Renew(base::TimePoint now, Effects* effects);
   void BeginRound(base::TimePoint now, Effects* effects);

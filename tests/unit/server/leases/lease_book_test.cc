@@ -179,7 +179,7 @@ LeaseBook Follower(bool leader_pulses) {
 
 TEST(LeaseBookTest, ThePausesOfALeaderOfAnEarlierReleaseAreNoOutages) {
   const LeaseBook book = Follower(/*leader_pulses=*/false);
-  EXPECT_FALSE(book.forgetful());
+  EXPECT_FALSE(book.saw_outage());
   EXPECT_EQ(book.Find(7)->Deadline(), At(10));
 }
 

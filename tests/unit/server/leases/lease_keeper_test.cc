@@ -155,7 +155,7 @@ TEST_F(LeaseKeeperTest, OnlyMembersGetAnswersOnThePeerPort) {
 }
 
 TEST_F(LeaseKeeperTest, ReportsRenewalsAndAcceptsTheWholeBookOnlyWithItsBookId) {
-  clock_.now += seconds(3);
+  clock_.now += std::chrono::milliseconds(300);
   LeaseRoundRequest request = InTerm(4);
   request.add_renewed(7);
   request.add_renewed(404);

@@ -198,6 +198,24 @@ TEST_F(LeaseLeaderTest, ForgetfulMembersAreNotCountedIfTheOthersAreAQuorum) {
   EXPECT_EQ(effects.questions[0].request.book_id(), 77u);
 }
 
+TEST_F(LeaseLeaderTest, AfterAnOutageARestartedMemberIsStillNotCounted) {
+  LeaseBook follower({.pulse = seconds(4)});
+  follower.Load({{7, 10}}, now_);
+  follower.Adopt({}, now_);
+  Wait(seconds(4));
+  follower.NoteRound(now_, milliseconds(100));
+  Wait(seconds(60));
+  book_.Load({{7, 10}}, now_);
+  leader_.Lead(raft::Term(5), kThree, now_);
+  for (const auto& question : Advance().questions) {
+    leader_.OnAnswer(question.to, raft::Term(5), question.number,
+                     follower.Answer(question.request, now_), now_);
+  }
+  Advance();
+  ASSERT_TRUE(leader_.serves());
+  EXPECT_EQ(book_.Find(7)->Deadline(), now_ + seconds(6));
+}
+
 TEST_F(LeaseLeaderTest, ForgetfulMembersAreCountedIfThereIsNoOtherQuorum) {
   Wait(seconds(4));
   LeaseBook second{kNoOutages};

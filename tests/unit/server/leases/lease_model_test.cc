@@ -212,7 +212,8 @@ class World {
     }
     member->leader.Lead(member->term, Voters(), now_);
     for (const auto& [lease, sure_until] : promises_) {
-      if (random_.Chance(0.03)) KeepAlive(member, lease);
+      // Outages end no lease, so half of the clients must be negligent.
+      if (random_.Chance(lease % 2 == 0 ? 0.03 : 0.002)) KeepAlive(member, lease);
     }
     LeaseLeader::Effects effects;
     member->leader.Advance(now_, &effects);
