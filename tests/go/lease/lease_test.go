@@ -262,9 +262,10 @@ func rawStreamsOfKeepAlives(t *testing.T, ctx context.Context, client *clientv3.
 	}
 }
 
-// left checks the remaining TTL that each running member returns.
+// left checks the remaining TTL that each running member returns. Up to `unserved` of the time
+// since `granted` may have been outages.
 func left(t *testing.T, ctx context.Context, cluster *launcher.Cluster, lease clientv3.LeaseID,
-	granted time.Time) {
+	granted time.Time, unserved time.Duration) {
 	t.Helper()
 	for _, member := range cluster.Members {
 		if !member.Running() {
@@ -273,7 +274,7 @@ func left(t *testing.T, ctx context.Context, cluster *launcher.Cluster, lease cl
 		client := connect(t, member.Endpoint())
 		answer := must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, lease))
 		want := 60 - time.Since(granted).Seconds()
-		if got := float64(answer.TTL); got < want-2 || got > want+1 {
+		if got := float64(answer.TTL); got < want-2 || got > want+1+unserved.Seconds() {
 			t.Errorf("%s reports a remaining TTL of %d s, but it is %.1f s", member.Name, answer.TTL, want)
 		}
 	}
@@ -288,24 +289,28 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 	granted := time.Now()
 	grant := must[*clientv3.LeaseGrantResponse](t)(all.Grant(ctx, 60))
 	must[*clientv3.PutResponse](t)(all.Put(ctx, "k", "v", clientv3.WithLease(grant.ID)))
+	var unserved time.Duration
 	for round := 0; round < 4; round++ {
 		time.Sleep(2 * time.Second)
 		if round == 2 { // an acknowledged renewal survives its leader
-			granted = time.Now()
+			granted, unserved = time.Now(), 0
 			must[*clientv3.LeaseKeepAliveResponse](t)(all.KeepAliveOnce(ctx, grant.ID))
 		}
 		leader, err := cluster.Leader(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
+		killed := time.Now()
 		if err := leader.Kill9(); err != nil {
 			t.Fatal(err)
 		}
-		left(t, ctx, cluster, grant.ID, granted)
+		must[*clientv3.LeaseTimeToLiveResponse](t)(all.TimeToLive(ctx, grant.ID))
+		unserved += time.Since(killed)
+		left(t, ctx, cluster, grant.ID, granted, unserved)
 		if err := leader.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		left(t, ctx, cluster, grant.ID, granted)
+		left(t, ctx, cluster, grant.ID, granted, unserved)
 		// The leader needs this time to notice the restart, and to send all renewals to the member.
 		time.Sleep(1500 * time.Millisecond)
 	}
