@@ -11,10 +11,11 @@ import (
 func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 	m := start(t, 1)
 	m.needsOlderFormat()
+	const unraised = 1
 	old, n2, n3 := m.Member(0), m.Member(1), m.Member(2)
 	m.lead(n2)
 	time.Sleep(watchTime)
-	m.hasFormat(m.oldFormat)
+	m.hasFormat(unraised)
 	m.refusesToRaise(n2, old)
 
 	// A member that is down may be old.
@@ -26,7 +27,7 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 		m.lead(leader)
 		m.put(leader, "key", leader.Name)
 		time.Sleep(watchTime / 2)
-		m.hasFormat(m.oldFormat)
+		m.hasFormat(unraised)
 	}
 
 	m.replace(n3, m.old)
@@ -35,6 +36,6 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 	if _, err := m.new.Run("app", n2, "cluster", "upgrade"); err == nil {
 		t.Fatal("a user who is not root has raised the format")
 	}
-	m.hasFormat(m.oldFormat)
+	m.hasFormat(unraised)
 	m.must(m.new.Raise("root", m.Members))
 }
