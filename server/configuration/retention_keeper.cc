@@ -96,7 +96,12 @@ bool RetentionKeeper::NeedsRecount(const store::View& view, base::TimePoint now)
   recount_due_ = now + kRecountPause;
   std::string seen;
   for (const store::LimitState& state : state_->limits()) {
-    if (state.limit().bytes_max() <= 0) continue;
+    const auto overlaps = [&prefix = state.limit().prefix()](const store::RuleState& kept) {
+      return prefix.starts_with(kept.rule().prefix()) || kept.rule().prefix().starts_with(prefix);
+    };
+    const bool has_history =
+        state.retained_bytes() > 0 || std::ranges::any_of(view.retention->rules(), overlaps);
+    if (state.limit().bytes_max() <= 0 || !has_history) continue;
     absl::StrAppend(&seen, state.limit().SerializeAsString(), state.retained_bytes(), " ",
                     view.numbers.retained_bytes);
   }

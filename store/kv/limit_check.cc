@@ -2,11 +2,33 @@
 
 #include "store/kv/limit_check.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "base/status.h"
 
 namespace store {
 
 using etcdserverpb::RequestOp;
+
+namespace {
+
+// An overwrite is assumed to push a version of its own size out of the retained history. That may
+// have been a smaller one. So a limit that its history has exceeded gets no such credit.
+void ChargeExceeded(const LimitTable& limits, const CountedDatum& kept, LimitTable::Uses* growth) {
+  LimitTable::Uses charges;
+  limits.AddTo(kept, -1, &charges);
+  if (std::ranges::none_of(charges, &Use::retained_bytes)) return;
+  const std::vector<LimitState> states = limits.all();
+  for (size_t i = 0; i < states.size(); ++i) {
+    const int64_t retained = states[i].retained_bytes();
+    if (retained > 0 && states[i].bytes() + retained > states[i].limit().bytes_max()) {
+      (*growth)[i].retained_bytes += charges[i].retained_bytes;
+    }
+  }
+}
+
+}  // namespace
 
 absl::Status LimitCheck::Check(const etcdserverpb::PutRequest& put) {
   RETURN_IF_ERROR(Add(put));
@@ -24,6 +46,14 @@ absl::Status LimitCheck::Add(const etcdserverpb::PutRequest& put) {
   RETURN_IF_ERROR(Replace(put.key(), ChangeKind::kPut, &prior));
   const size_t value_bytes = put.ignore_value() ? prior.value_bytes : put.value().size();
   limits_->AddTo({put.key(), user_, value_bytes}, 1, &growth_);
+  if (!prior.exists) return absl::OkStatus();
+  const auto removed_by = [&](ChangeKind change) {
+    return writer_->Removed(put.key(), prior.datum, prior.value_bytes, change);
+  };
+  const CountedDatum kept = removed_by(ChangeKind::kDelete);
+  if (kept.is_retained && !removed_by(ChangeKind::kPut).is_retained) {
+    ChargeExceeded(*limits_, kept, &growth_);
+  }
   return absl::OkStatus();
 }
 

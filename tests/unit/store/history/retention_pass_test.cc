@@ -168,6 +168,16 @@ TEST_F(RetentionPassTest, ALimitDoesNotCountVersionsThatOnlyWaitForACompaction) 
   EXPECT_EQ(machine_->limits().all().at(0).retained_bytes(), 2004);
 }
 
+TEST_F(RetentionPassTest, ALimitStopsLargeVersionsThatPushOutSmallOnes) {
+  Retain(20);
+  Apply("limit_set { limit { name: 'l' prefix: 'k0' bytes_max: 2500 } counted_at: 1 }");
+  for (int i = 0; i < 23; ++i) ASSERT_TRUE(Put(0, i < 20 ? 1 : 1000).ok());
+  Pass();
+  EXPECT_EQ(ErrorOf(Put(0, 999)), Error::kLimitReached);
+  for (int i = 0; i < 23; ++i) ASSERT_TRUE(Put(1, 1000).ok());
+  Apply("delete_range { key: 'k0' }");
+}
+
 TEST_F(RetentionPassTest, TheCostsOfARuleAndOfAWriteAreKnownInAdvance) {
   const auto expect_growth = [&](uint64_t expected, const auto& change) {
     const uint64_t before = machine_->size_bytes();
