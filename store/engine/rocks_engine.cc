@@ -441,14 +441,12 @@ bool RocksEngine::Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes)
   uint64_t& began_at = database_->sweep_began_at[FamilyNumber(family)];
   if (began_at == 0) began_at = database_->db()->GetLatestSequenceNumber();
   if (OldestView(database_->db()) < began_at) return false;
-  began_at = 0;
-  Flush();
-  const FamilyFiles files(database_->db(), database_->handle(family));
-  const auto all = files.All();
   // With their keys, small records take up to twice their size.
-  if (all.has_value() && std::min(2 * live_bytes, files.LargestCompaction()) <= room_bytes) {
-    database_->Rewrite({family, all->first, all->last});
-  }
+  const uint64_t step = FamilyFiles(database_->db(), database_->handle(family)).LargestCompaction();
+  // RocksDB's own compactions can make the step smaller, so the caller tries again.
+  if (std::min(2 * live_bytes, step) > room_bytes) return false;
+  began_at = 0;
+  Compact(family, UINT64_MAX);
   return true;
 }
 

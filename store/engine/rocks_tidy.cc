@@ -100,7 +100,7 @@ uint64_t FamilyFiles::LargestCompaction() const {
     if (static_cast<uint64_t>(level.level) <= base_level) first_step += level.size;
     for (const File& file : level.files) largest_file = std::max<uint64_t>(largest_file, file.size);
   }
-  const uint64_t later_step = db_->GetOptions(family_).max_compaction_bytes + 2 * largest_file;
+  const uint64_t later_step = db_->GetOptions(family_).max_compaction_bytes + largest_file;
   return std::min(files_.size, std::max(first_step, later_step));
 }
 

@@ -36,7 +36,7 @@ class LateIndexTest : public ::testing::Test {
     Prior prior;
     ASSERT_TRUE(writer.ReadPrior(key, false, &prior).ok());
     if (deletes) {
-      writer.Delete(key, prior);
+      ASSERT_TRUE(writer.Delete(key, prior).ok());
     } else {
       ASSERT_TRUE(writer.Put(key, value, 0, prior).ok());
     }
