@@ -11,11 +11,10 @@ import (
 func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 	m := start(t, 1)
 	m.needsOlderFormat()
-	const unraised = 1
 	old, n2, n3 := m.Member(0), m.Member(1), m.Member(2)
 	m.lead(n2)
 	time.Sleep(watchTime)
-	m.hasFormat(unraised)
+	m.hasFormat(m.oldFormat)
 	m.refusesToRaise(n2, old)
 
 	// A member that is down may be old.
@@ -27,7 +26,7 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 		m.lead(leader)
 		m.put(leader, "key", leader.Name)
 		time.Sleep(watchTime / 2)
-		m.hasFormat(unraised)
+		m.hasFormat(m.oldFormat)
 	}
 
 	m.replace(n3, m.old)
@@ -36,6 +35,6 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 	if _, err := m.new.Run("app", n2, "cluster", "upgrade"); err == nil {
 		t.Fatal("a user who is not root has raised the format")
 	}
-	m.hasFormat(unraised)
+	m.hasFormat(m.oldFormat)
 	m.must(m.new.Raise("root", m.Members))
 }
