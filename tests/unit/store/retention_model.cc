@@ -110,7 +110,7 @@ datum::retention::Command RetentionModel::NextCommand() {
   datum::retention::Command command;
   const std::string prefix = RandomPrefix();
   is_finished_ = false;
-  if (random_.Chance(0.15)) {
+  if (random_.Chance(0.25)) {
     command.mutable_purge()->set_key(KeyOf(prefix));
     command.mutable_purge()->set_range_end(EndOf(prefix));
     purged_prefixes_.push_back(prefix);

@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -25,9 +26,10 @@ namespace store {
 namespace {
 
 constexpr int kSteps = 400;
+constexpr uint64_t kDefaultSeeds = 6;
 
 uint64_t first_seed = 1;
-uint64_t seeds = 6;
+uint64_t seeds = kDefaultSeeds;
 
 absl::Status RunSeed(uint64_t seed, Happened* happened) {
   const std::string directory = absl::StrCat(testing::TempDir(), "/state-model-", getpid());
@@ -57,23 +59,35 @@ INSTANTIATE_TEST_SUITE_P(State, PlantedTest,
 
 #else
 
+// The kinds of events that the seeds have not reached.
+std::vector<std::string> Missing(const Happened& happened) {
+  std::vector<std::string> missing;
+  for (const char* what :
+       {"backup", "clean restart", "compaction", "crash", "damage reported", "interruption",
+        "limit", "purge", "reclaim", "recount", "refusal by a limit", "refusal by an alarm",
+        "refusal by rights", "refusal of a text", "restore", "space", "retained copy",
+        "retained drop", "snapshot"}) {
+    const auto found = happened.find(what);
+    if (found == happened.end() || found->second == 0) missing.emplace_back(what);
+  }
+  return missing;
+}
+
 TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
+  // RocksDB's threads decide which files exist, and so a seed does not always take the same course.
+  // More seeds follow until each kind of event has happened. A wrong answer fails at once.
+  constexpr uint64_t kMoreSeedsMax = 18;
+  const bool covers_all = seeds >= kDefaultSeeds;
   Happened happened;
-  for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {
+  for (uint64_t run = 0; run < seeds || (covers_all && !Missing(happened).empty()); ++run) {
+    ASSERT_LT(run, seeds + kMoreSeedsMax) << "no " << absl::StrJoin(Missing(happened), ", no ");
+    const uint64_t seed = first_seed + run;
     // Printed first, because a failed check of RocksDB ends the process.
     std::fprintf(stderr, "seed %s\n", absl::StrCat(seed).c_str());
     const absl::Status status = RunSeed(seed, &happened);
     ASSERT_TRUE(status.ok()) << "seed " << seed << ", " << status.message();
   }
   std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
-  if (seeds < 6) return;
-  for (const char* what :
-       {"backup", "clean restart", "compaction", "crash", "damage reported", "interruption",
-        "limit", "purge", "reclaim", "recount", "refusal by a limit", "refusal by an alarm",
-        "refusal by rights", "refusal of a text", "restore", "space", "retained copy",
-        "retained drop", "snapshot"}) {
-    EXPECT_GT(happened[what], 0) << what;
-  }
 }
 
 #endif
