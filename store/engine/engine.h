@@ -159,9 +159,9 @@ class Engine : public Reader {
   // Frees the space of all overwritten records of `family`, unless its files are larger than
   // `room_bytes`. Threads: those of Erase.
   virtual void Compact(Family family, uint64_t room_bytes) {}
-  // Frees the space of the deleted records of `family`, if there is room for its `live_bytes` or
-  // for a few of its files. Returns false while older views can read them: it must then be called
-  // again. Threads: those of Erase.
+  // Frees the space of the deleted records of `family`. Returns false while older views can read
+  // them, or while there is room neither for its `live_bytes` nor for a few of its files. It must
+  // then be called again. Threads: those of Erase.
   virtual bool Sweep(Family family, uint64_t live_bytes, uint64_t room_bytes) { return true; }
   // Frees the space of dropped and deleted records, or merges small files. Needs at most about
   // `room_bytes` of free disk space. True if it has done something.

@@ -20,12 +20,10 @@ absl::Status RetainedSweep::Step(int64_t live_bytes, int64_t purged_edition,
     const bool is_much =
         static_cast<double>(dead) > limits.dead_share * static_cast<double>(stored);
     if (!is_much) dead_bytes_ = 0;
-    const bool has_changed =
-        std::abs(dead - dead_bytes_) > dead / 16 || limits.room_bytes / 5 * 4 > room_bytes_;
+    const bool has_changed = std::abs(dead - dead_bytes_) > dead / 16;
     const bool is_purged = std::exchange(purged_edition_, purged_edition) != purged_edition;
     if (!is_purged && !(is_much && has_changed)) return absl::OkStatus();
     dead_bytes_ = dead;
-    room_bytes_ = limits.room_bytes;
   }
   is_sweeping_ =
       !engine_->Sweep(Family::kRetained, static_cast<uint64_t>(live_bytes), limits.room_bytes);

@@ -30,9 +30,8 @@ class RetainedSweep {
   Engine* const engine_;
   int64_t purged_edition_ = 0;
   bool is_sweeping_ = false;
-  // As they were before the last sweep. It is not repeated in vain.
+  // As it was before the last sweep. It is not repeated in vain.
   int64_t dead_bytes_ = 0;
-  uint64_t room_bytes_ = 0;
 };
 
 }  // namespace store
