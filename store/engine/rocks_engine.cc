@@ -23,6 +23,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "store/engine/rocks_dropper.h"
 #include "store/engine/rocks_files.h"
+#include "store/engine/rocks_format.h"
 #include "store/engine/rocks_options.h"
 #include "store/engine/rocks_status.h"
 #include "store/engine/rocks_tidy.h"
@@ -159,7 +160,7 @@ class RocksEngine::Database {
       descriptors.emplace_back(FamilyName(family), OptionsOf(family));
     }
     // RocksDB requires the default family. It stays empty.
-    descriptors.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions());
+    descriptors.emplace_back(rocksdb::kDefaultColumnFamilyName, PortableFamilyOptions());
     rocksdb::DBOptions options = DatabaseOptions(options_);
     options.listeners = {std::make_shared<BackgroundListener>(&note_, &gate_)};
     rocksdb::DB* db = nullptr;

@@ -8,6 +8,7 @@
 #include "absl/functional/function_ref.h"
 #include "glog/logging.h"
 #include "rocksdb/db.h"
+#include "store/engine/rocks_format.h"
 
 namespace store {
 namespace {
@@ -20,14 +21,14 @@ void WithDatabase(const std::string& directory,
                   absl::FunctionRef<void(rocksdb::DB*, Handles*)> change) {
   std::vector<std::string> names;
   Must(rocksdb::DB::ListColumnFamilies({}, directory, &names));
-  rocksdb::ColumnFamilyOptions options;
+  rocksdb::ColumnFamilyOptions options = PortableFamilyOptions();
   options.disable_auto_compactions = true;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   families.reserve(names.size());
   for (const std::string& name : names) families.emplace_back(name, options);
   Handles handles;
   rocksdb::DB* opened = nullptr;
-  Must(rocksdb::DB::Open({}, directory, families, &handles, &opened));
+  Must(rocksdb::DB::Open(PortableDatabaseOptions(), directory, families, &handles, &opened));
   const std::unique_ptr<rocksdb::DB> db(opened);
   change(db.get(), &handles);
   for (rocksdb::ColumnFamilyHandle* handle : handles) Must(db->DestroyColumnFamilyHandle(handle));

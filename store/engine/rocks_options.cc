@@ -11,9 +11,16 @@
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/table_properties_collectors.h"
+#include "rocksdb/version.h"
 #include "rocksdb/write_buffer_manager.h"
 #include "store/engine/rocks_checksum.h"
+#include "store/engine/rocks_format.h"
 #include "store/engine/rocks_tidy.h"
+
+// When a view is released, RocksDB rewrites each file of the last level, only to set its sequence
+// numbers to zero. 8.6 has a delay for that. Before, only allow_ingest_behind prevents it. That
+// option is no choice for later versions, where it also ends periodic compactions of the level.
+#define DATUM_ROCKSDB_DELAYS_LAST_LEVEL (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806)
 
 namespace store {
 namespace {
@@ -30,7 +37,7 @@ bool Ascends(Family family) { return family == Family::kRevision || family == Fa
 
 rocksdb::BlockBasedTableOptions TableOptions(Family family, const RocksOptions& options,
                                              const std::shared_ptr<rocksdb::Cache>& cache) {
-  rocksdb::BlockBasedTableOptions table;
+  rocksdb::BlockBasedTableOptions table = PortableTableOptions();
   table.block_cache = cache;
   table.block_size = options.block_bytes;
   if (family == Family::kValue) table.block_size = std::min(options.block_bytes, kValueBlockBytes);
@@ -53,7 +60,7 @@ rocksdb::BlockBasedTableOptions TableOptions(Family family, const RocksOptions& 
 
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& options,
                                            const std::shared_ptr<rocksdb::Cache>& cache) {
-  rocksdb::ColumnFamilyOptions result;
+  rocksdb::ColumnFamilyOptions result = PortableFamilyOptions();
   result.table_factory.reset(
       rocksdb::NewBlockBasedTableFactory(TableOptions(family, options, cache)));
   result.write_buffer_size =
@@ -61,8 +68,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   result.max_write_buffer_number = 4;
   result.target_file_size_base = options.file_bytes;
   result.level_compaction_dynamic_level_bytes = true;
-  // With one compression for all levels, files that do not overlap move down without a rewrite.
-  result.compression = rocksdb::kLZ4Compression;
+#if DATUM_ROCKSDB_DELAYS_LAST_LEVEL
+  result.bottommost_file_compaction_delay = UINT32_MAX;
+#endif
   result.periodic_compaction_seconds = kCompactionPeriodSeconds;
   result.enable_blob_files = result.enable_blob_garbage_collection = options.blob_bytes_min != 0;
   result.min_blob_size = options.blob_bytes_min;
@@ -108,7 +116,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
 }
 
 rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
-  rocksdb::DBOptions result;
+  rocksdb::DBOptions result = PortableDatabaseOptions();
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
@@ -118,10 +126,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
   // There is only one writer. This makes a record cost 0.43 us instead of 0.64 us.
   result.allow_concurrent_memtable_write = false;
   result.enable_write_thread_adaptive_yield = false;
-  // Nothing is ingested. But without this option, RocksDB rewrites each file of the last level when
-  // a view is released, only to set its sequence numbers to zero.
-  static_assert(ROCKSDB_MAJOR == 7, "later versions may keep tombstones with this option");
-  result.allow_ingest_behind = true;
+  result.allow_ingest_behind = !DATUM_ROCKSDB_DELAYS_LAST_LEVEL;
   result.max_open_files = -1;
   result.max_background_jobs = options.background_jobs;
   // The compactions of Erase and TidyStep do not wait for one of RocksDB's own.

@@ -8,6 +8,7 @@
 #include "glog/logging.h"
 #include "rocksdb/db.h"
 #include "rocksdb/options.h"
+#include "store/engine/rocks_format.h"
 #include "store/engine/rocks_status.h"
 
 namespace store {
@@ -52,7 +53,7 @@ class RocksMeta final : public MetaStore {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MetaStore>> OpenRocksMeta(const std::string& directory) {
-  rocksdb::Options options;
+  rocksdb::Options options(PortableDatabaseOptions(), PortableFamilyOptions());
   options.create_if_missing = true;
   options.paranoid_checks = true;
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;

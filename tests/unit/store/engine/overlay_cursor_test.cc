@@ -13,12 +13,12 @@ namespace store {
 namespace {
 
 // An empty value stands for a delete.
-using Records = std::map<std::string, std::string, std::less<>>;
+using Pairs = std::map<std::string, std::string, std::less<>>;
 
 // Serves as the layer, and as the base.
 class MapCursor final : public Cursor {
  public:
-  MapCursor(const Records* records, int* seeks) : records_(records), seeks_(seeks) {}
+  MapCursor(const Pairs* records, int* seeks) : records_(records), seeks_(seeks) {}
 
   void Seek(std::string_view target) override {
     ++*seeks_;
@@ -32,9 +32,9 @@ class MapCursor final : public Cursor {
   bool deleted() const { return value().empty(); }
 
  private:
-  const Records* records_;
+  const Pairs* records_;
   int* seeks_;
-  Records::const_iterator at_;
+  Pairs::const_iterator at_;
 };
 
 class OverlayCursorTest : public testing::Test {
@@ -43,8 +43,8 @@ class OverlayCursorTest : public testing::Test {
     return {MapCursor(&layer_, &layer_seeks_), std::make_unique<MapCursor>(&base_, &base_seeks_)};
   }
 
-  Records layer_;
-  Records base_;
+  Pairs layer_;
+  Pairs base_;
   int layer_seeks_ = 0;
   int base_seeks_ = 0;
 };
@@ -68,7 +68,7 @@ TEST_F(OverlayCursorTest, AnyOrderOfMovesFindsTheMergedRecords) {
     layer_.clear();
     for (int i = 0; i < 4; ++i) base_[key()] = "old";
     for (int i = 0; i < 4; ++i) layer_[key()] = random.Chance(0.5) ? "new" : "";
-    Records merged = layer_;
+    Pairs merged = layer_;
     merged.insert(base_.begin(), base_.end());
     std::erase_if(merged, [](const auto& record) { return record.second.empty(); });
     auto cursor = NewCursor();
