@@ -13,8 +13,8 @@
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
 #include "server/backups/backup_file.h"
+#include "server/backups/restore.h"
 #include "server/backups/stopped_member.h"
-#include "server/disk/restore.h"
 
 namespace client {
 namespace {

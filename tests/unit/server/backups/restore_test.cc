@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/disk/restore.h"
+#include "server/backups/restore.h"
 
 #include <cstdlib>
 #include <filesystem>
