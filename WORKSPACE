@@ -1,7 +1,11 @@
 workspace(name = "datum")
 
-# Bazel 4.2 needs these three repositories, and would download them. Debian's copies and small
-# replacements are used instead.
+# Bazel needs these repositories, and would download them. Small replacements are used instead.
+local_repository(
+    name = "bazel_skylib",
+    path = "third_party/bazel_skylib",
+)
+
 local_repository(
     name = "rules_cc",
     path = "third_party/rules_cc",
@@ -9,7 +13,12 @@ local_repository(
 
 local_repository(
     name = "rules_java",
-    path = "/usr/share/bazel/rules/java",
+    path = "third_party/rules_java",
+)
+
+local_repository(
+    name = "rules_python",
+    path = "third_party/rules_python",
 )
 
 local_repository(

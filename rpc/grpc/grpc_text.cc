@@ -15,7 +15,7 @@
 namespace rpc {
 namespace {
 
-constexpr size_t kMessageBytesMax = 4 << 10;
+constexpr size_t kStatusTextBytesMax = 4 << 10;
 constexpr base::Duration kTimeoutMax = std::chrono::hours(24 * 365);
 // The maximum number of digits in a timeout.
 constexpr size_t kDigitsMax = 8;
@@ -82,7 +82,8 @@ std::string FormatGrpcTimeout(base::Duration timeout) {
 }
 
 std::string EncodeGrpcMessage(std::string_view message) {
-  if (message.size() <= kMessageBytesMax && std::all_of(message.begin(), message.end(), IsPlain)) {
+  if (message.size() <= kStatusTextBytesMax &&
+      std::all_of(message.begin(), message.end(), IsPlain)) {
     return std::string(message);
   }
   std::string encoded;
@@ -90,7 +91,7 @@ std::string EncodeGrpcMessage(std::string_view message) {
     const size_t length = base::FirstCharacter(message).length;
     const size_t before = encoded.size();
     AppendEncoded(length == 0 ? kReplacement : message.substr(0, length), &encoded);
-    if (encoded.size() > kMessageBytesMax) {
+    if (encoded.size() > kStatusTextBytesMax) {
       encoded.resize(before);
       break;
     }

@@ -13,13 +13,13 @@ namespace server {
 namespace {
 
 // The data that all calls of a method share.
-struct Method {
+struct ReadMethod {
   AnswerMemory* memory;
   const Gate* gate;
   rpc::UnaryHandler read;
 };
 
-void Ask(const std::shared_ptr<const Method>& method, const rpc::Call& call,
+void Ask(const std::shared_ptr<const ReadMethod>& method, const rpc::Call& call,
          const std::string& request, base::TimePoint deadline, rpc::UnaryDone done) {
   auto answer = [method, &call, request, deadline, done = std::move(done)](absl::Status status,
                                                                            rpc::Answer made) {
@@ -94,7 +94,7 @@ void WhenMemoryIsFree(AnswerMemory* memory, const Gate* gate, base::TimePoint de
 }
 
 rpc::UnaryHandler BoundedRead(AnswerMemory* memory, const Gate* gate, rpc::UnaryHandler read) {
-  auto method = std::make_shared<const Method>(Method{memory, gate, std::move(read)});
+  auto method = std::make_shared<const ReadMethod>(ReadMethod{memory, gate, std::move(read)});
   return [method = std::move(method)](const rpc::Call& call, std::string request,
                                       rpc::UnaryDone done) {
     Ask(method, call, request, method->gate->DeadlineOf(call), std::move(done));

@@ -12,7 +12,7 @@
 namespace server {
 namespace {
 
-absl::Status Malformed(std::string_view why, const std::string& url) {
+absl::Status MalformedUrl(std::string_view why, const std::string& url) {
   return absl::InvalidArgumentError(absl::StrCat(std::string(why), ": ", WithoutUrlPasswords(url)));
 }
 
@@ -40,7 +40,7 @@ absl::StatusOr<HostPort> ParseUrl(std::string_view text) {
   const size_t scheme_end = url.find(':');
   const auto scheme = kSchemes.find(absl::AsciiStrToLower(url.substr(0, scheme_end)));
   if (scheme_end == std::string::npos || scheme == kSchemes.end()) {
-    return Malformed("URL scheme must be http, https, unix, or unixs", url);
+    return MalformedUrl("URL scheme must be http, https, unix, or unixs", url);
   }
   HostPort parsed;
   parsed.scheme = scheme->second;
@@ -49,22 +49,22 @@ absl::StatusOr<HostPort> ParseUrl(std::string_view text) {
   if (authority.starts_with("//")) {
     authority.erase(0, 2);
   } else if (!parsed.is_file()) {
-    return Malformed(kNotHostPort, url);
+    return MalformedUrl(kNotHostPort, url);
   }
   if (parsed.is_file()) {
-    if (authority.empty()) return Malformed("URL has no path of a socket file", url);
+    if (authority.empty()) return MalformedUrl("URL has no path of a socket file", url);
     parsed.host = authority;
     return parsed;
   }
   if (!authority.empty() && authority.back() == '/') authority.pop_back();
   if (authority.find('/') != std::string::npos)
-    return Malformed("URL must not contain a path", url);
+    return MalformedUrl("URL must not contain a path", url);
   const size_t colon = authority.rfind(':');
   uint32_t port = 0;
   if (colon == std::string::npos || colon == 0 ||
       authority.find_first_of("?#@") != std::string::npos ||
       !absl::SimpleAtoi(authority.substr(colon + 1), &port) || port > 65535) {
-    return Malformed(kNotHostPort, url);
+    return MalformedUrl(kNotHostPort, url);
   }
   parsed.host = authority.substr(0, colon);
   parsed.port = static_cast<uint16_t>(port);

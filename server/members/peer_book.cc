@@ -18,7 +18,7 @@ PeerPlace AddressOf(const datum::membership::Member& member) {
   return {member.name(), {member.peer_urls().begin(), member.peer_urls().end()}};
 }
 
-std::map<uint64_t, PeerPlace> AddressesOf(const raft::Entry& entry) {
+std::map<uint64_t, PeerPlace> PeerAddressesOf(const raft::Entry& entry) {
   std::map<uint64_t, PeerPlace> addresses;
   const auto command = raft::DecodeConfigurationCommand(entry.command);
   datum::membership::MembershipChange change;
@@ -61,7 +61,7 @@ bool PeerBook::Append(std::span<const raft::EntryRef> entries) {
   appended_.erase(appended_.lower_bound(entries.front()->index), appended_.end());
   for (const raft::EntryRef& entry : entries) {
     if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    appended_[entry->index] = AddressesOf(*entry);
+    appended_[entry->index] = PeerAddressesOf(*entry);
     news = true;
   }
   return news;

@@ -1,5 +1,7 @@
 """Targets for libFuzzer."""
 
+load("//tools/build:cc.bzl", "cc_library")
+
 def fuzz_target(name, srcs, deps):
     """Defines a program for libFuzzer, and one that only runs the inputs that it is given.
 
@@ -8,7 +10,7 @@ def fuzz_target(name, srcs, deps):
       srcs: with the function LLVMFuzzerTestOneInput.
       deps: of srcs.
     """
-    native.cc_library(
+    cc_library(
         name = name + "_target",
         testonly = True,
         srcs = srcs,

@@ -1,10 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rules for our C++: Bazel's own, with a precompiled header."""
+"""The rules for our C++: Bazel's own, with joined sources and a precompiled header."""
+
+load(":units.bzl", "units")
 
 # Most tests run for milliseconds, so optimizing them costs more time than it saves.
 UNOPTIMIZED = ["-O0", "-U_FORTIFY_SOURCE"]
 
-_HEADER_FLAGS = [
+_WARNINGS = [
+    "-Wall",
+    "-Wextra",
+    "-Werror",
+    "-Wno-unused-parameter",
+    "-Wno-missing-field-initializers",
+]
+
+_GCC_FLAGS = [
+    # g++ would spend a sixth of its time on collecting garbage. The number is in KiB.
+    "--param=ggc-min-heapsize=800000",
+    # After a #line, g++ takes a source for a header.
+    "-Wno-subobject-linkage",
     # Otherwise Bazel would not learn that a file depends on the precompiled headers.
     "-fpch-deps",
     # std::string turns these warnings off for itself, but g++ 12 does not precompile that pragma.
@@ -13,17 +27,25 @@ _HEADER_FLAGS = [
     "-Wno-stringop-overread",
 ]
 
-def _with_header(rule, header = None, deps = [], copts = [], **kwargs):
+def _by_compiler(gcc, clang):
+    return select({"//tools/build:clang": clang, "//conditions:default": gcc})
+
+def _with_header(rule, header = None, name = None, srcs = [], deps = [], copts = [], **kwargs):
     header = header or ("etcd" if "//proto:etcd" in deps else "common")
+    sources = [source for source in srcs if source.endswith(".cc")]
+    if sources:
+        units(
+            name = name + "_unit",
+            srcs = sources,
+            header = _by_compiler(gcc = "tools/build/%s.h" % header, clang = ""),
+            tags = ["manual"],
+        )
+        srcs = [source for source in srcs if source not in sources] + [name + "_unit"]
     rule(
-        copts = copts + select({
-            "//tools/build:plain_headers": [],
-            "//conditions:default": ["-include", "tools/build/%s.h" % header] + _HEADER_FLAGS,
-        }),
-        deps = deps + select({
-            "//tools/build:plain_headers": [],
-            "//conditions:default": ["//tools/build:" + header],
-        }),
+        name = name,
+        srcs = srcs,
+        copts = _WARNINGS + copts + _by_compiler(gcc = _GCC_FLAGS, clang = []),
+        deps = deps + _by_compiler(gcc = ["//tools/build:" + header], clang = []),
         **kwargs
     )
 

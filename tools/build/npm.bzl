@@ -5,7 +5,7 @@ def _npm_modules(repository):
     repository.file("package.json", repository.read(repository.attr.package), legacy_utf8 = False)
     repository.file("package-lock.json", repository.read(repository.attr.lock), legacy_utf8 = False)
     if repository.which("npm") == None:
-        fail("The console needs npm. ./bazelw installs it on Debian 12.")
+        fail("The console needs npm. ./bazelw installs it.")
 
     # npm checks each package against its hash in the lock file. No package needs its scripts.
     command = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"]

@@ -27,8 +27,10 @@ ENTRY = "src/main.tsx"
 
 def run_esbuild(work: Path) -> dict[str, Any]:
     """Fills work/out. Returns what esbuild says about each file there."""
+    # The script in .bin would need node, which may be outside the PATH of the build.
+    (esbuild,) = work.glob("node_modules/@esbuild/*/bin/esbuild")
     subprocess.run(
-        ["node_modules/.bin/esbuild", ENTRY, "--bundle", "--splitting", "--minify", "--format=esm",
+        [esbuild, ENTRY, "--bundle", "--splitting", "--minify", "--format=esm",
          "--target=es2022", "--jsx=automatic", "--charset=utf8", "--legal-comments=none",
          # Otherwise the hashes would depend on where the modules are.
          "--preserve-symlinks",
