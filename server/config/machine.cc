@@ -96,7 +96,7 @@ std::vector<std::string> FitToMachine(const Machine& machine, const std::set<std
   }
   // The default of each part is its size with kUsualMemoryBytes.
   const Config usual;
-  const auto share = [&](const char* flag, uint64_t Config::*part, uint64_t least) {
+  const auto share = [&](const char* flag, uint64_t Config::* part, uint64_t least) {
     if (given.contains(flag)) return;
     config->*part =
         std::max(least, usual.*part / kMiB * config->memory_bytes / (kUsualMemoryBytes / kMiB));

@@ -87,7 +87,7 @@ def shellcheck(root: Path, paths: list[str]) -> str:
 
 
 def clang_format(root: Path, paths: list[str]) -> str:
-    return complaint(run(root, "clang-format-14", "--dry-run", "--Werror", *paths))
+    return complaint(run(root, "clang-format-19", "--dry-run", "--Werror", *paths))
 
 
 def clang_tidy(root: Path, paths: list[str]) -> str:
@@ -110,7 +110,7 @@ def mypy(root: Path, paths: list[str]) -> str:
     # Each folder has its own run, because modules of different folders may have the same name.
     return "".join(
         complaint(run(root, *command, *(path for path in sources if Path(path).parent == folder),
-                      PYTHONPATH=home))
+                      PYTHONPATH=home, MYPYPATH=str(tidy.BUILD_TOOLS)))
         for folder in sorted({Path(path).parent for path in sources}))
 
 

@@ -66,12 +66,11 @@ HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, MethodRe
                 rpc::Reply(done, absl::OkStatus(), OwnHealth());
               }) {
   registry->AddUnary(
-      kHealthMethod,
-      rpc::TypedUnary<console::HealthRequest>(
-          [this](const rpc::Call&, const console::HealthRequest&, rpc::UnaryDone done) {
-            survey_.Ask(
-                "", [this](const auto& replies) { return Combine(replies); }, std::move(done));
-          }));
+      kHealthMethod, rpc::TypedUnary<console::HealthRequest>([this](const rpc::Call&,
+                                                                    const console::HealthRequest&,
+                                                                    rpc::UnaryDone done) {
+        survey_.Ask("", [this](const auto& replies) { return Combine(replies); }, std::move(done));
+      }));
 }
 
 console::MemberHealth HealthReport::OwnHealth() const {

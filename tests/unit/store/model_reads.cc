@@ -114,10 +114,7 @@ absl::Status ModelReads::Read(const RangeRequest& request, RangeResponse* respon
   *txn.add_success()->mutable_request_range() = request;
   etcdserverpb::TxnResponse answer;
   Pieces pieces;
-  RETURN_IF_ERROR(machine
-                      .EncodeTxn(
-                          txn, 0, [](uint64_t) { return true; }, &pieces)
-                      .status());
+  RETURN_IF_ERROR(machine.EncodeTxn(txn, 0, [](uint64_t) { return true; }, &pieces).status());
   if (!answer.ParseFromString(absl::StrJoin(pieces, ""))) {
     return absl::InternalError("an encoded Txn is invalid");
   }
