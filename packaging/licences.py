@@ -12,7 +12,7 @@ from release import Release
 
 COMMON = Path("/usr/share/common-licenses")
 INTRODUCTION = """\
-Datum has the licence in LICENSE. This package also has code of the Debian 12 packages below.
+Datum has the licence in LICENSE. This package also has code of the system packages below.
 PACKAGE.copyright has the authors and the licence of each. The licences to which these files refer
 are in common-licenses/. console.txt has the licences of the npm packages in the console.
 

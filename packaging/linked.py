@@ -9,7 +9,11 @@ from pathlib import Path
 
 import files
 
-LOADER = Path("/lib64/ld-linux-x86-64.so.2")
+
+def loader(program: Path) -> Path:
+    headers = files.output_of("readelf", "--program-headers", program)
+    (path,) = re.findall(r"interpreter: (.+)\]", headers)
+    return Path(path)
 
 
 def shared_libraries(programs: Iterable[Path]) -> set[Path]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian package. It uses Debian's shared libraries, and so gets their security updates."""
+"""The Debian package. It uses the building system's shared libraries, with their updates."""
 
 import gzip
 import hashlib
@@ -29,9 +29,17 @@ COMPLETIONS = {
 
 def dependencies(programs: list[Path], work: Path) -> str:
     # dpkg-shlibdeps runs only in a source package.
-    files.write(work / "debian/control", "Source: datum\n\nPackage: datum\nArchitecture: amd64\n")
+    files.write(work / "debian/control", "Source: datum\n\nPackage: datum\nArchitecture: any\n")
     said = files.output_of("dpkg-shlibdeps", "-O", "--warnings=0", *programs, directory=work)
     return said.strip().removeprefix("shlibs:Depends=")
+
+
+def built_using(release: Release) -> str:
+    """The source packages whose fixes reach this package only when it is built again."""
+    packages = licences.owners(linked.compiled_in(release.programs.values())).values()
+    listed = files.output_of("dpkg-query", "--show", "--showformat",
+                             "${source:Package} (= ${source:Version})\n", *set(packages))
+    return ", ".join(sorted(set(listed.splitlines())))
 
 
 def write_documents(release: Release, root: Path) -> None:
@@ -49,7 +57,8 @@ def write_control(release: Release, root: Path, depends: str) -> None:
         f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(root)}\n"
         for path in installed))
     files.write(root / "DEBIAN/control", Template((SOURCES / "control").read_text()).substitute(
-        version=release.version, depends=depends,
+        version=release.version, architecture=release.architecture, depends=depends,
+        built_using=built_using(release),
         size=sum(path.stat().st_size for path in installed) // 1024))
     for script in ("postinst", "prerm", "postrm"):
         files.copy(SOURCES / script, root / "DEBIAN" / script, 0o755)
@@ -68,7 +77,7 @@ def build(release: Release, work: Path) -> Path:
         files.write(root / path, script)
     write_documents(release, root)
     write_control(release, root, dependencies(programs, work))
-    package = work / f"datum_{release.version}_amd64.deb"
+    package = work / f"datum_{release.version}_{release.architecture}.deb"
     compression = ["-Zgzip", "-z1"] if release.quick else ["-Zxz"]
     files.output_of("dpkg-deb", "--root-owner-group", *compression, "--build", root, package)
     return package

@@ -21,7 +21,7 @@ def write_root(release: Release, root: Path) -> None:
     bundled = bundle.install(release, root / "usr/local")
     for alias, program in ALIASES.items():
         (root / "usr/local/bin" / alias).symlink_to(program)
-    glibc = bundle.glibc(release) | {linked.LOADER}
+    glibc = bundle.glibc(release) | {linked.loader(release.programs["datum-server"])}
     for library in glibc:
         files.copy(library, root / library.relative_to("/"), 0o755)
     authorities = files.below(PUBLIC_CAS)
@@ -51,7 +51,7 @@ def add_json(layout: Path, value: object, kind: str) -> dict[str, object]:
 
 def configuration(release: Release, layer: Path) -> dict[str, object]:
     return {
-        "architecture": "amd64",
+        "architecture": release.architecture,
         "os": "linux",
         # Like etcd's image, it has no entry point and no user. Manifests for etcd rely on that.
         "config": {

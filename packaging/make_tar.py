@@ -11,7 +11,7 @@ from release import Release
 
 
 def build(release: Release, work: Path) -> Path:
-    name = f"datum-{release.version}-linux-amd64"
+    name = f"datum-{release.version}-linux-{release.architecture}"
     licences.write(release, bundle.install(release, work / name),
                    work / name / "share/licenses/datum")
     for path, text in man_pages.pages(release).items():

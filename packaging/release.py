@@ -2,10 +2,21 @@
 """The programs that go into the packages, with their versions."""
 
 import re
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 import files
+
+ELF_MACHINES = {62: "amd64", 183: "arm64"}
+
+
+def architecture_of(program: Path) -> str:
+    with program.open("rb") as opened:
+        machine = int.from_bytes(opened.read(20)[18:], "little")
+    if machine not in ELF_MACHINES:
+        sys.exit(f"{program} is neither for x86-64 nor for arm64")
+    return ELF_MACHINES[machine]
 
 
 @dataclass(frozen=True)
@@ -15,6 +26,7 @@ class Release:
     version: str
     api_version: str
     commit: str
+    architecture: str  # as Debian and OCI both name it
     quick: bool
 
     @staticmethod
@@ -23,7 +35,7 @@ class Release:
         said = files.output_of(programs["datum-server"], "--version")
         facts = dict(re.findall(r"(?m)^(.+): (.+)$", said))
         return Release(programs, console_licences.resolve(), facts["Datum Version"],
-                       facts["etcd Version"], facts["Git SHA"], quick)
+                       facts["etcd Version"], facts["Git SHA"], architecture_of(server), quick)
 
     def install_programs(self, directory: Path) -> list[Path]:
         """Keeps the symbols, because the stack trace of a crash needs them."""
