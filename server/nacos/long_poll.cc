@@ -25,22 +25,6 @@ constexpr milliseconds kHeadStart(500);
 constexpr milliseconds kWaitMin(10'000);
 constexpr milliseconds kWaitMax(300'000);
 
-// Each is "dataId \2 group \2 md5 [\2 tenant] \1".
-absl::StatusOr<std::vector<Interest>> InterestsIn(const std::string& probe) {
-  const absl::Status invalid = absl::InvalidArgumentError("invalid probeModify");
-  Interests interests;
-  for (const absl::string_view line : absl::StrSplit(probe, '\1', absl::SkipEmpty())) {
-    std::vector<std::string> words = absl::StrSplit(line, absl::MaxSplits('\2', 3));
-    if (words.size() < 3) return invalid;
-    words.resize(4);
-    interests.Add({std::move(words[3]), std::move(words[1]), std::move(words[0])},
-                  std::move(words[2]));
-  }
-  ASSIGN_OR_RETURN(std::vector<Interest> taken, interests.Take());
-  if (taken.empty()) return invalid;
-  return taken;
-}
-
 std::string Encoded(const std::vector<Interest>& changed) {
   std::string text;
   for (const Interest& interest : changed) {
@@ -91,6 +75,21 @@ class LongPoll final : public Listener, public std::enable_shared_from_this<Long
 };
 
 }  // namespace
+
+absl::StatusOr<std::vector<Interest>> InterestsIn(const std::string& probe) {
+  const absl::Status invalid = absl::InvalidArgumentError("invalid probeModify");
+  Interests interests;
+  for (const absl::string_view line : absl::StrSplit(probe, '\1', absl::SkipEmpty())) {
+    std::vector<std::string> words = absl::StrSplit(line, absl::MaxSplits('\2', 3));
+    if (words.size() < 3) return invalid;
+    words.resize(4);
+    interests.Add({std::move(words[3]), std::move(words[1]), std::move(words[0])},
+                  std::move(words[2]));
+  }
+  ASSIGN_OR_RETURN(std::vector<Interest> taken, interests.Take());
+  if (taken.empty()) return invalid;
+  return taken;
+}
 
 Audience AudienceOf(const HttpRequest& request) {
   const std::string forwarded = request.Header("x-forwarded-for");

@@ -6,11 +6,17 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/listening.h"
 
 namespace server::nacos {
+
+// Reads a listen list. Each item is "dataId \2 group \2 md5 [\2 tenant] \1".
+absl::StatusOr<std::vector<Interest>> InterestsIn(const std::string& probe);
 
 Audience AudienceOf(const HttpRequest& request);
 

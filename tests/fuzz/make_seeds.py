@@ -193,14 +193,51 @@ NACOS = {
     "meta": b'\2{"type":"YAML","appName":"a","desc":"\\ud83d\\ude00","content":"c","ips":"::1"}',
     "instance": b'\2{"ip":"10.0.0.1","port":80,"weight":0.5,"clusterName":"A","healthy":false,'
                 b'"metadata":{"a":"b"}}',
-    "form": b"\3dataId=a&content=%E5%90%8D+1&" + repeated("a=&", 6),
-    "long_form": b"\3" + b"a=&" * 1000 + b"a=",
+    "metadata": b"\3" + METADATA.encode(),
     "not_utf8": b"\1.metadata.yml\nmetadata: [{group: G, dataId: a, desc: !!binary 5Lg=}]\0G/a\na",
-    "parts": b'\4multipart/form-data; boundary="b"\n--b\r\nContent-Disposition: form-data; '
-             b'name="file"; filename="f"\r\n\r\nzip\r\n--b--\r\n',
 }
 NACOS_WORDS = ["../", "+meta", "\\", "&a ", "*a", "!!binary ", "encryptedDataKey: ", "~", "1e400",
-               "nan", "\\u0000", '"enabled":', "%0", "\r\n--b\r\n", "\r\n\r\n", "\ufeff", "\u2028"]
+               "nan", "\\u0000", '"enabled":', "\ufeff", "\u2028"]
+
+# --- nacos_request_fuzz ---
+
+REQUESTS = {
+    "form": b"\0dataId=a&content=%E5%90%8D+1&" + repeated("a=&", 6),
+    "long_form": b"\0" + b"a=&" * 1000 + b"a=",
+    "parts": b'\1multipart/form-data; boundary="b"\n--b\r\nContent-Disposition: form-data; '
+             b'name="file"; filename="f"\r\n\r\nzip\r\n--b--\r\n',
+    "listen": b"\2a.yaml\2G\2\1" + repeated("b:c\2G\2d41d8cd98f\2dev\1", 3),
+}
+REQUEST_WORDS = ["%0", "\r\n--b\r\n", "\r\n\r\n", "; name=", "../", "+meta", "public"]
+
+# --- etcd_log_fuzz ---
+
+
+def step(kind, content=b""):
+    return bytes([kind, len(content)]) + content
+
+
+PUT_COMMAND = b"\x22\x06\x0a\x01k\x12\x01v"
+ETCD_LOG = {
+    "regular": step(6, PUT_COMMAND) + step(6) + step(8) + step(7, PUT_COMMAND) + step(6),
+    "txn": step(6, b"\x32\x0a\x12\x08\x12" + PUT_COMMAND[1:]),
+    "snapshot": step(6) + step(5, b"\x08\x05\x10\x01") + step(3, b"\x08\x01\x18\x05")
+                + step(2, b"\x10\x01\x18\x06"),
+    "torn": step(6, PUT_COMMAND) + step(0, b"\x10" + bytes(40)),
+    "many_leaders": repeated("\6\0\7\0", 6),
+}
+
+# --- moment_fuzz ---
+
+MOMENTS = {
+    "revision": b"42",
+    "now": b" now",
+    "age": b"2 weeks 1h30.5m ago",
+    "offset": b"2026-03-01T14:30:01.25+01:00",
+    "skipped": b"2026-03-29 02:30",
+    "repeated": b"2026-10-25 02:30:00",
+}
+MOMENT_WORDS = [" ago", "ms", "days", "UTC", "Z", ":60", "9999-12-31", "infinite-future", "36500d"]
 
 REPEAT_WORD = '"\\xfe\\xed\\x02\\x0a"\n'
 
@@ -221,6 +258,9 @@ def main():
                                         ("audit_fuzz", AUDIT, [], (0, 1, 2, 3)),
                                         ("config_fuzz", CONFIG, CONFIG_WORDS, (None,)),
                                         ("nacos_fuzz", NACOS, NACOS_WORDS, (None,)),
+                                        ("nacos_request_fuzz", REQUESTS, REQUEST_WORDS, (None,)),
+                                        ("etcd_log_fuzz", ETCD_LOG, [], (None,)),
+                                        ("moment_fuzz", MOMENTS, MOMENT_WORDS, (None,)),
                                         ("gateway_fuzz", GATEWAY, GATEWAY_WORDS, (None,))):
         (directory / target).mkdir(parents=True, exist_ok=True)
         (directory / f"{target}.dict").write_text("".join(map(quoted, words)) + REPEAT_WORD)

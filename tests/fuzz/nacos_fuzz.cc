@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives random bytes to the parsers of the face for Nacos. The first byte chooses one:
+// Gives random bytes to the parsers of Nacos's files. The first byte chooses one:
 //
 //   0   an export file
 //   1   the files of one, as "PATH\nCONTENT" with zero bytes between them. No CRC is in the way
 //   2   JSON, as of metadata, gray releases and instances
-//   3   a form
-//   4   "CONTENT-TYPE\nBODY" of multipart/form-data
+//   3   the file .metadata.yml of an export
 //
 // What a parser accepts must be written and read again without a change.
 
@@ -20,8 +19,8 @@
 #include "base/utf8.h"
 #include "glog/logging.h"
 #include "server/nacos/archive/archive.h"
+#include "server/nacos/archive/metadata.h"
 #include "server/nacos/archive/zip_file.h"
-#include "server/nacos/forms.h"
 #include "server/nacos/instances.h"
 #include "server/nacos/json.h"
 #include "server/nacos/layout.h"
@@ -73,28 +72,25 @@ void CheckJson(const std::string& text) {
   CHECK_EQ(Instance::Of(Json::Parse(stored).value()).value().Encode(service), stored);
 }
 
-void CheckParameters(const absl::Status& parsed, const Query& parameters) {
-  if (parsed.ok()) {
-    CHECK_LE(parameters.size(), kParametersMax);
-  } else {
-    CHECK_EQ(base::Printable(std::string(parsed.message())), parsed.message());
-  }
+void CheckMetadata(const std::string& yaml) {
+  constexpr size_t kEntriesMax = 100;
+  const absl::StatusOr<MetaByPath> read = ReadMetadata(yaml, kEntriesMax);
+  if (!read.ok()) return;
+  CHECK_LE(read->size(), kEntriesMax);
+  const std::string written = WriteMetadata(*read);
+  CHECK_EQ(WriteMetadata(ReadMetadata(written, kEntriesMax).value()), written);
 }
 
 void Run(uint8_t parser, const std::string& input) {
-  Query parameters;
-  switch (parser % 5) {
+  switch (parser % 4) {
     case 0:
       return CheckArchive(input);
     case 1:
       return CheckFiles(input);
     case 2:
       return CheckJson(input);
-    case 3:
-      return CheckParameters(AddForm(input, &parameters), parameters);
     default:
-      const auto [type, body] = FirstLineAndRest(input);
-      return CheckParameters(AddParts(body, type, &parameters), parameters);
+      return CheckMetadata(input);
   }
 }
 
