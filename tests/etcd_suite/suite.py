@@ -144,6 +144,14 @@ def old_rows(path):
     return {row[1]: row[2:4] for row in rows}
 
 
+def outdated_rows(path, results, known):
+    """Leaves out what depends on the machine, also whether a test fails or times out."""
+    rows = old_rows(path)
+    return [name for name, result in results.items()
+            if (rows.get(name, ["-"])[0] == "pass") != (result == "PASS")
+            and not reason(name, known).startswith("depends on the speed")]
+
+
 def write_table(path, suite, column, results, known):
     """Writes these results into one column: 0 for Datum, 1 for etcd. All others stay."""
     rows = old_rows(path)
@@ -178,6 +186,7 @@ def main():
                         help="run only the tests whose names match this pattern")
     parser.add_argument("--reference", action="store_true", help="run the tests on etcd instead")
     parser.add_argument("--table", help="write the results into the table in this file")
+    parser.add_argument("--check-table", help="fail if the table in this file is outdated")
     parser.add_argument("--jobs", type=int, default=4, help="tests that run at the same time")
     options = parser.parse_args()
     subprocess.run([os.path.join(HERE, "build.sh")], check=True)
@@ -197,7 +206,10 @@ def main():
         print("pass, so reasons.txt must not name them: " + ", ".join(better))
     if wrong:
         print("must pass and do not: " + ", ".join(wrong))
-    sys.exit(1 if wrong else 0)
+    outdated = outdated_rows(options.check_table, results, known) if options.check_table else []
+    if outdated:
+        print("the table is outdated, and --table writes it: " + ", ".join(outdated))
+    sys.exit(1 if wrong or outdated else 0)
 
 
 if __name__ == "__main__":

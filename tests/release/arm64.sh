@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# arm64.sh DIRECTORY: builds the server for arm64 there, and runs it under qemu in a mixed cluster.
+set -euo pipefail
+libraries=$1/libraries
+
+if [ ! -d "$libraries" ]; then
+  rm -rf "$libraries.part"
+  mmdebstrap --variant=extract --architectures=arm64 \
+    "--include=libc6-dev,libstdc++6,$(grep -oE '^\S+-dev' third_party/debian_packages.txt | paste -sd,)" \
+    "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$libraries.part"
+  # An absolute link would lead to the library of this machine.
+  find "$libraries.part/usr/lib" -lname '/*' -print0 | while read -rd '' link; do
+    ln -sfnr "$libraries.part$(readlink "$link")" "$link"
+  done
+  mv "$libraries.part" "$libraries"
+fi
+
+# The build runs none of its own programs. So Bazel may take this for the machine's compiler.
+printf '#!/bin/sh\nexec aarch64-linux-gnu-gcc "--sysroot=%s" "$@"\n' "$libraries" >"$1/gcc"
+chmod +x "$1/gcc"
+ln -sf "$(command -v aarch64-linux-gnu-ld.gold)" "$1/ld.gold"
+./bazelw --batch "--output_base=$1/bazel" build "--symlink_prefix=$1/bazel-" \
+  --experimental_no_product_name_out_symlink "--repo_env=CC=$1/gcc" //server
+tests/release/mixed.sh qemu-aarch64-static -L "$libraries" "$1/bazel-bin/server/server"

@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# debian_13.sh DIRECTORY build|test|package|mixed: does in a new Debian 13 what a new user does. The
+# user is not root, and has no caches. `build` comes first, and puts the system into DIRECTORY.
+set -euo pipefail
+root=$1/root
+
+as_user() { # SCRIPT
+  local name settings=()
+  # Some networks have a proxy, or their own CA.
+  for name in {http,https,no}_proxy GOPROXY NODE_EXTRA_CA_CERTS PIP_CERT; do
+    [ -z "${!name:-}" ] || settings+=("--setenv=$name=${!name}")
+  done
+  SYSTEMD_NSPAWN_TMPFS_TMP=0 SYSTEMD_NSPAWN_LOCK=0 systemd-nspawn --quiet --register=no --keep-unit \
+    --as-pid2 --console=pipe --link-journal=no --resolv-conf=copy-host "--directory=$root" \
+    "--machine=datum-$$" --hostname=localhost --user=user --chdir=/home/user "${settings[@]}" \
+    bash --login -euo pipefail -c "$1"
+}
+
+install_system() {
+  rm -rf --one-file-system "$root"
+  mkdir -p "$root/usr/local/share"
+  cp -rL /usr/local/share/ca-certificates "$root/usr/local/share"
+  # debootstrap's mounts end with this namespace, also if it is interrupted.
+  unshare --mount debootstrap --variant=minbase --include=ca-certificates,git,sudo trixie "$root"
+  cp /etc/hosts "$root/etc"
+  chroot "$root" useradd --create-home user
+  echo "user ALL=NOPASSWD: ALL" >"$root/etc/sudoers.d/user"
+  git clone --quiet --bare "file://$PWD" "$root/srv/datum.git"
+  chroot "$root" chown -R user /srv/datum.git
+}
+
+case "$2" in
+  build)
+    install_system
+    as_user 'git clone --depth=1 file:///srv/datum.git
+      cd datum
+      tests/release/quick_start.sh ./bazelw run //server'
+    ;;
+  test) as_user 'cd datum; ./bazelw test //...' ;;
+  package)
+    # shellcheck disable=SC2016 # the inner shell expands it
+    as_user 'cd datum
+      tools/dev package --quick
+      sudo apt-get install -y --reinstall ./dist/datum_*.deb
+      datumctl version
+      tests/release/quick_start.sh datum-server "--data-dir=$(mktemp -d)"'
+    ;;
+  mixed)
+    libraries=$root/usr/lib/$(gcc -print-multiarch)
+    tests/release/mixed.sh "$libraries"/ld-linux-*.so.? --library-path "$libraries" \
+      "$root/usr/bin/datum-server"
+    ;;
+  *) exit 2 ;;
+esac

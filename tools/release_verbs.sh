@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+#
+# The verbs of tools/dev that make and check a release. tools/dev sources this file.
+
+readonly HELM_VERSION=4.2.0 KUBECTL_VERSION=1.34.3
+
+# --- package --------------------------------------------------------------------------------
+
+package_usage() {
+  cat <<'END'
+usage: tools/dev package [--output DIRECTORY] [--quick]
+       tools/dev package --test [--tests PATTERN] [--output DIRECTORY]
+
+  Builds the packages of docs/operations/install.md, and SHA256SUMS.
+  --output DIRECTORY  where they go, from the root of the checkout (dist)
+  --quick             compress less
+  --test              build with --quick, then install and run each package (tests/packaging).
+                      Needs root, and micromamba to get helm and kubectl. Keeps these and a Debian
+                      root in ~/.cache/datum-tools
+  --tests PATTERN     only the tests whose names have this part
+END
+}
+
+# Debian 12 has no helm.
+kubernetes_tools() {
+  local directory=$TOOLS_DIRECTORY/helm-$HELM_VERSION-kubectl-$KUBECTL_VERSION
+  if [ ! -x "$directory/bin/helm" ] || [ ! -x "$directory/bin/kubectl" ]; then
+    command -v micromamba >/dev/null || fail "package --test needs micromamba in PATH"
+    micromamba create --quiet --yes --prefix "$directory" --override-channels -c conda-forge \
+      "kubernetes-helm=$HELM_VERSION" "kubernetes-client=$KUBECTL_VERSION" >&2 || return
+  fi
+  printf '%s' "$directory/bin"
+}
+
+run_package() {
+  local output=dist options=() test=no tests='' tools
+  while [ $# -gt 0 ]; do
+    case "$1" in
+      --output) output=$(value_of "$@") || exit 2; shift ;;
+      --quick) options=(--quick) ;;
+      --test) test=yes options=(--quick) ;;
+      --tests) tests=$(value_of "$@") || exit 2; shift ;;
+      *) fail "package does not know '$1' (tools/dev package --help)" ;;
+    esac
+    shift
+  done
+  [ $test = yes ] || [ -z "$tests" ] || fail "--tests needs --test"
+  [[ $output = /* ]] || output=$PWD/$output
+  if [ $test = yes ]; then
+    [ "$(id -u)" = 0 ] || fail "package --test needs root"
+    tools=$(kubernetes_tools)
+  fi
+  export PYTHONDONTWRITEBYTECODE=1
+  DATUM_MORE_PACKAGES=packaging/debian_packages.txt \
+    bazelw run //packaging:build -- "--output=$output" "${options[@]}"
+  [ $test = yes ] || return 0
+  DATUM_MORE_PACKAGES=tests/packaging/debian_packages.txt bazelw run //tests/packaging:run -- \
+    "--packages=$output" "--tools=$tools" "--cache=$TOOLS_DIRECTORY" "--tests=$tests"
+}
+
+# --- upgrade, record-release ----------------------------------------------------------------
+
+# Members of older commits cannot run in one cluster with newer ones.
+readonly FIRST_RELEASE=91bf75f730193723c552ded7c70f8b7f545925da
+
+full_commit() {
+  git rev-parse --verify --quiet "$1^{commit}" || fail "there is no commit '$1'"
+}
+
+is_released() { git merge-base --is-ancestor $FIRST_RELEASE "$1"; }
+
+# build_release COMMIT DIRECTORY: puts source/, server and datumctl of the commit there, once.
+build_release() {
+  local commit=$1 directory=$2
+  mkdir -p "$directory"
+  (
+    flock 9
+    # datumctl is the last file to appear, so an interrupted build is repeated.
+    [ ! -x "$directory/datumctl" ] || exit 0
+    echo "tools/dev: building $commit in $directory" >&2
+    rm -rf "$directory/source"
+    mkdir "$directory/source"
+    git archive "$commit" | tar -x -C "$directory/source"
+    [ ! -f .bazelrc.user ] || cp .bazelrc.user "$directory/source"
+    cd "$directory/source" || exit
+    local package=client/ctl
+    [ -d $package ] || package=client
+    # The commit's .bazelrc names the same disk cache. --batch leaves no Bazel server behind.
+    ./bazelw --batch "--output_base=$directory/bazel" build //server "//$package:datumctl" 9>&-
+    install bazel-bin/server/server "$directory/server"
+    install "bazel-bin/$package/datumctl" "$directory/datumctl.part"
+    mv "$directory/datumctl.part" "$directory/datumctl"
+    ./bazelw --batch "--output_base=$directory/bazel" clean --expunge 9>&-
+  ) 9>"$directory/lock"
+}
+
+upgrade_usage() {
+  cat <<'END'
+usage: tools/dev upgrade --from COMMIT [--tests PATTERN]
+
+  Builds COMMIT and the working tree. Three members of COMMIT are upgraded one by one under load,
+  rolled back, upgraded again, and raised to the newest format. Other tests start COMMIT in a
+  raised cluster (tests/go/upgrade). The build of COMMIT is kept in ~/.cache/datum-tools/releases.
+  If both builds have the same newest format, the tests of a raise skip themselves. That is a
+  failure unless DATUM_ALLOW_SKIPS=1 is set.
+  --tests PATTERN  only the tests whose names match
+END
+}
+
+run_upgrade() {
+  local from='' tests='' commit built
+  while [ $# -gt 0 ]; do
+    case "$1" in
+      --from) from=$(value_of "$@") || exit 2; shift ;;
+      --tests) tests=$(value_of "$@") || exit 2; shift ;;
+      *) fail "upgrade does not know '$1' (tools/dev upgrade --help)" ;;
+    esac
+    shift
+  done
+  [ -n "$from" ] || fail "upgrade wants --from COMMIT"
+  commit=$(full_commit "$from") || exit 2
+  is_released "$commit" || fail "$from is from before ${FIRST_RELEASE:0:7}. Such builds must be" \
+    "replaced all at once (docs/operations/upgrade.md)"
+  build_release "$commit" "$TOOLS_DIRECTORY/releases/$commit"
+  bazelw build --ui_event_filters=-info //server //client:datumctl
+  built=$(bazel_bin)
+  DATUM_OLD_RELEASE=$TOOLS_DIRECTORY/releases/$commit DATUM_SERVER=$built/server/server \
+    DATUMCTL=$built/client/ctl/datumctl go_test upgrade --timeout=30m --run="$tests"
+}
+
+record-release_usage() {
+  cat <<'END'
+usage: tools/dev record-release COMMIT
+
+  Builds and runs COMMIT, and writes what //tests/upgrade:all checks in all later builds:
+  tests/go/olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
+  tests/go/surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
+  A commit from before the first release gets no such list. Needs user namespaces, or root.
+END
+}
+
+run_record-release() {
+  [ $# = 1 ] || fail "record-release wants one commit (tools/dev record-release --help)"
+  local commit directory
+  commit=$(full_commit "$1") || exit 2
+  directory=$TOOLS_DIRECTORY/releases/$commit
+  build_release "$commit" "$directory"
+  # shellcheck source=tests/go/find_go.sh
+  source tests/go/find_go.sh
+  cd tests/go || exit
+  go run ./cmd/record_release data "$directory" "olddata/testdata/${commit:0:7}"
+  if is_released "$commit"; then
+    go run ./cmd/record_release surface "$directory" "surface/testdata/${commit:0:7}.txt"
+  fi
+}
+
+# --- mixed ----------------------------------------------------------------------------------
+
+mixed_usage() {
+  cat <<'END'
+usage: tools/dev mixed --with SERVER
+
+  SERVER is a build of this commit for another system, or a script that starts one. It shares a
+  cluster with this system's build. Snapshots, data directories and backups go both ways.
+END
+}
+
+run_mixed() {
+  [[ $# = 2 && $1 = --with && -x $2 ]] || fail "mixed wants --with and the path of a program"
+  local built
+  bazelw build --ui_event_filters=-info //server //client/ctl:datumctl
+  built=$(bazel_bin)
+  DATUM_OTHER_SERVER=$(readlink -f "$2") DATUM_SERVER=$built/server/server \
+    DATUMCTL=$built/client/ctl/datumctl go_test mixed --timeout=30m
+}
+
+# --- release-check --------------------------------------------------------------------------
+
+release-check_usage() { python3 -B tests/release/check.py --help; }
+
+run_release-check() {
+  if [[ " $* " != *" --table "* ]]; then
+    [ "$(id -u)" = 0 ] || fail "release-check needs root"
+    tools/setup/install third_party/debian_*.txt tests/release/debian_packages.txt
+  fi
+  exec python3 -B tests/release/check.py "--work=$TOOLS_DIRECTORY/release-check" "$@"
+}
