@@ -121,7 +121,7 @@ func hashKV(ctx context.Context, member *launcher.Member, revision int64,
 		return err
 	}
 	defer client.Close()
-	attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
+	attempt, cancel := context.WithTimeout(ctx, launcher.Stretch(10*time.Second))
 	defer cancel()
 	answer, err := client.HashKV(attempt, member.Endpoint(), revision)
 	if status.Code(err) == codes.Unimplemented {

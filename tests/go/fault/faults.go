@@ -54,9 +54,10 @@ func FaultNames() []string {
 }
 
 // Cause begins a fault, mends it after `shortest` plus a random time, and describes it.
-func (r *Rig) Cause(name string, shortest time.Duration, random *rand.Rand) (string, error) {
+func (r *Rig) Cause(ctx context.Context, name string, shortest time.Duration,
+	random *rand.Rand) (string, error) {
 	fault := faults[slices.Index(FaultNames(), name)]
-	ctx, cancel := context.WithTimeout(context.Background(), faultTakes)
+	ctx, cancel := context.WithTimeout(ctx, launcher.Stretch(faultTakes))
 	defer cancel()
 	words, mend, err := fault.begin(ctx, r, random)
 	if err != nil {

@@ -187,7 +187,7 @@ func keysOf(round int64) []string {
 func (n *nemesis) oneRound() error {
 	round := n.round.Add(1)
 	began := time.Now()
-	words, err := n.rig.Cause(n.nextFault().name, 200*time.Millisecond, n.random)
+	words, err := n.rig.Cause(context.Background(), n.nextFault().name, 200*time.Millisecond, n.random)
 	if err != nil {
 		return fmt.Errorf("round %d: %w", round, err)
 	}

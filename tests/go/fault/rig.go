@@ -141,7 +141,7 @@ func askOne(ctx context.Context, member *launcher.Member,
 		return err
 	}
 	defer client.Close()
-	attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
+	attempt, cancel := context.WithTimeout(ctx, launcher.Stretch(5*time.Second))
 	defer cancel()
 	return try(attempt, client)
 }
@@ -227,7 +227,7 @@ func level(ctx context.Context, cluster *launcher.Cluster) error {
 // An attempt that times out may still take effect.
 func untilDone(ctx context.Context, try func(ctx context.Context) error) error {
 	for {
-		attempt, cancel := context.WithTimeout(ctx, time.Second)
+		attempt, cancel := context.WithTimeout(ctx, launcher.Stretch(time.Second))
 		err := try(attempt)
 		cancel()
 		if err == nil {

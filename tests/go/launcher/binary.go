@@ -23,3 +23,11 @@ func (m *Member) ExitCode() int {
 	defer m.mutex.Unlock()
 	return m.outcome.ExitCode()
 }
+
+// Crashes returns an error for each process of this member that has ended in another way than Stop
+// or Kill9 asked for.
+func (m *Member) Crashes() error {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	return m.crashes
+}

@@ -284,7 +284,7 @@ func (c *Cluster) RestartAll() error {
 		}
 	}
 	for _, member := range c.Members {
-		if err := member.WaitReady(60 * time.Second); err != nil {
+		if err := member.WaitReady(Stretch(60 * time.Second)); err != nil {
 			return err
 		}
 	}
@@ -342,7 +342,7 @@ func (c *Cluster) isLeader(parent context.Context, member *Member) bool {
 		return false
 	}
 	defer client.Close()
-	deadline, cancel := context.WithTimeout(parent, time.Second)
+	deadline, cancel := context.WithTimeout(parent, Stretch(time.Second))
 	defer cancel()
 	status, err := client.Status(deadline, member.Endpoint())
 	return err == nil && status.Leader != 0 && status.Leader == status.Header.MemberId
@@ -382,7 +382,7 @@ func (c *Cluster) clientConfig(endpoints []string) clientv3.Config {
 }
 
 func configOf(security *tls.Config, endpoints []string) clientv3.Config {
-	return clientv3.Config{Endpoints: endpoints, TLS: security, DialTimeout: 5 * time.Second,
+	return clientv3.Config{Endpoints: endpoints, TLS: security, DialTimeout: Stretch(5 * time.Second),
 		Logger: zap.NewNop()}
 }
 

@@ -40,6 +40,9 @@ type Member struct {
 	outcome *os.ProcessState
 	// The position in the log at which the current process began. Older lines do not count.
 	logStart int64
+	// The signal of Stop or Kill9, once the current process has got it.
+	ending  syscall.Signal
+	crashes error
 }
 
 // Program returns a member with exactly these flags and variables ("NAME=value"). Its log and its
@@ -151,7 +154,7 @@ func (m *Member) Launch(extraFlags ...string) error {
 	if err := startOnLastingThread(command); err != nil {
 		return err
 	}
-	m.process = command.Process
+	m.process, m.ending = command.Process, 0
 	m.ended = make(chan struct{})
 	ended := m.ended
 	go func() {
@@ -159,6 +162,9 @@ func (m *Member) Launch(extraFlags ...string) error {
 		m.mutex.Lock()
 		m.process = nil
 		m.outcome = command.ProcessState
+		if stopped := m.ending == syscall.SIGTERM && m.outcome.Success(); !stopped && !endedBy(m.outcome, m.ending) {
+			m.crashes = errors.Join(m.crashes, fmt.Errorf("%s has ended by itself: %v", m.Name, m.outcome))
+		}
 		m.mutex.Unlock()
 		close(ended)
 	}()
@@ -191,11 +197,11 @@ func (m *Member) WaitReady(timeout time.Duration) error {
 }
 
 // Kill9 kills the process (SIGKILL), and waits until it has ended.
-func (m *Member) Kill9() error { return m.end(syscall.SIGKILL, 10*time.Second) }
+func (m *Member) Kill9() error { return m.end(syscall.SIGKILL, Stretch(10*time.Second)) }
 
 // Stop ends the process (SIGTERM), and waits for it. An exit code other than 0 is an error.
 func (m *Member) Stop() error {
-	if err := m.end(syscall.SIGTERM, 30*time.Second); err != nil {
+	if err := m.end(syscall.SIGTERM, Stretch(30*time.Second)); err != nil {
 		return err
 	}
 	m.mutex.Lock()
@@ -254,7 +260,7 @@ func (m *Member) Restart(extraFlags ...string) error {
 	if err := m.Launch(extraFlags...); err != nil {
 		return err
 	}
-	return m.WaitReady(60 * time.Second)
+	return m.WaitReady(Stretch(60 * time.Second))
 }
 
 func (m *Member) signal(signal syscall.Signal) error {
@@ -269,6 +275,7 @@ func (m *Member) signal(signal syscall.Signal) error {
 func (m *Member) end(signal syscall.Signal, timeout time.Duration) error {
 	m.mutex.Lock()
 	ended := m.ended
+	m.ending = signal
 	m.mutex.Unlock()
 	if err := m.signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err

@@ -60,17 +60,17 @@ func startCluster(options Options) (*cluster, error) {
 			"--backup-dir=" + backupDirectory, "--backup-interval=10s", fmt.Sprint("--backup-keep=", backupsKept),
 			// Members need snapshots, and the log soon has its full size.
 			"--log-reserve-bytes=1",
-			// With less, a busy machine causes elections during the checks.
-			"--election-timeout=2000",
+			fmt.Sprint("--election-timeout=", electionTimeout().Milliseconds()),
 		}}, options.Local, 0)
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{Rig: rig, datumctl: options.Datumctl}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*patience())
 	defer cancel()
 	for _, do := range []action{addUsers, connect, addRules} {
 		if err := do(ctx, c); err != nil {
+			err = errors.Join(err, checkProcesses(c.Members))
 			c.end()
 			return nil, err
 		}
@@ -149,7 +149,7 @@ func (c *cluster) openSession(ctx context.Context, member *launcher.Member) (*se
 	if err != nil {
 		return nil, err
 	}
-	web := &http.Client{Transport: gateway.Client.Transport, Timeout: stepPatience}
+	web := &http.Client{Transport: gateway.Client.Transport, Timeout: stepPatience()}
 	configs, err := nacos.HTTP{Address: member.NacosAddress, HTTPS: web}.LogIn(appUser, launcher.Password)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func dial(member *launcher.Member, security *tls.Config) (*clientv3.Client, erro
 	return clientv3.New(clientv3.Config{Endpoints: []string{member.Endpoint()}, TLS: security,
 		Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
-			MinConnectTimeout: stepPatience})}})
+			MinConnectTimeout: stepPatience()})}})
 }
 
 func (c *cluster) logIn(ctx context.Context, member *launcher.Member, user string) (launcher.Gateway, error) {

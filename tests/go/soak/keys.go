@@ -33,7 +33,7 @@ func registers() workload {
 		var last *session
 		w.clients = append(w.clients, func(ctx context.Context, via *session) error {
 			if via != last {
-				client, last = recorder.Client(number, via.etcd, rand.Uint64(), patience), via
+				client, last = recorder.Client(number, via.etcd, rand.Uint64(), patience()), via
 			}
 			if done := client.Step(ctx, keys); done.Outcome != linearizability.Ok {
 				return errors.New(done.String())
@@ -42,11 +42,11 @@ func registers() workload {
 		})
 	}
 	w.check = func(ctx context.Context, c *cluster) error {
-		reader := recorder.Client(clients, c.etcd, 0, patience)
+		reader := recorder.Client(clients, c.etcd, 0, patience())
 		for _, key := range keys {
 			reader.Do(ctx, linearizability.Operation{Op: linearizability.Get, Key: key})
 		}
-		if verdict := linearizability.Check(recorder.Take(), patience); !verdict.Good() {
+		if verdict := linearizability.Check(recorder.Take(), patience()); !verdict.Good() {
 			return wrong("%q; undecided: %q", verdict.Violations, verdict.Undecided)
 		}
 		return nil

@@ -11,21 +11,18 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// A loss of the quorum lasts longer than this.
-const leaseTTL = 10 * time.Second
-
 // leases has two in each round. The renewed one must survive any fault, and the other must end.
 func leases() workload {
 	const renewedKey, abandonedKey = "/lease/renewed", "/lease/abandoned"
 	var renewed clientv3.LeaseID
 	begin := func(ctx context.Context, c *cluster) (err error) {
-		if _, err = putWithLease(ctx, c.etcd, abandonedKey, 3*time.Second); err == nil {
-			renewed, err = putWithLease(ctx, c.etcd, renewedKey, leaseTTL)
+		if _, err = putWithLease(ctx, c.etcd, abandonedKey, 3*leaseTTL()/10); err == nil {
+			renewed, err = putWithLease(ctx, c.etcd, renewedKey, leaseTTL())
 		}
 		return err
 	}
 	renew := func(ctx context.Context, via *session) error {
-		ctx, cancel := context.WithTimeout(ctx, time.Second) // leaves time to try the other members
+		ctx, cancel := context.WithTimeout(ctx, leaseTTL()/10) // leaves time to try the other members
 		defer cancel()
 		_, err := via.etcd.KeepAliveOnce(ctx, renewed)
 		if errors.Is(err, rpctypes.ErrLeaseNotFound) {

@@ -41,8 +41,6 @@ func allWorkloads() []workload {
 	}
 }
 
-const stepPatience = 5 * time.Second
-
 // load runs the clients of all workloads.
 type load struct {
 	clients          sync.WaitGroup
@@ -53,7 +51,7 @@ type load struct {
 	results []error
 }
 
-func startLoad(c *cluster, workloads []workload) *load {
+func startLoad(ctx context.Context, c *cluster, workloads []workload) *load {
 	l := &load{}
 	started := 0
 	for _, each := range workloads {
@@ -61,7 +59,7 @@ func startLoad(c *cluster, workloads []workload) *load {
 			via := c.sessions[started%len(c.sessions)]
 			started++
 			l.clients.Go(func() {
-				if err := l.repeat(do, via, each.pause); err != nil {
+				if err := l.repeat(ctx, do, via, each.pause); err != nil {
 					l.mutex.Lock()
 					defer l.mutex.Unlock()
 					l.results = append(l.results, fmt.Errorf("%s: %w", each.name, err))
@@ -74,26 +72,28 @@ func startLoad(c *cluster, workloads []workload) *load {
 
 // repeat ends with the first step that begins after the fault and succeeds. So a client cannot
 // pass by getting only errors.
-func (l *load) repeat(do step, via *session, pause time.Duration) error {
+func (l *load) repeat(run context.Context, do step, via *session, pause time.Duration) error {
 	for {
-		mendedAt, timeout := l.mendedAt.Load(), stepPatience
+		mendedAt, timeout := l.mendedAt.Load(), stepPatience()
 		if mendedAt != nil {
 			timeout += time.Since(*mendedAt) // for a busy machine
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(run, timeout)
 		err := do(ctx, via)
 		cancel()
 		switch {
 		case errors.Is(err, errWrong):
 			return err
+		case run.Err() != nil:
+			return nil // the run reports why it has ended
 		case err == nil:
 			l.done.Add(1)
 			if mendedAt != nil {
 				return nil
 			}
 			time.Sleep(pause)
-		case mendedAt != nil && time.Since(*mendedAt) > patience:
-			return fmt.Errorf("still fails %v after the fault: %w", patience, err)
+		case mendedAt != nil && time.Since(*mendedAt) > patience():
+			return fmt.Errorf("still fails %v after the fault: %w", patience(), err)
 		default:
 			l.unanswered.Add(1)
 			via = via.next
@@ -111,10 +111,10 @@ func (l *load) finish() []error {
 
 // waitFor asks until the answer is true, and is wrong if that takes too long.
 func waitFor(what string, ask func() (bool, error)) error {
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(patience()); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if yes, err := ask(); yes || err != nil {
 			return err
 		}
 	}
-	return wrong("waited %v for %s", patience, what)
+	return wrong("waited %v for %s", patience(), what)
 }

@@ -41,6 +41,11 @@ var resources = [resourceCount]struct {
 	disk:        {"MiB on disk", 1024, 80},
 }
 
+// A sanitizer adds shadow memory, and holds back what is freed.
+func (o Options) bounds(resource int) bool {
+	return !o.Sanitized || resource != peakMemory && resource != memory
+}
+
 // sample is what one member uses at one time.
 type sample struct {
 	member string
@@ -99,13 +104,16 @@ func sorted(samples []sample, resource int) []int64 {
 	return values
 }
 
-func checkPeaks(samples []sample, report func(string, ...any)) (err error) {
+func checkPeaks(samples []sample, options Options) (err error) {
 	if len(samples) == 0 {
 		return errors.New("no member could be measured")
 	}
 	for i, resource := range resources {
+		if !options.bounds(i) {
+			continue
+		}
 		peak := slices.Max(sorted(samples, i))
-		report("at most %d %s", peak, resource.name)
+		options.Print("at most %d %s", peak, resource.name)
 		if peak > resource.max {
 			err = errors.Join(err, wrong("%d %s are more than %d", peak, resource.name, resource.max))
 		}
@@ -114,14 +122,17 @@ func checkPeaks(samples []sample, report func(string, ...any)) (err error) {
 }
 
 // checkTrends takes the samples of one process. It may warm up during their first third.
-func checkTrends(samples []sample, report func(string, ...any)) (err error) {
+func checkTrends(samples []sample, options Options) (err error) {
 	third := len(samples) / 3
 	if third == 0 {
 		return errors.New("too few samples for a trend")
 	}
 	for i, resource := range resources {
+		if !options.bounds(i) {
+			continue
+		}
 		median := func(part int) int64 { return sorted(samples[part*third:][:third], i)[third/2] }
-		report("medians of %s: %d, %d, %d %s", samples[0].member, median(0), median(1), median(2), resource.name)
+		options.Print("medians of %s: %d, %d, %d %s", samples[0].member, median(0), median(1), median(2), resource.name)
 		if median(2) > median(1)+resource.swing {
 			err = errors.Join(err, wrong("%d %s have grown to %d", median(1), resource.name, median(2)))
 		}

@@ -87,6 +87,9 @@ func restoreAll(ctx context.Context, c *cluster) error {
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, output)
 		}
+		if err := checkReports("datumctl", string(output)); err != nil {
+			return err
+		}
 	}
 	// Members leave the backups of their former directories alone.
 	if err := errors.Join(os.RemoveAll(filepath.Dir(file)), c.RestartAll()); err != nil {

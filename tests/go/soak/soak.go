@@ -22,14 +22,14 @@ type Options struct {
 	Length   time.Duration
 	Seed     uint64
 	Local    bool // no network namespaces; needs no root
-	Print    func(format string, arguments ...any)
+	// The server has a sanitizer, so its memory says nothing. Also set launcher.Slowdown.
+	Sanitized bool
+	Print     func(format string, arguments ...any)
 }
 
 const (
 	restoreFault = "restore"
 	quorumFault  = "no-quorum"
-	// Limits each wait without a fault. It is long, because the machine may be busy.
-	patience = time.Minute
 )
 
 var (
@@ -42,6 +42,7 @@ var (
 )
 
 type soak struct {
+	ctx       context.Context // ends when a member crashes
 	options   Options
 	cluster   *cluster
 	random    *rand.Rand
@@ -51,23 +52,29 @@ type soak struct {
 	findings []error
 }
 
-// Run returns an error for each wrong answer, lost write and resource that keeps growing, and for
-// a cluster that does not recover.
+// Run returns an error for each wrong answer, lost write and resource that keeps growing, for each
+// crash and report of a sanitizer, and for a cluster that does not recover.
 func Run(options Options) error {
 	options.Print("seed %d, %v", options.Seed, options.Length)
+	if err := checkSanitizerOptions(); err != nil {
+		return err
+	}
 	c, err := startCluster(options)
 	if err != nil {
 		return err
 	}
 	defer c.end()
-	s := &soak{options: options, cluster: c, random: rand.New(rand.NewPCG(options.Seed, 0)),
+	ctx, cancel := untilACrash(c.Members)
+	defer cancel()
+	s := &soak{ctx: ctx, options: options, cluster: c, random: rand.New(rand.NewPCG(options.Seed, 0)),
 		workloads: allWorkloads()}
 	if err = s.run(); err != nil {
 		for _, member := range c.Members {
 			options.Print("the end of the log of %s:\n%s", member.Name, member.LogTail(25))
 		}
 	}
-	return errors.Join(append(s.findings, err)...)
+	s.findings = append(s.findings, err, stopAll(c.Members))
+	return errors.Join(append(s.findings, checkProcesses(c.Members))...)
 }
 
 func (s *soak) run() error {
@@ -100,14 +107,14 @@ func (s *soak) run() error {
 		}
 	}
 	samples := meter.stop()
-	s.findings = append(s.findings, checkPeaks(samples, s.options.Print))
+	s.findings = append(s.findings, checkPeaks(samples, s.options))
 	if s.options.Length < lengthForTrends {
 		return nil
 	}
 	samples = slices.DeleteFunc(samples, func(each sample) bool {
 		return each.member != survivor.Name || each.at.Before(steadyFrom)
 	})
-	s.findings = append(s.findings, checkTrends(samples, s.options.Print))
+	s.findings = append(s.findings, checkTrends(samples, s.options))
 	return s.round(restoreFault)
 }
 
@@ -151,13 +158,16 @@ func (s *soak) round(name string) error {
 }
 
 func (s *soak) causeUnderLoad(name string) error {
-	load := startLoad(s.cluster, s.workloads)
+	load := startLoad(s.ctx, s.cluster, s.workloads)
 	time.Sleep(time.Second) // the fault must meet requests in progress
 	shortest := 200 * time.Millisecond
-	if name == quorumFault {
-		shortest = leaseTTL + time.Second
+	if s.options.Sanitized {
+		shortest = electionTimeout() / 2 // or few faults would cause an election
 	}
-	words, err := s.cluster.Cause(name, shortest, s.random)
+	if name == quorumFault {
+		shortest = leaseTTL() + time.Second
+	}
+	words, err := s.cluster.Cause(s.ctx, name, shortest, s.random)
 	if err == nil {
 		err = s.judge(words, func(ctx context.Context, c *cluster) error { return c.Level(ctx) })
 	}
@@ -174,7 +184,7 @@ func (s *soak) judge(name string, do action) error {
 	if do == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(s.ctx, 2*patience())
 	defer cancel()
 	if err := do(ctx, s.cluster); err != nil {
 		return s.note(fmt.Errorf("%s: %w", name, err))

@@ -64,7 +64,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 	c, err := startCluster(options)
 	nacos.Must(t, err)
 	defer c.end()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience())
 	defer cancel()
 	stepOnce := func(w workload) error {
 		if len(w.clients) == 0 {
@@ -72,7 +72,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		}
 		var mended load
 		mended.mendedAt.Store(new(time.Now()))
-		return mended.repeat(w.clients[0], c.sessions[0], 0)
+		return mended.repeat(ctx, w.clients[0], c.sessions[0], 0)
 	}
 	for _, each := range []struct {
 		workload workload
@@ -107,7 +107,8 @@ func TestTheChecksFindDamage(t *testing.T) {
 }
 
 func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
-	quiet := func(string, ...any) {}
+	quiet := Options{Print: func(string, ...any) {}}
+	sanitized := Options{Print: quiet.Print, Sanitized: true}
 	for i, resource := range resources {
 		swings, grows := make([]sample, 300), make([]sample, 300)
 		for second := range int64(len(swings)) {
@@ -117,5 +118,10 @@ func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
 		nacos.Must(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
 		expectWrong(t, checkTrends(grows, quiet), resource.name)
 		expectWrong(t, checkPeaks(grows, quiet), resource.name)
+		for _, err := range []error{checkTrends(grows, sanitized), checkPeaks(grows, sanitized)} {
+			if (err == nil) != strings.Contains(resource.name, "memory") {
+				t.Errorf("%s with a sanitizer: %v", resource.name, err)
+			}
+		}
 	}
 }

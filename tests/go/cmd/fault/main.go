@@ -117,9 +117,14 @@ func runSoak(arguments []string) (bool, error) {
 	minutes := flags.Float64("minutes", 20, "duration of the run")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()%1_000_000), "seed for the order of the faults")
 	local := flags.Bool("local", os.Geteuid() != 0, "run without root, so with pauses for partitions")
+	sanitized := flags.Bool("sanitized", false,
+		"the server has a sanitizer: it may be ten times slower, and its memory has no bounds")
 	_ = flags.Parse(arguments)
+	if *sanitized {
+		launcher.Slowdown = 10
+	}
 	return true, soak.Run(soak.Options{Server: *server, Datumctl: *datumctl, Seed: *seed, Local: *local,
-		Length: time.Duration(*minutes * float64(time.Minute)), Print: printWithTime})
+		Sanitized: *sanitized, Length: time.Duration(*minutes * float64(time.Minute)), Print: printWithTime})
 }
 
 func power(arguments []string) (bool, error) {
