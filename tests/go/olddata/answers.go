@@ -30,8 +30,8 @@ type inquiry struct {
 	lines    []string
 }
 
-// ask logs in as `user`, unless it is empty.
-func ask(ctx context.Context, user string, member *launcher.Member) ([]string, error) {
+// Ask logs in as `user`, unless it is empty.
+func Ask(ctx context.Context, user string, member *launcher.Member) ([]string, error) {
 	client, err := release.Connect(user, member)
 	if err != nil {
 		return nil, err

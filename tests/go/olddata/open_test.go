@@ -151,7 +151,7 @@ func (o *opened) restart(end func(*launcher.Member) error) {
 func (o *opened) answersOf(member *launcher.Member) (answers []string) {
 	o.Helper()
 	o.must(release.Eventually(func(ctx context.Context) (err error) {
-		answers, err = ask(ctx, o.user, member)
+		answers, err = Ask(ctx, o.user, member)
 		return err
 	}))
 	return answers

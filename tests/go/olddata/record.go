@@ -67,13 +67,13 @@ func (s sample) record(ctx context.Context, build release.Build, directory strin
 	for _, member := range cluster.Members {
 		member.Place.Prefix = withoutHostName
 	}
-	user, err := fill(ctx, build, cluster)
+	user, err := Fill(ctx, build, cluster)
 	if err != nil {
 		return err
 	}
 	var answers []string
 	for i, member := range cluster.Members {
-		own, err := ask(ctx, user, member)
+		own, err := Ask(ctx, user, member)
 		if err != nil {
 			return err
 		}
@@ -101,9 +101,9 @@ func (s sample) record(ctx context.Context, build release.Build, directory strin
 	return pack(home, filepath.Join(directory, s.archive))
 }
 
-// fill writes the content, and returns the user who may read it. A clean stop after the first half
+// Fill writes the content, and returns the user who may read it. A clean stop after the first half
 // flushes the state. After a kill, the second half is only in the log.
-func fill(ctx context.Context, build release.Build, cluster *launcher.Cluster) (string, error) {
+func Fill(ctx context.Context, build release.Build, cluster *launcher.Cluster) (string, error) {
 	user := ""
 	for half, tenant := range tenants {
 		if err := endAll(cluster, (*launcher.Member).Stop); err != nil {
