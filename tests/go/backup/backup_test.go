@@ -22,6 +22,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func number(t *testing.T, variable string, without int) int {
@@ -174,22 +175,16 @@ func addUsers(t *testing.T, client *clientv3.Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	for _, name := range []string{"reader", "writer", "root"} {
 		_, err := client.RoleAdd(ctx, name)
-		must(err)
+		must.Succeed(t, err)
 		_, err = client.RoleGrantPermission(ctx, name, "k/", "k0",
 			clientv3.PermissionType(clientv3.PermReadWrite))
-		must(err)
+		must.Succeed(t, err)
 		_, err = client.UserAdd(ctx, "user-of-"+name, "secret-"+name)
-		must(err)
+		must.Succeed(t, err)
 		_, err = client.UserGrantRole(ctx, "user-of-"+name, name)
-		must(err)
+		must.Succeed(t, err)
 	}
 }
 

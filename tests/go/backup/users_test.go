@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // logIn connects as this user.
@@ -36,32 +37,27 @@ func TestUsersLogInAfterARestore(t *testing.T) {
 	datumctl := variable(t, "DATUMCTL")
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	done := must.Return[any](t)
 	source := start(t, launcher.Options{Members: 1, Binary: etcd(t)})
 	client := connect(t, source)
-	must(client.Put(ctx, "a", "1"))
-	must(client.Put(ctx, "b", "2"))
-	must(client.UserAdd(ctx, "root", "secret"))
-	must(client.UserGrantRole(ctx, "root", "root"))
-	must(client.UserAdd(ctx, "ann", "password"))
-	must(client.RoleAdd(ctx, "reader"))
-	must(client.RoleGrantPermission(ctx, "reader", "a", "", clientv3.PermissionType(clientv3.PermRead)))
-	must(client.UserGrantRole(ctx, "ann", "reader"))
-	must(client.AuthEnable(ctx))
+	done(client.Put(ctx, "a", "1"))
+	done(client.Put(ctx, "b", "2"))
+	done(client.UserAdd(ctx, "root", "secret"))
+	done(client.UserGrantRole(ctx, "root", "root"))
+	done(client.UserAdd(ctx, "ann", "password"))
+	done(client.RoleAdd(ctx, "reader"))
+	done(client.RoleGrantPermission(ctx, "reader", "a", "", clientv3.PermissionType(clientv3.PermRead)))
+	done(client.UserGrantRole(ctx, "ann", "reader"))
+	done(client.AuthEnable(ctx))
 
 	saveAs := func(client *clientv3.Client, name string) string {
 		t.Helper()
 		stream, err := client.Snapshot(ctx)
-		must(nil, err)
+		must.Succeed(t, err)
 		content, err := io.ReadAll(stream)
-		must(nil, err)
+		must.Succeed(t, err)
 		file := filepath.Join(t.TempDir(), name)
-		must(nil, os.WriteFile(file, content, 0o600))
+		must.Succeed(t, os.WriteFile(file, content, 0o600))
 		return file
 	}
 	check := func(cluster *launcher.Cluster) *clientv3.Client {
@@ -70,14 +66,14 @@ func TestUsersLogInAfterARestore(t *testing.T) {
 			t.Error("a wrong password is accepted")
 		}
 		ann, err := logIn(t, cluster, "ann", "password")
-		must(nil, err)
-		must(ann.Get(ctx, "a"))
+		must.Succeed(t, err)
+		done(ann.Get(ctx, "a"))
 		if _, err := ann.Get(ctx, "b"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
 			t.Errorf("a foreign key: %v", err)
 		}
 		root, err := logIn(t, cluster, "root", "secret")
-		must(nil, err)
-		must(root.Get(ctx, "b"))
+		must.Succeed(t, err)
+		done(root.Get(ctx, "b"))
 		return root
 	}
 	file := saveAs(check(source), "etcd.db")

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // asked is a server, with its responses so far.
@@ -38,13 +39,6 @@ func (a *asked) note(what string, answer any, err error) {
 	}
 	text = ofTheCluster.ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
 	a.answers = append(a.answers, what+": "+text)
-}
-
-func (a *asked) must(err error) {
-	a.t.Helper()
-	if err != nil {
-		a.t.Fatal(err)
-	}
 }
 
 // besideEtcd sends the same requests to a new member of Datum and of etcd, and compares the
@@ -96,11 +90,11 @@ func everything() *pb.WatchRequest {
 // events records the first `want` events since revision 1.
 func (a *asked) events(want int) {
 	stream, err := a.watch.Watch(a.ctx)
-	a.must(err)
-	a.must(stream.Send(everything()))
+	must.Succeed(a.t, err)
+	must.Succeed(a.t, stream.Send(everything()))
 	for seen := 0; seen < want; {
 		response, err := stream.Recv()
-		a.must(err)
+		must.Succeed(a.t, err)
 		for _, event := range response.Events {
 			a.note("event", event, nil)
 		}
@@ -115,7 +109,7 @@ func TestATxnThatChangesAKeyTwiceBesideEtcd(t *testing.T) {
 			a.note(what, answer, err)
 		}
 		_, err := a.kv.Put(a.ctx, &pb.PutRequest{Key: []byte("old"), Value: []byte("1")})
-		a.must(err)
+		must.Succeed(a.t, err)
 		txn("put, then delete", nested(putOp("new"), putOp("old")), nested(deleteOp("new", ""), deleteOp("old", "")))
 		txn("put beside a delete without an end", putOp("x"), deleteOp("w", "\x00"))
 		txn("a delete without an end beside a put", deleteOp("w", "\x00"), putOp("x"))
@@ -135,14 +129,14 @@ func TestATxnThatChangesAKeyTwiceBesideEtcd(t *testing.T) {
 func TestAHalfClosedWatchBesideEtcd(t *testing.T) {
 	besideEtcd(t, func(a *asked) {
 		stream, err := a.watch.Watch(a.ctx)
-		a.must(err)
-		a.must(stream.Send(everything()))
-		a.must(stream.CloseSend())
+		must.Succeed(a.t, err)
+		must.Succeed(a.t, stream.Send(everything()))
+		must.Succeed(a.t, stream.CloseSend())
 		response, err := stream.Recv()
 		a.note("created", response, err)
 		for range 3 {
 			_, err = a.kv.Put(a.ctx, &pb.PutRequest{Key: []byte("k"), Value: []byte("v")})
-			a.must(err)
+			must.Succeed(a.t, err)
 			response, err = stream.Recv()
 			a.note("a put", response, err)
 		}
@@ -157,7 +151,7 @@ func TestAUserNameWithoutAuthenticationBesideEtcd(t *testing.T) {
 	besideEtcd(t, func(a *asked) {
 		client, err := clientv3.New(clientv3.Config{Endpoints: []string{a.endpoint}, Username: "root",
 			Password: "x", DialTimeout: 15 * time.Second})
-		a.must(err)
+		must.Succeed(a.t, err)
 		defer client.Close()
 		put, err := client.Put(a.ctx, "a", "1")
 		a.note("put", (*pb.PutResponse)(put), err)
@@ -190,7 +184,7 @@ func TestAUserNameWithoutAuthenticationBesideEtcd(t *testing.T) {
 func TestSmallAnswersBesideEtcd(t *testing.T) {
 	besideEtcd(t, func(a *asked) {
 		hash, err := a.maintenance.HashKV(a.ctx, &pb.HashKVRequest{})
-		a.must(err)
+		must.Succeed(a.t, err)
 		a.note("an empty store has a hash", hash.Hash != 0, nil)
 		_, err = a.cluster.MemberUpdate(a.ctx, &pb.MemberUpdateRequest{ID: 1, PeerURLs: []string{"no url"}})
 		a.note("nobody's address that is none", "", err)

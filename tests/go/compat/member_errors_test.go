@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const (
@@ -31,13 +32,6 @@ type membersOf struct {
 
 func (m *membersOf) at(member *launcher.Member) services { return rawServices(m.t, member.Endpoint()) }
 
-func (m *membersOf) must(err error) {
-	m.t.Helper()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-}
-
 func (m *membersOf) refused(what string, err error, code codes.Code, text string) {
 	m.t.Helper()
 	if got := status.Convert(err); got.Code() != code || got.Message() != text {
@@ -53,16 +47,16 @@ func (m *membersOf) add(s services, url string, learner bool) (*etcdserverpb.Mem
 func (m *membersOf) leaderAndFollower() (leader, follower services) {
 	m.t.Helper()
 	lead, err := m.Leader(m.ctx)
-	m.must(err)
+	must.Succeed(m.t, err)
 	other, err := m.Follower(m.ctx)
-	m.must(err)
+	must.Succeed(m.t, err)
 	return m.at(lead), m.at(other)
 }
 
 func (m *membersOf) refuseToMove() {
 	leader, follower := m.leaderAndFollower()
 	self, err := leader.maintenance.Status(m.ctx, &etcdserverpb.StatusRequest{})
-	m.must(err)
+	must.Succeed(m.t, err)
 	_, err = follower.maintenance.MoveLeader(m.ctx, &etcdserverpb.MoveLeaderRequest{TargetID: self.Leader})
 	m.refused("asked of a follower", err, codes.FailedPrecondition, "etcdserver: not leader")
 	_, err = leader.maintenance.MoveLeader(m.ctx, &etcdserverpb.MoveLeaderRequest{TargetID: 17})
@@ -85,9 +79,9 @@ func (m *membersOf) refuseToMove() {
 func (m *membersOf) refuseLearners() {
 	leader, _ := m.leaderAndFollower()
 	member, err := m.Extend(launcher.Place{})
-	m.must(err)
+	must.Succeed(m.t, err)
 	added, err := m.add(leader, member.PeerURL, true)
-	m.must(err)
+	must.Succeed(m.t, err)
 	_, err = m.add(leader, "http://127.0.0.1:1", true)
 	m.refused("a second learner", err, codes.FailedPrecondition, "etcdserver: too many learner members in cluster")
 	_, err = leader.cluster.MemberPromote(m.ctx, &etcdserverpb.MemberPromoteRequest{ID: added.Member.ID})
@@ -96,7 +90,7 @@ func (m *membersOf) refuseLearners() {
 	_, err = leader.maintenance.MoveLeader(m.ctx, &etcdserverpb.MoveLeaderRequest{TargetID: added.Member.ID})
 	m.refused("move to a learner", err, codes.FailedPrecondition, "etcdserver: bad leader transferee")
 
-	m.must(member.Restart())
+	must.Succeed(m.t, member.Restart())
 	learner := m.at(member)
 	_, err = learner.kv.Put(m.ctx, &etcdserverpb.PutRequest{Key: []byte("a")})
 	m.refused("put at a learner", err, codes.FailedPrecondition, learnersOnly)
@@ -107,19 +101,19 @@ func (m *membersOf) refuseLearners() {
 	_, err = learner.kv.Range(m.ctx, &etcdserverpb.RangeRequest{Key: []byte("a"), Serializable: true})
 	m.refused("serializable range at a learner", err, codes.OK, "")
 	_, err = leader.cluster.MemberRemove(m.ctx, &etcdserverpb.MemberRemoveRequest{ID: added.Member.ID})
-	m.must(err)
-	m.must(m.Forget(member))
+	must.Succeed(m.t, err)
+	must.Succeed(m.t, m.Forget(member))
 }
 
 func (m *membersOf) refuseWithoutEnough() {
 	member, err := m.Follower(m.ctx)
-	m.must(err)
-	m.must(member.Kill9())
+	must.Succeed(m.t, err)
+	must.Succeed(m.t, member.Kill9())
 	leader, err := m.Leader(m.ctx)
-	m.must(err)
+	must.Succeed(m.t, err)
 	_, err = m.add(m.at(leader), "http://127.0.0.1:1", false)
 	m.refused("add while one is down", err, codes.Unavailable, "etcdserver: unhealthy cluster")
-	m.must(leader.Kill9())
+	must.Succeed(m.t, leader.Kill9())
 	for _, last := range m.Members {
 		if !last.Running() {
 			continue
@@ -167,7 +161,7 @@ func TestTheOnlyMemberIsNotRemoved(t *testing.T) {
 	m := &membersOf{launcher.ForTest(t, 1), t, ctx}
 	s := m.at(m.Member(0))
 	self, err := s.maintenance.Status(ctx, &etcdserverpb.StatusRequest{})
-	m.must(err)
+	must.Succeed(m.t, err)
 	_, err = s.cluster.MemberRemove(ctx, &etcdserverpb.MemberRemoveRequest{ID: self.Header.MemberId})
 	code := codes.FailedPrecondition
 	if isEtcd() {

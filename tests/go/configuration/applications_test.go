@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
@@ -86,7 +87,7 @@ func (p projects) runTutorial(t *testing.T) {
 		switch {
 		case strings.Contains(code, "pkill -9"):
 			r.killAll()
-			check(t, r.RestartAll())
+			must.Succeed(t, r.RestartAll())
 			kills++
 		case strings.Contains(code, "./bazelw"):
 		case code == "./shop":
@@ -122,11 +123,11 @@ func guardedRig(t *testing.T) *rig {
 	key := filepath.Join(folder(t, map[string]string{"key": strings.Repeat("not random ", 6)}), "key")
 	cluster, err := launcher.StartWith(launcher.Options{Members: 3, Binary: os.Getenv(launcher.ServerVariable), TLS: true,
 		Flags: []string{"--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=3s,priv-key=" + key}})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(cluster.Close)
-	check(t, cluster.TurnOnAuthentication(t.Context()))
+	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
 	client, err := cluster.ConnectAs("root", cluster.Endpoints()...)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return &rig{TB: t, Cluster: cluster, client: client}
 }
@@ -149,25 +150,25 @@ func (p projects) runFaults(t *testing.T) {
 	}
 	// Each member has its turn, so the member of each application is among them.
 	for _, member := range r.Members {
-		check(t, member.Kill9())
+		must.Succeed(t, member.Kill9())
 		change("killed-" + member.Name)
-		check(t, r.RestartAll())
+		must.Succeed(t, r.RestartAll())
 	}
 	for i, member := range r.Members {
 		// clientv3 would send each login of the test itself to the frozen member.
 		r.client.SetEndpoints(r.Member((i + 1) % 3).Endpoint())
-		check(t, member.Pause())
+		must.Succeed(t, member.Pause())
 		change("frozen-" + member.Name)
-		check(t, member.Resume())
+		must.Succeed(t, member.Resume())
 	}
 	time.Sleep(4 * time.Second)
 	change("expired-token")
 
 	signalAll(probes, syscall.SIGSTOP)
 	r.killAll()
-	check(t, r.RestartAll())
+	must.Succeed(t, r.RestartAll())
 	r.write("/shop/a", "compacted", "/shop/z", "compacted", "/shop/limits.json", `{"orders": 6}`)
-	r.insist(func(ctx context.Context) error {
+	must.Recover(r, "compact", func(ctx context.Context) error {
 		deleted, err := r.client.Delete(ctx, "/shop/doomed")
 		if err == nil {
 			_, err = r.client.Compact(ctx, deleted.Header.Revision)
@@ -180,7 +181,7 @@ func (p projects) runFaults(t *testing.T) {
 	signalAll(probes, syscall.SIGCONT)
 	awaitAll(probes, "view compacted keys=203 MB=50 stale=false")
 	for _, project := range []string{p.golang, p.java} {
-		r.insist(func(context.Context) error {
+		must.Recover(r, "the cache file", func(context.Context) error {
 			if cache, _ := os.ReadFile(filepath.Join(project, "cache")); !strings.Contains(string(cache), "Y29tcGFjdGVk") {
 				return fmt.Errorf("%s has no cache file with \"compacted\"", project)
 			}
@@ -200,12 +201,12 @@ func (p projects) runFaults(t *testing.T) {
 	}
 	probes = p.probes(t, "follow", environment...)
 	awaitAll(probes, "view compacted keys=203 MB=50 stale=true\norders 6")
-	check(t, r.RestartAll())
+	must.Succeed(t, r.RestartAll())
 	awaitAll(probes, "stale=false")
 }
 
 func signalAll(programs []*program, signal syscall.Signal) {
 	for _, program := range programs {
-		check(program, program.command.Process.Signal(signal))
+		must.Succeed(program, program.command.Process.Signal(signal))
 	}
 }

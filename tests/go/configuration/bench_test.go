@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -60,7 +61,7 @@ func BenchmarkHistory(b *testing.B) {
 				if i%250 == 0 {
 					puts = append(puts, clientv3.OpPut("/p/few/key", "v"), clientv3.OpPut(fmt.Sprint("/p/few/", writer), "v"))
 				}
-				r.insist(func(ctx context.Context) error {
+				must.Recover(r, "write", func(ctx context.Context) error {
 					_, err := r.client.Txn(ctx).Then(puts...).Commit()
 					return err
 				})
@@ -103,7 +104,7 @@ func BenchmarkChangeReachesApplications(b *testing.B) {
 	var all []time.Duration
 	for _, number := range regexp.MustCompile(`\d+`).FindAllString(fleet.output(), -1) {
 		microseconds, err := strconv.Atoi(number)
-		check(b, err)
+		must.Succeed(b, err)
 		all = append(all, time.Duration(microseconds)*time.Microsecond)
 	}
 	if len(all) != 50*1000 {

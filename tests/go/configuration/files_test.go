@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -116,10 +117,10 @@ func TestApplyRefusesBadFoldersAndLeavesOtherKeys(t *testing.T) {
 	r.refused("prefix is empty", "apply", broken, "--prefix", "", "--prune")
 	r.refused("prefix is empty", "rollback", "", "--to=1")
 	mounted := folder(t, map[string]string{"..2026_01_01/a": ""})
-	check(t, errors.Join(os.Symlink("..2026_01_01", mounted+"/..data"), os.Symlink("..data/a", mounted+"/a")))
+	must.Succeed(t, errors.Join(os.Symlink("..2026_01_01", mounted+"/..data"), os.Symlink("..data/a", mounted+"/a")))
 	r.has(r.ctl("apply", mounted, "--prefix=/p", "--dry-run"), "create /p/a\nPlan: 1 to create")
 	linked := t.TempDir()
-	check(t, os.Symlink(filepath.Join(broken, "a.json"), filepath.Join(linked, "link")))
+	must.Succeed(t, os.Symlink(filepath.Join(broken, "a.json"), filepath.Join(linked, "link")))
 	r.refused("out of the folder", "apply", linked, "--prefix=/p")
 	r.has(r.ctl("apply", broken, "--prefix=/p", "--no-check", "--dry-run"), "2 to create", "Nothing was written")
 	for _, key := range []string{"/pp", "/p//odd", "/p/old"} {
@@ -136,18 +137,18 @@ func TestExportWritesNothingOutsideItsFolder(t *testing.T) {
 	r := newRig(t, 1)
 	around := folder(t, map[string]string{"outside/kept": "kept", "target/other": "other"})
 	target := filepath.Join(around, "target")
-	check(t, os.Symlink("../outside", filepath.Join(target, "folder-link")))
-	check(t, os.Symlink("../outside/kept", filepath.Join(target, "file-link")))
+	must.Succeed(t, os.Symlink("../outside", filepath.Join(target, "folder-link")))
+	must.Succeed(t, os.Symlink("../outside/kept", filepath.Join(target, "file-link")))
 	unfit := []string{"", "../up", "/absolute", "a/b", "folder-link/x", ".git/hooks/x", "z\x00", strings.Repeat("n", 256)}
 	for _, name := range append(unfit, "a", "file-link") {
 		_, err := r.client.Put(t.Context(), "/p/"+name, "new")
-		check(t, err)
+		must.Succeed(t, err)
 	}
 	output, err := r.command("export", target, "--prefix=/p").CombinedOutput()
 	if err == nil || strings.Count(string(output), "Not exported") != len(unfit) {
 		t.Fatalf("%v: %s", err, output)
 	}
-	check(t, os.Remove(filepath.Join(target, "folder-link")))
+	must.Succeed(t, os.Remove(filepath.Join(target, "folder-link")))
 	want := map[string]string{"outside/kept": "kept", "target/other": "other", "target/a": "new", "target/file-link": "new"}
 	if got := filesIn(t, around); !maps.Equal(got, want) {
 		t.Fatalf("%q", got)

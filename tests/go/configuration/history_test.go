@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -31,10 +32,10 @@ func (r *rig) post(route, body string, texts ...string) string {
 	}
 	response, err := http.Post(r.Member(0).ClientURL+"/datum/v1/"+route, "application/json",
 		strings.NewReader(fmt.Sprintf(body, encoded...)))
-	check(r, err)
+	must.Succeed(r, err)
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
-	check(r, err)
+	must.Succeed(r, err)
 	return fmt.Sprint(response.StatusCode, " ", string(content))
 }
 
@@ -51,7 +52,7 @@ func TestARollbackEqualsTheRangeAtItsRevision(t *testing.T) {
 				operation = clientv3.OpDelete(key, clientv3.WithPrefix())
 			}
 			_, err := r.client.Do(t.Context(), operation)
-			check(t, err)
+			must.Succeed(t, err)
 			values, revision := r.state("/p/")
 			states[revision] = values
 		}
@@ -129,7 +130,7 @@ func TestRetainedHistorySurvivesUntilItIsPurged(t *testing.T) {
 	r.refused("is not compacted", "retention", "purge", "/p/key")
 	r.compact()
 	r.killAll()
-	check(t, r.RestartAll())
+	must.Succeed(t, r.RestartAll())
 	r.refused("has been compacted", "get", "/p/key", "--rev=2")
 	r.has(r.ctl("get", "/p/key", "--at", then), secret)
 	r.has(r.ctl("history", "/p/", "--prefix"), "deleted, /p/key", "200, /p/key, the leak")
@@ -149,7 +150,7 @@ func TestRetainedHistorySurvivesUntilItIsPurged(t *testing.T) {
 				"--initial-cluster="+c.InitialCluster(), "--initial-advertise-peer-urls="+m.PeerURL)
 			return nil
 		}})
-	check(t, err)
+	must.Succeed(t, err)
 	defer restored.Close()
 	r.Cluster = restored
 	r.has(r.ctl("get", "/p/key", "--at", then), secret)
@@ -166,7 +167,7 @@ func (r *rig) backup() (content []byte, path string) {
 		r.Fatalf("%v: %s", err, output)
 	}
 	content, err = os.ReadFile(path)
-	check(r, err)
+	must.Succeed(r, err)
 	return content, path
 }
 
@@ -207,7 +208,7 @@ func TestAUserSeesNothingOutsideTheirRights(t *testing.T) {
 		}
 	}
 	r.compact()
-	check(t, r.TurnOnAuthentication(t.Context()))
+	must.Succeed(t, r.TurnOnAuthentication(t.Context()))
 	r.refused("user name is empty", "search", "needle")
 	r.flags = []string{"--user=ann:" + launcher.Password}
 	if hits := r.ctl("search", "needle"); hits != strings.Join(readable, ":1: needle\n")+":1: needle\n" {
@@ -223,9 +224,9 @@ func TestAUserSeesNothingOutsideTheirRights(t *testing.T) {
 	r.refused("permission denied", "history", "/", "--prefix")
 	r.refused("permission denied", "rollback", readable[0], "--to=1")
 	r.refused("permission denied", "retention", "purge", readable[0])
-	check(t, r.Member(0).Stop())
+	must.Succeed(t, r.Member(0).Stop())
 	lines, err := os.ReadFile(audit)
-	check(t, err)
+	must.Succeed(t, err)
 	r.has(string(lines), "Configuration/Search", `"edits":[{"key":"`+readable[0])
 	if strings.Contains(string(lines), "needle") {
 		t.Fatal("the audit log has a value or the text of a search")

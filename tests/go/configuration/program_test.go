@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"datum.dev/tests/must"
 )
 
 // A program runs beside the test, which reads its output.
@@ -22,10 +24,10 @@ type program struct {
 
 func start(t testing.TB, command *exec.Cmd) *program {
 	file, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	check(t, err)
+	must.Succeed(t, err)
 	defer file.Close()
 	command.Stdout, command.Stderr = file, file
-	check(t, command.Start())
+	must.Succeed(t, command.Start())
 	p := &program{TB: t, command: command, path: file.Name()}
 	t.Cleanup(p.kill)
 	return p
@@ -38,7 +40,7 @@ func (p *program) kill() {
 
 func (p *program) output() string {
 	content, err := os.ReadFile(p.path)
-	check(p, err)
+	must.Succeed(p, err)
 	return string(content)
 }
 
@@ -68,7 +70,7 @@ func TestDatumctlWatchLeavesAFrozenMember(t *testing.T) {
 	}
 	// gRPC's own limit would end the pings of the second one within this time.
 	time.Sleep(4 * time.Second)
-	check(t, r.Member(0).Pause())
+	must.Succeed(t, r.Member(0).Pause())
 	defer r.Member(0).Resume()
 	r.write("k", "second")
 	for _, watch := range watches {

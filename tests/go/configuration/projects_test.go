@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"datum.dev/tests/must"
 )
 
 //go:embed testdata
@@ -32,7 +34,7 @@ type block struct{ text, language, code string }
 
 func blocksOf(t testing.TB, page string) (blocks []block) {
 	content, err := os.ReadFile(filepath.Join(checkout(), page))
-	check(t, err)
+	must.Succeed(t, err)
 	for _, found := range regexp.MustCompile("(?s)(.*?)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(content), -1) {
 		blocks = append(blocks, block{found[1], found[2], found[3]})
 	}
@@ -54,13 +56,13 @@ func shell(t testing.TB, directory, script string, environment ...string) string
 func newProject(t testing.TB, language string) string {
 	repository, project := t.TempDir(), t.TempDir()
 	root, err := filepath.Abs(checkout())
-	check(t, err)
+	must.Succeed(t, err)
 	shell(t, repository, fmt.Sprintf(`mkdir client; cp -RL %[1]q/client/%[2]s client; cp -RL %[1]q/proto .
 		chmod -R u+w .; git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm test`, root, language))
 	for _, block := range blocksOf(t, "client/"+language+"/README.md") {
 		if name := regexp.MustCompile("Save this as `(.*)`").FindStringSubmatch(block.text); name != nil {
 			code := strings.Replace(block.code, "</dependencies>", jetcd, 1)
-			check(t, os.WriteFile(filepath.Join(project, name[1]), []byte(code), 0o644))
+			must.Succeed(t, os.WriteFile(filepath.Join(project, name[1]), []byte(code), 0o644))
 			continue
 		}
 		// Maven does not lock its repository, and another test may download the same files.
@@ -73,8 +75,8 @@ func newProject(t testing.TB, language string) string {
 	}
 	// The suffix hides the probe from the tools of this module, which lacks its imports.
 	source, err := probes.ReadFile("testdata/" + name + ".txt")
-	check(t, err)
-	check(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
+	must.Succeed(t, err)
+	must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
 	shell(t, project, build)
 	return project
 }

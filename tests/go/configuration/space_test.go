@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"datum.dev/tests/must"
 )
 
 func equalFiles(count, size int) map[string]string {
@@ -42,7 +44,7 @@ func TestANewLimitCountsTheHistoryOfItsPrefixUntilAPurge(t *testing.T) {
 	r.write("/team/1", value, "/team/2", value)
 	r.ctl("del", "--prefix", "/team/")
 	r.ctl("limit", "set", "team", "--prefix=/team/", "--bytes=2500")
-	r.insist(func(context.Context) error {
+	must.Recover(r, "the limit", func(context.Context) error {
 		if limits := r.ctl("limit", "list"); !strings.Contains(limits, "2000 of 2500") {
 			return fmt.Errorf("the leader has not counted the history: %s", limits)
 		}

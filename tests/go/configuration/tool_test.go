@@ -17,18 +17,12 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // How long a test waits for something that must happen.
 const patience = 90 * time.Second
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 type rig struct {
 	testing.TB
@@ -41,7 +35,7 @@ type rig struct {
 func newRig(t testing.TB, members int, flags ...string) *rig {
 	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4")...)
 	client, err := cluster.Connect(cluster.Endpoints()...)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return &rig{TB: t, Cluster: cluster, client: client}
 }
@@ -83,20 +77,6 @@ func (r *rig) has(output string, texts ...string) {
 	}
 }
 
-// insist repeats a request that may run twice.
-func (r *rig) insist(request func(ctx context.Context) error) {
-	r.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
-		err := request(ctx)
-		cancel()
-		if err == nil || time.Now().After(end) {
-			check(r, err)
-			return
-		}
-	}
-}
-
 // write puts keys and values in one revision, by any member that answers.
 func (r *rig) write(keysAndValues ...string) {
 	r.Helper()
@@ -104,7 +84,7 @@ func (r *rig) write(keysAndValues ...string) {
 	for i := 0; i < len(keysAndValues); i += 2 {
 		puts = append(puts, clientv3.OpPut(keysAndValues[i], keysAndValues[i+1]))
 	}
-	r.insist(func(ctx context.Context) error {
+	must.Recover(r, "write", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
 		_, err := r.client.Txn(ctx).Then(puts...).Commit()
@@ -115,7 +95,7 @@ func (r *rig) write(keysAndValues ...string) {
 // state returns the values by their keys without the prefix, and the newest revision.
 func (r *rig) state(prefix string) (values map[string]string, revision int64) {
 	r.Helper()
-	r.insist(func(ctx context.Context) error {
+	must.Recover(r, "read", func(ctx context.Context) error {
 		response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
 		if err != nil {
 			return err
@@ -139,7 +119,7 @@ func (r *rig) compact() { r.ctl("compaction", "--physical", fmt.Sprint(r.revisio
 
 func (r *rig) killAll() {
 	for _, member := range r.Members {
-		check(r, member.Kill9())
+		must.Succeed(r, member.Kill9())
 	}
 }
 
@@ -147,15 +127,15 @@ func (r *rig) killAll() {
 func folder(t testing.TB, files map[string]string) string {
 	root := t.TempDir()
 	for name, content := range files {
-		check(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
-		check(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o644))
+		must.Succeed(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
+		must.Succeed(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o644))
 	}
 	return root
 }
 
 func filesIn(t testing.TB, root string) map[string]string {
 	files := map[string]string{}
-	check(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	must.Succeed(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

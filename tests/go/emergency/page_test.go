@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -42,14 +43,14 @@ type operator struct {
 func newOperator(t *testing.T) *operator {
 	// The commands are not repeated. With this timeout, a busy machine causes no election.
 	s := newScene(t, 3, "--election-timeout=2000")
-	s.must(s.TurnOnAuthentication(t.Context()))
+	must.Succeed(s, s.TurnOnAuthentication(t.Context()))
 	s.user = "root"
 	return &operator{scene: s, home: t.TempDir(), remaining: s.Members, password: launcher.Password}
 }
 
 func (o *operator) page() string {
 	page, err := os.ReadFile(release.Path(o, "DATUM_EMERGENCIES"))
-	o.must(err)
+	must.Succeed(o, err)
 	return string(page)
 }
 
@@ -69,16 +70,16 @@ func (o *operator) follow(heading string) (output string) {
 			o.Fatalf("unknown hosts: %s", step[2])
 		}
 		if strings.Contains(text, "as `newest.db`") {
-			o.must(os.Link(filepath.Join(o.home, o.newest.Name+".db"), filepath.Join(o.home, "newest.db")))
+			must.Succeed(o, os.Link(filepath.Join(o.home, o.newest.Name+".db"), filepath.Join(o.home, "newest.db")))
 		}
 		for _, host := range hosts {
 			switch {
 			case script == "systemctl stop datum":
-				o.must(host.Stop())
+				must.Succeed(o, host.Stop())
 			case script == "systemctl start datum" && strings.Contains(text, "Add `--force-new-cluster`"):
-				o.must(host.Launch("--force-new-cluster"))
+				must.Succeed(o, host.Launch("--force-new-cluster"))
 			case script == "systemctl start datum":
-				o.must(host.Launch())
+				must.Succeed(o, host.Launch())
 			default:
 				output += o.run(host, script)
 			}
@@ -131,12 +132,12 @@ func (o *operator) loseQuorum() (revision int64) {
 	survivor := o.Member(0)
 	revision = o.put(survivor, "key", "1")
 	for _, lost := range o.Members[1:] {
-		o.must(lost.Kill9())
-		o.must(lost.Wipe())
-		o.must(os.Mkdir(lost.DataDir(), 0o700))
+		must.Succeed(o, lost.Kill9())
+		must.Succeed(o, lost.Wipe())
+		must.Succeed(o, os.Mkdir(lost.DataDir(), 0o700))
 	}
 	o.remaining = o.Members[:1]
-	o.eventually("the leader is lost", func() bool {
+	must.Happen(o, "the leader is lost", func() bool {
 		return o.metric(survivor, "etcd_server_has_leader") == 0
 	})
 	return revision
@@ -194,13 +195,13 @@ func TestEtcdctlSavesWithoutAQuorumAndAClientContinuesAfterwards(t *testing.T) {
 	o := newOperator(t)
 	survivor := o.Member(0)
 	// Nobody has logged in yet, so the cluster has no key for tokens.
-	o.eventually("authentication is on", func() bool {
+	must.Happen(o, "authentication is on", func() bool {
 		output, _ := o.datumctl("--endpoints="+survivor.Endpoint(), "get", "key")
 		return strings.Contains(output, "user name is empty")
 	})
-	o.must(o.Member(1).Kill9())
-	o.must(o.Member(2).Kill9())
-	o.eventually("a login succeeds", func() bool {
+	must.Succeed(o, o.Member(1).Kill9())
+	must.Succeed(o, o.Member(2).Kill9())
+	must.Happen(o, "a login succeeds", func() bool {
 		_, err := o.build.Run("app", survivor, "endpoint", "status")
 		return err == nil
 	})
@@ -211,11 +212,11 @@ func TestEtcdctlSavesWithoutAQuorumAndAClientContinuesAfterwards(t *testing.T) {
 		"snapshot", "save", filepath.Join(o.home, "app.db"))
 
 	client, err := release.Connect("app", survivor)
-	o.must(err)
+	must.Succeed(o, err)
 	defer client.Close()
-	o.must(o.Member(1).Restart())
-	o.must(release.Eventually(func(ctx context.Context) error {
+	must.Succeed(o, o.Member(1).Restart())
+	must.Recover(o, "read", func(ctx context.Context) error {
 		_, err := client.Get(ctx, "key", clientv3.WithSerializable())
 		return err
-	}))
+	})
 }

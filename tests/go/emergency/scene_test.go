@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -31,27 +32,10 @@ func newScene(t *testing.T, members int, flags ...string) *scene {
 	return &scene{T: t, Cluster: launcher.ForTest(t, members, flags...), build: release.Current(t)}
 }
 
-func (s *scene) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
-
-func (s *scene) eventually(what string, holds func() bool) {
-	s.Helper()
-	s.must(release.Eventually(func(context.Context) error {
-		if holds() {
-			return nil
-		}
-		return fmt.Errorf("this did not happen: %s", what)
-	}))
-}
-
 // logs waits until the current process of the member has logged the text.
 func (s *scene) logs(member *launcher.Member, text string) {
 	s.Helper()
-	s.eventually(member.Name+" logs "+text, func() bool {
+	must.Happen(s, member.Name+" logs "+text, func() bool {
 		return strings.Contains(member.LogOfThisProcess(), text)
 	})
 }
@@ -59,14 +43,14 @@ func (s *scene) logs(member *launcher.Member, text string) {
 // ask repeats the call until it succeeds, because a busy machine may cause an election.
 func (s *scene) ask(member *launcher.Member, call func(context.Context, *clientv3.Client) error) {
 	s.Helper()
-	s.must(release.Eventually(func(ctx context.Context) error {
+	must.Recover(s, "ask", func(ctx context.Context) error {
 		client, err := release.Connect(s.user, member)
 		if err != nil {
 			return err
 		}
 		defer client.Close()
 		return call(ctx, client)
-	}))
+	})
 }
 
 func (s *scene) put(member *launcher.Member, key, value string) (revision int64) {
@@ -114,9 +98,9 @@ func (s *scene) refuses(cause string, arguments ...string) {
 func (s *scene) restore(file string) {
 	s.Helper()
 	member := s.Member(0)
-	s.must(member.Wipe())
+	must.Succeed(s, member.Wipe())
 	_, err := s.datumctl("snapshot", "restore", file, "--name="+member.Name,
 		"--data-dir="+member.DataDir(), "--initial-advertise-peer-urls="+member.PeerURL)
-	s.must(err)
-	s.must(member.Restart())
+	must.Succeed(s, err)
+	must.Succeed(s, member.Restart())
 }

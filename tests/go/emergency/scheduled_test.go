@@ -19,6 +19,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const (
@@ -29,16 +30,16 @@ const (
 func (s *scene) metric(member *launcher.Member, name string) float64 {
 	s.Helper()
 	answer, err := http.Get(member.ClientURL + "/metrics")
-	s.must(err)
+	must.Succeed(s, err)
 	defer answer.Body.Close()
 	page, err := io.ReadAll(answer.Body)
-	s.must(err)
+	must.Succeed(s, err)
 	found := regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindSubmatch(page)
 	if found == nil {
 		s.Fatalf("%s has no metric %s", member.Name, name)
 	}
 	value, err := strconv.ParseFloat(string(found[1]), 64)
-	s.must(err)
+	must.Succeed(s, err)
 	return value
 }
 
@@ -46,7 +47,7 @@ func (s *scene) metric(member *launcher.Member, name string) float64 {
 func (s *scene) rises(member *launcher.Member, name string) {
 	s.Helper()
 	before := s.metric(member, name)
-	s.eventually(name+" rises", func() bool { return s.metric(member, name) > before })
+	must.Happen(s, name+" rises", func() bool { return s.metric(member, name) > before })
 }
 
 // backupsOf returns the complete files of the member, the oldest first.
@@ -70,7 +71,7 @@ func (s *scene) failsAndKeeps(member *launcher.Member, directory, cause string) 
 	}
 	// This must work on a read-only disk too.
 	_, err := s.datumctl("snapshot", "status", files[0])
-	s.must(err)
+	must.Succeed(s, err)
 }
 
 func TestMembersShareADirectoryAndOnlyCurrentOnesWrite(t *testing.T) {
@@ -80,9 +81,9 @@ func TestMembersShareADirectoryAndOnlyCurrentOnesWrite(t *testing.T) {
 	for _, member := range s.Members {
 		s.logs(member, "-3.db")
 	}
-	s.must(s.Member(1).Stop())
+	must.Succeed(s, s.Member(1).Stop())
 	s.failsAndKeeps(s.Member(0), directory, "no quorum confirms")
-	s.must(s.Member(0).Stop())
+	must.Succeed(s, s.Member(0).Stop())
 	for _, member := range s.Members {
 		// A stop may come between the new backup and the deletion of the oldest one.
 		files := backupsOf(member, directory)
@@ -90,7 +91,7 @@ func TestMembersShareADirectoryAndOnlyCurrentOnesWrite(t *testing.T) {
 			t.Fatalf("%s has the backups %v", member.Name, files)
 		}
 		facts, err := os.Stat(files[0])
-		s.must(err)
+		must.Succeed(s, err)
 		if facts.Mode().Perm() != 0o600 {
 			t.Errorf("%s has mode %v", files[0], facts.Mode())
 		}
@@ -103,25 +104,25 @@ func TestTheScheduleSurvivesKillsAndTheBackupsSurviveAWipe(t *testing.T) {
 	member, directory := s.Member(0), t.TempDir()
 	hourly := []string{"--backup-dir=" + directory, "--backup-keep=1"}
 	revision := s.put(member, "key", "1")
-	s.must(member.Restart(hourly...))
+	must.Succeed(s, member.Restart(hourly...))
 	s.logs(member, "backup written")
 	first, last := backupsOf(member, directory), s.metric(member, lastSuccess)
 	unfinished := strings.TrimSuffix(first[0], "1.db") + "2.db.part"
-	s.must(os.WriteFile(unfinished, []byte("left by a kill"), 0o600))
+	must.Succeed(s, os.WriteFile(unfinished, []byte("left by a kill"), 0o600))
 
-	s.must(member.Restart(hourly...))
-	s.eventually("the metric continues", func() bool { return s.metric(member, lastSuccess) == last })
+	must.Succeed(s, member.Restart(hourly...))
+	must.Happen(s, "the metric continues", func() bool { return s.metric(member, lastSuccess) == last })
 	s.put(member, "later", "1")
-	s.must(member.Stop())
+	must.Succeed(s, member.Stop())
 	if all, _ := filepath.Glob(directory + "/*"); !slices.Equal(all, first) {
 		t.Fatalf("after a restart the files are %v, and not %v", all, first)
 	}
 
 	// The empty member has the same name and ids.
-	s.must(member.Wipe())
-	s.must(member.Restart(hourly...))
+	must.Succeed(s, member.Wipe())
+	must.Succeed(s, member.Restart(hourly...))
 	s.logs(member, "backup written")
-	s.must(member.Stop())
+	must.Succeed(s, member.Stop())
 	s.restore(first[0])
 	s.has(member, "key", revision)
 }
@@ -140,25 +141,25 @@ func TestABadBackupDiskHarmsNeitherTheMemberNorOlderBackups(t *testing.T) {
 	s := newScene(t, 1, "--backup-dir="+directory, "--backup-interval=1s", "--backup-keep=1")
 	member := s.Member(0)
 	s.logs(member, "No such file or directory")
-	s.must(os.Mkdir(filepath.Dir(directory), 0o700))
+	must.Succeed(s, os.Mkdir(filepath.Dir(directory), 0o700))
 	s.rises(member, lastSuccess)
 
 	// A backup would fit, but not with the reserve for a member on this disk.
-	s.must(disk.Fill(4 << 20))
+	must.Succeed(s, disk.Fill(4<<20))
 	s.failsAndKeeps(member, directory, "is too full")
-	s.must(disk.Fill(0))
+	must.Succeed(s, disk.Fill(0))
 	s.failsAndKeeps(member, directory, "is too full: 0 MiB")
 	s.put(member, "full", "1")
-	s.must(disk.Empty())
+	must.Succeed(s, disk.Empty())
 
 	// This fails while a backup is open.
 	remount := func(mode string) bool {
 		return exec.Command("mount", "-o", "remount,"+mode, disk.Path).Run() == nil
 	}
-	s.eventually("the disk is read-only", func() bool { return remount("ro") })
+	must.Happen(s, "the disk is read-only", func() bool { return remount("ro") })
 	s.failsAndKeeps(member, directory, "Read-only file system")
 	s.put(member, "read-only", "1")
-	s.eventually("the disk is writable", func() bool { return remount("rw") })
+	must.Happen(s, "the disk is writable", func() bool { return remount("rw") })
 	s.rises(member, lastSuccess)
 
 	s.endsWhileFrozen(disk, syscall.SIGTERM, 0)
@@ -168,22 +169,22 @@ func TestABadBackupDiskHarmsNeitherTheMemberNorOlderBackups(t *testing.T) {
 // endsWhileFrozen checks that the signal frees the data directory although a backup hangs.
 func (s *scene) endsWhileFrozen(disk *fault.Disk, signal syscall.Signal, exitCode int) {
 	member := s.Member(0)
-	s.must(disk.Freeze())
+	must.Succeed(s, disk.Freeze())
 	defer disk.Thaw()
-	s.eventually("the backup hangs", func() bool { return hangs(member) })
+	must.Happen(s, "the backup hangs", func() bool { return hangs(member) })
 	revision := s.put(member, "hanging", "1")
-	s.must(syscall.Kill(member.Pid(), signal))
+	must.Succeed(s, syscall.Kill(member.Pid(), signal))
 	file := filepath.Join(s.TempDir(), "backup.db")
-	s.eventually("the data directory is free", func() bool {
+	must.Happen(s, "the data directory is free", func() bool {
 		_, err := s.datumctl("snapshot", "save", "--data-dir="+member.DataDir(), file)
 		return err == nil
 	})
-	s.must(disk.Thaw())
-	s.must(member.WaitEnd(time.Minute))
+	must.Succeed(s, disk.Thaw())
+	must.Succeed(s, member.WaitEnd(time.Minute))
 	if member.ExitCode() != exitCode {
 		s.Errorf("the member has ended with code %d", member.ExitCode())
 	}
-	s.must(member.Restart())
+	must.Succeed(s, member.Restart())
 	s.has(member, "hanging", revision)
 	s.logs(member, "backup written")
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -18,23 +19,23 @@ func TestAKilledMemberIsSavedWithItsLastWrites(t *testing.T) {
 	member, home := s.Member(0), t.TempDir()
 	file, directory := filepath.Join(home, "backup.db"), "--data-dir="+member.DataDir()
 	flushed := s.put(member, "flushed", "1")
-	s.must(member.Stop())
-	s.must(member.Restart())
+	must.Succeed(s, member.Stop())
+	must.Succeed(s, member.Restart())
 	logged := s.put(member, "only in the log", "1")
 	s.refuses("in use by a running member", "snapshot", "save", directory, file)
-	s.must(member.Kill9())
+	must.Succeed(s, member.Kill9())
 
 	s.refuses("inside the data directory", "snapshot", "save", directory, member.DataDir()+"/log/x")
 	s.refuses("not the data directory", "snapshot", "save", "--data-dir="+home, file)
 	s.refuses("No such file", "snapshot", "save", "--data-dir="+home+"/missing", file)
 	s.refuses("must not be empty", "snapshot", "save", "--data-dir", "", file)
 	before, err := release.HashFiles(member)
-	s.must(err)
+	must.Succeed(s, err)
 	// A user without a password would make other commands ask for it.
 	_, err = s.datumctl("--user=root", "snapshot", "save", directory, file)
-	s.must(err)
+	must.Succeed(s, err)
 	after, err := release.HashFiles(member)
-	s.must(err)
+	must.Succeed(s, err)
 	if !maps.Equal(before, after) {
 		t.Errorf("the directory has changed from %v to %v", before, after)
 	}
@@ -53,14 +54,14 @@ func TestADamagedLogIsSavedUpToTheDamage(t *testing.T) {
 	good := s.put(member, "good", "1")
 	s.put(member, "bad", "the damaged value")
 	s.put(member, "later", "1")
-	s.must(member.Kill9())
+	must.Succeed(s, member.Kill9())
 	// A flush may have put the later writes into the state. Without it, only the log has them.
-	s.must(os.RemoveAll(filepath.Join(member.DataDir(), "state-1")))
+	must.Succeed(s, os.RemoveAll(filepath.Join(member.DataDir(), "state-1")))
 	segment := filepath.Join(member.DataDir(), "log", "0000000000000001.log")
 	content, err := os.ReadFile(segment)
-	s.must(err)
+	must.Succeed(s, err)
 	content[bytes.Index(content, []byte("the damaged value"))] ^= 1
-	s.must(os.WriteFile(segment, content, 0o600))
+	must.Succeed(s, os.WriteFile(segment, content, 0o600))
 
 	s.refuses("may lack the newest writes: the log is damaged",
 		"snapshot", "save", "--data-dir="+member.DataDir(), file)

@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // putLarge writes n values of 1.3 MB to ten keys.
 func (d *damaged) putLarge(n int) {
 	d.t.Helper()
 	client, err := launcher.Connect(d.Endpoints()...)
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 	ctx := within(d.t, 2*time.Minute)
 	random := rand.NewChaCha8([32]byte{7})
@@ -26,7 +27,7 @@ func (d *damaged) putLarge(n int) {
 	for i := 0; i < n; i++ {
 		key := fmt.Sprintf("large%d", i%10)
 		_, _ = random.Read(value)
-		d.must(untilDone(ctx, func(context.Context) error {
+		must.Succeed(d.t, untilDone(ctx, func(context.Context) error {
 			_, err := client.Put(ctx, key, string(value))
 			return err
 		}))
@@ -38,7 +39,7 @@ func (d *damaged) putLarge(n int) {
 // number of acknowledged writes.
 func (d *damaged) putBeside() func() int {
 	client, err := launcher.Connect(d.Endpoints()...)
-	d.must(err)
+	must.Succeed(d.t, err)
 	ctx, stop := context.WithCancel(within(d.t, time.Minute))
 	acknowledged := make(chan []string, 1)
 	go func() {
@@ -68,7 +69,7 @@ func (d *damaged) lostItsBeginning(member *launcher.Member) {
 	d.t.Helper()
 	ctx := within(d.t, 30*time.Second)
 	first := filepath.Join(member.DataDir(), "log", "0000000000000001.log")
-	d.must(untilDone(ctx, func(context.Context) error {
+	must.Succeed(d.t, untilDone(ctx, func(context.Context) error {
 		names, err := filepath.Glob(first)
 		if err == nil && len(names) > 0 {
 			err = fmt.Errorf("%s still has %s", member.Name, first)
@@ -83,22 +84,22 @@ func TestAFollowerThatNeedsReleasedEntriesGetsASnapshot(t *testing.T) {
 	d := startDamaged(t, shortLogFlags()...)
 	d.put(50)
 	away := d.follower()
-	d.must(away.Kill9())
+	must.Succeed(d.t, away.Kill9())
 	d.putLarge(80) // more than one segment (64 MiB)
 	for _, member := range d.Members {
 		if member != away {
 			// A clean stop flushes the state. Before that, the log cannot be released.
-			d.must(member.Stop())
-			d.must(member.Restart())
+			must.Succeed(d.t, member.Stop())
+			must.Succeed(d.t, member.Restart())
 			d.lostItsBeginning(member)
 		}
 	}
 	writtenBeside := d.putBeside()
 	d.put(20)
-	d.must(away.Restart())
+	must.Succeed(d.t, away.Restart())
 	d.said(away, `snapshot transfer started files=\d+`)
 	d.said(away, `snapshot received index=\d+`)
-	d.must(level(within(t, wholeWithin), d.Cluster))
+	must.Succeed(d.t, level(within(t, wholeWithin), d.Cluster))
 	if n := writtenBeside(); n < 20 {
 		t.Errorf("only %d writes were acknowledged meanwhile", n)
 	}

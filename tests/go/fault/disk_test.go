@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -46,7 +47,7 @@ func onDisks(t *testing.T, flags ...string) (*damaged, *Rig) {
 func (d *damaged) leader() *launcher.Member {
 	d.t.Helper()
 	leader, err := d.Leader(within(d.t, time.Minute))
-	d.must(err)
+	must.Succeed(d.t, err)
 	return leader
 }
 
@@ -58,13 +59,13 @@ func TestAFullDisk(t *testing.T) {
 	d.put(100)
 	leader := d.leader()
 	number := slices.Index(d.Members, leader)
-	d.must(rig.disks[number].Fill(0))
+	must.Succeed(d.t, rig.disks[number].Fill(0))
 	client, err := launcher.Connect(d.Endpoints()...)
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 
 	ctx := within(t, wholeWithin)
-	d.must(untilDone(ctx, func(ctx context.Context) error {
+	must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
 		_, err := client.Put(ctx, "refused", "while the disk is full")
 		if err == nil {
 			return fmt.Errorf("puts are still accepted")
@@ -78,7 +79,7 @@ func TestAFullDisk(t *testing.T) {
 		t.Fatal("the member with the full disk has ended")
 	}
 	alarms, err := client.AlarmList(ctx)
-	d.must(err)
+	must.Succeed(d.t, err)
 	if len(alarms.Alarms) == 0 {
 		t.Error("no alarm was raised")
 	}
@@ -94,12 +95,12 @@ func TestAFullDisk(t *testing.T) {
 	delete(d.promised, "key000000")
 	d.said(leader, `disk (nearly )?full .*`)
 
-	d.must(rig.disks[number].Empty())
-	d.must(untilDone(ctx, func(ctx context.Context) error {
+	must.Succeed(d.t, rig.disks[number].Empty())
+	must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
 		_, err := client.Put(ctx, "taken", "there is space again")
 		return err
 	}))
-	d.must(waitNoAlarm(ctx, rig))
+	must.Succeed(d.t, waitNoAlarm(ctx, rig))
 	d.put(20)
 	d.whole()
 }
@@ -110,7 +111,7 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	member := d.Members[0]
 	d.said(member, `cluster format in use format=5`)
 	client, err := launcher.Connect(member.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 	ctx := within(t, 5*time.Minute)
 	const bytesOfEach = 30 << 20
@@ -123,7 +124,7 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 				_, _ = rand.Read(value)
 				puts = append(puts, clientv3.OpPut(fmt.Sprintf("%s%05d", prefix, key), string(value)))
 			}
-			d.must(untilDone(ctx, func(ctx context.Context) error {
+			must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
 				written, err := client.Txn(ctx).Then(puts...).Commit()
 				if err == nil {
 					revision = written.Header.Revision
@@ -133,14 +134,14 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 		}
 	}
 	_, err = client.Compact(ctx, revision, clientv3.WithCompactPhysical())
-	d.must(err)
-	d.must(rig.disks[0].Fill(20 << 20))
+	must.Succeed(d.t, err)
+	must.Succeed(d.t, rig.disks[0].Fill(20<<20))
 	if _, err := client.Delete(ctx, "small/", clientv3.WithPrefix()); err == nil ||
 		!strings.Contains(err.Error(), "delete a smaller range") {
 		t.Fatalf("a delete that does not fit: %v", err)
 	}
 	for _, prefix := range []string{"large/", "small/0"} {
-		d.must(untilDone(ctx, func(ctx context.Context) error {
+		must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
 			deleted, err := client.Delete(ctx, prefix, clientv3.WithPrefix())
 			if err == nil {
 				_, err = client.Compact(ctx, deleted.Header.Revision)
@@ -152,7 +153,7 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 			return err
 		}))
 	}
-	d.must(untilDone(ctx, func(context.Context) error {
+	must.Succeed(d.t, untilDone(ctx, func(context.Context) error {
 		if free, err := rig.disks[0].Free(); err != nil || free < 45<<20 {
 			return fmt.Errorf("%d bytes are free: %v", free, err)
 		}
@@ -170,23 +171,23 @@ func TestAFullDiskAcrossARestart(t *testing.T) {
 	d.put(50)
 	member := d.follower()
 	number := slices.Index(d.Members, member)
-	d.must(rig.disks[number].Fill(0))
+	must.Succeed(d.t, rig.disks[number].Fill(0))
 	d.said(member, `NOSPACE alarm raised`)
 	ctx := within(t, wholeWithin)
 	client, err := launcher.Connect(d.Endpoints()...)
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
-	d.must(untilDone(ctx, func(ctx context.Context) error {
+	must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
 		alarms, err := client.AlarmList(ctx)
 		if err == nil && len(alarms.Alarms) == 0 {
 			return fmt.Errorf("there is no alarm yet")
 		}
 		return err
 	}))
-	d.must(member.Kill9())
-	d.must(rig.disks[number].Empty())
-	d.must(member.Restart())
-	d.must(waitNoAlarm(ctx, rig))
+	must.Succeed(d.t, member.Kill9())
+	must.Succeed(d.t, rig.disks[number].Empty())
+	must.Succeed(d.t, member.Restart())
+	must.Succeed(d.t, waitNoAlarm(ctx, rig))
 	d.put(20)
 	d.whole()
 }
@@ -199,7 +200,7 @@ func TestAFrozenDisk(t *testing.T) {
 	leader := d.leader()
 	number := slices.Index(d.Members, leader)
 	began := time.Now()
-	d.must(rig.disks[number].Freeze())
+	must.Succeed(d.t, rig.disks[number].Freeze())
 	handedOver := within(t, 20*time.Second)
 	for d.leaderOfTheOthers(handedOver, leader) == nil {
 		d.putOnOthers(leader, 1)
@@ -216,9 +217,9 @@ func TestAFrozenDisk(t *testing.T) {
 		time.Sleep(200 * time.Millisecond)
 	}
 	d.said(leader, `the disk below the data directory has not finished a write for 20 s`)
-	d.must(rig.disks[number].Thaw())
-	d.must(leader.WaitEnd(10 * time.Second))
-	d.must(leader.Restart())
+	must.Succeed(d.t, rig.disks[number].Thaw())
+	must.Succeed(d.t, leader.WaitEnd(10*time.Second))
+	must.Succeed(d.t, leader.Restart())
 	d.whole()
 }
 
@@ -248,10 +249,10 @@ func (d *damaged) putOnOthers(not *launcher.Member, n int) {
 			continue
 		}
 		client, err := launcher.Connect(member.Endpoint())
-		d.must(err)
+		must.Succeed(d.t, err)
 		for i := 0; i < n; i++ {
 			key := fmt.Sprintf("key%06d", len(d.promised))
-			d.must(untilDone(within(d.t, 10*time.Second), func(ctx context.Context) error {
+			must.Succeed(d.t, untilDone(within(d.t, 10*time.Second), func(ctx context.Context) error {
 				_, err := client.Put(ctx, key, "on another member")
 				return err
 			}))

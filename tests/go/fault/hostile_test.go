@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -101,9 +102,9 @@ func residentMiB(t *testing.T, member *launcher.Member) int {
 func (d *damaged) serves(member *launcher.Member, pid int) {
 	d.t.Helper()
 	client, err := launcher.Connect(member.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
-	d.must(untilDone(within(d.t, 20*time.Second), func(ctx context.Context) error {
+	must.Succeed(d.t, untilDone(within(d.t, 20*time.Second), func(ctx context.Context) error {
 		if _, err := client.Put(ctx, "serves", "1"); err != nil {
 			return err
 		}
@@ -122,10 +123,10 @@ func TestInvalidMessagesOnThePeerPort(t *testing.T) {
 	member, other := d.Member(0), d.Member(1)
 	pid := member.Pid()
 	var id, otherID, cluster uint64
-	d.must(d.ask(member, func(status *clientv3.StatusResponse) {
+	must.Succeed(d.t, d.ask(member, func(status *clientv3.StatusResponse) {
 		id, cluster = status.Header.MemberId, status.Header.ClusterId
 	}))
-	d.must(d.ask(other, func(status *clientv3.StatusResponse) { otherID = status.Header.MemberId }))
+	must.Succeed(d.t, d.ask(other, func(status *clientv3.StatusResponse) { otherID = status.Header.MemberId }))
 	hex := func(n uint64) string { return strconv.FormatUint(n, 16) }
 	bodies := noise(rand.New(rand.NewSource(1)))
 	said := metadata.Pairs("datum-cluster", hex(cluster), "datum-from", hex(otherID),
@@ -236,20 +237,20 @@ func TestAFloodOfConnections(t *testing.T) {
 	greeting := []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")
 	for _, url := range []string{member.ClientURL, member.PeerURL} {
 		early, err := launcher.Connect(member.Endpoint())
-		d.must(err)
+		must.Succeed(d.t, err)
 		_, err = early.Put(within(t, 10*time.Second), "early", "1")
-		d.must(err)
+		must.Succeed(d.t, err)
 		var flood []net.Conn
 		for i := 0; i < 2000; i++ {
 			connection, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-			d.must(err)
+			must.Succeed(d.t, err)
 			flood = append(flood, connection)
 			if i%2 == 0 {
 				_, _ = connection.Write(greeting[:1+i%len(greeting)])
 			}
 		}
 		_, err = early.Put(within(t, 10*time.Second), "early", "2")
-		d.must(err)
+		must.Succeed(d.t, err)
 		d.put(10)
 		for _, connection := range flood {
 			connection.Close()
@@ -258,8 +259,8 @@ func TestAFloodOfConnections(t *testing.T) {
 		d.serves(member, pid)
 		// Other members can connect again, too.
 		other := d.Member(1)
-		d.must(other.Kill9())
-		d.must(other.Restart())
+		must.Succeed(d.t, other.Kill9())
+		must.Succeed(d.t, other.Restart())
 		d.serves(other, other.Pid())
 	}
 	d.said(member, `too many connections`)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -25,17 +26,17 @@ func TestTwoWipedMembersDoNotFormANewCluster(t *testing.T) {
 	d := startDamaged(t)
 	d.put(20)
 	survivor, first, second := d.Member(0), d.Member(1), d.Member(2)
-	d.must(first.Kill9())
-	d.must(second.Kill9())
-	d.must(first.Wipe())
-	d.must(first.Launch())
+	must.Succeed(d.t, first.Kill9())
+	must.Succeed(d.t, second.Kill9())
+	must.Succeed(d.t, first.Wipe())
+	must.Succeed(d.t, first.Launch())
 	// The log has the exact commands to run when there is a leader.
 	d.said(first, `has no leader.*etcdctl member remove [0-9a-f]+ && etcdctl member add `+first.Name)
-	d.must(survivor.Pause())
-	d.must(first.Kill9())
-	d.must(first.Launch())
-	d.must(second.Wipe())
-	d.must(second.Launch())
+	must.Succeed(d.t, survivor.Pause())
+	must.Succeed(d.t, first.Kill9())
+	must.Succeed(d.t, first.Launch())
+	must.Succeed(d.t, second.Wipe())
+	must.Succeed(d.t, second.Launch())
 	d.said(second, `has reached a cluster that has data`)
 	time.Sleep(3 * time.Second)
 	for _, wiped := range []string{first.LogOfThisProcess(), second.LogOfThisProcess()} {
@@ -43,7 +44,7 @@ func TestTwoWipedMembersDoNotFormANewCluster(t *testing.T) {
 			t.Fatalf("a second cluster was formed:\n%s", wiped)
 		}
 	}
-	d.must(survivor.Resume())
+	must.Succeed(d.t, survivor.Resume())
 	d.said(second, `has no leader`)
 }
 
@@ -54,21 +55,21 @@ func TestANewClusterFormsOnTheAddressesOfAnOldOne(t *testing.T) {
 	d := startDamaged(t)
 	d.put(20)
 	for i := 0; i < 3; i++ {
-		d.must(d.Member(i).Stop())
-		d.must(d.Member(i).Wipe())
-		d.must(d.Member(i).Launch("--initial-cluster-token=another"))
+		must.Succeed(d.t, d.Member(i).Stop())
+		must.Succeed(d.t, d.Member(i).Wipe())
+		must.Succeed(d.t, d.Member(i).Launch("--initial-cluster-token=another"))
 		if i == 0 {
 			d.said(d.Member(i), `another cluster ignored`)
 		}
 	}
 	for i := 0; i < 3; i++ {
-		d.must(d.Member(i).WaitReady(30 * time.Second))
+		must.Succeed(d.t, d.Member(i).WaitReady(30*time.Second))
 	}
 	client, err := launcher.Connect(d.Member(0).Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 	all, err := client.Get(within(t, 10*time.Second), "", clientv3.WithPrefix())
-	d.must(err)
+	must.Succeed(d.t, err)
 	if all.Count != 0 {
 		t.Fatalf("%d keys of the old cluster are in the new one", all.Count)
 	}
@@ -89,19 +90,19 @@ func olderCopyIsFoundOut(t *testing.T, starts int) {
 	d.put(20)
 	member := d.follower()
 	older := filepath.Join(d.Home(), "older")
-	d.must(member.Stop())
-	d.must(os.CopyFS(older, os.DirFS(member.DataDir())))
+	must.Succeed(d.t, member.Stop())
+	must.Succeed(d.t, os.CopyFS(older, os.DirFS(member.DataDir())))
 	for i := 0; i < starts; i++ {
-		d.must(member.Restart())
+		must.Succeed(d.t, member.Restart())
 		d.put(10)
-		d.must(member.Stop())
+		must.Succeed(d.t, member.Stop())
 	}
-	d.must(member.Wipe())
-	d.must(os.Rename(older, member.DataDir()))
-	d.must(member.Launch())
-	d.must(member.WaitEnd(30 * time.Second))
+	must.Succeed(d.t, member.Wipe())
+	must.Succeed(d.t, os.Rename(older, member.DataDir()))
+	must.Succeed(d.t, member.Launch())
+	must.Succeed(d.t, member.WaitEnd(30*time.Second))
 	d.said(member, `is an older copy`)
-	d.must(member.Restart())
+	must.Succeed(d.t, member.Restart())
 	d.said(member, `abstaining=true`)
 	d.put(10)
 	d.whole()
@@ -114,16 +115,16 @@ func olderCopyIsFoundOut(t *testing.T, starts int) {
 func (d *damaged) wipedBeforeItVotes(rig *Rig, member *launcher.Member) {
 	d.t.Helper()
 	for round := 0; round < 10; round++ {
-		d.must(member.Wipe())
-		d.must(member.Launch())
+		must.Succeed(d.t, member.Wipe())
+		must.Succeed(d.t, member.Launch())
 		d.said(member, `data loaded`)
-		d.must(member.Kill9())
+		must.Succeed(d.t, member.Kill9())
 		registered, err := rig.Registered(within(d.t, 30*time.Second), member)
-		d.must(err)
+		must.Succeed(d.t, err)
 		if catchesUp(registered) {
-			d.must(member.Wipe())
-			d.must(member.Restart())
-			d.must(rig.WaitVoters(within(d.t, time.Minute), d.Members))
+			must.Succeed(d.t, member.Wipe())
+			must.Succeed(d.t, member.Restart())
+			must.Succeed(d.t, rig.WaitVoters(within(d.t, time.Minute), d.Members))
 			d.whole()
 			return
 		}
@@ -138,7 +139,7 @@ func TestAMemberWipedTwiceVotesInTheEnd(t *testing.T) {
 	rig := &Rig{Cluster: d.Cluster}
 	d.put(20)
 	member := d.follower()
-	d.must(member.Kill9())
+	must.Succeed(d.t, member.Kill9())
 	d.wipedBeforeItVotes(rig, member)
 }
 
@@ -158,8 +159,8 @@ func TestAMemberWipedBeforeItVotesVotesInTheEnd(t *testing.T) {
 	rig := &Rig{Cluster: d.Cluster}
 	d.put(20)
 	member, err := d.Extend(launcher.Place{})
-	d.must(err)
-	d.must(addMember(within(t, time.Minute), rig, member, addAndLoseTheResponse))
+	must.Succeed(d.t, err)
+	must.Succeed(d.t, addMember(within(t, time.Minute), rig, member, addAndLoseTheResponse))
 	d.wipedBeforeItVotes(rig, member)
 }
 
@@ -168,15 +169,15 @@ func TestSigtermEndsTheProcessCleanly(t *testing.T) {
 	t.Parallel()
 	d := startDamaged(t)
 	load, err := StartLoad(d.Cluster, 4, 5*time.Millisecond)
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer load.Stop()
 	for round := 0; round < 9; round++ {
 		member := d.Member(round % 3)
 		if round < 6 {
 			time.Sleep(300 * time.Millisecond)
 		}
-		d.must(member.Stop())
-		d.must(member.Restart())
+		must.Succeed(d.t, member.Stop())
+		must.Succeed(d.t, member.Restart())
 	}
 }
 
@@ -186,14 +187,14 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	d := startDamaged(t)
 	d.put(1)
 	leader, err := d.Leader(within(t, time.Minute))
-	d.must(err)
+	must.Succeed(d.t, err)
 	dead := d.follower()
 	client, err := launcher.Connect(leader.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 	status, err := client.Status(within(t, 10*time.Second), dead.Endpoint())
-	d.must(err)
-	d.must(dead.Kill9())
+	must.Succeed(d.t, err)
+	must.Succeed(d.t, dead.Kill9())
 	asked := make(chan error, 1)
 	asking, giveUp := context.WithCancel(within(t, time.Minute))
 	defer giveUp()
@@ -203,7 +204,7 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	}()
 	time.Sleep(100 * time.Millisecond)
 	began := time.Now()
-	d.must(leader.Stop())
+	must.Succeed(d.t, leader.Stop())
 	giveUp() // the client would retry until its deadline
 	t.Logf("the process ended after %v, and the client got %v",
 		time.Since(began).Round(time.Millisecond), <-asked)
@@ -215,29 +216,29 @@ func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
 	d := startDamaged(t)
 	d.put(20)
 	member, err := d.Extend(launcher.Place{})
-	d.must(err)
+	must.Succeed(d.t, err)
 	rig := &Rig{Cluster: d.Cluster}
-	d.must(addMember(within(t, time.Minute), rig, member, (*clientv3.Client).MemberAdd))
+	must.Succeed(d.t, addMember(within(t, time.Minute), rig, member, (*clientv3.Client).MemberAdd))
 	added, err := rig.Registered(within(t, time.Minute), member)
-	d.must(err)
+	must.Succeed(d.t, err)
 	if added == nil || added.IsLearner || !catchesUp(added) {
 		t.Errorf("the new member is added as %v", added)
 	}
-	d.must(member.Launch())
+	must.Succeed(d.t, member.Launch())
 	joined, err := launcher.Connect(member.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer joined.Close()
 	read, err := joined.Get(within(t, 30*time.Second), "key", clientv3.WithPrefix())
-	d.must(err)
+	must.Succeed(d.t, err)
 	if read.Count != 20 {
 		t.Errorf("a linearizable read on the new member returns %d keys", read.Count)
 	}
 	status, err := joined.Status(within(t, 10*time.Second), member.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	if status.IsLearner {
 		t.Error("the status of the new member says that it is a learner")
 	}
-	d.must(rig.WaitVoters(within(t, time.Minute), d.Members))
+	must.Succeed(d.t, rig.WaitVoters(within(t, time.Minute), d.Members))
 }
 
 // Nothing reads the server's log, and the pipe is full from the start. The server must still serve.

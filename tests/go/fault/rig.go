@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -226,17 +227,5 @@ func level(ctx context.Context, cluster *launcher.Cluster) error {
 // untilDone repeats the call until it succeeds or the time is over. Each attempt has one second.
 // An attempt that times out may still take effect.
 func untilDone(ctx context.Context, try func(ctx context.Context) error) error {
-	for {
-		attempt, cancel := context.WithTimeout(ctx, launcher.Stretch(time.Second))
-		err := try(attempt)
-		cancel()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+	return must.Poll(ctx, must.AcrossFault(launcher.Stretch(time.Second), try))
 }

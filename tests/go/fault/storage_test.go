@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -69,13 +70,6 @@ func (d *damaged) follower() *launcher.Member {
 	return follower
 }
 
-func (d *damaged) must(err error) {
-	d.t.Helper()
-	if err != nil {
-		d.t.Fatal(err)
-	}
-}
-
 // said waits until the log of the member's current process has a line that matches.
 func (d *damaged) said(member *launcher.Member, pattern string) {
 	d.t.Helper()
@@ -104,7 +98,7 @@ func (d *damaged) whole() {
 			held[key]++
 		}
 	})
-	d.must(err)
+	must.Succeed(d.t, err)
 	for key := range d.promised {
 		if held[key] != len(d.Members) {
 			d.t.Fatalf("%s has the right value on only %d of %d members", key, held[key], len(d.Members))
@@ -117,16 +111,16 @@ func (d *damaged) whole() {
 // catch up.
 func (d *damaged) harm(member *launcher.Member, end func(*launcher.Member) error, harm func()) {
 	d.t.Helper()
-	d.must(end(member))
+	must.Succeed(d.t, end(member))
 	harm()
 	d.put(50)
-	d.must(member.Restart())
+	must.Succeed(d.t, member.Restart())
 }
 
 func (d *damaged) lose(member *launcher.Member, names ...string) {
 	d.t.Helper()
 	for _, name := range names {
-		d.must(os.RemoveAll(filepath.Join(member.DataDir(), name)))
+		must.Succeed(d.t, os.RemoveAll(filepath.Join(member.DataDir(), name)))
 	}
 }
 
@@ -140,21 +134,21 @@ func (d *damaged) newestSegment(member *launcher.Member) (string, int) {
 	sort.Strings(names)
 	newest := names[len(names)-1]
 	content, err := os.ReadFile(newest)
-	d.must(err)
+	must.Succeed(d.t, err)
 	return newest, len(bytes.TrimRight(content, "\x00"))
 }
 
 func (d *damaged) flip(path string, offset int) {
 	d.t.Helper()
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer file.Close()
 	one := make([]byte, 1)
 	_, err = file.ReadAt(one, int64(offset))
-	d.must(err)
+	must.Succeed(d.t, err)
 	one[0] ^= 0x10
 	_, err = file.WriteAt(one, int64(offset))
-	d.must(err)
+	must.Succeed(d.t, err)
 }
 
 func TestAFlippedByteInTheMiddleOfTheLog(t *testing.T) {
@@ -177,7 +171,7 @@ func TestAFlippedByteInTheMiddleOfTheLog(t *testing.T) {
 		t.Errorf("the damaged bytes were not kept: %v", kept)
 	}
 	// The log was repaired, so the next start finds no damage.
-	d.must(member.Restart())
+	must.Succeed(d.t, member.Restart())
 	if strings.Contains(member.LogOfThisProcess(), "damaged") {
 		t.Errorf("the damage is found a second time:\n%s", member.LogOfThisProcess())
 	}
@@ -206,7 +200,7 @@ func TestATruncatedLog(t *testing.T) {
 		member := d.follower()
 		d.harm(member, end, func() {
 			path, filled := d.newestSegment(member)
-			d.must(os.Truncate(path, int64(filled-50*512-100)))
+			must.Succeed(d.t, os.Truncate(path, int64(filled-50*512-100)))
 		})
 		d.whole()
 	}
@@ -217,7 +211,7 @@ func TestALostLogDirectory(t *testing.T) {
 	d.put(200)
 	member := d.follower()
 	d.harm(member, (*launcher.Member).Stop, func() {
-		d.must(os.RemoveAll(filepath.Join(member.DataDir(), "log")))
+		must.Succeed(d.t, os.RemoveAll(filepath.Join(member.DataDir(), "log")))
 	})
 	d.said(member, `log.*(lost|gone|empty)`)
 	d.whole()
@@ -232,7 +226,7 @@ func TestALostStateDirectory(t *testing.T) {
 		if len(states) != 1 {
 			t.Fatalf("states: %v", states)
 		}
-		d.must(os.RemoveAll(states[0]))
+		must.Succeed(d.t, os.RemoveAll(states[0]))
 	})
 	d.whole()
 }
@@ -253,7 +247,7 @@ func TestALostMetaAndItsCopy(t *testing.T) {
 	member := d.follower()
 	d.harm(member, (*launcher.Member).Kill9, func() { d.lose(member, "meta", "meta-copy") })
 	d.said(member, "joins its cluster as a new member")
-	d.must((&Rig{Cluster: d.Cluster}).WaitVoters(within(t, time.Minute), d.Members))
+	must.Succeed(d.t, (&Rig{Cluster: d.Cluster}).WaitVoters(within(t, time.Minute), d.Members))
 	d.whole()
 }
 
@@ -263,9 +257,9 @@ func TestASingleMemberContinuesWithoutItsMeta(t *testing.T) {
 	d := &damaged{Cluster: launcher.ForTest(t, 1), t: t, promised: map[string]string{}}
 	d.put(20)
 	member := d.Member(0)
-	d.must(member.Kill9())
+	must.Succeed(d.t, member.Kill9())
 	d.lose(member, "meta", "meta-copy")
-	d.must(member.Restart())
+	must.Succeed(d.t, member.Restart())
 	d.said(member, "continues as the only voter")
 	d.whole()
 }
@@ -278,7 +272,7 @@ func TestAFlippedByteInTheState(t *testing.T) {
 	wrong := ""
 	d.harm(member, (*launcher.Member).Stop, func() { wrong = d.flipInState(member) })
 	client, err := launcher.Connect(member.Endpoint())
-	d.must(err)
+	must.Succeed(d.t, err)
 	defer client.Close()
 	ctx := within(t, wholeWithin)
 	refused := 0
@@ -310,8 +304,8 @@ func TestATruncatedFileOfTheState(t *testing.T) {
 	d := startDamaged(t)
 	d.put(500)
 	member := d.follower()
-	d.must(member.Stop())
-	d.must(member.Restart())
+	must.Succeed(d.t, member.Stop())
+	must.Succeed(d.t, member.Restart())
 	d.truncateState(member)
 	d.said(member, `state lost error=.*`)
 	d.put(20)
@@ -349,7 +343,7 @@ func (d *damaged) flipInState(member *launcher.Member) string {
 	files, _ := filepath.Glob(filepath.Join(member.DataDir(), "state-*", "*.sst"))
 	for _, file := range files {
 		content, err := os.ReadFile(file)
-		d.must(err)
+		must.Succeed(d.t, err)
 		for key, value := range d.promised {
 			// Compression leaves only the random end of a value as it is.
 			end := value[len(value)-8:]
@@ -378,18 +372,18 @@ func TestAFailingDiskEndsTheProcess(t *testing.T) {
 			d := startDamaged(t)
 			member := d.follower()
 			member.Place.Environment = shim.Environment()
-			d.must(member.Restart())
+			must.Succeed(d.t, member.Restart())
 			d.put(50)
-			d.must(shim.Order(order))
+			must.Succeed(d.t, shim.Order(order))
 			began := time.Now()
 			d.put(50) // the other two members serve this
-			d.must(member.WaitEnd(10 * time.Second))
+			must.Succeed(d.t, member.WaitEnd(10*time.Second))
 			t.Logf("the process ended %v after the disk began to fail",
 				time.Since(began).Round(time.Millisecond))
 			d.said(member, text)
-			d.must(shim.Order(""))
+			must.Succeed(d.t, shim.Order(""))
 			d.put(50)
-			d.must(member.Restart())
+			must.Succeed(d.t, member.Restart())
 			d.whole()
 		})
 	}

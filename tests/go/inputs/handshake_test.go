@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // A TLS record with the beginning of a ClientHello of 100,000 bytes.
@@ -22,7 +23,7 @@ func TestUnfinishedHandshakesMakeRoomForOtherClients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster, err := launcher.StartWith(launcher.Options{Members: 1, TLS: true,
 				Binary: os.Getenv(launcher.ServerVariable), Flags: []string{fmt.Sprint("--rpc-memory-bytes=", budget)}})
-			must(t, err)
+			must.Succeed(t, err)
 			t.Cleanup(cluster.Close)
 			r := rig{member: cluster.Member(0)}
 			before := r.residentBytes(t)
@@ -30,7 +31,7 @@ func TestUnfinishedHandshakesMakeRoomForOtherClients(t *testing.T) {
 			timeout := time.Now().Add(10 * time.Second)
 			for range 1500 {
 				connection, err := net.Dial("tcp", r.member.Endpoint())
-				must(t, err)
+				must.Succeed(t, err)
 				defer connection.Close()
 				// The server may close the connection first.
 				_, _ = connection.Write(sent)

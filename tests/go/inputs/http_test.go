@@ -14,16 +14,17 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // post returns the response of HTTP/1.1 when it begins. The connection stays open.
 func post(t *testing.T, member *launcher.Member, path string, request any) io.Reader {
 	t.Helper()
 	body, err := json.Marshal(request)
-	must(t, err)
+	must.Succeed(t, err)
 	to := target{address: member.Endpoint(), path: path, http1: true, post: true}
 	response, err := newSender(t.Context(), to, 0).start(bytes.NewReader(body), len(body))
-	must(t, err)
+	must.Succeed(t, err)
 	if response.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(response.Body)
 		t.Fatalf("%s: %d %s", path, response.StatusCode, text)
@@ -77,13 +78,13 @@ func TestAWaitingLockEndsAtItsDeadline(t *testing.T) {
 	for path, body := range map[string][]byte{"/v3/lock/lock": []byte(`{"name":"bA=="}`),
 		"/v3lockpb.Lock/Lock": framed(3, []byte("\x0a\x01l"))} {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, member.ClientURL+path, bytes.NewReader(body))
-		must(t, err)
+		must.Succeed(t, err)
 		request.Header.Set("grpc-timeout", "500m")
 		if strings.Contains(path, "pb.") {
 			request.Header.Set("content-type", "application/grpc")
 		}
 		response, err := newSender(ctx, target{}, mib).transport.RoundTrip(request)
-		must(t, err)
+		must.Succeed(t, err)
 		if response.StatusCode == http.StatusOK && response.Header.Get("grpc-status") == "" {
 			t.Errorf("%s: the call has not failed: %v", path, response.Header)
 		}

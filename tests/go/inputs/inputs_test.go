@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -39,13 +40,6 @@ const (
 	applyBodyMax = 36 * mib
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 type rig struct {
 	member  *launcher.Member
 	targets []target
@@ -57,16 +51,16 @@ type rig struct {
 
 func newRig(t testing.TB, memoryBytes, denseBytes int) *rig {
 	ports, err := launcher.FreePorts(1)
-	must(t, err)
+	must.Succeed(t, err)
 	metricsURL := fmt.Sprintf("http://127.0.0.1:%d", ports[0])
 	member := launcher.ForTest(t, 1, "--log-level=debug", "--bcrypt-cost=4", "--listen-metrics-urls="+metricsURL,
 		fmt.Sprint("--rpc-memory-bytes=", memoryBytes), fmt.Sprint("--answer-memory-bytes=", answerBudget),
 		"--audit-log="+t.TempDir()+"/audit").Member(0)
 	other, err := launcher.Connect(member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { other.Close() })
 	r := &rig{member, targetsOf(t, member, metricsURL), other, denseBytes}
-	must(t, r.serveOther(t.Context()))
+	must.Succeed(t, r.serveOther(t.Context()))
 	return r
 }
 
@@ -86,22 +80,22 @@ func number(t testing.TB, pattern string, text []byte) int {
 		t.Fatalf("no %s in:\n%.300s", pattern, text)
 	}
 	value, err := strconv.ParseFloat(string(found[1]), 64)
-	must(t, err)
+	must.Succeed(t, err)
 	return int(value)
 }
 
 func (r *rig) residentBytes(t testing.TB) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.member.Pid()))
-	must(t, err)
+	must.Succeed(t, err)
 	return number(t, `RssAnon:\s+(\d+)`, status) << 10
 }
 
 func (r *rig) countedBytes(t testing.TB) int {
 	response, err := http.Get(r.member.ClientURL + "/metrics")
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	page, err := io.ReadAll(response.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	return number(t, `datum_memory_used_bytes\{use="requests"\} (\S+)`, page)
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	reflection "google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
@@ -49,10 +50,10 @@ var servedLine = regexp.MustCompile(`serves (method|route) port=(\w+) path=(\S+)
 func targetsOf(t testing.TB, member *launcher.Member, metricsURL string) []target {
 	urls := map[string]string{"client": member.ClientURL, "peer": member.PeerURL, "metrics": metricsURL}
 	connection, err := grpc.NewClient(member.Endpoint(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
+	must.Succeed(t, err)
 	defer connection.Close()
 	stream, err := reflection.NewServerReflectionClient(connection).ServerReflectionInfo(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	var targets []target
 	for _, line := range servedLine.FindAllStringSubmatch(member.Log(), -1) {
 		found := target{port: line[2], address: strings.TrimPrefix(urls[line[2]], "http://"), path: line[3],
@@ -74,18 +75,18 @@ func targetsOf(t testing.TB, member *launcher.Member, metricsURL string) []targe
 func requestOf(t testing.TB, stream reflection.ServerReflection_ServerReflectionInfoClient,
 	path string) protoreflect.MessageDescriptor {
 	name := strings.ReplaceAll(path[1:], "/", ".")
-	must(t, stream.Send(&reflection.ServerReflectionRequest{
+	must.Succeed(t, stream.Send(&reflection.ServerReflectionRequest{
 		MessageRequest: &reflection.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: name}}))
 	response, err := stream.Recv()
-	must(t, err)
+	must.Succeed(t, err)
 	set := &descriptorpb.FileDescriptorSet{}
 	for _, encoded := range response.GetFileDescriptorResponse().GetFileDescriptorProto() {
 		file := &descriptorpb.FileDescriptorProto{}
-		must(t, proto.Unmarshal(encoded, file))
+		must.Succeed(t, proto.Unmarshal(encoded, file))
 		set.File = append(set.File, file)
 	}
 	files, err := protodesc.NewFiles(set)
-	must(t, err)
+	must.Succeed(t, err)
 	method, err := files.FindDescriptorByName(protoreflect.FullName(name))
 	if err != nil {
 		return nil
@@ -145,11 +146,11 @@ func (t target) filled(tb testing.TB, size int) []byte {
 	fill(message, size, 2)
 	if !t.grpc {
 		json, err := protojson.Marshal(message)
-		must(tb, err)
+		must.Succeed(tb, err)
 		return json
 	}
 	encoded, err := proto.Marshal(message)
-	must(tb, err)
+	must.Succeed(tb, err)
 	return framed(len(encoded), encoded)
 }
 

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Go's concurrency package manages its queues itself, with leases and watches. In each subtest, the
@@ -90,13 +91,7 @@ func sessionsOf(t *testing.T, client *clientv3.Client, n int) []*concurrency.Ses
 // again repeats the call until it succeeds or the time is over, because the leader may have been
 // killed.
 func again(ctx context.Context, try func(context.Context) error) error {
-	for {
-		err := try(ctx)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	return must.Poll(ctx, must.AcrossFault(must.Patience, try))
 }
 
 // Eight sessions increase a counter under a lock. No increment is lost.

@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func deadline(t *testing.T, after time.Duration) context.Context {
@@ -54,16 +55,6 @@ func onEachMember(t *testing.T, cluster *launcher.Cluster,
 	}
 }
 
-func must[T any](t *testing.T) func(value T, err error) T {
-	return func(value T, err error) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
-	}
-}
-
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
@@ -75,24 +66,24 @@ func TestLeases(t *testing.T) {
 }
 
 func aLeaseLivesAndIsRevoked(t *testing.T, ctx context.Context, client *clientv3.Client) {
-	grant := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100))
+	grant := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100))
 	if grant.ID <= 0 || grant.TTL != 100 || grant.Revision == 0 {
 		t.Fatalf("%+v", grant)
 	}
 	for _, key := range []string{"b", "a"} {
-		must[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+key, "v", clientv3.WithLease(grant.ID)))
+		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+key, "v", clientv3.WithLease(grant.ID)))
 	}
-	left := must[*clientv3.LeaseTimeToLiveResponse](t)(
+	left := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(
 		client.TimeToLive(ctx, grant.ID, clientv3.WithAttachedKeys()))
 	if left.GrantedTTL != 100 || left.TTL < 97 || left.TTL > 100 || len(left.Keys) != 2 ||
 		string(left.Keys[0]) != t.Name()+"a" {
 		t.Fatalf("%+v", left)
 	}
-	if without := must[*clientv3.LeaseTimeToLiveResponse](t)(
+	if without := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(
 		client.TimeToLive(ctx, grant.ID)); len(without.Keys) != 0 {
 		t.Fatalf("%+v", without)
 	}
-	list := must[*clientv3.LeaseLeasesResponse](t)(client.Leases(ctx))
+	list := must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(ctx))
 	found := false
 	for _, lease := range list.Leases {
 		found = found || lease.ID == grant.ID
@@ -100,19 +91,19 @@ func aLeaseLivesAndIsRevoked(t *testing.T, ctx context.Context, client *clientv3
 	if !found {
 		t.Fatalf("%x is not in %+v", grant.ID, list)
 	}
-	before := must[*clientv3.GetResponse](t)(client.Get(ctx, "x")).Header.Revision
-	revoked := must[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, grant.ID))
+	before := must.Return[*clientv3.GetResponse](t)(client.Get(ctx, "x")).Header.Revision
+	revoked := must.Return[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, grant.ID))
 	if revoked.Header.Revision != before+1 {
 		t.Fatalf("two keys must be deleted in one revision: %d after %d", revoked.Header.Revision, before)
 	}
-	if got := must[*clientv3.GetResponse](t)(
+	if got := must.Return[*clientv3.GetResponse](t)(
 		client.Get(ctx, t.Name(), clientv3.WithPrefix())); got.Count != 0 {
 		t.Fatalf("%+v", got)
 	}
 	if _, err := client.Revoke(ctx, grant.ID); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		t.Fatal(err)
 	}
-	if gone := must[*clientv3.LeaseTimeToLiveResponse](t)(
+	if gone := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(
 		client.TimeToLive(ctx, grant.ID)); gone.TTL != -1 {
 		t.Fatalf("%+v", gone)
 	}
@@ -122,19 +113,19 @@ func aLeaseLivesAndIsRevoked(t *testing.T, ctx context.Context, client *clientv3
 }
 
 func aLeaseExpiresUnlessItIsKeptAlive(t *testing.T, ctx context.Context, client *clientv3.Client) {
-	kept := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2))
-	left := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2))
+	kept := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2))
+	left := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2))
 	granted := time.Now()
 	for name, id := range map[string]clientv3.LeaseID{"kept": kept.ID, "left": left.ID} {
-		must[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+name, "v", clientv3.WithLease(id)))
+		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+name, "v", clientv3.WithLease(id)))
 	}
-	answers := must[<-chan *clientv3.LeaseKeepAliveResponse](t)(client.KeepAlive(ctx, kept.ID))
+	answers := must.Return[<-chan *clientv3.LeaseKeepAliveResponse](t)(client.KeepAlive(ctx, kept.ID))
 	go func() {
 		for range answers {
 		}
 	}()
 	for {
-		got := must[*clientv3.GetResponse](t)(client.Get(ctx, t.Name()+"left"))
+		got := must.Return[*clientv3.GetResponse](t)(client.Get(ctx, t.Name()+"left"))
 		if after := time.Since(granted); got.Count == 0 {
 			if after < 1900*time.Millisecond || after > 3500*time.Millisecond {
 				t.Fatalf("the key was deleted %v after the grant", after)
@@ -144,14 +135,14 @@ func aLeaseExpiresUnlessItIsKeptAlive(t *testing.T, ctx context.Context, client 
 		time.Sleep(20 * time.Millisecond)
 	}
 	time.Sleep(2 * time.Second)
-	if got := must[*clientv3.GetResponse](t)(client.Get(ctx, t.Name()+"kept")); got.Count != 1 {
+	if got := must.Return[*clientv3.GetResponse](t)(client.Get(ctx, t.Name()+"kept")); got.Count != 1 {
 		t.Fatal("a key was deleted although its lease was kept alive")
 	}
 }
 
 func badRequestsHaveTheirAnswers(t *testing.T, ctx context.Context, client *clientv3.Client) {
 	for _, ttl := range []int64{1, 0, -5, -9223372036854775808} {
-		if grant := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)); grant.TTL != 2 {
+		if grant := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)); grant.TTL != 2 {
 			t.Fatalf("TTL %d became %d", ttl, grant.TTL)
 		}
 	}
@@ -160,15 +151,15 @@ func badRequestsHaveTheirAnswers(t *testing.T, ctx context.Context, client *clie
 			t.Fatal(err)
 		}
 	}
-	longest := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 9_000_000_000))
-	left := must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, longest.ID))
+	longest := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 9_000_000_000))
+	left := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, longest.ID))
 	if left.TTL < 8_999_999_990 {
 		t.Fatalf("%+v", left)
 	}
 	raw := pb.NewLeaseClient(client.ActiveConnection())
 	// Each member needs another lease id.
 	id := -time.Now().UnixNano()
-	grant := must[*pb.LeaseGrantResponse](t)(
+	grant := must.Return[*pb.LeaseGrantResponse](t)(
 		raw.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: 50}))
 	if grant.ID != id {
 		t.Fatalf("%+v", grant)
@@ -181,19 +172,19 @@ func badRequestsHaveTheirAnswers(t *testing.T, ctx context.Context, client *clie
 	if !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		t.Fatal(err)
 	}
-	must[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, clientv3.LeaseID(id)))
+	must.Return[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, clientv3.LeaseID(id)))
 }
 
 func putsAttachAndDetach(t *testing.T, ctx context.Context, client *clientv3.Client) {
-	first := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID
-	second := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID
+	first := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID
+	second := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID
 	put := func(key string, options ...clientv3.OpOption) {
 		t.Helper()
-		must[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+key, "v", options...))
+		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, t.Name()+key, "v", options...))
 	}
 	keysOf := func(lease clientv3.LeaseID) string {
 		t.Helper()
-		left := must[*clientv3.LeaseTimeToLiveResponse](t)(
+		left := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(
 			client.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))
 		var keys []string
 		for _, key := range left.Keys {
@@ -207,15 +198,15 @@ func putsAttachAndDetach(t *testing.T, ctx context.Context, client *clientv3.Cli
 	put("a")                             // no lease: detached
 	put("b", clientv3.WithLease(second)) // attached to another lease
 	put("c", clientv3.WithIgnoreLease()) // keeps its lease
-	must[*clientv3.TxnResponse](t)(client.Txn(ctx).Then(
+	must.Return[*clientv3.TxnResponse](t)(client.Txn(ctx).Then(
 		clientv3.OpDelete(t.Name()+"d"),
 		clientv3.OpPut(t.Name()+"e", "v", clientv3.WithLease(second))).Commit())
 	if got := keysOf(first) + "|" + keysOf(second); got != "c|b e" {
 		t.Fatal(got)
 	}
-	must[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, first))
-	must[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, second))
-	got := must[*clientv3.GetResponse](t)(client.Get(ctx, t.Name(), clientv3.WithPrefix()))
+	must.Return[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, first))
+	must.Return[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, second))
+	got := must.Return[*clientv3.GetResponse](t)(client.Get(ctx, t.Name(), clientv3.WithPrefix()))
 	if got.Count != 1 || string(got.Kvs[0].Key) != t.Name()+"a" || got.Kvs[0].Lease != 0 {
 		t.Fatalf("%+v", got)
 	}
@@ -227,7 +218,7 @@ func rawStreamsOfKeepAlives(t *testing.T, ctx context.Context, client *clientv3.
 	const known, all = 50, 5000
 	var leases []int64
 	for i := 0; i < known; i++ {
-		leases = append(leases, int64(must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID))
+		leases = append(leases, int64(must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 100)).ID))
 	}
 	stream, err := pb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(ctx)
 	if err != nil {
@@ -272,7 +263,7 @@ func left(t *testing.T, ctx context.Context, cluster *launcher.Cluster, lease cl
 			continue
 		}
 		client := connect(t, member.Endpoint())
-		answer := must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, lease))
+		answer := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, lease))
 		want := 60 - time.Since(granted).Seconds()
 		if got := float64(answer.TTL); got < want-2 || got > want+1+unserved.Seconds() {
 			t.Errorf("%s reports a remaining TTL of %d s, but it is %.1f s", member.Name, answer.TTL, want)
@@ -287,14 +278,14 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 	ctx := deadline(t, 100*time.Second)
 	all := connect(t, cluster.Endpoints()...)
 	granted := time.Now()
-	grant := must[*clientv3.LeaseGrantResponse](t)(all.Grant(ctx, 60))
-	must[*clientv3.PutResponse](t)(all.Put(ctx, "k", "v", clientv3.WithLease(grant.ID)))
+	grant := must.Return[*clientv3.LeaseGrantResponse](t)(all.Grant(ctx, 60))
+	must.Return[*clientv3.PutResponse](t)(all.Put(ctx, "k", "v", clientv3.WithLease(grant.ID)))
 	var unserved time.Duration
 	for round := 0; round < 4; round++ {
 		time.Sleep(2 * time.Second)
 		if round == 2 { // an acknowledged renewal survives its leader
 			granted, unserved = time.Now(), 0
-			must[*clientv3.LeaseKeepAliveResponse](t)(all.KeepAliveOnce(ctx, grant.ID))
+			must.Return[*clientv3.LeaseKeepAliveResponse](t)(all.KeepAliveOnce(ctx, grant.ID))
 		}
 		leader, err := cluster.Leader(ctx)
 		if err != nil {
@@ -304,7 +295,7 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 		if err := leader.Kill9(); err != nil {
 			t.Fatal(err)
 		}
-		must[*clientv3.LeaseTimeToLiveResponse](t)(all.TimeToLive(ctx, grant.ID))
+		must.Return[*clientv3.LeaseTimeToLiveResponse](t)(all.TimeToLive(ctx, grant.ID))
 		unserved += time.Since(killed)
 		left(t, ctx, cluster, grant.ID, granted, unserved)
 		if err := leader.Restart(); err != nil {
@@ -321,10 +312,10 @@ func TestTheRemainingTimeSurvivesLeaderChanges(t *testing.T) {
 func TestALeaseDoesNotExpireEarlyAfterAKillOfAllMembers(t *testing.T) {
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 60*time.Second)
-	grant := must[*clientv3.LeaseGrantResponse](t)(
+	grant := must.Return[*clientv3.LeaseGrantResponse](t)(
 		connect(t, cluster.Endpoints()...).Grant(ctx, 4))
 	granted := time.Now()
-	must[*clientv3.PutResponse](t)(connect(t, cluster.Endpoints()...).Put(ctx, "k", "v",
+	must.Return[*clientv3.PutResponse](t)(connect(t, cluster.Endpoints()...).Put(ctx, "k", "v",
 		clientv3.WithLease(grant.ID)))
 	for _, member := range cluster.Members {
 		if err := member.Kill9(); err != nil {
@@ -336,7 +327,7 @@ func TestALeaseDoesNotExpireEarlyAfterAKillOfAllMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := connect(t, cluster.Endpoints()...)
-	for must[*clientv3.GetResponse](t)(client.Get(ctx, "k")).Count == 1 {
+	for must.Return[*clientv3.GetResponse](t)(client.Get(ctx, "k")).Count == 1 {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if time.Since(granted) < 4*time.Second || time.Since(restarted) > 10*time.Second {
@@ -355,7 +346,7 @@ func TestAPausedLeaderAcknowledgesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	paused := connect(t, leader.Endpoint())
-	grant := must[*clientv3.LeaseGrantResponse](t)(paused.Grant(ctx, 3))
+	grant := must.Return[*clientv3.LeaseGrantResponse](t)(paused.Grant(ctx, 3))
 	if err := leader.Pause(); err != nil {
 		t.Fatal(err)
 	}
@@ -375,7 +366,7 @@ func TestAPausedLeaderAcknowledgesNothing(t *testing.T) {
 		}
 	}
 	client := connect(t, others...)
-	for must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, grant.ID)).TTL != -1 {
+	for must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, grant.ID)).TTL != -1 {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if len(answered) > 0 {
@@ -415,7 +406,7 @@ func TestManyLeasesEndAtOnce(t *testing.T) {
 	last := time.Now()
 	client := connect(t, cluster.Member(1).Endpoint())
 	for {
-		count := len(must[*clientv3.LeaseLeasesResponse](t)(client.Leases(ctx)).Leases)
+		count := len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(ctx)).Leases)
 		if count == 0 {
 			break
 		}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func TestLocksAndElections(t *testing.T) {
@@ -33,7 +34,7 @@ func TestLocksAndElections(t *testing.T) {
 
 func session(t *testing.T, ctx context.Context, client *clientv3.Client, ttl int64) int64 {
 	t.Helper()
-	return int64(must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)).ID)
+	return int64(must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)).ID)
 }
 
 func hasError(t *testing.T, err error, code codes.Code, text string) {
@@ -47,7 +48,7 @@ func hasError(t *testing.T, err error, code codes.Code, text string) {
 func queued(t *testing.T, ctx context.Context, client *clientv3.Client, name string, n int64) {
 	t.Helper()
 	for {
-		got := must[*clientv3.GetResponse](t)(
+		got := must.Return[*clientv3.GetResponse](t)(
 			client.Get(ctx, name+"/", clientv3.WithPrefix(), clientv3.WithCountOnly()))
 		if got.Count == n {
 			return
@@ -60,12 +61,12 @@ func aLockIsHeldByOneAndGoesInOrder(t *testing.T, ctx context.Context, client *c
 	locks := lockpb.NewLockClient(client.ActiveConnection())
 	name := t.Name()
 	first := session(t, ctx, client, 60)
-	held := must[*lockpb.LockResponse](t)(
+	held := must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(name), Lease: first}))
 	if string(held.Key) != fmt.Sprintf("%s/%x", name, first) || held.Header.Revision == 0 {
 		t.Fatalf("%+v", held)
 	}
-	again := must[*lockpb.LockResponse](t)(
+	again := must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(name), Lease: first}))
 	if string(again.Key) != string(held.Key) {
 		t.Fatalf("the session that holds the lock asks again: %+v", again)
@@ -91,7 +92,7 @@ func aLockIsHeldByOneAndGoesInOrder(t *testing.T, ctx context.Context, client *c
 		t.Fatalf("%d got a lock that another session holds", waiter)
 	case <-time.After(100 * time.Millisecond):
 	}
-	must[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
+	must.Return[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
 	for waiter := 0; waiter < 3; waiter++ {
 		if got := <-order; got != waiter {
 			t.Fatalf("%d got the lock before %d", got, waiter)
@@ -105,7 +106,7 @@ func aLockIsHeldByOneAndGoesInOrder(t *testing.T, ctx context.Context, client *c
 func whoGoesAwayLeavesTheQueue(t *testing.T, ctx context.Context, client *clientv3.Client) {
 	locks := lockpb.NewLockClient(client.ActiveConnection())
 	name := t.Name()
-	held := must[*lockpb.LockResponse](t)(
+	held := must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(name), Lease: session(t, ctx, client, 60)}))
 	patience, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
@@ -124,13 +125,13 @@ func whoGoesAwayLeavesTheQueue(t *testing.T, ctx context.Context, client *client
 	queued(t, ctx, client, name, 2)
 	gone.Close()
 	queued(t, ctx, client, name, 1)
-	must[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
+	must.Return[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
 }
 
 func theLockOfADeadSessionIsFree(t *testing.T, ctx context.Context, client *clientv3.Client) {
 	locks := lockpb.NewLockClient(client.ActiveConnection())
 	name := t.Name()
-	must[*lockpb.LockResponse](t)(
+	must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(name), Lease: session(t, ctx, client, 2)}))
 	// A second session waits and expires. The third one gets the lock.
 	second := session(t, ctx, client, 60)
@@ -140,8 +141,8 @@ func theLockOfADeadSessionIsFree(t *testing.T, ctx context.Context, client *clie
 		ended <- err
 	}()
 	queued(t, ctx, client, name, 2)
-	must[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, clientv3.LeaseID(second)))
-	must[*lockpb.LockResponse](t)(
+	must.Return[*clientv3.LeaseRevokeResponse](t)(client.Revoke(ctx, clientv3.LeaseID(second)))
+	must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(name), Lease: session(t, ctx, client, 60)}))
 	hasError(t, <-ended, codes.Unknown, "mutex: session is expired")
 }
@@ -152,9 +153,9 @@ func aSessionThatWaitsIsNotKeptAlive(t *testing.T, ctx context.Context, client *
 	elections := electionpb.NewElectionClient(client.ActiveConnection())
 	lock, election := t.Name()+"-lock", t.Name()+"-election"
 	holder := session(t, ctx, client, 60)
-	held := must[*lockpb.LockResponse](t)(
+	held := must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: []byte(lock), Lease: holder}))
-	leads := must[*electionpb.CampaignResponse](t)(
+	leads := must.Return[*electionpb.CampaignResponse](t)(
 		elections.Campaign(ctx, &electionpb.CampaignRequest{Name: []byte(election), Lease: holder}))
 	waiter := session(t, ctx, client, 2)
 	locked, led := make(chan error, 1), make(chan error, 1)
@@ -172,9 +173,9 @@ func aSessionThatWaitsIsNotKeptAlive(t *testing.T, ctx context.Context, client *
 	// Waits until the leases of the waiting sessions have expired.
 	queued(t, ctx, client, lock, 1)
 	queued(t, ctx, client, election, 1)
-	must[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
+	must.Return[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: held.Key}))
 	hasError(t, <-locked, codes.Unknown, "mutex: session is expired")
-	must[*electionpb.ResignResponse](t)(elections.Resign(ctx,
+	must.Return[*electionpb.ResignResponse](t)(elections.Resign(ctx,
 		&electionpb.ResignRequest{Leader: leads.Leader}))
 	if err := <-led; err != nil {
 		t.Fatalf("like etcd's, Campaign must not check whether its key still exists: %v", err)
@@ -203,20 +204,20 @@ func badLocksAndElections(t *testing.T, ctx context.Context, client *clientv3.Cl
 		Leader: &electionpb.LeaderKey{Name: name, Key: []byte("none"), Rev: 7}})
 	hasError(t, err, codes.Unknown, "election: not leader")
 	// If the request has no lease, the server grants one.
-	lock := must[*lockpb.LockResponse](t)(locks.Lock(ctx, &lockpb.LockRequest{Name: name}))
+	lock := must.Return[*lockpb.LockResponse](t)(locks.Lock(ctx, &lockpb.LockRequest{Name: name}))
 	if !strings.HasPrefix(string(lock.Key), t.Name()+"/") {
 		t.Fatalf("%+v", lock)
 	}
-	must[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: lock.Key}))
+	must.Return[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: lock.Key}))
 	id := -time.Now().UnixNano()
-	must[*pb.LeaseGrantResponse](t)(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(ctx,
+	must.Return[*pb.LeaseGrantResponse](t)(pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(ctx,
 		&pb.LeaseGrantRequest{ID: id, TTL: 60}))
-	lock = must[*lockpb.LockResponse](t)(
+	lock = must.Return[*lockpb.LockResponse](t)(
 		locks.Lock(ctx, &lockpb.LockRequest{Name: name, Lease: id}))
 	if want := fmt.Sprintf("%s/%x", name, id); string(lock.Key) != want {
 		t.Fatalf("the key of the lock is %s, not %s", lock.Key, want)
 	}
-	must[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: lock.Key}))
+	must.Return[*lockpb.UnlockResponse](t)(locks.Unlock(ctx, &lockpb.UnlockRequest{Key: lock.Key}))
 }
 
 func anElectionHasOneLeaderAtATime(t *testing.T, ctx context.Context, client *clientv3.Client) {
@@ -227,23 +228,23 @@ func anElectionHasOneLeaderAtATime(t *testing.T, ctx context.Context, client *cl
 			Value: []byte(value)})
 	}
 	lease := session(t, ctx, client, 60)
-	won := must[*electionpb.CampaignResponse](t)(campaign(lease, "a"))
+	won := must.Return[*electionpb.CampaignResponse](t)(campaign(lease, "a"))
 	if won.Leader.Lease != lease || string(won.Leader.Name) != t.Name() || won.Leader.Rev == 0 ||
 		string(won.Leader.Key) != fmt.Sprintf("%s/%x", name, lease) {
 		t.Fatalf("%+v", won)
 	}
 	leads := func(value string) {
 		t.Helper()
-		leader := must[*electionpb.LeaderResponse](t)(
+		leader := must.Return[*electionpb.LeaderResponse](t)(
 			elections.Leader(ctx, &electionpb.LeaderRequest{Name: name}))
 		if string(leader.Kv.Value) != value {
 			t.Fatalf("%+v", leader)
 		}
 	}
 	leads("a")
-	must[*electionpb.CampaignResponse](t)(campaign(lease, "a2")) // changes the value
+	must.Return[*electionpb.CampaignResponse](t)(campaign(lease, "a2")) // changes the value
 	leads("a2")
-	must[*electionpb.ProclaimResponse](t)(elections.Proclaim(ctx,
+	must.Return[*electionpb.ProclaimResponse](t)(elections.Proclaim(ctx,
 		&electionpb.ProclaimRequest{Leader: won.Leader, Value: []byte("a3")}))
 	leads("a3")
 	next := make(chan *electionpb.CampaignResponse, 1)
@@ -256,7 +257,7 @@ func anElectionHasOneLeaderAtATime(t *testing.T, ctx context.Context, client *cl
 		next <- answer
 	}()
 	queued(t, ctx, client, t.Name(), 2)
-	must[*electionpb.ResignResponse](t)(elections.Resign(ctx,
+	must.Return[*electionpb.ResignResponse](t)(elections.Resign(ctx,
 		&electionpb.ResignRequest{Leader: won.Leader}))
 	if after := <-next; after.GetLeader().GetRev() <= won.Leader.Rev {
 		t.Fatalf("%+v", after)
@@ -265,7 +266,7 @@ func anElectionHasOneLeaderAtATime(t *testing.T, ctx context.Context, client *cl
 	_, err := elections.Proclaim(ctx,
 		&electionpb.ProclaimRequest{Leader: won.Leader, Value: []byte("a4")})
 	hasError(t, err, codes.Unknown, "election: not leader")
-	must[*electionpb.ResignResponse](t)(elections.Resign(ctx,
+	must.Return[*electionpb.ResignResponse](t)(elections.Resign(ctx,
 		&electionpb.ResignRequest{Leader: won.Leader})) // has no effect
 	leads("b")
 }
@@ -273,16 +274,16 @@ func anElectionHasOneLeaderAtATime(t *testing.T, ctx context.Context, client *cl
 func anObserverSeesEachValue(t *testing.T, ctx context.Context, client *clientv3.Client) {
 	elections := electionpb.NewElectionClient(client.ActiveConnection())
 	name := []byte(t.Name())
-	stream := must[electionpb.Election_ObserveClient](t)(
+	stream := must.Return[electionpb.Election_ObserveClient](t)(
 		elections.Observe(ctx, &electionpb.LeaderRequest{Name: name}))
 	sees := func(value string) {
 		t.Helper()
-		if got := must[*electionpb.LeaderResponse](t)(stream.Recv()); string(got.Kv.Value) != value ||
+		if got := must.Return[*electionpb.LeaderResponse](t)(stream.Recv()); string(got.Kv.Value) != value ||
 			got.Header.Revision < got.Kv.ModRevision {
 			t.Fatalf("the observer got %+v, not %s", got, value)
 		}
 	}
-	won := must[*electionpb.CampaignResponse](t)(elections.Campaign(ctx,
+	won := must.Return[*electionpb.CampaignResponse](t)(elections.Campaign(ctx,
 		&electionpb.CampaignRequest{Name: name, Lease: session(t, ctx, client, 60), Value: []byte("a")}))
 	sees("a")
 	second := session(t, ctx, client, 60)
@@ -293,13 +294,13 @@ func anObserverSeesEachValue(t *testing.T, ctx context.Context, client *clientv3
 	queued(t, ctx, client, t.Name(), 2)
 	// These values follow each other quickly, and the observer must see all of them.
 	for i := 0; i < 50; i++ {
-		must[*electionpb.ProclaimResponse](t)(elections.Proclaim(ctx,
+		must.Return[*electionpb.ProclaimResponse](t)(elections.Proclaim(ctx,
 			&electionpb.ProclaimRequest{Leader: won.Leader, Value: []byte(fmt.Sprint(i))}))
 	}
 	for i := 0; i < 50; i++ {
 		sees(fmt.Sprint(i))
 	}
-	must[*electionpb.ResignResponse](t)(elections.Resign(ctx,
+	must.Return[*electionpb.ResignResponse](t)(elections.Resign(ctx,
 		&electionpb.ResignRequest{Leader: won.Leader}))
 	sees("b")
 }

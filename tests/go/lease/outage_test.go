@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Nobody can renew a lease for longer than its TTL. Afterwards its client still has it, and an
@@ -29,7 +30,7 @@ func TestALeaseDoesNotAgeInAnOutage(t *testing.T) {
 			t.Parallel()
 			cluster := launcher.ForTest(t, outage.members)
 			ctx := deadline(t, 100*time.Second)
-			leader := must[*launcher.Member](t)(cluster.Leader(ctx))
+			leader := must.Return[*launcher.Member](t)(cluster.Leader(ctx))
 			signal := func(send func(*launcher.Member) error) {
 				for _, member := range cluster.Members {
 					if member == leader && outage.sparesLeader {
@@ -41,17 +42,17 @@ func TestALeaseDoesNotAgeInAnOutage(t *testing.T) {
 				}
 			}
 			client := connect(t, leader.Endpoint())
-			abandoned := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2)).ID
-			kept := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)).ID
+			abandoned := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 2)).ID
+			kept := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, ttl)).ID
 			// A member that applied the grant only after the outage would hide the fault.
 			for _, endpoint := range cluster.Endpoints() {
-				must[*clientv3.LeaseLeasesResponse](t)(connect(t, endpoint).Leases(ctx))
+				must.Return[*clientv3.LeaseLeasesResponse](t)(connect(t, endpoint).Leases(ctx))
 			}
 			signal(pause)
 			time.Sleep((ttl + 1) * time.Second)
 			signal(resume)
 			for ended := false; !ended; time.Sleep(100 * time.Millisecond) {
-				ended = must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, abandoned)).TTL == -1
+				ended = must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, abandoned)).TTL == -1
 				if _, err := client.KeepAliveOnce(ctx, kept); err != nil {
 					t.Fatalf("a renewal after the outage: %v", err)
 				}

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // The ways in which members end, and how much longer a lease may last after each restart. This
@@ -50,10 +51,10 @@ func TestALeaseExpiresAlthoughItsMemberRestartsRepeatedly(t *testing.T) {
 			cluster := launcher.ForTest(t, 1)
 			ctx := deadline(t, 100*time.Second)
 			client := connect(t, cluster.Endpoints()...)
-			grant := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, int64(ttl.Seconds())))
-			must[*clientv3.PutResponse](t)(client.Put(ctx, "k", "v", clientv3.WithLease(grant.ID)))
+			grant := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, int64(ttl.Seconds())))
+			must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "k", "v", clientv3.WithLease(grant.ID)))
 			granted, down, restarts := time.Now(), time.Duration(0), 0
-			for began := granted; must[*clientv3.GetResponse](t)(client.Get(ctx, "k")).Count == 1; {
+			for began := granted; must.Return[*clientv3.GetResponse](t)(client.Get(ctx, "k")).Count == 1; {
 				if time.Since(began) >= life {
 					down += restart(t, cluster, how.end)
 					restarts++
@@ -82,19 +83,19 @@ func TestTheRemainingTimeSurvivesARestartOfAll(t *testing.T) {
 			cluster := launcher.ForTest(t, 3)
 			ctx := deadline(t, 100*time.Second)
 			client := connect(t, cluster.Endpoints()...)
-			silent := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 60)).ID
-			renewed := must[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 60)).ID
+			silent := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 60)).ID
+			renewed := must.Return[*clientv3.LeaseGrantResponse](t)(client.Grant(ctx, 60)).ID
 			time.Sleep(5 * time.Second)
 			for i := 0; i < 2; i++ {
 				// An acknowledged renewal survives, even if the members end directly after it.
-				must[*clientv3.LeaseKeepAliveResponse](t)(client.KeepAliveOnce(ctx, renewed))
+				must.Return[*clientv3.LeaseKeepAliveResponse](t)(client.KeepAliveOnce(ctx, renewed))
 				restart(t, cluster, how.end)
 			}
-			left := must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, silent)).TTL
+			left := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, silent)).TTL
 			if left < 45 || left > 57 {
 				t.Errorf("the remaining TTL is %d of 60 s after more than 5 s", left)
 			}
-			left = must[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, renewed)).TTL
+			left = must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, renewed)).TTL
 			if left < 55 {
 				t.Errorf("the remaining TTL is %d of 60 s just after a renewal", left)
 			}

@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 var (
@@ -119,9 +121,9 @@ func (a *audience) awaitPushes(client *GRPC) error {
 func (a *audience) join(b *testing.B, polls bool, member *launcher.Member, chosen []int) {
 	if polls {
 		connection, err := net.Dial("tcp", member.NacosAddress)
-		Must(b, err)
+		must.Succeed(b, err)
 		b.Cleanup(func() { connection.Close() })
-		Must(b, sendPoll(connection, PollBody(a.known(chosen, nil))))
+		must.Succeed(b, sendPoll(connection, PollBody(a.known(chosen, nil))))
 		go func() { a.fail(a.poll(connection, HTTP{Address: member.NacosAddress}, chosen)) }()
 		return
 	}
@@ -162,7 +164,7 @@ func BenchmarkListeners(b *testing.B) {
 	}
 	joining := time.Since(begin)
 	for _, member := range cluster.Members {
-		Must(b, member.WaitIdle(Patience))
+		must.Succeed(b, member.WaitIdle(Patience))
 	}
 	// A collection in this process would count as a delay of the members.
 	runtime.GC()
@@ -177,10 +179,10 @@ func BenchmarkListeners(b *testing.B) {
 		// A slow publish does not hold the next one back.
 		go func() { a.fail(writer(i).Publish(numbered(config), randomText(valueBytes), nil)) }()
 	}
-	Eventually(b, "the notices", func() error {
+	must.Recover(b, "the notices", func(context.Context) error {
 		a.mutex.Lock()
 		defer a.mutex.Unlock()
-		Must(b, a.failure)
+		must.Succeed(b, a.failure)
 		if heard := len(a.delays["long polls"]) + len(a.delays["gRPC listeners"]); heard != notices {
 			return fmt.Errorf("%d of %d", heard, notices)
 		}

@@ -5,6 +5,7 @@ package nacos
 import (
 	"bufio"
 	"bytes"
+	"context"
 	cryptorand "crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 var (
@@ -51,7 +53,7 @@ func inParallel(b *testing.B, n int, do func(i int) error) {
 		})
 	}
 	workers.Wait()
-	Must(b, errors.Join(failures...))
+	must.Succeed(b, errors.Join(failures...))
 }
 
 func percentile(sorted []time.Duration, percent int) time.Duration {
@@ -64,9 +66,9 @@ func startRNacos(b *testing.B) (members []*launcher.Member) {
 	home, first := b.TempDir(), ""
 	for id := 1; id <= 3; id++ {
 		port, err := launcher.FreeNacosPort()
-		Must(b, err)
+		must.Succeed(b, err)
 		console, err := launcher.FreePorts(1)
-		Must(b, err)
+		must.Succeed(b, err)
 		own := fmt.Sprint("127.0.0.1:", port+launcher.NacosGRPCOffset)
 		member := launcher.Program(fmt.Sprint("r", id), *rnacos, home, nil, []string{
 			"RUST_LOG=warn", "RNACOS_SDK_HOST=127.0.0.1", fmt.Sprint("RNACOS_HTTP_PORT=", port),
@@ -77,10 +79,10 @@ func startRNacos(b *testing.B) (members []*launcher.Member) {
 		if id == 1 {
 			first = own
 		}
-		Must(b, member.Launch())
+		must.Succeed(b, member.Launch())
 		b.Cleanup(func() { _ = member.Kill9() })
 		// A member can publish once it has joined.
-		Eventually(b, member.Name, func() error {
+		must.Recover(b, member.Name, func(context.Context) error {
 			return HTTP{Address: member.NacosAddress}.Publish(Named("joined"), member.Name, nil)
 		})
 		members = append(members, member)
@@ -94,7 +96,7 @@ type operation func(config Config, value string) error
 // The operations do less than HTTP and GRPC, because they share the cores with the members.
 func byHTTP(b *testing.B, member *launcher.Member) (operation, func()) {
 	connection, err := net.Dial("tcp", member.NacosAddress)
-	Must(b, err)
+	must.Succeed(b, err)
 	reader := bufio.NewReader(connection)
 	return func(config Config, value string) error {
 		names, want := "dataId="+config.DataID+"&group="+config.Group, int64(valueBytes)
@@ -122,7 +124,7 @@ func byHTTP(b *testing.B, member *launcher.Member) (operation, func()) {
 func byGRPC(b *testing.B, member *launcher.Member) (operation, func()) {
 	client := Connect(b, member.NacosAddress, "127.0.0.1")
 	// r-nacos refuses calls until it has handled the setup.
-	Eventually(b, "the first read", func() error {
+	must.Recover(b, "the first read", func(context.Context) error {
 		_, err := client.Get(numbered(0), "")
 		return err
 	})
@@ -145,7 +147,7 @@ func byGRPC(b *testing.B, member *launcher.Member) (operation, func()) {
 
 func byEtcdAPI(b *testing.B, member *launcher.Member) (operation, func()) {
 	client, err := launcher.Connect(member.Endpoint())
-	Must(b, err)
+	must.Succeed(b, err)
 	return func(config Config, value string) error {
 		if value != "" {
 			_, err := client.Put(b.Context(), "/plain/"+config.DataID, value)
@@ -172,7 +174,7 @@ type load struct {
 func (l *load) cpuTime(b *testing.B) (sum time.Duration) {
 	for _, member := range l.members {
 		used, err := member.CPUTime()
-		Must(b, err)
+		must.Succeed(b, err)
 		sum += used
 	}
 	return sum
@@ -221,9 +223,9 @@ func BenchmarkRates(b *testing.B) {
 			return HTTP{Address: members[0].NacosAddress}.Publish(numbered(i), randomText(valueBytes), nil)
 		})
 		// The members of r-nacos answer from their own copies. This also shows that they are a cluster.
-		Must(b, HTTP{Address: members[0].NacosAddress}.Publish(Named("filled"), "yes", nil))
+		must.Succeed(b, HTTP{Address: members[0].NacosAddress}.Publish(Named("filled"), "yes", nil))
 		for _, member := range members {
-			Eventually(b, member.Name, func() error {
+			must.Recover(b, member.Name, func(context.Context) error {
 				_, err := HTTP{Address: member.NacosAddress}.Call("GET", ConfigsPath,
 					Named("filled").Parameters(), nil)
 				return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const clientIP = "10.0.0.1"
@@ -41,20 +42,20 @@ func patient(t *testing.T) context.Context {
 func leaderOf(t *testing.T, cluster *launcher.Cluster) *launcher.Member {
 	t.Helper()
 	leader, err := cluster.Leader(patient(t))
-	Must(t, err)
+	must.Succeed(t, err)
 	return leader
 }
 
 // publish repeats the call while there is no leader.
 func publish(t *testing.T, client Client, config Config, content string) {
 	t.Helper()
-	Eventually(t, "publish", func() error { return client.Publish(config, content, nil) })
+	must.Recover(t, "publish", func(context.Context) error { return client.Publish(config, content, nil) })
 }
 
 // wantContent repeats a read that fails. The first one that succeeds must have the content.
 func wantContent(t *testing.T, client Client, config Config, content string) (value Value) {
 	t.Helper()
-	Eventually(t, "read", func() (err error) {
+	must.Recover(t, "read", func(context.Context) (err error) {
 		value, err = client.Get(config, "")
 		return err
 	})
@@ -68,7 +69,7 @@ func wantContent(t *testing.T, client Client, config Config, content string) (va
 func wantDiffering(t *testing.T, client Client, known Known, want ...Config) {
 	t.Helper()
 	got, err := client.Differing(known)
-	Must(t, err)
+	must.Succeed(t, err)
 	if !slices.Equal(got, want) {
 		t.Fatalf("for %+v the server names %+v, want %+v", known, got, want)
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Fields are the JSON of a request.
@@ -67,7 +68,7 @@ func Dial(address, clientIP string) (*GRPC, error) {
 // Connect is Dial for a connection that ends with the test. It waits until the member serves.
 func Connect(t testing.TB, address, clientIP string) (g *GRPC) {
 	t.Helper()
-	Eventually(t, "connect to "+address, func() (err error) {
+	must.Recover(t, "connect to "+address, func(context.Context) (err error) {
 		g, err = Dial(address, clientIP)
 		return err
 	})

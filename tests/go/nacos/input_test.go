@@ -10,15 +10,16 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func wantNoKeys(t *testing.T, cluster *launcher.Cluster) {
 	t.Helper()
 	etcd, err := cluster.Connect(cluster.Endpoints()...)
-	Must(t, err)
+	must.Succeed(t, err)
 	defer etcd.Close()
 	found, err := etcd.Get(patient(t), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
-	Must(t, err)
+	must.Succeed(t, err)
 	if len(found.Kvs) != 0 {
 		t.Errorf("refused requests have written %v", found.Kvs)
 	}
@@ -54,7 +55,7 @@ func TestBadNamesAndContentAreRefused(t *testing.T) {
 		wantNoKeys(t, cluster)
 
 		large := strings.Repeat("x", 1<<20)
-		Must(t, client.Publish(longest, large, nil))
+		must.Succeed(t, client.Publish(longest, large, nil))
 		wantContent(t, client, longest, large)
 	})
 }
@@ -76,7 +77,7 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 	} {
 		response, err := web.Send(request.method, request.target, request.body,
 			map[string]string{"Long-Pulling-Timeout": "30000"})
-		Must(t, err)
+		must.Succeed(t, err)
 		if response.Status != request.status {
 			t.Errorf("%+v: %d %s", request, response.Status, response.Body)
 		}
@@ -94,7 +95,7 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 		}
 	}
 	wantNoKeys(t, cluster)
-	Must(t, connection.Call("ConfigPublishRequest", Fields{"dataId": "a", "group": "DEFAULT_GROUP",
+	must.Succeed(t, connection.Call("ConfigPublishRequest", Fields{"dataId": "a", "group": "DEFAULT_GROUP",
 		"content": "one", "casMd5": nil, "fieldOfALaterVersion": []int{1}}, nil))
 	wantContent(t, web, Named("a"), "one")
 }

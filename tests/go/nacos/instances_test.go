@@ -3,11 +3,14 @@
 package nacos
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+
+	"datum.dev/tests/must"
 )
 
 const instancePath = "/nacos/v1/ns/instance"
@@ -57,13 +60,13 @@ func changeByGRPC(connection *GRPC, kind, change, ip string, ephemeral bool) err
 func wantInstances(t *testing.T, address, want string) service {
 	t.Helper()
 	var listed service
-	Eventually(t, "list", func() error {
+	must.Recover(t, "list", func(context.Context) error {
 		return HTTP{Address: address}.JSON("GET", instancePath+"/list",
 			url.Values{"serviceName": {"orders"}}, &listed)
 	})
 	var queried struct{ ServiceInfo service }
 	connection := Connect(t, address, clientIP)
-	Eventually(t, "query", func() error {
+	must.Recover(t, "query", func(context.Context) error {
 		return connection.Call("ServiceQueryRequest", orders(Fields{}), &queried)
 	})
 	if listed.addresses() != want || queried.ServiceInfo.addresses() != want {
@@ -77,14 +80,14 @@ func TestPersistentInstancesAreListedAfterAllMembersAreKilled(t *testing.T) {
 	cluster := Start(t, 3)
 	web := HTTP{Address: cluster.Member(0).NacosAddress}
 	connection := Connect(t, cluster.Member(1).NacosAddress, clientIP)
-	Eventually(t, "register", func() error {
+	must.Recover(t, "register", func(context.Context) error {
 		return changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false")
 	})
-	Eventually(t, "register", func() error {
+	must.Recover(t, "register", func(context.Context) error {
 		return changeByGRPC(connection, "PersistentInstanceRequest", "registerInstance", "10.0.0.2", false)
 	})
 	killAll(t, cluster)
-	Must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	for _, member := range cluster.Members {
 		wantInstances(t, member.NacosAddress, "10.0.0.1:80 10.0.0.2:80")
 	}
@@ -94,9 +97,9 @@ func TestASubscriberFollowsTheInstancesOfItsService(t *testing.T) {
 	t.Parallel()
 	address := Start(t, 1).Member(0).NacosAddress
 	web, connection := HTTP{Address: address}, Connect(t, address, clientIP)
-	Must(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false"))
+	must.Succeed(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false"))
 	var seen struct{ ServiceInfo service }
-	Must(t, connection.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), &seen))
+	must.Succeed(t, connection.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), &seen))
 	if seen.ServiceInfo.addresses() != "10.0.0.1:80" {
 		t.Fatalf("the subscription begins with %+v", seen)
 	}
@@ -106,33 +109,33 @@ func TestASubscriberFollowsTheInstancesOfItsService(t *testing.T) {
 		t.Helper()
 		for seen.ServiceInfo.addresses() != want {
 			seen.ServiceInfo = service{}
-			Must(t, connection.NextPush("NotifySubscriberRequest", &seen))
+			must.Succeed(t, connection.NextPush("NotifySubscriberRequest", &seen))
 		}
 		wantInstances(t, address, want)
 	}
 	wantPushed("10.0.0.1:80")
-	Must(t, changeByGRPC(connection, "InstanceRequest", "registerInstance", "10.0.0.2", false))
+	must.Succeed(t, changeByGRPC(connection, "InstanceRequest", "registerInstance", "10.0.0.2", false))
 	wantPushed("10.0.0.1:80 10.0.0.2:80")
-	Must(t, changeByHTTP(web, "DELETE", "10.0.0.1", "ephemeral=false"))
+	must.Succeed(t, changeByHTTP(web, "DELETE", "10.0.0.1", "ephemeral=false"))
 	wantPushed("10.0.0.2:80")
 
-	Must(t, changeByHTTP(web, "PUT", "10.0.0.2", `ephemeral=false&weight=2.5&metadata={"zone":"北"}`))
+	must.Succeed(t, changeByHTTP(web, "PUT", "10.0.0.2", `ephemeral=false&weight=2.5&metadata={"zone":"北"}`))
 	host := wantInstances(t, address, "10.0.0.2:80").Hosts[0]
 	if host.Weight != 2.5 || host.Metadata["zone"] != "北" || !host.Healthy || !host.Enabled ||
 		host.Ephemeral {
 		t.Errorf("after the update: %+v", host)
 	}
-	Must(t, changeByHTTP(web, "GET", "10.0.0.2", "ephemeral=false"))
+	must.Succeed(t, changeByHTTP(web, "GET", "10.0.0.2", "ephemeral=false"))
 	wantCode(t, "a removed instance", changeByHTTP(web, "GET", "10.0.0.1", "ephemeral=false"), 404)
 	var names struct{ Doms, ServiceNames []string }
-	Must(t, web.JSON("GET", "/nacos/v1/ns/service/list",
+	must.Succeed(t, web.JSON("GET", "/nacos/v1/ns/service/list",
 		url.Values{"pageNo": {"1"}, "pageSize": {"10"}}, &names))
-	Must(t, connection.Call("ServiceListRequest", orders(Fields{"pageNo": 1, "pageSize": 10}), &names))
+	must.Succeed(t, connection.Call("ServiceListRequest", orders(Fields{"pageNo": 1, "pageSize": 10}), &names))
 	if fmt.Sprint(names) != "{[orders] [orders]}" {
 		t.Errorf("the services are %+v", names)
 	}
 
-	Must(t, changeByGRPC(connection, "PersistentInstanceRequest", "deregisterInstance", "10.0.0.2", false))
+	must.Succeed(t, changeByGRPC(connection, "PersistentInstanceRequest", "deregisterInstance", "10.0.0.2", false))
 	wantPushed("")
 }
 

@@ -15,17 +15,18 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // memoryOf returns a field of /proc/PID/status in bytes: VmRSS, or its peak VmHWM.
 func memoryOf(t testing.TB, member *launcher.Member, field string) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", member.Pid()))
-	Must(t, err)
+	must.Succeed(t, err)
 	_, rest, _ := strings.Cut(string(status), field+":")
 	var kibibytes int
 	_, err = fmt.Sscan(rest, &kibibytes)
-	Must(t, err)
+	must.Succeed(t, err)
 	return kibibytes << 10
 }
 
@@ -61,15 +62,15 @@ func TestParkedPollsNeedLittleMemory(t *testing.T) {
 	var known []Known
 	for i := range configs {
 		known = append(known, Known{Named(fmt.Sprintf("service-%d.yaml", i)), MD5("one")})
-		Must(t, client.Publish(known[i].Config, "one", nil))
+		must.Succeed(t, client.Publish(known[i].Config, "one", nil))
 	}
 	before, body := memoryOf(t, member, "VmRSS"), PollBody(known)
 	var connections []net.Conn
 	for i := range polls {
 		connection, err := net.Dial("tcp", member.NacosAddress)
-		Must(t, err)
+		must.Succeed(t, err)
 		defer connection.Close()
-		Must(t, sendPoll(connection, body))
+		must.Succeed(t, sendPoll(connection, body))
 		connections = append(connections, connection)
 		// Waiting for an answer now and then keeps requests from piling up before they are parked.
 		// It takes a new connection, because those wait in a queue of their own, and for only 10 s.
@@ -77,16 +78,16 @@ func TestParkedPollsNeedLittleMemory(t *testing.T) {
 			wantDiffering(t, newcomer, known[0])
 		}
 	}
-	Must(t, member.WaitIdle(Patience))
+	must.Succeed(t, member.WaitIdle(Patience))
 	each := (memoryOf(t, member, "VmRSS") - before) / polls
 	t.Logf("a poll of %d bytes needs %d bytes", len(body), each)
 	if each > bytesMax {
 		t.Errorf("that is more than %d", bytesMax)
 	}
 	changed := known[configs/2].Config
-	Must(t, client.Publish(changed, "two", nil))
+	must.Succeed(t, client.Publish(changed, "two", nil))
 	for i, connection := range connections {
-		Must(t, connection.SetDeadline(time.Now().Add(Patience)))
+		must.Succeed(t, connection.SetDeadline(time.Now().Add(Patience)))
 		if named, err := readPoll(connection); err != nil || !slices.Equal(named, []Config{changed}) {
 			t.Fatalf("poll %d: %v %v", i, named, err)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Patience limits each wait. It is long, because the tests run beside the compiler.
@@ -94,26 +95,6 @@ func MD5(content string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Must ends the test if there is an error.
-func Must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// Eventually repeats the attempt until it succeeds. It ends the test after Patience.
-func Eventually(t testing.TB, what string, attempt func() error) {
-	t.Helper()
-	deadline := time.Now().Add(Patience)
-	for err := attempt(); err != nil; err = attempt() {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
 // Start runs n members that serve Nacos's clients, until the test ends.
 func Start(t testing.TB, n int, flags ...string) *launcher.Cluster {
 	t.Helper()
@@ -127,7 +108,7 @@ func StartInNetwork(t testing.TB, n int) (*launcher.Cluster, *fault.Network) {
 		t.Skip("this test needs root, because it makes network namespaces")
 	}
 	network, err := fault.NewNetwork(n)
-	Must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { network.Close() })
 	options := launcher.Options{Members: n}
 	for i := range n {
@@ -146,7 +127,7 @@ func StartWith(t testing.TB, options launcher.Options) *launcher.Cluster {
 	// With a shorter timeout, a busy machine causes elections that no test has asked for.
 	options.Flags = append([]string{"--election-timeout=2000", "--bcrypt-cost=4"}, options.Flags...)
 	cluster, err := launcher.StartWith(options)
-	Must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, member := range cluster.Members {

@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const publishOfA = ConfigsPath + "?dataId=a&group=DEFAULT_GROUP&content=one"
@@ -30,7 +32,7 @@ func statusOf(client *http.Client, url, host string) (int, error) {
 
 func wantStatus(t *testing.T, client *http.Client, url, host string, want int) {
 	t.Helper()
-	Eventually(t, url, func() error {
+	must.Recover(t, url, func(context.Context) error {
 		status, err := statusOf(client, url, host)
 		if err == nil && status != want {
 			return fmt.Errorf("status %d, want %d", status, want)
@@ -59,7 +61,7 @@ func TestBothPortsUseTheCertificatesForClients(t *testing.T) {
 
 	wantStatus(t, &http.Client{Transport: &http.Transport{TLSClientConfig: known}}, url, "", http.StatusOK)
 	connection, err := Open(address, grpc.WithTransportCredentials(credentials.NewTLS(known)))
-	Must(t, err)
+	must.Succeed(t, err)
 	defer connection.Close()
 	wantContent(t, connection, Named("a"), "one")
 
@@ -71,7 +73,7 @@ func TestBothPortsUseTheCertificatesForClients(t *testing.T) {
 	}
 	for _, options := range [][]grpc.DialOption{nil, {grpc.WithTransportCredentials(credentials.NewTLS(stranger))}} {
 		refused, err := Open(address, options...)
-		Must(t, err)
+		must.Succeed(t, err)
 		if value, err := refused.Get(Named("a"), ""); err == nil {
 			t.Errorf("gRPC without a certificate has read %+v", value)
 		}

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"datum.dev/tests/must"
 )
 
 // It has the configuration `writable`, and not `hidden`.
@@ -22,8 +24,8 @@ func TestTheRateLimitOfAPrefixCountsItsListens(t *testing.T) {
 		base64.StdEncoding.EncodeToString([]byte(chosenPrefix)))
 	response, err := http.Post(member.ClientURL+"/datum/v1/limits/set",
 		"application/json", strings.NewReader(limit))
-	Must(t, err)
-	Must(t, response.Body.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, response.Body.Close())
 	if response.StatusCode != http.StatusOK {
 		t.Fatal(response.Status)
 	}
@@ -47,9 +49,9 @@ func TestTheAuditLogHasOnlyTheListensOfItsPrefixes(t *testing.T) {
 		wantDiffering(t, client, Known{hidden, "x"}, hidden)
 		wantDiffering(t, client, Known{writable, "x"}, writable)
 	}
-	Must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	log, err := os.ReadFile(path)
-	Must(t, err)
+	must.Succeed(t, err)
 	if strings.Count(string(log), writable.Key()) != 2 || strings.Contains(string(log), hidden.Key()) {
 		t.Errorf("want two listens of %s and no other:\n%s", writable.Key(), log)
 	}

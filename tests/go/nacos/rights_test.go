@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/url"
@@ -13,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 var (
@@ -28,20 +30,20 @@ func startWithRights(t *testing.T, members int) (*launcher.Cluster, *clientv3.Cl
 	for _, config := range []Config{writable, readable, hidden} {
 		publish(t, HTTP{Address: cluster.Member(0).NacosAddress}, config, "one")
 	}
-	Must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	root, err := cluster.ConnectAs("root", cluster.Endpoints()...)
-	Must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { root.Close() })
 	_, roleErr := root.RoleAdd(ctx, "team")
 	_, userErr := root.UserAdd(ctx, "team", launcher.Password)
 	_, grantErr := root.UserGrantRole(ctx, "team", "team")
-	Must(t, errors.Join(roleErr, userErr, grantErr))
+	must.Succeed(t, errors.Join(roleErr, userErr, grantErr))
 	for prefix, kind := range map[string]clientv3.PermissionType{
 		"/nacos/config/dev/":  clientv3.PermissionType(clientv3.PermReadWrite),
 		"/nacos/config/test/": clientv3.PermissionType(clientv3.PermRead),
 	} {
 		_, err := root.RoleGrantPermission(ctx, "team", prefix, clientv3.GetPrefixRangeEnd(prefix), kind)
-		Must(t, err)
+		must.Succeed(t, err)
 	}
 	return cluster, root
 }
@@ -77,10 +79,10 @@ func TestRightsAreThoseOfTheKeys(t *testing.T) {
 		Headers: map[string]string{"User-Agent": "Nacos-Server"}}, writable)
 
 	team, err := HTTP{Address: member.NacosAddress}.LogIn("team", launcher.Password)
-	Must(t, err)
+	must.Succeed(t, err)
 	for _, client := range clientsWith(t, member, team.Token) {
-		Must(t, client.Remove(writable))
-		Must(t, client.Publish(writable, "two", With{"type": "yaml"}))
+		must.Succeed(t, client.Remove(writable))
+		must.Succeed(t, client.Publish(writable, "two", With{"type": "yaml"}))
 		wantContent(t, client, writable, "two")
 		wantContent(t, client, readable, "one")
 		wantDiffering(t, client, Known{readable, ""}, readable)
@@ -97,7 +99,7 @@ func TestRightsAreThoseOfTheKeys(t *testing.T) {
 		}
 	}
 	_, err = root.UserRevokeRole(patient(t), "team", "team")
-	Must(t, err)
+	must.Succeed(t, err)
 	for _, client := range clientsWith(t, member, team.Token) {
 		wantNoAccess(t, client, writable)
 	}
@@ -115,7 +117,7 @@ func TestEachClientsWayToLogInWorks(t *testing.T) {
 		{"/nacos/v1/auth/login", both},
 	} {
 		response, err := anonymous.Send("POST", way[0], way[1], nil)
-		Must(t, err)
+		must.Succeed(t, err)
 		var result struct {
 			AccessToken string
 			TokenTTL    int
@@ -130,7 +132,7 @@ func TestEachClientsWayToLogInWorks(t *testing.T) {
 	}
 	// The Node client sends the password with each call.
 	response, err := anonymous.Send("GET", ConfigsPath+"?"+writable.Parameters().Encode()+"&"+both, "", nil)
-	Must(t, err)
+	must.Succeed(t, err)
 	if response.Body != "one" {
 		t.Errorf("a read with a password: %+v", response)
 	}
@@ -145,11 +147,11 @@ func TestATokenHoldsOnEachMemberAndAfterARestart(t *testing.T) {
 	t.Parallel()
 	cluster, _ := startWithRights(t, 3)
 	team, err := HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password)
-	Must(t, err)
+	must.Succeed(t, err)
 	readEverywhere := func() {
 		for _, member := range cluster.Members {
 			for _, client := range clientsWith(t, member, team.Token) {
-				Eventually(t, "read", func() error {
+				must.Recover(t, "read", func(context.Context) error {
 					_, err := client.Get(writable, "")
 					if CodeOf(err) == 403 {
 						t.Fatalf("%s: %v", member.Name, err)
@@ -161,7 +163,7 @@ func TestATokenHoldsOnEachMemberAndAfterARestart(t *testing.T) {
 	}
 	readEverywhere()
 	killAll(t, cluster)
-	Must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	readEverywhere()
 }
 
@@ -170,25 +172,25 @@ func TestAFollowerThatLagsIssuesARealToken(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := Start(t, 3), patient(t)
 	follower, err := cluster.Follower(ctx)
-	Must(t, err)
+	must.Succeed(t, err)
 	etcd, err := cluster.Connect(leaderOf(t, cluster).Endpoint())
-	Must(t, err)
+	must.Succeed(t, err)
 	defer etcd.Close()
-	Must(t, follower.Pause())
+	must.Succeed(t, follower.Pause())
 	_, userErr := etcd.UserAdd(ctx, "root", launcher.Password)
 	_, grantErr := etcd.UserGrantRole(ctx, "root", "root")
 	_, enableErr := etcd.AuthEnable(ctx)
-	Must(t, errors.Join(userErr, grantErr, enableErr))
+	must.Succeed(t, errors.Join(userErr, grantErr, enableErr))
 
 	// The request is there when the follower goes on, before it has applied anything.
 	resume := time.AfterFunc(100*time.Millisecond, func() { _ = follower.Resume() })
 	defer resume.Stop()
 	root := HTTP{Address: follower.NacosAddress}
-	Eventually(t, "log in", func() (err error) {
+	must.Recover(t, "log in", func(context.Context) (err error) {
 		root, err = root.LogIn("root", launcher.Password)
 		return err
 	})
-	Eventually(t, "publish", func() error {
+	must.Recover(t, "publish", func(context.Context) error {
 		err := root.Publish(Named("app"), "one", nil)
 		if CodeOf(err) == 403 {
 			t.Fatalf("with the token %q: %v", root.Token, err)
@@ -201,14 +203,14 @@ func TestAHiddenConfigurationIsNotPushedBesideAReadableOne(t *testing.T) {
 	t.Parallel()
 	cluster, root := startWithRights(t, 1)
 	team, err := HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password)
-	Must(t, err)
+	must.Succeed(t, err)
 	connection := Connect(t, team.Address, clientIP)
 	connection.Token = team.Token
 	_, err = connection.Differing(Known{hidden, MD5("one")}, Known{readable, MD5("one")})
-	Must(t, err)
+	must.Succeed(t, err)
 	for _, config := range []Config{hidden, readable} {
 		_, err = root.Put(patient(t), config.Key(), "two")
-		Must(t, err)
+		must.Succeed(t, err)
 	}
 	select {
 	case push := <-connection.Pushes:

@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"testing"
+
+	"datum.dev/tests/must"
 )
 
 // Scripts spell their requests less exactly than the client libraries do.
@@ -17,12 +19,12 @@ func TestAnInexactRequestChangesNothingElse(t *testing.T) {
 	send := func(method, target string, want int) {
 		t.Helper()
 		response, err := web.Send(method, target, "", nil)
-		Must(t, err)
+		must.Succeed(t, err)
 		if response.Status != want {
 			t.Fatalf("%s %s: %+v", method, target, response)
 		}
 	}
-	Eventually(t, "publish", func() error { return web.Publish(config, "formal", With{}) })
+	must.Recover(t, "publish", func(context.Context) error { return web.Publish(config, "formal", With{}) })
 	send("DELETE", path+"?dataId=a&group=DEFAULT_GROUP&tenant=%NS%", 400)
 	send("POST", path+"?dataId=a&group=DEFAULT_GROUP&content=beta&betaIps=fe80::1%zone", 400)
 	send("DELETE", path+"?dataId=a&group=DEFAULT_GROUP&beta=True", 200)
@@ -34,19 +36,19 @@ func TestAnInexactRequestChangesNothingElse(t *testing.T) {
 	}
 
 	etcd, err := cluster.Connect(cluster.Endpoints()...)
-	Must(t, err)
+	must.Succeed(t, err)
 	defer etcd.Close()
 	_, err = etcd.Put(context.Background(), config.Key()+" copy", "of another client")
-	Must(t, err)
-	Must(t, web.Remove(config))
+	must.Succeed(t, err)
+	must.Succeed(t, web.Remove(config))
 	if kept, err := etcd.Get(context.Background(), config.Key()+" copy"); err != nil || kept.Count != 1 {
 		t.Fatalf("the neighbour is %v, %v", kept, err)
 	}
 
-	Must(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=False&enabled=False"))
+	must.Succeed(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=False&enabled=False"))
 	wantInstances(t, web.Address, "")
-	Must(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false&weight=5&healthy=false&metadata=a=b,c=d"))
-	Must(t, changeByHTTP(web, "PUT", "10.0.0.1", "ephemeral=false&weight=&healthy=&metadata="))
+	must.Succeed(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false&weight=5&healthy=false&metadata=a=b,c=d"))
+	must.Succeed(t, changeByHTTP(web, "PUT", "10.0.0.1", "ephemeral=false&weight=&healthy=&metadata="))
 	if got := wantInstances(t, web.Address, "10.0.0.1:80").Hosts[0]; got.Weight != 5 || got.Healthy ||
 		got.Metadata["c"] != "d" {
 		t.Errorf("the instance is %+v", got)
@@ -59,11 +61,11 @@ func TestAnUpdateDoesNotBringAnInstanceBack(t *testing.T) {
 	cluster := Start(t, 1)
 	web := HTTP{Address: cluster.Member(0).NacosAddress}
 	for range 30 {
-		Eventually(t, "register", func() error { return changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false") })
+		must.Recover(t, "register", func(context.Context) error { return changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false") })
 		var update sync.WaitGroup
 		// It fails if it comes second.
 		update.Go(func() { _ = changeByHTTP(web, "PUT", "10.0.0.1", "ephemeral=false&weight=2") })
-		Must(t, changeByHTTP(web, "DELETE", "10.0.0.1", "ephemeral=false"))
+		must.Succeed(t, changeByHTTP(web, "DELETE", "10.0.0.1", "ephemeral=false"))
 		update.Wait()
 		wantInstances(t, web.Address, "")
 	}

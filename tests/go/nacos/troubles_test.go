@@ -6,6 +6,7 @@
 package nacos
 
 import (
+	"context"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 //go:embed shim/jumping_clock.c
@@ -43,7 +45,7 @@ func killAll(t *testing.T, cluster *launcher.Cluster) {
 func callersOf(t *testing.T, cluster *launcher.Cluster) (callers [][2]Client) {
 	for _, member := range cluster.Members {
 		connection, err := Open(member.NacosAddress)
-		Must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(connection.Close)
 		callers = append(callers, [2]Client{HTTP{Address: member.NacosAddress}, connection})
 	}
@@ -69,7 +71,7 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 		writer, content := callers[i%3][i%2], fmt.Sprint("value ", i)
 		if i%10 == 9 {
 			content = ""
-			Eventually(t, "remove", func() error { return writer.Remove(config) })
+			must.Recover(t, "remove", func(context.Context) error { return writer.Remove(config) })
 		} else {
 			publish(t, writer, config, content)
 		}
@@ -103,7 +105,7 @@ func TestAListenerHearsOfAChangeAfterItsMemberIsKilled(t *testing.T) {
 		listen(t, "http", config, leader, other), listen(t, "grpc", config, leader, other)}
 	publish(t, writer, config, "before")
 	wantHeard(t, "before", listeners...)
-	Must(t, leader.Kill9())
+	must.Succeed(t, leader.Kill9())
 	for _, content := range []string{"during the election", "after"} {
 		publish(t, writer, config, content)
 		wantHeard(t, content, listeners...)
@@ -127,7 +129,7 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 	wantHeard(t, "before", slices.Concat(staying, moving)...)
 
 	for _, other := range others {
-		Must(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
+		must.Succeed(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
 	}
 	lost := make(chan error, 1)
 	go func() { lost <- callers[alone][0].Publish(config, "of the minority", nil) }()
@@ -140,7 +142,7 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 		t.Errorf("without a majority, gRPC has read %+v", value)
 	}
 
-	Must(t, network.HealAll())
+	must.Succeed(t, network.HealAll())
 	for _, clients := range callers {
 		wantContent(t, clients[0], config, "of the majority")
 		wantContent(t, clients[1], config, "of the majority")
@@ -157,7 +159,7 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	if output, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("cc: %v\n%s", err, output)
 	}
-	Must(t, os.WriteFile(ahead, nil, 0o600))
+	must.Succeed(t, os.WriteFile(ahead, nil, 0o600))
 	cluster := StartWith(t, launcher.Options{Members: 3, Places: []launcher.Place{
 		{Environment: []string{"LD_PRELOAD=" + library, "CLOCK_AHEAD_FILE=" + ahead}}}})
 	callers, config := callersOf(t, cluster), Named("app")
@@ -173,7 +175,7 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	}
 	change(1, "from the present")
 	change(0, "from the future again")
-	Must(t, os.Remove(ahead))
+	must.Succeed(t, os.Remove(ahead))
 	change(0, "after the jump")
 }
 
@@ -214,9 +216,9 @@ func TestTheSecondEditorIsTold(t *testing.T) {
 	t.Parallel()
 	withEachProtocol(t, func(t *testing.T, protocol string, cluster *launcher.Cluster) {
 		client, config := clientOf(t, protocol, cluster.Member(0), clientIP), Named("app")
-		Must(t, client.Publish(config, "opened by both", nil))
+		must.Succeed(t, client.Publish(config, "opened by both", nil))
 		opened := With{"casMd5": wantContent(t, client, config, "opened by both").MD5}
-		Must(t, client.Publish(config, "the first edit", opened))
+		must.Succeed(t, client.Publish(config, "the first edit", opened))
 		err := client.Publish(config, "the second edit", opened)
 		if CodeOf(err) != 500 || !strings.Contains(err.Error(), "md5") {
 			t.Errorf("the second editor gets %v", err)
@@ -230,7 +232,7 @@ func TestAMemberNamesBothPortsAndNeedsBoth(t *testing.T) {
 	member := Start(t, 1).Member(0)
 	port := netip.MustParseAddrPort(member.NacosAddress).Port()
 	ports := []string{fmt.Sprint(port), fmt.Sprint(port + launcher.NacosGRPCOffset)}
-	Eventually(t, "the log", func() error {
+	must.Recover(t, "the log", func(context.Context) error {
 		_, line, _ := strings.Cut(member.Log(), "serving nacos clients")
 		line, _, _ = strings.Cut(line, "\n")
 		if !strings.Contains(line, ports[0]) || !strings.Contains(line, ports[1]) {
@@ -238,13 +240,13 @@ func TestAMemberNamesBothPortsAndNeedsBoth(t *testing.T) {
 		}
 		return nil
 	})
-	Must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	for _, taken := range ports {
 		occupant, err := net.Listen("tcp", "127.0.0.1:"+taken)
-		Must(t, err)
-		Must(t, member.Launch())
-		Must(t, member.WaitEnd(Patience))
-		Must(t, occupant.Close())
+		must.Succeed(t, err)
+		must.Succeed(t, member.Launch())
+		must.Succeed(t, member.WaitEnd(Patience))
+		must.Succeed(t, occupant.Close())
 		lines := strings.Split(member.LogOfThisProcess(), "\n")
 		if member.ExitCode() <= 0 || !slices.ContainsFunc(lines, func(line string) bool {
 			return strings.Contains(line, taken) && strings.Contains(line, "in use")
@@ -276,7 +278,7 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 				}
 			})
 		}
-		Eventually(t, "publishes", func() error {
+		must.Recover(t, "publishes", func(context.Context) error {
 			if count.Load() < 100 {
 				return errors.New("too few")
 			}
@@ -286,10 +288,10 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 		killed.Store(true)
 		writers.Wait()
 
-		Must(t, cluster.Member(order[0]).Launch())
+		must.Succeed(t, cluster.Member(order[0]).Launch())
 		if round == 1 {
 			// The first member is up, and alone.
-			Eventually(t, "a member without a leader", func() error {
+			must.Recover(t, "a member without a leader", func(context.Context) error {
 				connection, err := net.Dial("tcp", cluster.Member(order[0]).NacosAddress)
 				if err == nil {
 					connection.Close()
@@ -298,7 +300,7 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 			})
 		}
 		for _, i := range order[1:] {
-			Must(t, cluster.Member(i).Launch())
+			must.Succeed(t, cluster.Member(i).Launch())
 		}
 		callers := callersOf(t, cluster)
 		for i, name := range acknowledged {

@@ -17,12 +17,13 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func (r *rig) fileOf(content []byte) string {
 	r.Helper()
 	path := filepath.Join(r.TempDir(), "export.zip")
-	r.check(os.WriteFile(path, content, 0o600))
+	must.Succeed(r, os.WriteFile(path, content, 0o600))
 	return path
 }
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -45,7 +46,7 @@ func newRig(t *testing.T) *rig {
 func startRig(t *testing.T, flags ...string) *rig {
 	r := &rig{T: t}
 	port, err := launcher.FreeNacosPort()
-	r.check(err)
+	must.Succeed(r, err)
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
 	r.url = url
 	r.cluster = launcher.ForTest(t, 1, append(flags, "--bcrypt-cost=4", "--nacos-listen-urls="+url)...)
@@ -65,7 +66,7 @@ func startRig(t *testing.T, flags ...string) *rig {
 
 func (r *rig) connect() {
 	client, err := r.cluster.Connect(r.cluster.Endpoints()...)
-	r.check(err)
+	must.Succeed(r, err)
 	r.Cleanup(func() { client.Close() })
 	r.client = client
 }
@@ -74,25 +75,18 @@ func (r *rig) connect() {
 func (r *rig) addReader(readable string) {
 	ctx := r.Context()
 	_, err := r.client.RoleAdd(ctx, "reader")
-	r.check(err)
+	must.Succeed(r, err)
 	_, err = r.client.RoleGrantPermission(ctx, "reader", readable, clientv3.GetPrefixRangeEnd(readable),
 		clientv3.PermissionType(clientv3.PermRead))
-	r.check(err)
+	must.Succeed(r, err)
 	_, err = r.client.UserAdd(ctx, "reader", launcher.Password)
-	r.check(err)
+	must.Succeed(r, err)
 	_, err = r.client.UserGrantRole(ctx, "reader", "reader")
-	r.check(err)
-	r.check(r.cluster.TurnOnAuthentication(ctx))
+	must.Succeed(r, err)
+	must.Succeed(r, r.cluster.TurnOnAuthentication(ctx))
 	r.client, err = r.cluster.ConnectAs("root", r.cluster.Endpoints()...)
-	r.check(err)
+	must.Succeed(r, err)
 	r.Cleanup(func() { r.client.Close() })
-}
-
-func (r *rig) check(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
 }
 
 func (r *rig) equal(got, want any) {
@@ -119,14 +113,14 @@ func (r *rig) put(keysAndValues ...string) {
 		puts = append(puts, clientv3.OpPut(prefix+keysAndValues[i], keysAndValues[i+1]))
 	}
 	_, err := r.client.Txn(r.Context()).Then(puts...).Commit()
-	r.check(err)
+	must.Succeed(r, err)
 }
 
 // stored returns "key=value" for the keys below /nacos/config/ that begin with start.
 func (r *rig) stored(start string) []string {
 	r.Helper()
 	read, err := r.client.Get(r.Context(), prefix+start, clientv3.WithPrefix())
-	r.check(err)
+	must.Succeed(r, err)
 	var found []string
 	for _, kv := range read.Kvs {
 		found = append(found, strings.TrimPrefix(string(kv.Key), prefix+start)+"="+string(kv.Value))
@@ -137,7 +131,7 @@ func (r *rig) stored(start string) []string {
 func (r *rig) revision() int64 {
 	r.Helper()
 	read, err := r.client.Get(r.Context(), "any")
-	r.check(err)
+	must.Succeed(r, err)
 	return read.Header.Revision
 }
 
@@ -146,16 +140,16 @@ func (r *rig) send(status int, route, contentType string, body []byte) string {
 	r.Helper()
 	method, path, _ := strings.Cut(route, " ")
 	request, err := http.NewRequestWithContext(r.Context(), method, r.url+"/nacos"+path, bytes.NewReader(body))
-	r.check(err)
+	must.Succeed(r, err)
 	if r.user != "" {
 		request.URL.RawQuery += "&username=" + r.user + "&password=" + launcher.Password
 	}
 	request.Header.Set("Content-Type", contentType)
 	answer, err := (&http.Client{Timeout: time.Minute}).Do(request)
-	r.check(err)
+	must.Succeed(r, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	r.check(err)
+	must.Succeed(r, err)
 	if answer.StatusCode != status {
 		r.Fatalf("%.200s: status %d, want %d: %.500s", route, answer.StatusCode, status, text)
 	}
@@ -177,10 +171,10 @@ func (r *rig) upload(status int, query string, archive []byte) string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	file, err := form.CreateFormFile("file", "export.zip")
-	r.check(err)
+	must.Succeed(r, err)
 	_, err = file.Write(archive)
-	r.check(err)
-	r.check(form.Close())
+	must.Succeed(r, err)
+	must.Succeed(r, form.Close())
 	return r.send(status, "POST "+configs+"?import=true&"+query, form.FormDataContentType(), body.Bytes())
 }
 
@@ -188,7 +182,7 @@ func (r *rig) upload(status int, query string, archive []byte) string {
 func (r *rig) column(body, field string) []string {
 	r.Helper()
 	var lists struct{ PageItems, Data []map[string]any }
-	r.check(json.Unmarshal([]byte(body), &lists))
+	must.Succeed(r, json.Unmarshal([]byte(body), &lists))
 	var values []string
 	for _, item := range append(lists.PageItems, lists.Data...) {
 		values = append(values, fmt.Sprint(item[field]))
@@ -222,11 +216,11 @@ func (r *rig) zipWith(change func(*zip.FileHeader), namesAndContents ...string) 
 		header := &zip.FileHeader{Name: namesAndContents[i], Method: zip.Deflate}
 		change(header)
 		file, err := writer.CreateHeader(header)
-		r.check(err)
+		must.Succeed(r, err)
 		_, err = io.WriteString(file, namesAndContents[i+1])
-		r.check(err)
+		must.Succeed(r, err)
 	}
-	r.check(writer.Close())
+	must.Succeed(r, writer.Close())
 	return packed.Bytes()
 }
 
@@ -234,13 +228,13 @@ func (r *rig) zipWith(change func(*zip.FileHeader), namesAndContents ...string) 
 func (r *rig) unzipped(archive string) []string {
 	r.Helper()
 	reader, err := zip.NewReader(strings.NewReader(archive), int64(len(archive)))
-	r.check(err)
+	must.Succeed(r, err)
 	var files []string
 	for _, file := range reader.File {
 		opened, err := file.Open()
-		r.check(err)
+		must.Succeed(r, err)
 		content, err := io.ReadAll(opened)
-		r.check(err)
+		must.Succeed(r, err)
 		files = append(files, file.Name+"="+string(content))
 	}
 	return files

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -60,7 +61,7 @@ func TestHistoryHasWhatARollbackNeeds(t *testing.T) {
 	r.put("public/G/a", "one", "public/G/a+meta", `{"appName":"first"}`)
 	r.put("public/G/a", "two", "public/G/a+meta", `{"appName":"second"}`)
 	_, err := r.client.Delete(r.Context(), prefix+"public/G/a")
-	r.check(err)
+	must.Succeed(r, err)
 	r.put("public/G/a", "three")
 	r.put("public/G/other", "other")
 	const history = "/v1/cs/history?dataId=a&group=G"
@@ -200,7 +201,7 @@ func TestARightToTheContentAloneIsNotEnough(t *testing.T) {
 	r.addReader(prefix + "dev/H/")
 	_, err := r.client.RoleGrantPermission(r.Context(), "reader", prefix+"dev/G/a", "",
 		clientv3.PermissionType(clientv3.PermReadWrite))
-	r.check(err)
+	must.Succeed(r, err)
 	r.user = "reader"
 	r.equal(r.column(r.get(list+"&tenant=dev"), "dataId"), "[b]")
 	r.call(403, "DELETE "+configs+"?delType=ids&ids="+id)

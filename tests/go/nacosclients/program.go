@@ -10,6 +10,7 @@ package nacosclients
 
 import (
 	"bufio"
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/nacos"
 )
 
@@ -34,7 +36,7 @@ func prepare(t *testing.T, folder, version string) []string {
 	command := exec.Command(script, folder, t.TempDir(), version)
 	command.Stderr = os.Stderr
 	output, err := command.Output()
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	return strings.Split(strings.TrimSpace(string(output)), "\n")
 }
 
@@ -59,19 +61,19 @@ func start(t *testing.T, words []string, cluster *launcher.Cluster, user string)
 	}
 	// Node's clients on one machine send all calls through the first one that takes this port.
 	ports, err := launcher.FreePorts(1)
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	command := exec.Command(words[0], words[1:]...)
 	command.Dir = t.TempDir()
 	command.Env = append(os.Environ(), "NACOS_SERVERS="+strings.Join(servers, ","),
 		"NACOS_USER="+user, "NACOS_PASSWORD="+password, "no_proxy=*",
 		fmt.Sprint("NODE_CLUSTER_CLIENT_PORT=", ports[0]))
 	input, err := command.StdinPipe()
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	output, err := command.StdoutPipe()
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	errorOutput, err := command.StderrPipe()
-	nacos.Must(t, err)
-	nacos.Must(t, command.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, command.Start())
 	p := &program{input: input, answers: make(chan [2]string, 1), latest: map[string]string{}}
 	go p.read(errorOutput)
 	go func() {
@@ -136,7 +138,7 @@ func (p *program) call(words ...string) (string, error) {
 // do repeats a command until it returns true. Some clients fail while they still connect.
 func (p *program) do(t *testing.T, words ...string) {
 	t.Helper()
-	nacos.Eventually(t, fmt.Sprint(words), func() error {
+	must.Recover(t, fmt.Sprint(words), func(context.Context) error {
 		result, err := p.call(words...)
 		if errors.Is(err, errNoAnswer) {
 			t.Fatalf("%v: %v", words, err)

@@ -16,6 +16,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/nacos"
 )
 
@@ -56,9 +57,9 @@ func (c client) test(t *testing.T) {
 	t.Run("three members with users and kills", func(t *testing.T) {
 		t.Parallel()
 		s := &scene{client: c, t: t, cluster: nacos.Start(t, 3)}
-		nacos.Must(t, s.cluster.TurnOnAuthentication(t.Context()))
+		must.Succeed(t, s.cluster.TurnOnAuthentication(t.Context()))
 		user, err := s.on(0).LogIn("app", launcher.Password)
-		nacos.Must(t, err)
+		must.Succeed(t, err)
 		s.token = user.Token
 		s.begin(command, "app")
 		s.underKills()
@@ -99,7 +100,7 @@ func (s *scene) publish(dataID, content string) error {
 func (s *scene) wantStored(member int, dataID, want string) {
 	s.t.Helper()
 	var value nacos.Value
-	nacos.Eventually(s.t, "read", func() (err error) {
+	must.Recover(s.t, "read", func(context.Context) (err error) {
 		value, err = s.on(member).Get(nacos.Named(dataID), "")
 		return err
 	})
@@ -111,7 +112,7 @@ func (s *scene) wantStored(member int, dataID, want string) {
 func (s *scene) wantRead(dataID, want string) {
 	s.t.Helper()
 	var got string
-	nacos.Eventually(s.t, "get", func() (err error) {
+	must.Recover(s.t, "get", func(context.Context) (err error) {
 		got, err = s.call("get", dataID)
 		return err
 	})
@@ -124,7 +125,7 @@ func (s *scene) wantRead(dataID, want string) {
 // begin starts the client, and makes each of its calls while all members run.
 func (s *scene) begin(command []string, user string) {
 	t := s.t
-	nacos.Must(t, s.publish(heard, "value=one"))
+	must.Succeed(t, s.publish(heard, "value=one"))
 	s.program = start(t, command, s.cluster, user)
 	s.do(t, "listen", heard)
 
@@ -140,9 +141,9 @@ func (s *scene) begin(command []string, user string) {
 	s.do(t, "publish", heard, "value=二")
 	s.await(t, "heard", "value=二")
 	if s.cas {
-		nacos.Eventually(t, "cas", func() error {
+		must.Recover(t, "cas", func(context.Context) error {
 			// An attempt that has timed out may have changed the md5.
-			nacos.Must(t, s.publish(heard, "value=二"))
+			must.Succeed(t, s.publish(heard, "value=二"))
 			if result, err := s.call("cas", heard, "value=won", nacos.MD5("value=二")); result != "true" {
 				return errors.Join(err, fmt.Errorf("the client returns %q", result))
 			}
@@ -176,10 +177,10 @@ func (s *scene) withOddities() {
 	// Some clients refuse the name themselves.
 	_, _ = s.call("listen", "配置")
 	etcd, err := launcher.Connect(s.cluster.Endpoints()...)
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	defer etcd.Close()
 	for _, content := range []string{"value=of etcd", ""} {
-		nacos.Eventually(t, "put", func() error {
+		must.Recover(t, "put", func(context.Context) error {
 			_, err := etcd.Put(t.Context(), nacos.Named(heard).Key(), content)
 			return err
 		})
@@ -201,12 +202,12 @@ func (s *scene) withOddities() {
 // calls returns how many calls the first member has begun.
 func (s *scene) calls() (sum float64) {
 	response, err := http.Get(s.cluster.Member(0).ClientURL + "/metrics")
-	nacos.Must(s.t, err)
+	must.Succeed(s.t, err)
 	defer response.Body.Close()
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
 		if line := lines.Text(); strings.HasPrefix(line, "grpc_server_started_total{") {
 			count, err := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
-			nacos.Must(s.t, err)
+			must.Succeed(s.t, err)
 			sum += count
 		}
 	}
@@ -227,12 +228,12 @@ func (s *scene) underKills() {
 	defer stop()
 
 	for round, member := range s.cluster.Members {
-		nacos.Eventually(t, "move the leader", func() error { return s.makeLeader(member) })
-		nacos.Must(t, member.Kill9())
+		must.Recover(t, "move the leader", func(context.Context) error { return s.makeLeader(member) })
+		must.Succeed(t, member.Kill9())
 		s.change("after the kill", fmt.Sprint("value=killed-", round))
-		nacos.Must(t, member.Restart())
+		must.Succeed(t, member.Restart())
 		for i := range 20 {
-			nacos.Must(t, s.publish(heard, fmt.Sprint("value=", round, "-", i)))
+			must.Succeed(t, s.publish(heard, fmt.Sprint("value=", round, "-", i)))
 		}
 		s.change("at the end of a burst", fmt.Sprint("value=last-", round))
 	}
@@ -257,23 +258,23 @@ func (s *scene) underCuts(network *fault.Network) {
 	t := s.t
 	for alone := range s.cluster.Members {
 		for _, other := range []int{(alone + 1) % 3, (alone + 2) % 3} {
-			nacos.Must(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
+			must.Succeed(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
 		}
 		content := fmt.Sprint("value=cut-", alone)
-		nacos.Eventually(t, "publish", func() error {
+		must.Recover(t, "publish", func(context.Context) error {
 			return s.on(alone+1).Publish(nacos.Named(heard), content, nil)
 		})
 		took := s.await(t, "heard", content)
 		t.Logf("after the cut, the listener had the change in %v", took.Round(time.Millisecond))
 		s.do(t, "publish", "text", content)
-		nacos.Must(t, network.HealAll())
+		must.Succeed(t, network.HealAll())
 		s.wantStored(alone, "text", content)
 	}
 }
 
 func (s *scene) change(when, content string) {
 	s.t.Helper()
-	nacos.Must(s.t, s.publish(heard, content))
+	must.Succeed(s.t, s.publish(heard, content))
 	took := s.await(s.t, "heard", content)
 	s.t.Logf("%s, the listener had the change in %v", when, took.Round(time.Millisecond))
 	if s.within != 0 && took > s.within {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -56,16 +57,16 @@ func TestOldFilesOpenWhole(t *testing.T) {
 func TestADirectoryOfTheFirstReleaseIsSavedWholeAndUnchanged(t *testing.T) {
 	o := open(t, "testdata/91bf75f/one-killed.tar.xz", 1)
 	before, err := release.HashFiles(o.Member(0))
-	o.must(err)
+	must.Succeed(o, err)
 	o.snapshot("save", "--data-dir="+o.Member(0).DataDir(), backupFile)
 	after, err := release.HashFiles(o.Member(0))
-	o.must(err)
+	must.Succeed(o, err)
 	if !maps.Equal(before, after) {
 		t.Errorf("the directory has changed from %v to %v", before, after)
 	}
-	o.must(o.Member(0).Wipe())
+	must.Succeed(o, o.Member(0).Wipe())
 	o.restore()
-	o.must(o.RestartAll())
+	must.Succeed(o, o.RestartAll())
 	o.compare("after the restore")
 }
 
@@ -89,11 +90,11 @@ func open(t *testing.T, archive string, members int) *opened {
 	o := &opened{T: t, ctx: ctx, build: release.Current(t), home: t.TempDir()}
 	o.otherHash = strings.Contains(archive, "/04c7eba/")
 	addresses, err := reserveAddresses(ctx)
-	o.must(err)
+	must.Succeed(o, err)
 	t.Cleanup(func() { addresses.Close() })
-	o.must(unpack(archive, o.home))
+	must.Succeed(o, unpack(archive, o.home))
 	answers, err := os.ReadFile(filepath.Join(o.home, answersFile))
-	o.must(err)
+	must.Succeed(o, err)
 	o.want = strings.Split(string(answers), "\n")
 	if strings.Contains(string(answers), "\nauth enabled=true") {
 		o.user = "root"
@@ -113,16 +114,9 @@ func open(t *testing.T, archive string, members int) *opened {
 	return o
 }
 
-func (o *opened) must(err error) {
-	o.Helper()
-	if err != nil {
-		o.Fatal(err)
-	}
-}
-
 // goOn starts all members at once, and uses them as an operator would after an upgrade.
 func (o *opened) goOn() {
-	o.must(o.RestartAll())
+	must.Succeed(o, o.RestartAll())
 	if o.otherHash {
 		isHash := func(line string) bool { return strings.HasPrefix(line, "hash ") }
 		now := o.answersOf(o.Member(0))
@@ -132,10 +126,10 @@ func (o *opened) goOn() {
 	o.write("before the raise")
 	// A backup compares the records of the state with each other, the old ones too.
 	_, err := o.build.Run(o.user, o.Member(0), "snapshot", "save", filepath.Join(o.TempDir(), "db"))
-	o.must(err)
+	must.Succeed(o, err)
 	o.restart((*launcher.Member).Kill9)
 	o.compare("after writes and a kill")
-	o.must(o.build.Raise(o.user, o.Members))
+	must.Succeed(o, o.build.Raise(o.user, o.Members))
 	o.compare("after the raise")
 	o.write("after the raise")
 	o.restart((*launcher.Member).Stop)
@@ -143,17 +137,17 @@ func (o *opened) goOn() {
 }
 
 func (o *opened) restart(end func(*launcher.Member) error) {
-	o.must(endAll(o.Cluster, end))
-	o.must(o.RestartAll())
+	must.Succeed(o, endAll(o.Cluster, end))
+	must.Succeed(o, o.RestartAll())
 }
 
 // answersOf repeats only after errors, which an election may cause. Wrong answers are returned.
 func (o *opened) answersOf(member *launcher.Member) (answers []string) {
 	o.Helper()
-	o.must(release.Eventually(func(ctx context.Context) (err error) {
+	must.Recover(o, "ask", func(ctx context.Context) (err error) {
 		answers, err = Ask(ctx, o.user, member)
 		return err
-	}))
+	})
 	return answers
 }
 
@@ -181,20 +175,20 @@ func (o *opened) compare(when string) {
 // those of the first member after these writes.
 func (o *opened) write(value string) {
 	client, err := release.Connect(o.user, o.Member(0))
-	o.must(err)
+	must.Succeed(o, err)
 	defer client.Close()
 	put, err := client.Put(o.ctx, "often", value, clientv3.WithPrevKV())
-	o.must(err)
+	must.Succeed(o, err)
 	if !slices.Contains(o.want, "key "+describe(put.PrevKv)) {
 		o.Fatalf("a put has replaced %s", describe(put.PrevKv))
 	}
 	leased, err := client.Get(o.ctx, "leased/", clientv3.WithPrefix())
-	o.must(err)
+	must.Succeed(o, err)
 	_, err = client.Revoke(o.ctx, clientv3.LeaseID(leased.Kvs[0].Lease))
-	o.must(err)
+	must.Succeed(o, err)
 	compacted := put.Header.Revision - 20
 	_, err = client.Compact(o.ctx, compacted, clientv3.WithCompactPhysical())
-	o.must(err)
+	must.Succeed(o, err)
 	if o.user != "" && !slices.Contains(o.ignored, "limit") {
 		o.tryLimits()
 	}
@@ -226,7 +220,7 @@ func (o *opened) write(value string) {
 func (o *opened) tryLimits() {
 	for _, name := range tenants {
 		client, err := release.Connect(name, o.Member(0))
-		o.must(err)
+		must.Succeed(o, err)
 		_, err = client.Put(o.ctx, name+"/second", "")
 		client.Close()
 		if !release.IsAboveLimit(err) {

@@ -8,17 +8,19 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
-func eventually(t *testing.T, what string, limit time.Duration, holds func() bool) {
+func inTime(t *testing.T, what string, limit time.Duration, holds func() bool) {
 	t.Helper()
 	began := time.Now()
-	for !holds() {
-		if time.Since(began) > limit {
+	must.Happen(t, what, func() bool {
+		held := holds()
+		if !held && time.Since(began) > limit {
 			t.Fatalf("not after %v: %s", limit, what)
 		}
-		time.Sleep(200 * time.Millisecond)
-	}
+		return held
+	})
 	t.Logf("%4.1f s: %s", time.Since(began).Seconds(), what)
 }
 
@@ -42,11 +44,11 @@ func TestPatroniElectsAndHandsOver(t *testing.T) {
 	store := launcher.ForTest(t, 3)
 	home := newHome(t)
 	first := launchPostgres(t, "first", home, store.Endpoints())
-	eventually(t, "the first PostgreSQL leads", time.Minute, func() bool { return first.state().leads() })
+	inTime(t, "the first PostgreSQL leads", time.Minute, func() bool { return first.state().leads() })
 	mustQuery(t, first, "CREATE TABLE greetings (text TEXT)")
 	mustQuery(t, first, "INSERT INTO greetings VALUES ('one')")
 	second := launchPostgres(t, "second", home, store.Endpoints())
-	eventually(t, "the second PostgreSQL has the data", time.Minute, hasRows(second, "1"))
+	inTime(t, "the second PostgreSQL has the data", time.Minute, hasRows(second, "1"))
 
 	handOver(t, first, second)
 	restartStore(t, store, second)
@@ -55,7 +57,7 @@ func TestPatroniElectsAndHandsOver(t *testing.T) {
 
 func handOver(t *testing.T, from, to *postgres) {
 	// Patroni refuses a switchover to a member that has not yet reported that it runs.
-	eventually(t, "patronictl switchover is accepted", 30*time.Second, func() bool {
+	inTime(t, "patronictl switchover is accepted", 30*time.Second, func() bool {
 		output, err := exec.Command("patronictl", "-c", from.settings, "switchover", "--force",
 			"--candidate", to.Name).CombinedOutput()
 		if err != nil {
@@ -64,7 +66,7 @@ func handOver(t *testing.T, from, to *postgres) {
 		return err == nil && to.state().leads()
 	})
 	mustQuery(t, to, "INSERT INTO greetings VALUES ('two')")
-	eventually(t, "the former leader follows", time.Minute, hasRows(from, "2"))
+	inTime(t, "the former leader follows", time.Minute, hasRows(from, "2"))
 }
 
 // restartStore kills and restarts each member of the store. PostgreSQL's leader must stay the leader,
@@ -76,7 +78,7 @@ func restartStore(t *testing.T, store *launcher.Cluster, leader *postgres) {
 			t.Fatal(err)
 		}
 		killed := float64(time.Now().UnixNano()) / 1e9
-		eventually(t, "Patroni uses the other members of its store", 15*time.Second,
+		inTime(t, "Patroni uses the other members of its store", 15*time.Second,
 			func() bool { return leader.state().LastSeen > killed+1 })
 		if err := member.Restart(); err != nil {
 			t.Fatal(err)
@@ -91,7 +93,7 @@ func restartStore(t *testing.T, store *launcher.Cluster, leader *postgres) {
 func failOver(t *testing.T, leader, follower *postgres) {
 	timeline := leader.state().Timeline
 	leader.kill()
-	eventually(t, "the follower leads after the leader was killed", time.Minute,
+	inTime(t, "the follower leads after the leader was killed", time.Minute,
 		func() bool { return follower.state().leads() })
 	if got := follower.state().Timeline; got != timeline+1 {
 		t.Fatalf("timeline %d after a fail-over in timeline %d", got, timeline)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Build has the absolute paths of the programs of one commit.
@@ -103,9 +104,11 @@ func (b Build) Raise(user string, members []*launcher.Member) error {
 	if err != nil {
 		return err
 	}
-	return Eventually(func(context.Context) error {
+	ctx, cancel := context.WithTimeout(context.Background(), must.Patience)
+	defer cancel()
+	return must.Poll(ctx, func(context.Context) error {
 		if _, err := b.Run(user, members[0], "cluster", "upgrade"); err != nil {
-			return err
+			return must.NotYet("%w", err)
 		}
 		for _, member := range members {
 			status, err := b.Status(user, member)
@@ -113,7 +116,7 @@ func (b Build) Raise(user string, members []*launcher.Member) error {
 				return err
 			}
 			if status.Format != newest {
-				return fmt.Errorf("%s has format %d, not %d", member.Name, status.Format, newest)
+				return must.NotYet("%s has format %d, not %d", member.Name, status.Format, newest)
 			}
 		}
 		return nil

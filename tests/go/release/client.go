@@ -30,18 +30,6 @@ func Connect(user string, members ...*launcher.Member) (*clientv3.Client, error)
 	return clientv3.New(config)
 }
 
-// Eventually repeats the call until it succeeds. After a minute it returns the last error.
-func Eventually(try func(context.Context) error) error {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		err := try(ctx)
-		cancel()
-		if err == nil || time.Now().After(end) {
-			return err
-		}
-	}
-}
-
 // AddWriter creates a user who may read and write the keys with a prefix, by a role of that name.
 func AddWriter(ctx context.Context, root *clientv3.Client, name, prefix string) error {
 	if _, err := root.RoleAdd(ctx, name); err != nil {

@@ -3,6 +3,7 @@
 package reports
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // An empty role means FOLLOWER.
@@ -65,7 +67,7 @@ func (c caller) cluster() (view clusterView, err error) {
 // the place of that leader. The others must be unreachable.
 func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view clusterView, leader int) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	must.Recover(t, "a leader", func(context.Context) (err error) {
 		if view, err = asking.cluster(); err != nil {
 			return err
 		}
@@ -121,7 +123,7 @@ func TestTheElectionAfterALeadersDeathIsInTheEvents(t *testing.T) {
 		checkReport(t, member.Report)
 	}
 
-	must(t, cluster.Member(first).Kill9())
+	must.Succeed(t, cluster.Member(first).Kill9())
 	survivor := (first + 1) % 3
 	after, second := awaitLeader(t, cluster, caller{member: cluster.Member(survivor)})
 	if after.MemberID != after.Members[survivor].Source.ID {
@@ -146,12 +148,12 @@ func TestTheElectionAfterALeadersDeathIsInTheEvents(t *testing.T) {
 func TestUsersSeeTheClusterWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 2, flags...)
-	must(t, cluster.TurnOnAuthentication(inTime(t)))
+	must.Succeed(t, cluster.TurnOnAuthentication(inTime(t)))
 	last := cluster.Member(0)
 	app, root := logIn(t, last, "app"), logIn(t, last, "root")
-	must(t, cluster.Member(1).Kill9())
+	must.Succeed(t, cluster.Member(1).Kill9())
 
-	eventually(t, func() error {
+	must.Recover(t, "a lost quorum", func(context.Context) error {
 		view, err := app.cluster()
 		if err != nil {
 			return err
@@ -163,7 +165,7 @@ func TestUsersSeeTheClusterWithoutAQuorum(t *testing.T) {
 		return nil
 	})
 	health, err := root.health()
-	must(t, err)
+	must.Succeed(t, err)
 	if health.Members[0].QuotaBytes == 0 || health.Members[1].Source.Outcome != "UNREACHABLE" {
 		t.Errorf("the health is %+v", health)
 	}
@@ -181,10 +183,10 @@ func TestCallsDoNotPileUpBehindAHungMember(t *testing.T) {
 	asking, hung := caller{member: cluster.Member(0)}, 1
 
 	// A round may be too slow to reach the limit, or come after the member was disconnected.
-	eventually(t, func() error {
+	must.Recover(t, "refused calls", func(context.Context) error {
 		awaitLeader(t, cluster, asking)
-		must(t, cluster.Member(hung).Pause())
-		defer func() { must(t, cluster.Member(hung).Resume()) }()
+		must.Succeed(t, cluster.Member(hung).Pause())
+		defer func() { must.Succeed(t, cluster.Member(hung).Resume()) }()
 		const calls = 100
 		ends := make(chan error)
 		for range calls {
@@ -220,46 +222,46 @@ func TestAMemberThatHasLostItsStateReportsToo(t *testing.T) {
 	cluster := launcher.ForTest(t, 2, flags...)
 	damaged := caller{member: cluster.Member(0)}
 	// The stop writes the state to files. Without the other member, no leader replaces it.
-	must(t, damaged.member.Stop())
-	must(t, cluster.Member(1).Kill9())
-	must(t, damaged.member.Launch())
-	eventually(t, func() error {
+	must.Succeed(t, damaged.member.Stop())
+	must.Succeed(t, cluster.Member(1).Kill9())
+	must.Succeed(t, damaged.member.Launch())
+	must.Recover(t, "the start", func(context.Context) error {
 		_, err := damaged.cluster()
 		return err
 	})
 
-	eventually(t, func() error {
+	must.Recover(t, "a lost state", func(context.Context) error {
 		files, err := filepath.Glob(filepath.Join(damaged.member.DataDir(), "state-*", "*.sst"))
-		must(t, err)
+		must.Succeed(t, err)
 		for _, file := range files {
 			// RocksDB may have deleted it since.
 			_ = os.Truncate(file, 1)
 		}
 		view, err := damaged.cluster()
-		must(t, err)
+		must.Succeed(t, err)
 		if len(view.Members) != 2 || !view.Members[0].Report.StateIsLost {
 			return fmt.Errorf("%+v with %+v", view, view.Members[0].Report)
 		}
 		return nil
 	})
 	_, err := damaged.health()
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestALearnerReportsToo(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 1, flags...)
 	learner, err := cluster.Extend(launcher.Place{})
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = connect(t, cluster, cluster.Member(0), "").MemberAddAsLearner(inTime(t), []string{learner.PeerURL})
-	must(t, err)
-	must(t, learner.Launch())
-	must(t, learner.WaitReady(time.Minute))
+	must.Succeed(t, err)
+	must.Succeed(t, learner.Launch())
+	must.Succeed(t, learner.WaitReady(time.Minute))
 
 	view, _ := awaitLeader(t, cluster, caller{member: learner})
 	if own := view.Members[1]; !own.IsLearner || own.Report.LeaderDueMs != 0 || view.Members[0].IsLearner {
 		t.Errorf("the learner is %+v with %+v", own, own.Report)
 	}
 	_, err = caller{member: learner}.health()
-	must(t, err)
+	must.Succeed(t, err)
 }

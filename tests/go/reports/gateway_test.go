@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const patience = time.Minute
@@ -82,31 +83,11 @@ func (c caller) post(path string, request, response any) error {
 func logIn(t *testing.T, member *launcher.Member, user string) caller {
 	t.Helper()
 	var response struct{ Token string }
-	eventually(t, func() error {
+	must.Recover(t, "log in", func(context.Context) error {
 		return caller{member: member}.post("/v3/auth/authenticate",
 			map[string]string{"name": user, "password": launcher.Password}, &response)
 	})
 	return caller{member, response.Token}
-}
-
-// eventually repeats a check until it passes. On a busy machine, a healthy member may miss the
-// deadline of a report.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func codeOf(err error) int {
@@ -126,7 +107,7 @@ func inTime(t *testing.T) context.Context {
 func connect(t *testing.T, cluster *launcher.Cluster, member *launcher.Member, user string) *clientv3.Client {
 	t.Helper()
 	var client *clientv3.Client
-	eventually(t, func() (err error) {
+	must.Recover(t, "connect", func(context.Context) (err error) {
 		if user == "" {
 			client, err = cluster.Connect(member.Endpoint())
 		} else {

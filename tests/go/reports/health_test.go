@@ -3,6 +3,7 @@
 package reports
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -15,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 type sample struct {
@@ -58,8 +60,8 @@ func TestLoadCountsTheCallsOfClientsButNotTheConsoles(t *testing.T) {
 	cluster := launcher.ForTest(t, 2, flags...)
 	asking := caller{member: cluster.Member(0)}
 	_, err := connect(t, cluster, cluster.Member(1), "").Put(inTime(t), "key", "value")
-	must(t, err)
-	must(t, asking.post("/v3/kv/range", map[string][]byte{"key": []byte("key")}, &struct{}{}))
+	must.Succeed(t, err)
+	must.Succeed(t, asking.post("/v3/kv/range", map[string][]byte{"key": []byte("key")}, &struct{}{}))
 	_, _ = asking.cluster()
 	_, _ = asking.watchers("key")
 	_, _ = asking.health()
@@ -68,7 +70,7 @@ func TestLoadCountsTheCallsOfClientsButNotTheConsoles(t *testing.T) {
 
 	// A late sample covers more than ten seconds, so one call may count as less than one.
 	calls := func(perSecond float64) int { return int(math.Ceil(10*perSecond - 0.001)) }
-	eventually(t, func() error {
+	must.Recover(t, "the load", func(context.Context) error {
 		view, err := asking.health()
 		if err != nil {
 			return err
@@ -100,18 +102,18 @@ func TestHealthHasBackupsAlarmsPrefixesAndLeases(t *testing.T) {
 	var firstLeases []string
 	for id := int64(1); id <= 25; id++ {
 		_, err := pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: 3600})
-		must(t, err)
+		must.Succeed(t, err)
 		_, err = client.Put(ctx, fmt.Sprint("shop/db/", id), "value")
-		must(t, err)
+		must.Succeed(t, err)
 		if id <= 20 {
 			firstLeases = append(firstLeases, fmt.Sprint(id))
 		}
 	}
 	_, err := pb.NewMaintenanceClient(client.ActiveConnection()).Alarm(ctx,
 		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 7, Alarm: pb.AlarmType_NOSPACE})
-	must(t, err)
+	must.Succeed(t, err)
 	view, err := caller{member: member}.health()
-	must(t, err)
+	must.Succeed(t, err)
 	if view.LeaseCount != 25 || !slices.Equal(view.Leases, firstLeases) ||
 		len(view.Alarms) != 1 || view.Alarms[0].MemberID != 7 || view.Alarms[0].Type != "NOSPACE" ||
 		view.Members[0].Backups != nil || len(view.Members[0].Certificates) != 0 {
@@ -119,9 +121,9 @@ func TestHealthHasBackupsAlarmsPrefixesAndLeases(t *testing.T) {
 	}
 
 	began := time.Now().Add(-time.Second).UnixMilli()
-	must(t, member.Stop())
-	must(t, member.Restart("--backup-dir="+t.TempDir(), "--backup-interval=1h"))
-	eventually(t, func() error {
+	must.Succeed(t, member.Stop())
+	must.Succeed(t, member.Restart("--backup-dir="+t.TempDir(), "--backup-interval=1h"))
+	must.Recover(t, "a backup", func(context.Context) error {
 		view, err := caller{member: member}.health()
 		if err != nil {
 			return err
@@ -141,11 +143,11 @@ func TestCertificatesAreThoseInUse(t *testing.T) {
 	began := time.Now()
 	cluster, err := launcher.StartWith(launcher.Options{
 		Members: 2, Binary: os.Getenv(launcher.ServerVariable), Flags: flags, TLS: true})
-	must(t, err)
+	must.Succeed(t, err)
 	defer cluster.Close()
 	expiries := func() map[string]int64 {
 		byFlag := map[string]int64{}
-		eventually(t, func() error {
+		must.Recover(t, "the certificates", func(context.Context) error {
 			view, err := caller{member: cluster.Member(0)}.health()
 			if err != nil || view.Members[1].Source.Outcome != "" {
 				return fmt.Errorf("%+v: %v", view, err)
@@ -172,10 +174,10 @@ func TestCertificatesAreThoseInUse(t *testing.T) {
 	time.Sleep(time.Second)
 	files := cluster.Member(1).Certificates
 	renewed, err := cluster.Certificates.PeerFlagsFor("127.0.0.1")
-	must(t, err)
+	must.Succeed(t, err)
 	for i, path := range []string{files.ServerCertificate, files.ServerKey} {
 		_, made, _ := strings.Cut(renewed[i], "=")
-		must(t, os.Rename(made, path))
+		must.Succeed(t, os.Rename(made, path))
 	}
 	after := expiries()
 	if after["--cert-file"] <= before["--cert-file"] || after["--trusted-ca-file"] != before["--trusted-ca-file"] {

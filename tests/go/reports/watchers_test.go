@@ -3,6 +3,7 @@
 package reports
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 type watcher struct {
@@ -51,7 +53,7 @@ func (c caller) watchers(key string) ([]memberWatchers, error) {
 // awaitWatchers waits for these lines: "place of the member, user, range, sent revision".
 func awaitWatchers(t *testing.T, asking caller, key string, want ...string) (members []memberWatchers) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	must.Recover(t, "the watchers", func(context.Context) (err error) {
 		if members, err = asking.watchers(key); err != nil {
 			return err
 		}
@@ -77,18 +79,18 @@ func TestWatchersOfAllMembersAreShownByTheCallersRights(t *testing.T) {
 	t.Parallel()
 	ctx := inTime(t)
 	cluster := launcher.ForTest(t, 3, flags...)
-	must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	admin := connect(t, cluster, cluster.Member(0), "root")
 	_, roleErr := admin.RoleAdd(ctx, "shop")
 	_, rightErr := admin.RoleGrantPermission(ctx, "shop", "shop/", "shop0", clientv3.PermissionType(clientv3.PermRead))
 	_, userErr := admin.UserAdd(ctx, "shop", launcher.Password)
 	_, grantErr := admin.UserGrantRole(ctx, "shop", "shop")
-	must(t, errors.Join(roleErr, rightErr, userErr, grantErr))
+	must.Succeed(t, errors.Join(roleErr, rightErr, userErr, grantErr))
 
 	watch := func(member int, user, key string, options ...clientv3.OpOption) {
 		client := connect(t, cluster, cluster.Member(member), user)
 		created := <-client.Watch(ctx, key, append(options, clientv3.WithCreatedNotify())...)
-		must(t, created.Err())
+		must.Succeed(t, created.Err())
 	}
 	watch(0, "shop", "shop/db")
 	watch(0, "shop", "shop/other")
@@ -96,7 +98,7 @@ func TestWatchersOfAllMembersAreShownByTheCallersRights(t *testing.T) {
 	watch(2, "root", "secret", clientv3.WithRange("t"))
 	watch(2, "app", "shop/", clientv3.WithRange("shop/z"+strings.Repeat("z", 1024)))
 	_, err := admin.Put(ctx, "shop/db", "1")
-	must(t, err)
+	must.Succeed(t, err)
 
 	root, shop := logIn(t, cluster.Member(1), "root"), logIn(t, cluster.Member(2), "shop")
 	members := awaitWatchers(t, root, "shop/db",
@@ -120,17 +122,17 @@ func openWatches(t *testing.T, member *launcher.Member, count int) pb.Watch_Watc
 	t.Helper()
 	connection, err := grpc.NewClient(member.Endpoint(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(64<<10))
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = connection.Close() })
 	stream, err := pb.NewWatchClient(connection).Watch(inTime(t))
-	must(t, err)
+	must.Succeed(t, err)
 	for range count {
-		must(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		must.Succeed(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 			CreateRequest: &pb.WatchCreateRequest{Key: []byte("key")}}}))
 	}
 	for range count {
 		_, err = stream.Recv()
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	return stream
 }
@@ -144,7 +146,7 @@ func TestAWatcherThatDoesNotReadStaysBehind(t *testing.T) {
 	stalled := openWatches(t, cluster.Member(1), 1)
 	for range 3 {
 		_, err := client.Put(inTime(t), "key", strings.Repeat("v", 100<<10))
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	members := awaitWatchers(t, asking, "key", "1  key.. 1", "1  key.. 4")
 	if members[1].Watchers[0].SentRevision != 1 {
@@ -153,7 +155,7 @@ func TestAWatcherThatDoesNotReadStaysBehind(t *testing.T) {
 
 	for events := 0; events < 3; {
 		response, err := stalled.Recv()
-		must(t, err)
+		must.Succeed(t, err)
 		events += len(response.Events)
 	}
 	awaitWatchers(t, asking, "key", "1  key.. 4", "1  key.. 4")
@@ -164,17 +166,17 @@ func TestListsAndTextsAreCut(t *testing.T) {
 	member := launcher.ForTest(t, 1, flags...).Member(0)
 	openWatches(t, member, 1001)
 	members, err := caller{member: member}.watchers("key")
-	must(t, err)
+	must.Succeed(t, err)
 	if members[0].Count != 1001 || len(members[0].Watchers) != 1000 {
 		t.Errorf("%d of %d watchers are listed", len(members[0].Watchers), members[0].Count)
 	}
 
 	request, err := http.NewRequestWithContext(inTime(t), http.MethodPost, member.ClientURL+"/v3/watch",
 		strings.NewReader(`{"create_request": {"key": "d2Vi"}}`))
-	must(t, err)
+	must.Succeed(t, err)
 	request.Header.Set("User-Agent", "a\xff"+strings.Repeat("b", 1000))
 	response, err := http.DefaultClient.Do(request)
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	got := awaitWatchers(t, caller{member: member}, "web", "0  web.. 1")[0].Watchers[0]
 	if got.UserAgent != "a\ufffd"+strings.Repeat("b", 252) || !strings.HasPrefix(got.Client, "127.0.0.1:") {

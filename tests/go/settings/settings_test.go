@@ -25,16 +25,10 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const patience = 2 * time.Minute
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func patient(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -45,7 +39,7 @@ func patient(t *testing.T) context.Context {
 func connect(t *testing.T, endpoint string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint},
 		MaxCallSendMsgSize: 1 << 30, Logger: zap.NewNop()})
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -53,7 +47,7 @@ func connect(t *testing.T, endpoint string) *clientv3.Client {
 // lone returns the flags of a cluster of one member, and the address for clients.
 func lone(t *testing.T, dataDir string) ([]string, string) {
 	ports, err := launcher.FreePorts(2)
-	must(t, err)
+	must.Succeed(t, err)
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	peer := fmt.Sprintf("http://127.0.0.1:%d", ports[1])
 	return []string{"--data-dir=" + dataDir, "--listen-client-urls=http://" + address,
@@ -61,9 +55,9 @@ func lone(t *testing.T, dataDir string) ([]string, string) {
 }
 
 func serve(t *testing.T, member *launcher.Member) {
-	must(t, member.Launch())
+	must.Succeed(t, member.Launch())
 	t.Cleanup(func() { _ = member.Kill9() })
-	must(t, member.WaitReady(patience))
+	must.Succeed(t, member.WaitReady(patience))
 }
 
 func program(t *testing.T, flags ...string) *launcher.Member {
@@ -77,20 +71,20 @@ func TestAPutOf100MiBReachesAllMembersAndSurvivesARestart(t *testing.T) {
 		"--election-timeout=5000")
 	ctx := patient(t)
 	follower, err := cluster.Follower(ctx)
-	must(t, err)
+	must.Succeed(t, err)
 	value := strings.Repeat("v", limit-1024)
 	client := connect(t, follower.Endpoint())
 	events := client.Watch(ctx, "large", clientv3.WithRev(1))
 	_, err = client.Put(ctx, "large", value)
-	must(t, err)
+	must.Succeed(t, err)
 	if event := <-events; len(event.Events) != 1 || string(event.Events[0].Kv.Value) != value {
 		t.Errorf("the watcher did not get the value: %v", event.Err())
 	}
-	must(t, follower.Kill9())
-	must(t, follower.Restart())
+	must.Succeed(t, follower.Kill9())
+	must.Succeed(t, follower.Restart())
 	for _, member := range cluster.Members {
 		got, err := connect(t, member.Endpoint()).Get(ctx, "large", clientv3.WithCountOnly())
-		must(t, err)
+		must.Succeed(t, err)
 		if got.Count != 1 {
 			t.Errorf("%s does not have the key", member.Name)
 		}
@@ -105,16 +99,16 @@ func TestZerosServeClientsAndSecretsAreNotShown(t *testing.T) {
 		"--discovery-password", "hunter2", "--initial-advertise-peer-urls=http://127.0.0.2:1")...)
 	serve(t, member)
 	_, err := connect(t, address).Put(patient(t), "a", "b")
-	must(t, err)
+	must.Succeed(t, err)
 	response, err := http.Get("http://" + address + "/debug/vars")
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	page, err := io.ReadAll(response.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	if !strings.Contains(string(page), `"--discovery-password","***"`) {
 		t.Errorf("/debug/vars is %s", page)
 	}
-	must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	log := member.Log()
 	if strings.Contains(log, "hunter2") || !strings.Contains(log, "--discovery-endpoints is missing") ||
 		!strings.Contains(log, "listens only on loopback") || !strings.Contains(log, "matches no method") {
@@ -136,18 +130,18 @@ func TestAServerRunsWithHugeValues(t *testing.T) {
 	}
 	serve(t, program(t, append(flags, "--election-timeout=400")...))
 	_, err := connect(t, address).Put(patient(t), "a", "b")
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestAMemberJoinsUnderAnotherNameOfItsAddress(t *testing.T) {
 	cluster := launcher.ForTest(t, 1)
 	joiner, err := cluster.Extend(launcher.Place{})
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = connect(t, cluster.Member(0).Endpoint()).MemberAdd(patient(t),
 		[]string{strings.Replace(joiner.PeerURL, "127.0.0.1", "localhost", 1)})
-	must(t, err)
-	must(t, joiner.Launch("--initial-advertise-peer-urls="+joiner.PeerURL+"/"))
-	must(t, joiner.WaitReady(patience))
+	must.Succeed(t, err)
+	must.Succeed(t, joiner.Launch("--initial-advertise-peer-urls="+joiner.PeerURL+"/"))
+	must.Succeed(t, joiner.WaitReady(patience))
 }
 
 func TestAMemberThatWaitsForItsNameEndsAtASignal(t *testing.T) {
@@ -155,12 +149,12 @@ func TestAMemberThatWaitsForItsNameEndsAtASignal(t *testing.T) {
 	// A label of more than 63 characters is refused without a query.
 	member := program(t, append(flags, "--name=a", "--initial-cluster=a=http://"+strings.Repeat("x", 64)+":1",
 		"--initial-advertise-peer-urls=http://127.0.0.1:1")...)
-	must(t, member.Launch())
+	must.Succeed(t, member.Launch())
 	t.Cleanup(func() { _ = member.Kill9() })
 	for member.Running() && !strings.Contains(member.Log(), "waiting for a name") {
 		time.Sleep(10 * time.Millisecond)
 	}
-	must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	if log := member.Log(); !strings.Contains(log, "ended before the first start") {
 		t.Errorf("the log is:\n%s", log)
 	}
@@ -170,8 +164,8 @@ func TestParentsOfTheDataDirectoryNeedNotBeReadable(t *testing.T) {
 	for name, parentMode := range map[string]os.FileMode{"existing": 0o100, "new": 0o300} {
 		t.Run(name, func(t *testing.T) {
 			parent := t.TempDir()
-			must(t, os.Mkdir(filepath.Join(parent, "existing"), 0o700))
-			must(t, os.Chmod(parent, parentMode))
+			must.Succeed(t, os.Mkdir(filepath.Join(parent, "existing"), 0o700))
+			must.Succeed(t, os.Chmod(parent, parentMode))
 			t.Cleanup(func() { _ = os.Chmod(parent, 0o700) })
 			flags, address := lone(t, filepath.Join(parent, name))
 			member := program(t, flags...)
@@ -182,40 +176,40 @@ func TestParentsOfTheDataDirectoryNeedNotBeReadable(t *testing.T) {
 			}
 			serve(t, member)
 			_, err := connect(t, address).Put(patient(t), "a", "b")
-			must(t, err)
+			must.Succeed(t, err)
 		})
 	}
 }
 
 func TestAFullStderrStopsNeitherClientsNorTheEnd(t *testing.T) {
 	unread, stderr, err := os.Pipe()
-	must(t, err)
+	must.Succeed(t, err)
 	defer unread.Close()
 	defer stderr.Close()
 	// Fills the pipe. The write ends when it would block.
 	connection, err := stderr.SyscallConn()
-	must(t, err)
-	must(t, connection.Control(func(descriptor uintptr) {
+	must.Succeed(t, err)
+	must.Succeed(t, connection.Control(func(descriptor uintptr) {
 		_, err = syscall.Write(int(descriptor), make([]byte, 1<<21))
 	}))
-	must(t, err)
+	must.Succeed(t, err)
 	flags, address := lone(t, t.TempDir())
 	ctx := patient(t)
 	run := func() *exec.Cmd {
 		server := exec.CommandContext(ctx, os.Getenv(launcher.ServerVariable), flags...)
 		server.Stderr = stderr
-		must(t, syscall.SetNonblock(int(stderr.Fd()), false))
-		must(t, server.Start())
+		must.Succeed(t, syscall.SetNonblock(int(stderr.Fd()), false))
+		must.Succeed(t, server.Start())
 		t.Cleanup(func() { _ = server.Process.Kill(); _ = server.Wait() })
 		return server
 	}
 	run()
 	client := connect(t, address)
 	_, err = client.Put(ctx, "a", "b")
-	must(t, err)
+	must.Succeed(t, err)
 
 	raw, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
+	must.Succeed(t, err)
 	defer raw.Close()
 	// The first field is the user's name. Protobuf logs that it is not UTF-8.
 	err = raw.Invoke(ctx, "/etcdserverpb.Auth/Authenticate", wrapperspb.Bytes([]byte{0xff}),
@@ -224,7 +218,7 @@ func TestAFullStderrStopsNeitherClientsNorTheEnd(t *testing.T) {
 		t.Fatalf("the login ended with %v", err)
 	}
 	_, err = client.Put(ctx, "a", "c")
-	must(t, err)
+	must.Succeed(t, err)
 
 	// The directory is in use, and the second server cannot say so.
 	second := run()

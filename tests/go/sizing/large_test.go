@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const (
@@ -42,11 +43,11 @@ func startSmall(t *testing.T, flags ...string) *small {
 	flags = append(flags, fmt.Sprint("--memory-bytes=", smallMemory), "--election-timeout=30000")
 	member := launcher.ForTest(t, 1, flags...).Member(0)
 	client, err := launcher.Connect(member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		client.Close()
 		peak, err := member.Memory("VmHWM")
-		must(t, err)
+		must.Succeed(t, err)
 		t.Logf("the peak was %d MiB of %d", peak>>20, smallMemory>>20)
 		if peak > smallMemory {
 			t.Fail()
@@ -79,7 +80,7 @@ func (s *small) apply(keys int) {
 		err := s.gateway.Call(s.ctx, "/datum/v1/apply", launcher.Object{"edits": edits}, nil)
 		// A new cluster raises its format soon after its start.
 		if err == nil || !strings.Contains(err.Error(), "cluster upgrade") {
-			must(s.t, err)
+			must.Succeed(s.t, err)
 			return
 		}
 		time.Sleep(time.Second)
@@ -90,21 +91,21 @@ func (s *small) apply(keys int) {
 func (s *small) watch(previous bool) pb.Watch_WatchClient {
 	connection, err := grpc.NewClient(s.member.Endpoint(), grpc.WithInitialWindowSize(64<<10),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	s.t.Cleanup(func() { connection.Close() })
 	stream, err := pb.NewWatchClient(connection).Watch(s.ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
-	must(s.t, err)
-	must(s.t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	must.Succeed(s.t, err)
+	must.Succeed(s.t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("b"), PrevKv: previous}}}))
 	_, err = stream.Recv()
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	return stream
 }
 
 func (s *small) expectEvents(stream pb.Watch_WatchClient, events int) {
 	s.t.Helper()
 	response, err := stream.Recv()
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	if len(response.Events) != events {
 		s.t.Errorf("got %d of %d events: %s", len(response.Events), events, response.CancelReason)
 	}
@@ -134,18 +135,18 @@ func TestWatchersOfTheGatewayTakeTurns(t *testing.T) {
 	for i := range watchers {
 		body, err := s.gateway.Open(s.ctx, "/v3/watch", launcher.Object{
 			"create_request": launcher.Object{"key": []byte("a"), "range_end": []byte("b")}})
-		must(t, err)
+		must.Succeed(t, err)
 		defer body.Close()
 		streams = append(streams, bufio.NewReader(body))
 		_, err = streams[i].ReadBytes('\n')
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	s.apply(keys)
 	// The clients read nothing until the member has gone on to a later revision.
 	later, err := s.client.Put(s.ctx, "b", "")
-	must(t, err)
+	must.Succeed(t, err)
 	response := <-s.client.Watch(s.ctx, "b", clientv3.WithRev(later.Header.Revision))
-	must(t, response.Err())
+	must.Succeed(t, response.Err())
 	inParallel(t, watchers, func(number int) error {
 		line, err := streams[number].ReadBytes('\n')
 		if events := bytes.Count(line, []byte(`"kv"`)); events != keys {
@@ -169,10 +170,10 @@ func TestTooManyPreviousValuesCancelOnlyTheirWatcher(t *testing.T) {
 	s.fill(keys)
 	withValues, without := s.watch(true), s.watch(false)
 	deleted, err := s.client.Delete(s.ctx, "a", clientv3.WithPrefix())
-	must(t, err)
+	must.Succeed(t, err)
 	s.expectEvents(without, keys)
 	response, err := withValues.Recv()
-	must(t, err)
+	must.Succeed(t, err)
 	if !strings.Contains(response.CancelReason, "larger than max") ||
 		response.CompactRevision != deleted.Header.Revision+1 {
 		t.Errorf("got %d events, the reason %q and the compact revision %d", len(response.Events),
@@ -185,11 +186,11 @@ func TestATxnOfManyLargeRangesGetsThrough(t *testing.T) {
 	s.fill(30)
 	get := clientv3.OpGet("a", clientv3.WithPrefix())
 	want, err := s.client.Do(s.ctx, get)
-	must(t, err)
+	must.Succeed(t, err)
 	// Small responses lie between the large ones.
 	inner := clientv3.OpTxn(nil, []clientv3.Op{get, clientv3.OpGet("b"), get}, nil)
 	got, err := s.client.Txn(s.ctx).Then(slices.Repeat([]clientv3.Op{inner}, 64)...).Commit()
-	must(t, err)
+	must.Succeed(t, err)
 	same := func(a, b *mvccpb.KeyValue) bool { return bytes.Equal(a.Value, b.Value) }
 	for i := range 128 {
 		kvs := got.Responses[i/2].GetResponseTxn().Responses[i%2*2].GetResponseRange().Kvs

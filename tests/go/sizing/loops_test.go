@@ -19,16 +19,10 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const patience = 5 * time.Minute
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func patient(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -97,7 +91,7 @@ func TestFourLoopsServeAllKindsOfCalls(t *testing.T) {
 		"--election-timeout=5000", "--bcrypt-cost=4", "--audit-log=audit", "--metrics=extensive")
 	member := cluster.Member(0)
 	names, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/comm", member.Pid()))
-	must(t, err)
+	must.Succeed(t, err)
 	loops := 0
 	for _, path := range names {
 		if name, _ := os.ReadFile(path); strings.HasPrefix(string(name), "clients ") {
@@ -108,12 +102,12 @@ func TestFourLoopsServeAllKindsOfCalls(t *testing.T) {
 		t.Errorf("there are %d loops", loops)
 	}
 	ctx := patient(t)
-	must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	root, err := cluster.ConnectAs("root", member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	defer root.Close()
 	_, err = root.Put(ctx, "count", "")
-	must(t, err)
+	must.Succeed(t, err)
 	inParallel(t, clients, func(number int) error {
 		// Connections take the loops in turn. Most go to one member, so they meet there.
 		to := cluster.Member(max(number-clients+3, 0))
@@ -137,12 +131,12 @@ func TestFourLoopsServeAllKindsOfCalls(t *testing.T) {
 		return nil
 	})
 	count, err := root.Get(ctx, "count")
-	must(t, err)
+	must.Succeed(t, err)
 	if got := len(count.Kvs[0].Value); got != clients*rounds {
 		t.Errorf("%d of %d increments are there", got, clients*rounds)
 	}
 	_, err = root.Compact(ctx, count.Header.Revision, clientv3.WithCompactPhysical())
-	must(t, err)
+	must.Succeed(t, err)
 	for _, member := range cluster.Members {
 		if err := member.Stop(); err != nil || strings.Contains(member.Log(), "Sanitizer") {
 			t.Errorf("%s: %v\n%s", member.Name, err, member.LogTail(120))

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"datum.dev/tests/must"
 )
 
 // errWrong marks an answer that no fault explains.
@@ -111,10 +113,12 @@ func (l *load) finish() []error {
 
 // waitFor asks until the answer is true, and is wrong if that takes too long.
 func waitFor(what string, ask func() (bool, error)) error {
-	for end := time.Now().Add(patience()); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience())
+	defer cancel()
+	return must.Poll(ctx, func(context.Context) error {
 		if yes, err := ask(); yes || err != nil {
 			return err
 		}
-	}
-	return wrong("waited %v for %s", patience(), what)
+		return must.NotYet("%w", wrong("waited %v for %s", patience(), what))
+	})
 }

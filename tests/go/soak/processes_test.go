@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/nacos"
+	"datum.dev/tests/must"
 )
 
 // scripted returns a member whose processes first run the argument of Restart in a shell.
@@ -36,8 +36,8 @@ func TestAReportOfAnEarlierProcessIsFound(t *testing.T) {
 		"==7==LeakSanitizer has encountered a fatal error.",
 	} {
 		member, all := scripted(t)
-		nacos.Must(t, errors.Join(member.Restart(":"), member.Restart(":"), stopAll(all), checkProcesses(all)))
-		nacos.Must(t, errors.Join(member.Restart("echo '"+report+"' >&2"), member.Kill9(), member.Wipe(),
+		must.Succeed(t, errors.Join(member.Restart(":"), member.Restart(":"), stopAll(all), checkProcesses(all)))
+		must.Succeed(t, errors.Join(member.Restart("echo '"+report+"' >&2"), member.Kill9(), member.Wipe(),
 			member.Restart(":"), stopAll(all)))
 		expectError(t, checkProcesses(all), report)
 	}
@@ -46,7 +46,7 @@ func TestAReportOfAnEarlierProcessIsFound(t *testing.T) {
 func TestOptionsReachAMemberAndItsLeaksAreFound(t *testing.T) {
 	t.Setenv("ASAN_OPTIONS", "detect_leaks=1")
 	member, all := scripted(t)
-	nacos.Must(t, member.Restart(`trap 'echo "ERROR: LeakSanitizer: $ASAN_OPTIONS"; exit 23' TERM`))
+	must.Succeed(t, member.Restart(`trap 'echo "ERROR: LeakSanitizer: $ASAN_OPTIONS"; exit 23' TERM`))
 	expectError(t, stopAll(all), "exit status 23")
 	expectError(t, checkProcesses(all), "LeakSanitizer: detect_leaks=1")
 	t.Setenv("ASAN_OPTIONS", "log_path=elsewhere")
@@ -56,7 +56,7 @@ func TestOptionsReachAMemberAndItsLeaksAreFound(t *testing.T) {
 func TestARestartDoesNotHideAnExit(t *testing.T) {
 	for _, end := range []string{"exit 0", "kill -9 $$"} {
 		member, all := scripted(t)
-		nacos.Must(t, errors.Join(member.Launch(end), member.WaitEnd(patience()), member.Restart(":")))
+		must.Succeed(t, errors.Join(member.Launch(end), member.WaitEnd(patience()), member.Restart(":")))
 		expectError(t, checkProcesses(all), "n1 has ended by itself")
 	}
 }
@@ -70,7 +70,7 @@ echo "WARNING: ThreadSanitizer: data race of $1"
 exec "$DATUM_SERVER" "$@"`
 	options.Server, options.Local = filepath.Join(t.TempDir(), "server"), true
 	options.Print = func(string, ...any) {}
-	nacos.Must(t, os.WriteFile(options.Server, []byte(script), 0o700))
+	must.Succeed(t, os.WriteFile(options.Server, []byte(script), 0o700))
 	err := Run(options)
 	for _, text := range []string{"by itself: exit status 66", "of --name=n1", "of --name=n2", "of --name=n3"} {
 		expectError(t, err, text)

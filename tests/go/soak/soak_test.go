@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/nacos"
+	"datum.dev/tests/must"
 )
 
 func optionsFor(t *testing.T) Options {
@@ -24,7 +24,7 @@ func optionsFor(t *testing.T) Options {
 
 func TestAMinuteWithEverythingOn(t *testing.T) {
 	t.Parallel()
-	nacos.Must(t, Run(optionsFor(t)))
+	must.Succeed(t, Run(optionsFor(t)))
 }
 
 func expectWrong(t *testing.T, err error, text string) {
@@ -62,7 +62,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 	options := optionsFor(t)
 	options.Local = true
 	c, err := startCluster(options)
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	defer c.end()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*patience())
 	defer cancel()
@@ -92,9 +92,9 @@ func TestTheChecksFindDamage(t *testing.T) {
 	} {
 		w := each.workload
 		if w.begin != nil {
-			nacos.Must(t, w.begin(ctx, c))
+			must.Succeed(t, w.begin(ctx, c))
 		}
-		nacos.Must(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
+		must.Succeed(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
 		if w.check != nil && w.name != "leases" {
 			expectWrong(t, w.check(ctx, c), each.finding)
 		} else {
@@ -115,7 +115,7 @@ func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
 			swings[second].used[i] = resource.max * (second % 20) / 20
 			grows[second].used[i] = swings[second].used[i] + resource.swing*second/50
 		}
-		nacos.Must(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
+		must.Succeed(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
 		expectWrong(t, checkTrends(grows, quiet), resource.name)
 		expectWrong(t, checkPeaks(grows, quiet), resource.name)
 		for _, err := range []error{checkTrends(grows, sanitized), checkPeaks(grows, sanitized)} {

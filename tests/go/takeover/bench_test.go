@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -26,9 +27,9 @@ var (
 
 func peakBytes(b *testing.B, member *launcher.Member) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", member.Pid()))
-	must(b, err)
+	must.Succeed(b, err)
 	kib, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s+(\d+)`).FindSubmatch(status)[1]))
-	must(b, err)
+	must.Succeed(b, err)
 	return kib << 10
 }
 
@@ -66,14 +67,14 @@ func BenchmarkTakeover(b *testing.B) {
 	shell(b, cluster.Member(0), "sync")
 	began := time.Now()
 	for _, member := range cluster.Members {
-		must(b, member.Launch(fmt.Sprint("--memory-bytes=", *memoryBytes), "--election-timeout=1000"))
+		must.Succeed(b, member.Launch(fmt.Sprint("--memory-bytes=", *memoryBytes), "--election-timeout=1000"))
 	}
 	ready := make(chan error)
 	for _, member := range cluster.Members {
 		go func() { ready <- member.WaitReady(10 * time.Minute) }()
 	}
 	for i := range cluster.Members {
-		must(b, <-ready)
+		must.Succeed(b, <-ready)
 		if i == len(cluster.Members)/2 {
 			b.ReportMetric(time.Since(began).Seconds(), "s-until-a-majority")
 		}
@@ -84,7 +85,7 @@ func BenchmarkTakeover(b *testing.B) {
 		peak = max(peak, peakBytes(b, member))
 		b.Logf("%s", regexp.MustCompile(`takeover complete.*`).FindString(member.Log()))
 		counted, err := connect(b, member).Get(b.Context(), "/", clientv3.WithPrefix(), clientv3.WithCountOnly())
-		must(b, err)
+		must.Succeed(b, err)
 		requireEqual(b, "keys of "+member.Name, counted.Count, *keyCount)
 	}
 	b.ReportMetric(float64(peak>>20), "peak-MiB")

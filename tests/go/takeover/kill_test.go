@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // stride is the number of calls from one kill to the next. Each start writes 128 MiB, so by default
@@ -29,7 +30,7 @@ func launchToBeKilled(t *testing.T, member *launcher.Member, calls string, n int
 	// With -D, the server is the process that the launcher knows.
 	member.Place.Prefix = []string{"strace", "-D", "-o", os.DevNull, "-e", "trace=" + calls,
 		"-e", fmt.Sprintf("inject=%s:signal=KILL:when=%d", calls, n)}
-	must(t, member.Launch())
+	must.Succeed(t, member.Launch())
 	member.Place.Prefix = nil
 }
 
@@ -55,14 +56,14 @@ func TestAKillBeforeAChangeOfANameLosesNothing(t *testing.T) {
 			member := cluster.Member(0)
 			kill(t, datum(), member)
 			shell(t, member, `cp -a --sparse=always "$DATA/member" "$DATA.member"`)
-			must(t, cluster.RestartAll())
+			must.Succeed(t, cluster.RestartAll())
 			kills := 0
 			for ; ; kills++ {
 				put(t, member, "datum")
 				kill(t, datum(), member)
 				shell(t, member, `rm -rf "$DATA"/member "$DATA"/set-aside-*; cp -a "$DATA.member" "$DATA/member"`)
 				launchToBeKilled(t, member, "/^"+calls, 1+kills*stride())
-				eventually(t, func(context.Context) error {
+				must.Recover(t, "a kill or a takeover", func(context.Context) error {
 					if member.Running() && !isComplete(member) {
 						return syscall.EAGAIN
 					}
@@ -71,7 +72,7 @@ func TestAKillBeforeAChangeOfANameLosesNothing(t *testing.T) {
 				complete := isComplete(member)
 				kill(t, datum(), member)
 				requireKilled(t, member)
-				must(t, cluster.RestartAll())
+				must.Succeed(t, cluster.RestartAll())
 				requireValue(t, "etcd", member)
 				shell(t, member, `ls -d "$DATA"/set-aside-?????????/{log,meta,meta-copy,state-1,format-5}`)
 				if complete {
@@ -101,7 +102,7 @@ func TestThreeMembersThatAreKilledAgainAndAgainAgree(t *testing.T) {
 			case starts[member.Name] > 0 && isComplete(member):
 				complete++
 				if !member.Running() {
-					must(t, member.Launch())
+					must.Succeed(t, member.Launch())
 				}
 			case !member.Running():
 				if starts[member.Name] > 0 {
@@ -117,7 +118,7 @@ func TestThreeMembersThatAreKilledAgainAndAgainAgree(t *testing.T) {
 	}
 	t.Logf("starts: %v", starts)
 	kill(t, datum(), cluster.Members...)
-	must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	requireValue(t, "newest", cluster.Members...)
 	if min(starts["n1"], starts["n2"], starts["n3"]) < 2 {
 		t.Fatal("a member was never killed")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -47,7 +48,7 @@ func (w *writers) waitFor(t *testing.T, more int) {
 		return len(w.revisions)
 	}
 	wanted := count() + more
-	eventually(t, func(context.Context) error {
+	must.Recover(t, "the load", func(context.Context) error {
 		if count() < wanted {
 			return fmt.Errorf("only %d writes", count())
 		}
@@ -57,7 +58,7 @@ func (w *writers) waitFor(t *testing.T, more int) {
 
 func login(t *testing.T, cluster *launcher.Cluster, user string, member *launcher.Member) (client *clientv3.Client) {
 	t.Helper()
-	eventually(t, func(context.Context) (err error) {
+	must.Recover(t, "log in", func(context.Context) (err error) {
 		client, err = cluster.ConnectAs(user, member.Endpoint())
 		return err
 	})
@@ -67,7 +68,7 @@ func login(t *testing.T, cluster *launcher.Cluster, user string, member *launche
 
 // describe returns all but the keys of the load, as this member has it.
 func describe(t *testing.T, root *clientv3.Client) (text string) {
-	eventually(t, func(ctx context.Context) error {
+	must.Recover(t, "describe", func(ctx context.Context) error {
 		keys, err := root.Get(ctx, "fixed/", clientv3.WithPrefix())
 		if err != nil {
 			return err
@@ -99,19 +100,19 @@ func describe(t *testing.T, root *clientv3.Client) (text string) {
 func fill(t *testing.T, cluster *launcher.Cluster) {
 	ctx := t.Context()
 	client, err := cluster.Connect(cluster.Endpoints()...)
-	must(t, err)
+	must.Succeed(t, err)
 	defer client.Close()
 	for _, value := range []string{"compacted", "old", "new"} {
 		_, err = client.Put(ctx, "fixed/twice", value)
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	_, err = client.Compact(ctx, 3)
-	must(t, err)
+	must.Succeed(t, err)
 	lease, err := client.Grant(ctx, 3600)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = client.Put(ctx, "fixed/leased", "x", clientv3.WithLease(lease.ID))
-	must(t, err)
-	must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, err)
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 }
 
 func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
@@ -121,9 +122,9 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	cluster := start(t, launcher.Options{Members: 3, Binary: etcdServer(t), Flags: flags, TLS: true})
 	fill(t, cluster)
 	behind, err := cluster.Follower(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	leader, err := cluster.Leader(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	described := map[string]string{}
 	for _, member := range cluster.Members {
 		described[member.Name] = describe(t, login(t, cluster, "root", member))
@@ -131,7 +132,7 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	// Only the log has this user.
 	root := login(t, cluster, "root", leader)
 	_, err = root.UserAdd(t.Context(), "late", launcher.Password)
-	must(t, err)
+	must.Succeed(t, err)
 	load := startWriters(t, login(t, cluster, "app", leader))
 	load.waitFor(t, 200)
 	kill(t, datum(), behind)
@@ -141,14 +142,14 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	load.done.Wait()
 
 	files := filesOfEtcd(t, leader)
-	must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	var first string
 	for _, member := range cluster.Members {
 		root := login(t, cluster, "root", member)
 		requireEqual(t, member.Name, describe(t, root), described[member.Name])
 		login(t, cluster, "late", member)
 		all, err := login(t, cluster, "app", member).Get(t.Context(), "load/", clientv3.WithPrefix())
-		must(t, err)
+		must.Succeed(t, err)
 		found := map[string]int64{}
 		for _, kv := range all.Kvs {
 			requireEqual(t, "value", string(kv.Value), "of "+string(kv.Key))
@@ -170,7 +171,7 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	// The member that was behind is a full voter.
 	kill(t, datum(), leader)
 	app := login(t, cluster, "app", behind)
-	eventually(t, func(ctx context.Context) error {
+	must.Recover(t, "put", func(ctx context.Context) error {
 		_, err := app.Put(ctx, "a", "datum")
 		return err
 	})
@@ -180,7 +181,7 @@ func TestEntriesThatEtcdRefusedHaveNoEffect(t *testing.T) {
 	t.Parallel()
 	cluster := startEtcd(t, 1, "--backend-batch-interval=1h", "--bcrypt-cost=4")
 	member, ctx := cluster.Member(0), t.Context()
-	must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	root, app := login(t, cluster, "root", member), login(t, cluster, "app", member)
 	refused := func(_ any, err error) {
 		t.Helper()
@@ -188,7 +189,7 @@ func TestEntriesThatEtcdRefusedHaveNoEffect(t *testing.T) {
 			t.Fatal("etcd has accepted it")
 		}
 	}
-	accepted := func(_ any, err error) { t.Helper(); must(t, err) }
+	accepted := func(_ any, err error) { t.Helper(); must.Succeed(t, err) }
 	alarm := func(action pb.AlarmRequest_AlarmAction, id uint64) (any, error) {
 		return pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(ctx,
 			&pb.AlarmRequest{Action: action, MemberID: id, Alarm: pb.AlarmType_NOSPACE})
@@ -198,22 +199,22 @@ func TestEntriesThatEtcdRefusedHaveNoEffect(t *testing.T) {
 	accepted(root.UserRevokeRole(ctx, "app", "app"))
 	refused(app.Put(ctx, "a", "no right"))
 	short, err := root.Grant(ctx, 3600)
-	must(t, err)
+	must.Succeed(t, err)
 	accepted(root.Put(ctx, "b", "revoked", clientv3.WithLease(short.ID)))
 	accepted(root.Revoke(ctx, short.ID))
 	accepted(alarm(pb.AlarmRequest_ACTIVATE, 7))
 	refused(root.Put(ctx, "a", "no space"))
 	state := func(root *clientv3.Client) string {
 		all, err := root.Get(ctx, "", clientv3.WithFromKey())
-		must(t, err)
+		must.Succeed(t, err)
 		alarms, err := root.AlarmList(ctx)
-		must(t, err)
+		must.Succeed(t, err)
 		return fmt.Sprint(all.Header.Revision, all.Kvs, alarms.Alarms)
 	}
 	before := state(root)
 
 	kill(t, datum(), member)
-	must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	requireEqual(t, "state", state(login(t, cluster, "root", member)), before)
 	login(t, cluster, "app", member)
 }
@@ -223,19 +224,19 @@ func TestMembersFollowAtAnyLaterTime(t *testing.T) {
 	cluster := startEtcd(t, 3)
 	early, newest, late := cluster.Member(0), cluster.Member(1), cluster.Member(2)
 	kill(t, datum(), early)
-	must(t, early.Launch())
+	must.Succeed(t, early.Launch())
 	waitForLine(t, early, "etcd still runs there")
 	put(t, newest, "while one waits")
 	kill(t, datum(), newest)
-	must(t, newest.Launch())
+	must.Succeed(t, newest.Launch())
 	requireValue(t, "while one waits", early, newest)
 	put(t, early, "datum")
 
 	// The last member must not show an empty store while it gets its state.
 	kill(t, datum(), late, newest)
-	must(t, late.Launch())
+	must.Succeed(t, late.Launch())
 	client := connect(t, late)
-	eventually(t, func(ctx context.Context) error {
+	must.Recover(t, "read", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		got, err := client.Get(ctx, "a", clientv3.WithSerializable())

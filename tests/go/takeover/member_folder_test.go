@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func startDatum(t *testing.T) *launcher.Member {
@@ -20,8 +21,8 @@ func startDatum(t *testing.T) *launcher.Member {
 func requireEtcdEnds(t *testing.T, member *launcher.Member) {
 	t.Helper()
 	kill(t, etcdServer(t), member)
-	must(t, member.Launch())
-	must(t, member.WaitEnd(patience))
+	must.Succeed(t, member.Launch())
+	must.Succeed(t, member.WaitEnd(patience))
 	if !strings.Contains(member.LogOfThisProcess(), "invalid database") {
 		t.Fatal("etcd has ended for another reason")
 	}
@@ -30,7 +31,7 @@ func requireEtcdEnds(t *testing.T, member *launcher.Member) {
 
 func restart(t *testing.T, member *launcher.Member, value string, flags ...string) {
 	t.Helper()
-	must(t, member.Launch(flags...))
+	must.Succeed(t, member.Launch(flags...))
 	requireValue(t, value, member)
 	kill(t, datum(), member)
 }
@@ -69,13 +70,13 @@ func TestAPlaceholderIsNoBackup(t *testing.T) {
 func TestAnImportBesideEtcdsFilesKeepsItsWrites(t *testing.T) {
 	t.Parallel()
 	member := startEtcd(t, 1).Member(0)
-	must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	member.UseBinary(datum())
 	shell(t, member, `"$1" snapshot restore "$DATA/member/snap/db" --skip-hash-check --name=n1 --data-dir="$DATA"`,
 		os.Getenv("DATUMCTL"))
 	// Release 0.1 has left member/ as it was, also after writes.
 	shell(t, member, `cp -a "$DATA/member" "$DATA.member"`)
-	must(t, member.Launch())
+	must.Succeed(t, member.Launch())
 	put(t, member, "datum")
 	kill(t, datum(), member)
 	shell(t, member, `rm -r "$DATA/member" "$DATA/member-mark"; mv "$DATA.member" "$DATA/member"`)

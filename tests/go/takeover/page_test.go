@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // page runs the commands of docs/operations/etcd-migration.md.
@@ -23,7 +24,7 @@ type page struct {
 
 func readPage(t *testing.T, cluster *launcher.Cluster) *page {
 	text, err := os.ReadFile(os.Getenv("PAGE"))
-	must(t, err)
+	must.Succeed(t, err)
 	p := &page{t, cluster, map[string][]string{}, t.TempDir()}
 	heading := ""
 	for _, found := range regexp.MustCompile("(?m)^#+ (.*)$|(?s)^```sh\n(.*?)^```").FindAllStringSubmatch(string(text), -1) {
@@ -35,7 +36,7 @@ func readPage(t *testing.T, cluster *launcher.Cluster) *page {
 	}
 	for name, path := range map[string]string{"datum-server": datum(), "datumctl": os.Getenv("DATUMCTL"),
 		"etcd": stock(t, "server"), "etcdctl": stock(t, "etcdctl"), "etcdutl": stock(t, "etcdutl")} {
-		must(t, os.Symlink(path, filepath.Join(p.tools, name)))
+		must.Succeed(t, os.Symlink(path, filepath.Join(p.tools, name)))
 	}
 	return p
 }
@@ -63,7 +64,7 @@ func (p *page) run(heading string, members ...*launcher.Member) {
 			continue
 		}
 		member.Place.Prefix = []string{"bash", "-euc", script}
-		must(p.t, member.Launch())
+		must.Succeed(p.t, member.Launch())
 		member.Place.Prefix = nil
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -33,7 +34,7 @@ type caller struct {
 
 func newCaller(t *testing.T, member *launcher.Member) *caller {
 	connection, err := grpc.NewClient(member.Endpoint(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(func() { cancel(); connection.Close() })
 	return &caller{t, ctx, connection, map[string]string{}}
@@ -76,7 +77,7 @@ func (c *caller) send(r request) int64 {
 func read[Response any](c *caller, method string, message any) *Response {
 	c.t.Helper()
 	response := new(Response)
-	must(c.t, c.connection.Invoke(c.as("root"), "/etcdserverpb."+method, message, response))
+	must.Succeed(c.t, c.connection.Invoke(c.as("root"), "/etcdserverpb."+method, message, response))
 	return response
 }
 
@@ -96,7 +97,7 @@ func (c *caller) history() (lines []string) {
 		if errors.Is(err, rpctypes.ErrGRPCCompacted) {
 			continue
 		}
-		must(c.t, err)
+		must.Succeed(c.t, err)
 		for _, kv := range oldest.Kvs {
 			lines = append(lines, fmt.Sprint("at ", revision, ": ", textOf(kv)))
 		}
@@ -105,12 +106,12 @@ func (c *caller) history() (lines []string) {
 	ctx, cancel := context.WithCancel(c.as("root"))
 	defer cancel()
 	watch, err := pb.NewWatchClient(c.connection).Watch(ctx)
-	must(c.t, err)
-	must(c.t, watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	must.Succeed(c.t, err)
+	must.Succeed(c.t, watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: all, RangeEnd: all, StartRevision: revision + 1}}}))
 	for revision < newest.Header.Revision {
 		response, err := watch.Recv()
-		must(c.t, err)
+		must.Succeed(c.t, err)
 		for _, event := range response.Events {
 			lines = append(lines, fmt.Sprint(event.Type, " ", textOf(event.Kv)))
 			revision = event.Kv.ModRevision
@@ -149,7 +150,7 @@ func (c *caller) state() (lines []string) {
 func (c *caller) role(name string) *pb.AuthRoleGetResponse {
 	role, err := pb.NewAuthClient(c.connection).RoleGet(c.as("root"), &pb.AuthRoleGetRequest{Role: name})
 	if !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
-		must(c.t, err)
+		must.Succeed(c.t, err)
 	}
 	return role
 }
@@ -184,9 +185,9 @@ func compareTakeovers(t *testing.T, before, after func(*caller)) {
 	before(etcd)
 	// A hash commits the database.
 	read[pb.HashResponse](etcd, "Maintenance/Hash", &pb.HashRequest{})
-	must(t, member.Pause())
+	must.Succeed(t, member.Pause())
 	shell(t, member, `cp "$DATA/member/snap/db" "$DATA.early"`)
-	must(t, member.Resume())
+	must.Succeed(t, member.Resume())
 	after(etcd)
 	want := etcd.state()
 	read[pb.HashResponse](etcd, "Maintenance/Hash", &pb.HashRequest{})
@@ -194,13 +195,13 @@ func compareTakeovers(t *testing.T, before, after func(*caller)) {
 	shell(t, member, `cp -a --sparse=always "$DATA" "$DATA.log"; mv "$DATA.early" "$DATA.log/member/snap/db"; mv "$DATA" "$DATA.database"`)
 	for _, source := range []string{"database", "log"} {
 		shell(t, member, `rm -rf "$DATA"; mv "$DATA.$1" "$DATA"`, source)
-		must(t, cluster.RestartAll())
+		must.Succeed(t, cluster.RestartAll())
 		got := newCaller(t, member).state()
 		for i := range min(len(got), len(want)) {
 			requireEqual(t, "from the "+source, got[i], want[i])
 		}
 		requireEqual(t, "lines from the "+source, len(got), len(want))
-		must(t, member.Kill9())
+		must.Succeed(t, member.Kill9())
 	}
 }
 
@@ -275,7 +276,7 @@ func TestAGrantInTheLogGetsTheShortestTTLOfTheFlags(t *testing.T) {
 	member := startEtcd(t, 1, "--backend-batch-interval=1h").Member(0)
 	newCaller(t, member).send(request{"", "Lease/LeaseGrant", &pb.LeaseGrantRequest{ID: 1, TTL: 60}})
 	kill(t, datum(), member)
-	must(t, member.Restart("--election-timeout=50000"))
+	must.Succeed(t, member.Restart("--election-timeout=50000"))
 	lease := read[pb.LeaseTimeToLiveResponse](newCaller(t, member), "Lease/LeaseTimeToLive", &pb.LeaseTimeToLiveRequest{ID: 1})
 	requireEqual(t, "TTL", lease.GrantedTTL, 75)
 }

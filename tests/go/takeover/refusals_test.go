@@ -15,17 +15,18 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // edit changes the one file in member/ that matches the pattern, until the result is called.
 func edit(t *testing.T, member *launcher.Member, pattern string, change func([]byte) []byte) (undo func()) {
 	paths, err := filepath.Glob(filepath.Join(member.DataDir(), "member", pattern))
-	must(t, err)
+	must.Succeed(t, err)
 	requireEqual(t, "files like "+pattern, len(paths), 1)
 	content, err := os.ReadFile(paths[0])
-	must(t, err)
-	must(t, os.WriteFile(paths[0], change(bytes.Clone(content)), 0o600))
-	return func() { must(t, os.WriteFile(paths[0], content, 0o600)) }
+	must.Succeed(t, err)
+	must.Succeed(t, os.WriteFile(paths[0], change(bytes.Clone(content)), 0o600))
+	return func() { must.Succeed(t, os.WriteFile(paths[0], content, 0o600)) }
 }
 
 func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
@@ -37,7 +38,7 @@ func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
 
 	beside := launcher.Program(member.Name, datum(), t.TempDir(), []string{"--data-dir=" + member.DataDir()}, nil)
 	requireRefusal(t, beside, "etcd is still running")
-	must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	member.UseBinary(datum())
 
 	requireRefusal(t, member, "datumctl snapshot restore", "--takeover=off")
@@ -59,7 +60,7 @@ func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
 	shell(t, member, `cp -r "$DATA/member/wal" "$DATA.wal"`)
 	requireRefusal(t, member, "there are two logs", "--wal-dir="+member.DataDir()+".wal")
 	shell(t, member, `rm -r "$DATA/member/wal"`)
-	must(t, member.Launch("--wal-dir="+member.DataDir()+".wal"))
+	must.Succeed(t, member.Launch("--wal-dir="+member.DataDir()+".wal"))
 	requireValue(t, "etcd", member)
 }
 
@@ -72,27 +73,27 @@ func TestAMinorityAndAnotherClusterWait(t *testing.T) {
 	before := filesOfEtcd(t, alone)
 
 	ports, err := launcher.FreePorts(1)
-	must(t, err)
+	must.Succeed(t, err)
 	probes := fmt.Sprintf("http://127.0.0.1:%d", ports[0])
 	socket := fmt.Sprintf("@datum-takeover-%d", ports[0])
 	systemd, err := net.ListenPacket("unixgram", socket)
-	must(t, err)
+	must.Succeed(t, err)
 	defer systemd.Close()
 	alone.Place.Environment = []string{"NOTIFY_SOCKET=" + socket}
-	must(t, alone.Launch("--listen-metrics-urls="+probes))
-	must(t, stranger.Launch())
+	must.Succeed(t, alone.Launch("--listen-metrics-urls="+probes))
+	must.Succeed(t, stranger.Launch())
 	waitForLine(t, alone, "only a minority of the voters is here")
 	waitForLine(t, alone, "of another cluster")
 	for path, status := range map[string]int{"/livez": 200, "/readyz": 503} {
 		response, err := http.Get(probes + path)
-		must(t, err)
+		must.Succeed(t, err)
 		response.Body.Close()
 		requireEqual(t, path, response.StatusCode, status)
 	}
 	message := make([]byte, 100)
-	must(t, systemd.SetDeadline(time.Now().Add(patience)))
+	must.Succeed(t, systemd.SetDeadline(time.Now().Add(patience)))
 	n, _, err := systemd.ReadFrom(message)
-	must(t, err)
+	must.Succeed(t, err)
 	if !strings.HasPrefix(string(message[:n]), "EXTEND_TIMEOUT_USEC=") {
 		t.Errorf("systemd got %q", message[:n])
 	}
@@ -101,17 +102,17 @@ func TestAMinorityAndAnotherClusterWait(t *testing.T) {
 	kill(t, datum(), stranger)
 	wiped := cluster.Member(2)
 	shell(t, wiped, `mv "$DATA" "$DATA.own"`)
-	must(t, wiped.Launch())
+	must.Succeed(t, wiped.Launch())
 	waitForLine(t, wiped, "takes over from etcd")
-	must(t, stranger.Wipe())
-	must(t, stranger.Launch())
+	must.Succeed(t, stranger.Wipe())
+	must.Succeed(t, stranger.Launch())
 	waitForLine(t, stranger, "takes over from etcd")
 	kill(t, datum(), stranger)
-	must(t, alone.Stop())
+	must.Succeed(t, alone.Stop())
 	requireEqual(t, "member/", filesOfEtcd(t, alone), before)
 
 	shell(t, stranger, `rm -r "$DATA"; mv "$DATA.own" "$DATA"`)
-	must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	requireValue(t, "etcd", cluster.Members...)
 }
 
@@ -121,7 +122,7 @@ func TestAMemberAloneNeedsForceAndTheOthersStayOut(t *testing.T) {
 	forced := cluster.Member(0)
 	id := requireValue(t, "etcd", forced).Header.ClusterId
 	kill(t, datum(), cluster.Members...)
-	must(t, forced.Launch("--force-new-cluster"))
+	must.Succeed(t, forced.Launch("--force-new-cluster"))
 	requireEqual(t, "cluster id", requireValue(t, "etcd", forced).Header.ClusterId, id)
 	requireRefusal(t, cluster.Member(1), "permanently removed")
 }
@@ -139,11 +140,11 @@ func TestMembersThatWereRestoredFromDifferentBackupsWait(t *testing.T) {
 	kill(t, datum(), cluster.Members...)
 	restore := func(member *launcher.Member, backup string) {
 		kill(t, datum(), member)
-		must(t, member.Wipe())
+		must.Succeed(t, member.Wipe())
 		shell(t, member, `"$1" snapshot restore --data-dir="$DATA" "${@:2}"`, stock(t, "etcdutl"),
 			filepath.Join(cluster.Home(), backup), "--name="+member.Name,
 			"--initial-cluster="+cluster.InitialCluster(), "--initial-advertise-peer-urls="+member.PeerURL)
-		must(t, member.Launch())
+		must.Succeed(t, member.Launch())
 	}
 	restore(first, "new")
 	restore(odd, "old")
@@ -162,10 +163,10 @@ func TestEtcdsDefaultDirectoryIsTakenOver(t *testing.T) {
 	member := startEtcd(t, 1).Member(0)
 	kill(t, datum(), member)
 	shell(t, member, `mv "$DATA" "${DATA%.datum}.etcd"`)
-	must(t, member.Launch("--data-dir="))
+	must.Succeed(t, member.Launch("--data-dir="))
 	requireValue(t, "etcd", member)
 	put(t, member, "datum")
 	kill(t, datum(), member)
-	must(t, member.Launch("--data-dir=", "--takeover=off"))
+	must.Succeed(t, member.Launch("--data-dir=", "--takeover=off"))
 	requireValue(t, "datum", member)
 }

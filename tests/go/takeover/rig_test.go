@@ -17,23 +17,17 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // For a busy machine.
 const patience = 2 * time.Minute
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func stock(t testing.TB, program string) string {
 	t.Helper()
 	path, err := launcher.Stock(program)
-	must(t, err)
+	must.Succeed(t, err)
 	return path
 }
 
@@ -50,7 +44,7 @@ func datum() string { return os.Getenv(launcher.ServerVariable) }
 func start(t testing.TB, options launcher.Options) *launcher.Cluster {
 	t.Helper()
 	cluster, err := launcher.StartWith(options)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		for _, member := range cluster.Members {
 			if t.Failed() {
@@ -76,31 +70,16 @@ func kill(t testing.TB, binary string, members ...*launcher.Member) {
 	t.Helper()
 	for _, member := range members {
 		if member.Running() {
-			must(t, member.Kill9())
+			must.Succeed(t, member.Kill9())
 		}
 		member.UseBinary(binary)
-	}
-}
-
-func eventually(t testing.TB, try func(ctx context.Context) error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		err := try(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
 	}
 }
 
 func connect(t testing.TB, member *launcher.Member) *clientv3.Client {
 	t.Helper()
 	client, err := launcher.Connect(member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -108,7 +87,7 @@ func connect(t testing.TB, member *launcher.Member) *clientv3.Client {
 func put(t testing.TB, member *launcher.Member, value string) {
 	t.Helper()
 	client := connect(t, member)
-	eventually(t, func(ctx context.Context) error {
+	must.Recover(t, "put", func(ctx context.Context) error {
 		_, err := client.Put(ctx, "a", value)
 		return err
 	})
@@ -120,7 +99,7 @@ func requireValue(t testing.TB, value string, members ...*launcher.Member) (got 
 	t.Helper()
 	for _, member := range members {
 		client := connect(t, member)
-		eventually(t, func(ctx context.Context) (err error) {
+		must.Recover(t, "read", func(ctx context.Context) (err error) {
 			got, err = client.Get(ctx, "a")
 			return err
 		})
@@ -137,7 +116,7 @@ func requireValue(t testing.TB, value string, members ...*launcher.Member) (got 
 
 func waitForLine(t testing.TB, member *launcher.Member, text string) {
 	t.Helper()
-	eventually(t, func(context.Context) error {
+	must.Recover(t, "the log", func(context.Context) error {
 		if strings.Contains(member.LogOfThisProcess(), text) {
 			return nil
 		}
@@ -152,8 +131,8 @@ func waitForLine(t testing.TB, member *launcher.Member, text string) {
 func requireRefusal(t testing.TB, member *launcher.Member, reason string, flags ...string) {
 	t.Helper()
 	before := filesOfEtcd(t, member)
-	must(t, member.Launch(flags...))
-	must(t, member.WaitEnd(patience))
+	must.Succeed(t, member.Launch(flags...))
+	must.Succeed(t, member.WaitEnd(patience))
 	if log := member.LogOfThisProcess(); member.ExitCode() != 1 || !strings.Contains(log, reason) {
 		t.Fatalf("exit code %d, and %q is wanted in:\n%s", member.ExitCode(), reason, log)
 	}
@@ -181,7 +160,7 @@ func filesOfEtcd(t testing.TB, member *launcher.Member) map[string]string {
 		return err
 	})
 	if !errors.Is(err, fs.ErrNotExist) {
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	return hashes
 }

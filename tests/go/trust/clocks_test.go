@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // The clock of one member is ten minutes ahead, and that of another one ten minutes behind.
@@ -29,13 +30,13 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 		Flags: []string{"--auth-token-ttl=3", "--bcrypt-cost=4"}})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	must(t, cluster.TurnOnAuthentication(ctx))
+	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	var members []*grpc.ClientConn
 	for _, member := range cluster.Members {
 		// Unlike etcd's client, this one never logs in again by itself.
 		connection, err := grpc.NewClient(member.Endpoint(),
 			grpc.WithTransportCredentials(insecure.NewCredentials()))
-		must(t, err)
+		must.Succeed(t, err)
 		defer connection.Close()
 		members = append(members, connection)
 	}
@@ -50,19 +51,10 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 		return err
 	}
 	// On a busy machine, a token may expire before its use, and there may be no leader for a while.
-	eventually := func(what string, attempt func() error) {
-		for err := attempt(); err != nil; err = attempt() {
-			if ctx.Err() != nil {
-				t.Fatalf("%s: %v", what, err)
-			}
-			time.Sleep(50 * time.Millisecond)
-		}
-	}
-
 	tokens := make([]string, len(members))
 	for i, issuer := range members {
 		for _, member := range members {
-			eventually("a fresh token", func() (err error) {
+			must.Recover(t, "a fresh token", func(context.Context) (err error) {
 				if tokens[i], err = logIn(issuer); err != nil {
 					return err
 				}
@@ -73,7 +65,7 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 	// A longer pause than the TTL between the attempts, because each use renews a token.
 	for valid := true; valid; {
 		time.Sleep(ttl + time.Second)
-		must(t, ctx.Err())
+		must.Succeed(t, ctx.Err())
 		valid = false
 		for _, token := range tokens {
 			for _, member := range members {
@@ -90,22 +82,22 @@ func TestChangesGetTheRightTimeOnMembersWithWrongClocks(t *testing.T) {
 	defer cancel()
 	for _, member := range cluster.Members {
 		client, err := launcher.Connect(member.Endpoint())
-		must(t, err)
+		must.Succeed(t, err)
 		defer client.Close()
 		// A member needs a moment to read the other clocks.
 		for ; ; time.Sleep(100 * time.Millisecond) {
-			must(t, ctx.Err())
+			must.Succeed(t, ctx.Err())
 			if _, err = client.Put(ctx, "k", "v"); err != nil {
 				continue
 			}
 			response, err := http.Post(member.ClientURL+"/datum/v1/read", "", strings.NewReader(`{"key":"aw=="}`))
-			must(t, err)
+			must.Succeed(t, err)
 			var read struct {
 				Datums []struct {
 					At int64 `json:"written_at_ms,string"`
 				}
 			}
-			must(t, errors.Join(json.NewDecoder(response.Body).Decode(&read), response.Body.Close()))
+			must.Succeed(t, errors.Join(json.NewDecoder(response.Body).Decode(&read), response.Body.Close()))
 			if len(read.Datums) == 1 && time.Since(time.UnixMilli(read.Datums[0].At)).Abs() < time.Minute {
 				break
 			}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func datumctl(t *testing.T, line string) *exec.Cmd {
@@ -28,13 +29,13 @@ func TestDatumctlSaysWhyItCannotConnect(t *testing.T) {
 	secure := start(t, launcher.Options{Members: 1, TLS: true}).Member(0)
 	own := secure.Certificates
 	other, err := launcher.NewCertificates(t.TempDir())
-	must(t, err)
+	must.Succeed(t, err)
 	elsewhere, err := other.PeerFlagsFor("127.0.0.9")
-	must(t, err)
+	must.Succeed(t, err)
 	// The certificate of its peer port is for another address.
 	misnamed := start(t, launcher.Options{Members: 1, TLS: true, Flags: elsewhere}).Member(0)
 	closed, err := launcher.FreePorts(1)
-	must(t, err)
+	must.Succeed(t, err)
 
 	trusting := " --cacert=" + own.CA
 	flagsOf := func(c *launcher.Certificates) string {
@@ -64,8 +65,8 @@ func TestDatumctlSaysWhyItCannotConnect(t *testing.T) {
 
 	watch := datumctl(t, "watch k --endpoints="+secure.ClientURL+trusting)
 	errors, err := watch.StderrPipe()
-	must(t, err)
-	must(t, watch.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, watch.Start())
 	line, _ := bufio.NewReader(errors).ReadString('\n')
 	_ = watch.Process.Kill()
 	_ = watch.Wait()

@@ -13,24 +13,18 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 //go:embed shim/wrong_clock.c
 var wrongClockSource string
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // start runs a cluster that ends with the test.
 func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 	t.Helper()
 	options.Binary = os.Getenv(launcher.ServerVariable)
 	cluster, err := launcher.StartWith(options)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(cluster.Close)
 	return cluster
 }

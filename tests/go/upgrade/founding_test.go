@@ -5,6 +5,8 @@ package upgrade
 import (
 	"testing"
 	"time"
+
+	"datum.dev/tests/must"
 )
 
 // Going back must stay possible until an operator says otherwise.
@@ -18,7 +20,7 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 	m.refusesToRaise(n2, old)
 
 	// A member that is down may be old.
-	m.must(old.Stop())
+	must.Succeed(m, old.Stop())
 	m.refusesToRaise(n3, old)
 
 	m.replace(old, m.new)
@@ -36,5 +38,5 @@ func TestAClusterFoundedWithAnOldMemberKeepsTheOldFormat(t *testing.T) {
 		t.Fatal("a user who is not root has raised the format")
 	}
 	m.hasFormat(m.oldFormat)
-	m.must(m.new.Raise("root", m.Members))
+	must.Succeed(m, m.new.Raise("root", m.Members))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -23,14 +24,14 @@ func (r *rolling) retain(through *launcher.Member) {
 	}
 	_, err := r.new.Run("root", through, "limit", "set", "retained", "--prefix", retainedPrefix,
 		"--bytes=1000000")
-	r.must(err)
+	must.Succeed(r, err)
 	text := strings.Repeat(fmt.Sprint("version ", len(r.tenants.all)), 10)
-	r.must(r.new.Apply("root", through, retainedPrefix, text,
+	must.Succeed(r, r.new.Apply("root", through, retainedPrefix, text,
 		map[string]string{"small": text, "large": strings.Repeat(text, 20), through.Name: ""}))
 	_, err = r.new.Run("root", through, "retention", "set", retainedPrefix, "--versions=2")
-	r.must(err)
+	must.Succeed(r, err)
 	// A drop may come between two of these reads.
-	r.eventually("all members have the history", func(ctx context.Context) error {
+	must.Recover(r, "all members have the history", func(ctx context.Context) error {
 		var histories []string
 		for _, member := range r.Members {
 			changes, err := release.History(ctx, r.root[member], retainedPrefix)

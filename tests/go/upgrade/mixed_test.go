@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -40,9 +41,9 @@ func start(t *testing.T, oldMembers int) *mixed {
 		new: release.Current(t), root: map[*launcher.Member]*clientv3.Client{}}
 	var err error
 	m.oldFormat, err = m.old.NewestFormat()
-	m.must(err)
+	must.Succeed(m, err)
 	m.newFormat, err = m.new.NewestFormat()
-	m.must(err)
+	must.Succeed(m, err)
 	m.Cluster, err = launcher.StartWith(launcher.Options{Members: 3, Binary: m.new.Server,
 		// With this timeout, a busy machine causes no election.
 		Flags: []string{"--log-reserve-bytes=1", "--bcrypt-cost=4", "--election-timeout=1500"},
@@ -52,7 +53,7 @@ func start(t *testing.T, oldMembers int) *mixed {
 			}
 			return nil
 		}})
-	m.must(err)
+	must.Succeed(m, err)
 	t.Cleanup(func() {
 		if err := release.LoggedDamage(m.Members); err != nil {
 			t.Error(err)
@@ -64,31 +65,17 @@ func start(t *testing.T, oldMembers int) *mixed {
 		}
 		m.Close()
 	})
-	m.must(m.TurnOnAuthentication(ctx))
+	must.Succeed(m, m.TurnOnAuthentication(ctx))
 	for _, member := range m.Members {
 		m.root[member] = m.connect("root", member)
 	}
 	return m
 }
 
-func (m *mixed) must(err error) {
-	m.Helper()
-	if err != nil {
-		m.Fatal(err)
-	}
-}
-
-func (m *mixed) eventually(what string, try func(context.Context) error) {
-	m.Helper()
-	if err := release.Eventually(try); err != nil {
-		m.Fatalf("%s: %v", what, err)
-	}
-}
-
 func (m *mixed) connect(user string, members ...*launcher.Member) *clientv3.Client {
 	m.Helper()
 	var client *clientv3.Client
-	m.eventually(user+" logs in", func(context.Context) (err error) {
+	must.Recover(m, user+" logs in", func(context.Context) (err error) {
 		client, err = release.Connect(user, members...)
 		return err
 	})
@@ -102,11 +89,11 @@ func (m *mixed) isOld(member *launcher.Member) bool { return member.Binary() == 
 func (m *mixed) replace(member *launcher.Member, build release.Build) {
 	m.Helper()
 	if member.Running() {
-		m.must(member.Stop())
+		must.Succeed(m, member.Stop())
 	}
 	member.UseBinary(build.Server)
-	m.must(member.Restart())
-	m.eventually(member.Name+" catches up", func(ctx context.Context) error {
+	must.Succeed(m, member.Restart())
+	must.Recover(m, member.Name+" catches up", func(ctx context.Context) error {
 		_, err := m.root[member].Get(ctx, "any")
 		return err
 	})
@@ -115,7 +102,7 @@ func (m *mixed) replace(member *launcher.Member, build release.Build) {
 func (m *mixed) status(member *launcher.Member) *clientv3.StatusResponse {
 	m.Helper()
 	var status *clientv3.StatusResponse
-	m.eventually("status of "+member.Name, func(ctx context.Context) (err error) {
+	must.Recover(m, "status of "+member.Name, func(ctx context.Context) (err error) {
 		status, err = m.root[member].Status(ctx, member.Endpoint())
 		return err
 	})
@@ -126,7 +113,7 @@ func (m *mixed) status(member *launcher.Member) *clientv3.StatusResponse {
 func (m *mixed) lead(member *launcher.Member) {
 	m.Helper()
 	id := m.status(member).Header.MemberId
-	m.eventually(member.Name+" leads", func(ctx context.Context) error {
+	must.Recover(m, member.Name+" leads", func(ctx context.Context) error {
 		leader, err := m.Leader(ctx)
 		if err != nil || leader == member {
 			return err
@@ -138,7 +125,7 @@ func (m *mixed) lead(member *launcher.Member) {
 
 func (m *mixed) put(member *launcher.Member, key, value string) {
 	m.Helper()
-	m.eventually("put "+key, func(ctx context.Context) error {
+	must.Recover(m, "put "+key, func(ctx context.Context) error {
 		_, err := m.root[member].Put(ctx, key, value)
 		return err
 	})
@@ -150,7 +137,7 @@ func (m *mixed) releaseLog(members ...*launcher.Member) {
 	m.Helper()
 	segments := func(member *launcher.Member) []string {
 		paths, err := filepath.Glob(filepath.Join(member.DataDir(), "log", "*.log"))
-		m.must(err)
+		must.Succeed(m, err)
 		return paths
 	}
 	before := map[*launcher.Member][]string{}
@@ -163,9 +150,9 @@ func (m *mixed) releaseLog(members ...*launcher.Member) {
 	m.put(members[0], "large", "")
 	for _, member := range members {
 		// A clean stop flushes the state. Before that, the log cannot be released.
-		m.must(member.Stop())
-		m.must(member.Restart())
-		m.eventually(member.Name+" releases its log", func(context.Context) error {
+		must.Succeed(m, member.Stop())
+		must.Succeed(m, member.Restart())
+		must.Recover(m, member.Name+" releases its log", func(context.Context) error {
 			if last := slices.Max(before[member]); slices.Contains(segments(member), last) {
 				return fmt.Errorf("%s is still there", last)
 			}
@@ -188,7 +175,7 @@ func (m *mixed) hasFormat(format int) {
 		if m.isOld(member) {
 			continue
 		}
-		m.eventually("cluster status on "+member.Name, func(context.Context) error {
+		must.Recover(m, "cluster status on "+member.Name, func(context.Context) error {
 			status, err := m.new.Status("root", member)
 			if err != nil {
 				return err

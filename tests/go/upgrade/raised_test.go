@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -28,25 +29,25 @@ func startRaised(t *testing.T) (*mixed, string) {
 	m.needsOlderFormat()
 	m.put(m.Member(0), "before", "the raise")
 	n3 := m.Member(2)
-	m.must(n3.Stop())
+	must.Succeed(m, n3.Stop())
 	copied := n3.DataDir() + ".copy"
-	m.must(exec.Command("cp", "-a", "--sparse=always", n3.DataDir(), copied).Run())
+	must.Succeed(m, exec.Command("cp", "-a", "--sparse=always", n3.DataDir(), copied).Run())
 	m.replace(n3, m.new)
 	m.replace(m.Member(0), m.new)
 	m.replace(m.Member(1), m.new)
-	m.must(m.new.Raise("root", m.Members))
+	must.Succeed(m, m.new.Raise("root", m.Members))
 	m.lead(m.Member(0))
 	return m, copied
 }
 
 func (m *mixed) hashFiles(member *launcher.Member) map[string]string {
 	hashes, err := release.HashFiles(member)
-	m.must(err)
+	must.Succeed(m, err)
 	return hashes
 }
 
 func (m *mixed) hasOnDisk(member *launcher.Member, text string) (found bool) {
-	m.must(release.EachFile(member, func(_ string, content []byte) {
+	must.Succeed(m, release.EachFile(member, func(_ string, content []byte) {
 		found = found || bytes.Contains(content, []byte(text))
 	}))
 	return found
@@ -57,11 +58,11 @@ func TestTheOldBuildLeavesARaisedDirectoryAlone(t *testing.T) {
 	member := m.Member(2)
 	// The kill comes first, so that no later start or clean stop can have marked the directory.
 	for _, end := range []func() error{member.Kill9, member.Stop} {
-		m.must(end())
+		must.Succeed(m, end())
 		before := m.hashFiles(member)
 		member.UseBinary(m.old.Server)
-		m.must(member.Launch())
-		m.must(member.WaitEnd(30 * time.Second))
+		must.Succeed(m, member.Launch())
+		must.Succeed(m, member.WaitEnd(30*time.Second))
 		said := member.LogOfThisProcess()
 		if member.ExitCode() != 1 || m.oldFormat == 1 && !strings.Contains(said, "Is a directory") {
 			t.Errorf("the old build exits with %d, and says: %s", member.ExitCode(), said)
@@ -77,17 +78,17 @@ func TestTheOldBuildLeavesARaisedDirectoryAlone(t *testing.T) {
 func TestTheOldBuildGetsNothingOnACopyFromBeforeTheRaise(t *testing.T) {
 	m, copied := startRaised(t)
 	member := m.Member(2)
-	m.must(member.Stop())
-	m.must(member.Wipe())
-	m.must(os.Rename(copied, member.DataDir()))
+	must.Succeed(m, member.Stop())
+	must.Succeed(m, member.Wipe())
+	must.Succeed(m, os.Rename(copied, member.DataDir()))
 	m.oldBuildGetsNothing(member)
 }
 
 func TestTheOldBuildGetsNothingOnAnEmptyDirectory(t *testing.T) {
 	m, _ := startRaised(t)
 	member := m.Member(2)
-	m.must(member.Stop())
-	m.must(member.Wipe())
+	must.Succeed(m, member.Stop())
+	must.Succeed(m, member.Wipe())
 	m.oldBuildGetsNothing(member)
 }
 
@@ -98,7 +99,7 @@ func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
 	n1, n2 := m.Member(0), m.Member(1)
 	members := func() string {
 		list, err := m.root[n1].MemberList(m.ctx)
-		m.must(err)
+		must.Succeed(m, err)
 		return fmt.Sprint(list.Members)
 	}
 	listed := members()
@@ -122,13 +123,13 @@ func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
 	m.replace(member, m.new)
 	m.put(member, "after", marker)
 	m.equalHashes()
-	m.eventually("the new build logs a snapshot", func(context.Context) error {
+	must.Recover(m, "the new build logs a snapshot", func(context.Context) error {
 		if said := member.LogOfThisProcess(); !strings.Contains(said, "snapshot transfer started") {
 			return fmt.Errorf("it says: %s", said)
 		}
 		return nil
 	})
-	m.must(member.Stop())
+	must.Succeed(m, member.Stop())
 	if !m.hasOnDisk(member, marker) {
 		m.Fatal("the marker is not in the files of a member that has received it")
 	}
@@ -137,16 +138,16 @@ func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
 // runOldBuild writes the marker on both other members, until the old build has run for watchTime
 // after it was turned away.
 func (m *mixed) runOldBuild(member *launcher.Member, marker string) {
-	m.must(member.Launch())
+	must.Succeed(m, member.Launch())
 	var refused time.Time
-	m.eventually("the old build is refused, and keeps running", func(context.Context) error {
+	must.Recover(m, "the old build is refused, and keeps running", func(context.Context) error {
 		m.put(m.Member(0), "after", marker)
 		m.put(m.Member(1), "after", marker)
 		running, said := member.Running(), member.LogOfThisProcess()
 		switch {
 		case !running && strings.Contains(said, "the data directory is an older copy"):
 			// A heartbeat has told it so. It asks for a restart.
-			m.must(member.Launch())
+			must.Succeed(m, member.Launch())
 			refused = time.Time{}
 		case !running:
 			m.Fatalf("the old build has ended: %s", said)
@@ -157,5 +158,5 @@ func (m *mixed) runOldBuild(member *launcher.Member, marker string) {
 		}
 		return fmt.Errorf("it says: %s", said)
 	})
-	m.must(member.Kill9())
+	must.Succeed(m, member.Kill9())
 }

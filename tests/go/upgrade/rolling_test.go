@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
@@ -32,7 +33,7 @@ func TestUpgradeRollBackUpgradeAndRaise(t *testing.T) {
 	n1, n2, n3 := m.Member(0), m.Member(1), m.Member(2)
 	_, err := m.old.Run("root", n1, "limit", "set", "load", "--prefix", loadPrefix, "--keys",
 		fmt.Sprint(loadKeysMax))
-	m.must(err)
+	must.Succeed(m, err)
 	r := &rolling{load: startLoad(m), tenants: &tenants{mixed: m}, format: m.oldFormat}
 	r.phase("the old release", n1)
 
@@ -46,13 +47,13 @@ func TestUpgradeRollBackUpgradeAndRaise(t *testing.T) {
 	r.replaceBySnapshot(n3, m.old, n1, n2)
 	r.phase("roll back n3", n3, n1)
 	// The old build must also read what only the log of a new one has.
-	r.must(n1.Kill9())
+	must.Succeed(r, n1.Kill9())
 	r.replace(n1, m.old)
 	r.phase("roll back n1 after a kill", n2, n1)
 	r.replace(n2, m.old)
 	r.phase("roll back n2", n2)
 
-	r.must(n2.Kill9())
+	must.Succeed(r, n2.Kill9())
 	r.replace(n2, m.new)
 	r.phase("upgrade n2 after a kill", n2, n3)
 	r.replace(n3, m.new)
@@ -60,7 +61,7 @@ func TestUpgradeRollBackUpgradeAndRaise(t *testing.T) {
 	r.replace(n1, m.new)
 	r.phase("upgrade n1 again", n1)
 
-	r.must(m.new.Raise("root", m.Members))
+	must.Succeed(r, m.new.Raise("root", m.Members))
 	r.format = m.newFormat
 	r.phase("raise", n2)
 	for _, member := range m.Members {
@@ -88,7 +89,7 @@ func (r *rolling) phase(name string, leaders ...*launcher.Member) {
 			r.checkStates()
 			time.Sleep(idleTime)
 		})
-		r.must(release.LoggedDamage(r.Members))
+		must.Succeed(r, release.LoggedDamage(r.Members))
 	}
 	r.hasFormat(r.format)
 	old := slices.DeleteFunc(slices.Clone(r.Members), func(member *launcher.Member) bool {
@@ -107,7 +108,7 @@ func (r *rolling) phase(name string, leaders ...*launcher.Member) {
 func (r *rolling) leadUnderLoad(leader *launcher.Member) {
 	r.lead(leader)
 	first := r.status(leader)
-	r.eventually("the load goes on", func(context.Context) error {
+	must.Recover(r, "the load goes on", func(context.Context) error {
 		now := r.status(leader)
 		if now.RaftTerm != first.RaftTerm {
 			r.lead(leader)
@@ -124,10 +125,10 @@ func (r *rolling) leadUnderLoad(leader *launcher.Member) {
 // replaceBySnapshot is replace for a member that is down until the others have released their logs.
 func (r *rolling) replaceBySnapshot(member *launcher.Member, build release.Build,
 	others ...*launcher.Member) {
-	r.must(member.Stop())
+	must.Succeed(r, member.Stop())
 	r.releaseLog(others...)
 	r.replace(member, build)
-	r.eventually("a snapshot for "+member.Name, func(context.Context) error {
+	must.Recover(r, "a snapshot for "+member.Name, func(context.Context) error {
 		if !strings.Contains(member.LogOfThisProcess(), "snapshot received index=") {
 			return fmt.Errorf("%s has not logged that it received one", member.Name)
 		}

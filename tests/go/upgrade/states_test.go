@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
@@ -31,7 +32,7 @@ func (l *load) checkStates() {
 		for _, member := range l.Members {
 			got, err := l.root[member].Get(l.ctx, loadPrefix, clientv3.WithPrefix(),
 				clientv3.WithRev(at))
-			l.must(err)
+			must.Succeed(l, err)
 			if len(got.Kvs) != len(want) || got.Count != int64(len(want)) {
 				l.Fatalf("%s has %d keys at revision %d and counts %d, but the events leave %d",
 					member.Name, len(got.Kvs), at, got.Count, len(want))
@@ -54,7 +55,7 @@ func (l *load) checkStates() {
 func (l *load) settle() int64 {
 	l.Helper()
 	root := l.root[l.Member(0)]
-	l.eventually("leases expire", func(ctx context.Context) error {
+	must.Recover(l, "leases expire", func(ctx context.Context) error {
 		left, err := root.Get(ctx, loadPrefix+"leased/", clientv3.WithPrefix())
 		if err == nil && left.Count > 0 {
 			err = fmt.Errorf("%d keys are left, such as %v", left.Count, left.Kvs[0])
@@ -62,8 +63,8 @@ func (l *load) settle() int64 {
 		return err
 	})
 	last, err := root.Put(l.ctx, loadPrefix+"last", "")
-	l.must(err)
-	l.eventually("watchers catch up", func(context.Context) error {
+	must.Succeed(l, err)
+	must.Recover(l, "watchers catch up", func(context.Context) error {
 		for _, watcher := range l.watchers {
 			if at := watcher.revision(); at < last.Header.Revision {
 				return fmt.Errorf("%s is at %d of %d", watcher.member, at, last.Header.Revision)
@@ -82,7 +83,7 @@ func (l *load) checkCounts(member *launcher.Member, revision int64) {
 		want.Bytes += uint64(len(key) + len(kv.Value))
 	}
 	limits, err := release.Limits(l.ctx, l.root[member])
-	l.must(err)
+	must.Succeed(l, err)
 	if !slices.Contains(limits, want) {
 		l.Fatalf("%s has the limits %+v, without %+v", member.Name, limits, want)
 	}
@@ -94,9 +95,9 @@ func (m *mixed) equalHashes() {
 	hashes := map[string][]string{}
 	for _, member := range m.Members {
 		now, err := m.root[member].Get(m.ctx, "any") // waits until the member has caught up
-		m.must(err)
+		must.Succeed(m, err)
 		hash, err := m.root[member].HashKV(m.ctx, member.Endpoint(), now.Header.Revision)
-		m.must(err)
+		must.Succeed(m, err)
 		text := fmt.Sprintf("%x at %d, compacted at %d", hash.Hash, now.Header.Revision,
 			hash.CompactRevision)
 		hashes[text] = append(hashes[text], member.Name)

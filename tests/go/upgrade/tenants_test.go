@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -41,21 +42,21 @@ func (t *tenants) add(through *launcher.Member) {
 	if len(t.all)%3 == 1 {
 		added.ttl = lastingTTL
 	}
-	t.must(release.AddWriter(t.ctx, t.root[through], added.name, added.name+"/"))
+	must.Succeed(t, release.AddWriter(t.ctx, t.root[through], added.name, added.name+"/"))
 	// A right that is revoked must stay revoked.
 	_, err := t.root[through].UserGrantRole(t.ctx, added.name, "app")
-	t.must(err)
+	must.Succeed(t, err)
 	_, err = t.root[through].UserRevokeRole(t.ctx, added.name, "app")
-	t.must(err)
+	must.Succeed(t, err)
 	_, err = t.old.Run("root", through, "limit", "set", added.name, "--user", added.name,
 		"--keys", "1")
-	t.must(err)
+	must.Succeed(t, err)
 	client := t.connect(added.name, t.Members...)
 	lease, err := client.Grant(t.ctx, added.ttl)
-	t.must(err)
+	must.Succeed(t, err)
 	added.lease = lease.ID
 	_, err = client.Put(t.ctx, added.name+"/key", added.name, clientv3.WithLease(lease.ID))
-	t.must(err)
+	must.Succeed(t, err)
 	t.all = append(t.all, added)
 	if added.ttl == renewedTTL {
 		go renew(client, lease.ID)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -28,7 +29,7 @@ import (
 func TestAdvisories(t *testing.T) {
 	shared := guard(t, launcher.ForTest(t, 3, "--log-level=debug"))
 	_, err := shared.root.Put(shared.ctx, "k", "1")
-	shared.must(err)
+	must.Succeed(shared.t, err)
 	for _, test := range []struct {
 		name string
 		run  func(*guarded)
@@ -66,7 +67,7 @@ func TestAdvisories(t *testing.T) {
 
 func passwordOfAUserWithoutOne(g *guarded) {
 	_, err := g.root.UserAddWithOptions(g.ctx, "locked", "", &clientv3.UserAddOptions{NoPassword: true})
-	g.must(err)
+	must.Succeed(g.t, err)
 	for _, password := range []string{"", "guess"} {
 		_, err := etcdserverpb.NewAuthClient(g.raw(g.Endpoints()[0])).Authenticate(g.ctx,
 			&etcdserverpb.AuthenticateRequest{Name: "locked", Password: password})
@@ -81,9 +82,9 @@ func passwordOfAUserWithoutOne(g *guarded) {
 
 func keysOfALease(g *guarded) {
 	lease, err := g.root.Grant(g.ctx, 60)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.root.Put(g.ctx, "foreign", "1", clientv3.WithLease(lease.ID))
-	g.must(err)
+	must.Succeed(g.t, err)
 	limited := g.as("limited", g.Endpoints()...)
 	_, err = limited.TimeToLive(g.ctx, lease.ID, clientv3.WithAttachedKeys())
 	g.refused("the keys of a lease", err, rpctypes.ErrPermissionDenied)
@@ -101,7 +102,7 @@ func methodsWithoutAToken(g *guarded) {
 			"Grant": grant, "Compact": compact}
 	}
 	nobody, err := g.Connect(g.Endpoints()...)
-	g.must(err)
+	must.Succeed(g.t, err)
 	defer nobody.Close()
 	for name, err := range call(nobody) {
 		g.refused(name+" without a token", err, rpctypes.ErrUserEmpty)
@@ -110,7 +111,7 @@ func methodsWithoutAToken(g *guarded) {
 		if name == "AlarmDisarm" || name == "Compact" {
 			g.refused(name+" by a plain user", err, rpctypes.ErrPermissionDenied)
 		} else {
-			g.must(err)
+			must.Succeed(g.t, err)
 		}
 	}
 }
@@ -138,11 +139,11 @@ func foreignKeyInATxn(g *guarded) {
 func putThatReadsOrDeletes(g *guarded) {
 	limited := g.as("limited", g.Endpoints()...)
 	_, err := limited.Put(g.ctx, "w/a", "1")
-	g.must(err)
+	must.Succeed(g.t, err)
 	lease, err := g.root.Grant(g.ctx, 60)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.root.Put(g.ctx, "foreign", "1", clientv3.WithLease(lease.ID))
-	g.must(err)
+	must.Succeed(g.t, err)
 	for name, option := range map[string]clientv3.OpOption{
 		"previous value": clientv3.WithPrevKV(), "lease": clientv3.WithLease(lease.ID)} {
 		_, err := limited.Put(g.ctx, "w/a", "2", option)
@@ -165,11 +166,11 @@ func watchWithAnOpenEnd(g *guarded) {
 // The second read could be answered from a cache that the first one has filled.
 func readAfterAnAdministrator(g *guarded) {
 	_, err := g.root.Put(g.ctx, "foreign", "1")
-	g.must(err)
+	must.Succeed(g.t, err)
 	for _, endpoint := range g.Endpoints() {
 		for _, options := range [][]clientv3.OpOption{nil, {clientv3.WithSerializable()}} {
 			_, err := g.as("root", endpoint).Get(g.ctx, "foreign", options...)
-			g.must(err)
+			must.Succeed(g.t, err)
 			_, err = g.as("limited", endpoint).Get(g.ctx, "foreign", options...)
 			g.refused("a foreign key", err, rpctypes.ErrPermissionDenied)
 		}
@@ -186,23 +187,23 @@ func permissionWithAnEmptyRange(g *guarded) {
 
 func promotionOnAFollower(g *guarded) {
 	follower, err := g.Follower(g.ctx)
-	g.must(err)
+	must.Succeed(g.t, err)
 	added, err := g.root.MemberAddAsLearner(g.ctx, []string{"http://127.0.0.1:1"})
 	// A member must have been connected for 5 s.
 	for errors.Is(err, rpctypes.ErrUnhealthy) {
 		time.Sleep(500 * time.Millisecond)
 		added, err = g.root.MemberAddAsLearner(g.ctx, []string{"http://127.0.0.1:1"})
 	}
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.as("root", follower.Endpoint()).MemberPromote(g.ctx, added.Member.ID)
 	g.refused("promotion of a learner that is not there", err, rpctypes.ErrMemberLearnerNotReady)
 	_, err = g.root.MemberRemove(g.ctx, added.Member.ID)
-	g.must(err)
+	must.Succeed(g.t, err)
 }
 
 // The command gets the endpoints from MemberList, which needs the user's token.
 func healthOfTheCluster(g *guarded) {
-	output := must(g.t, g.Cluster, login("limited")+" endpoint health --cluster")
+	output := ctl(g.t, g.Cluster, login("limited")+" endpoint health --cluster")
 	if strings.Count(output, "is healthy") != len(g.Members) {
 		g.t.Errorf("not all members are healthy: %s", output)
 	}
@@ -211,37 +212,37 @@ func healthOfTheCluster(g *guarded) {
 func tokenOfAnotherMember(g *guarded) {
 	for i, from := range g.Endpoints() {
 		_, err := g.root.UserChangePassword(g.ctx, "limited", launcher.Password)
-		g.must(err)
+		must.Succeed(g.t, err)
 		token := g.token(from, "limited")
 		to := g.Endpoints()[(i+1)%len(g.Members)]
 		_, err = etcdserverpb.NewKVClient(g.raw(to)).Range(g.with(token),
 			&etcdserverpb.RangeRequest{Key: []byte("k"), Serializable: true})
-		g.must(err)
+		must.Succeed(g.t, err)
 	}
 }
 
 func changeWhileAMemberIsDown(g *guarded) {
 	member, err := g.Follower(g.ctx)
-	g.must(err)
-	g.must(member.Stop())
+	must.Succeed(g.t, err)
+	must.Succeed(g.t, member.Stop())
 	g.add("late")
 	g.grant("late", "late/", "late0", clientv3.PermReadWrite)
-	g.must(member.Restart())
+	must.Succeed(g.t, member.Restart())
 	late := g.as("late", member.Endpoint())
 	_, err = late.Put(g.ctx, "late/a", "1")
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = late.Put(g.ctx, "both/a", "1")
 	g.refused("a foreign key", err, rpctypes.ErrPermissionDenied)
 	revisions := map[uint64]bool{}
 	for _, endpoint := range g.Endpoints() {
 		client := g.as("root", endpoint)
 		answer, err := client.Get(g.ctx, "late/a")
-		g.must(err)
+		must.Succeed(g.t, err)
 		if len(answer.Kvs) != 1 {
 			g.t.Errorf("%s does not have the write", endpoint)
 		}
 		status, err := client.AuthStatus(g.ctx)
-		g.must(err)
+		must.Succeed(g.t, err)
 		revisions[status.AuthRevision] = true
 	}
 	if len(revisions) != 1 {
@@ -251,14 +252,14 @@ func changeWhileAMemberIsDown(g *guarded) {
 
 func leaseAfterALeader(g *guarded) {
 	lease, err := g.root.Grant(g.ctx, 2)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.root.Put(g.ctx, "both/leased", "1", clientv3.WithLease(lease.ID))
-	g.must(err)
+	must.Succeed(g.t, err)
 	leader, err := g.Leader(g.ctx)
-	g.must(err)
-	g.must(leader.Kill9())
+	must.Succeed(g.t, err)
+	must.Succeed(g.t, leader.Kill9())
 	g.expires("both/leased")
-	g.must(leader.Restart())
+	must.Succeed(g.t, leader.Restart())
 	g.missing("both/leased")
 }
 
@@ -269,12 +270,12 @@ func TestAWatchWithAnExpiredToken(t *testing.T) {
 	token := g.token(endpoint, "limited")
 	time.Sleep(2500 * time.Millisecond)
 	watch, err := etcdserverpb.NewWatchClient(g.raw(endpoint)).Watch(g.with(token))
-	g.must(err)
+	must.Succeed(g.t, err)
 	create := etcdserverpb.WatchCreateRequest{Key: []byte("k")}
-	g.must(watch.Send(&etcdserverpb.WatchRequest{
+	must.Succeed(g.t, watch.Send(&etcdserverpb.WatchRequest{
 		RequestUnion: &etcdserverpb.WatchRequest_CreateRequest{CreateRequest: &create}}))
 	answer, err := watch.Recv()
-	g.must(err)
+	must.Succeed(g.t, err)
 	if !answer.Canceled || !strings.Contains(answer.CancelReason, "invalid auth token") {
 		t.Errorf("the answer is %v", answer)
 	}
@@ -305,12 +306,12 @@ func TestCertificatesOfUsers(t *testing.T) {
 	t.Cleanup(cluster.Close)
 	g := guard(t, cluster)
 	asRoot, err := g.Certificates.ClientNamed("root")
-	g.must(err)
+	must.Succeed(g.t, err)
 	byCertificate, err := clientv3.New(clientv3.Config{Endpoints: g.Endpoints(), TLS: asRoot})
-	g.must(err)
+	must.Succeed(g.t, err)
 	defer byCertificate.Close()
 	_, err = byCertificate.UserList(g.ctx)
-	g.must(err)
+	must.Succeed(g.t, err)
 
 	ask := func(url string, client *tls.Config) (int, string) {
 		caller := http.Client{Transport: &http.Transport{TLSClientConfig: client}, Timeout: 10 * time.Second}
@@ -345,7 +346,7 @@ func (g *guarded) refusesOverGRPC(revoked *tls.Config) {
 	g.addWriter("revoked")
 	request := &etcdserverpb.RangeRequest{Key: []byte("k")}
 	_, err := etcdserverpb.NewKVClient(g.withCertificate("revoked")).Range(g.ctx, request)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = etcdserverpb.NewKVClient(g.withTLS(revoked)).Range(g.ctx, request)
 	if status.Code(err) != codes.Unavailable {
 		g.t.Errorf("the port for gRPC takes a revoked certificate: %v", err)

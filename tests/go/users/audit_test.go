@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -48,7 +49,7 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 	g := guard(t, cluster)
 	g.add("admin")
 	_, err = g.root.UserGrantRole(g.ctx, "admin", "root")
-	g.must(err)
+	must.Succeed(g.t, err)
 	secrets := []string{launcher.Password, secretValue,
 		base64.StdEncoding.EncodeToString([]byte(secretValue))}
 	methods := g.methods()
@@ -60,7 +61,7 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 			ctx := g.ctx
 			if caller.certificate != caller.user {
 				login, err := g.root.Authenticate(g.ctx, caller.user, launcher.Password)
-				g.must(err)
+				must.Succeed(g.t, err)
 				ctx, secrets = g.with(login.Token), append(secrets, login.Token)
 			}
 			key := caller.certificate + "-" + string(method.Parent().Name())
@@ -79,7 +80,7 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 				denied++
 			} else if method.Name() == "AuthDisable" {
 				_, err := g.root.AuthEnable(g.ctx)
-				g.must(err)
+				must.Succeed(g.t, err)
 			}
 		}
 		if len(methods) < 50 || (denied > 20) != (caller.user == "limited") {
@@ -87,7 +88,7 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 		}
 	}
 	audit, err := os.ReadFile(path)
-	g.must(err)
+	must.Succeed(g.t, err)
 	logs := string(audit) + g.Member(0).Log()
 	for _, secret := range secrets {
 		if strings.Contains(logs, secret) {
@@ -173,7 +174,7 @@ func (g *guarded) call(parent context.Context, connection *grpc.ClientConn,
 	defer cancel()
 	stream, err := connection.NewStream(ctx, &grpc.StreamDesc{
 		ServerStreams: method.IsStreamingServer(), ClientStreams: method.IsStreamingClient()}, pathOf(method))
-	g.must(err)
+	must.Succeed(g.t, err)
 	_ = stream.SendMsg(request) // RecvMsg returns the error
 	response := dynamicpb.NewMessage(method.Output())
 	code := status.Code(stream.RecvMsg(response))
@@ -200,7 +201,7 @@ func revisionIn(message protoreflect.Message) int64 {
 func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
 	for ; ; time.Sleep(5 * time.Millisecond) {
 		text, err := os.ReadFile(path)
-		g.must(err)
+		must.Succeed(g.t, err)
 		var lines []auditLine
 		for each := range strings.Lines(string(text)) {
 			var line auditLine
@@ -220,14 +221,14 @@ func (g *guarded) auditLines(path, certificate string, count int) []auditLine {
 
 func (g *guarded) withCertificate(name string) *grpc.ClientConn {
 	config, err := g.Certificates.ClientNamed(name)
-	g.must(err)
+	must.Succeed(g.t, err)
 	return g.withTLS(config)
 }
 
 func (g *guarded) withTLS(config *tls.Config) *grpc.ClientConn {
 	connection, err := grpc.NewClient(g.Endpoints()[0],
 		grpc.WithTransportCredentials(credentials.NewTLS(config)))
-	g.must(err)
+	must.Succeed(g.t, err)
 	g.t.Cleanup(func() { connection.Close() })
 	return connection
 }
@@ -235,11 +236,11 @@ func (g *guarded) withTLS(config *tls.Config) *grpc.ClientConn {
 // methods asks the server for its RPCs. It leaves out those of gRPC itself.
 func (g *guarded) methods() []protoreflect.MethodDescriptor {
 	stream, err := reflection.NewServerReflectionClient(g.root.ActiveConnection()).ServerReflectionInfo(g.ctx)
-	g.must(err)
+	must.Succeed(g.t, err)
 	ask := func(request *reflection.ServerReflectionRequest) *reflection.ServerReflectionResponse {
-		g.must(stream.Send(request))
+		must.Succeed(g.t, stream.Send(request))
 		response, err := stream.Recv()
-		g.must(err)
+		must.Succeed(g.t, err)
 		return response
 	}
 	var methods []protoreflect.MethodDescriptor
@@ -252,13 +253,13 @@ func (g *guarded) methods() []protoreflect.MethodDescriptor {
 		var set descriptorpb.FileDescriptorSet
 		for _, encoded := range ask(&reflection.ServerReflectionRequest{MessageRequest: symbol}).GetFileDescriptorResponse().FileDescriptorProto {
 			file := new(descriptorpb.FileDescriptorProto)
-			g.must(proto.Unmarshal(encoded, file))
+			must.Succeed(g.t, proto.Unmarshal(encoded, file))
 			set.File = append(set.File, file)
 		}
 		files, err := protodesc.NewFiles(&set)
-		g.must(err)
+		must.Succeed(g.t, err)
 		found, err := files.FindDescriptorByName(protoreflect.FullName(service.Name))
-		g.must(err)
+		must.Succeed(g.t, err)
 		all := found.(protoreflect.ServiceDescriptor).Methods()
 		for i := range all.Len() {
 			methods = append(methods, all.Get(i))

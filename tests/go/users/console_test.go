@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // askHTTP returns the status and the body of the response, divided by a space.
@@ -44,7 +45,7 @@ func (g *guarded) logInByHTTP(member *launcher.Member, user string) string {
 			fmt.Sprintf(`{"name":%q,"password":%q}`, user, launcher.Password))
 		if body, ok := strings.CutPrefix(got, "200 "); ok {
 			var login struct{ Token string }
-			g.must(json.Unmarshal([]byte(body), &login))
+			must.Succeed(g.t, json.Unmarshal([]byte(body), &login))
 			return login.Token
 		}
 	}
@@ -76,8 +77,8 @@ func TestTheConsoleKnowsItsUserWithAndWithoutAQuorum(t *testing.T) {
 	g.expectRoute(member, "limits/list", root, "", "200 ", `"name":"few"`)
 	g.expectRoute(member, "limits/remove", root, `{"name":"few"}`, "200 ")
 
-	g.must(g.Member(1).Kill9())
-	g.must(g.Member(2).Kill9())
+	must.Succeed(g.t, g.Member(1).Kill9())
+	must.Succeed(g.t, g.Member(2).Kill9())
 	provisional := g.logInByHTTP(member, "root")
 	if !strings.HasPrefix(provisional, "~") {
 		t.Fatal("the token is not provisional")

@@ -13,13 +13,13 @@ import (
 func TestHistoryShowsWhenAndByWhomEachVersionWasWritten(t *testing.T) {
 	cluster := launcher.ForTest(t, 3, "--bcrypt-cost=4")
 	begin := time.Now().Add(-time.Second)
-	must(t, cluster, "put greeting 1")
+	ctl(t, cluster, "put greeting 1")
 	guard(t, cluster).addWriter("ann")
-	must(t, cluster, login("root")+" put greeting 22")
-	must(t, cluster, login("ann")+" put greeting 333")
+	ctl(t, cluster, login("root")+" put greeting 22")
+	ctl(t, cluster, login("ann")+" put greeting 333")
 	check := func() {
 		t.Helper()
-		lines := strings.Split(must(t, cluster, login("ann")+" history greeting --values"), "\n")
+		lines := strings.Split(ctl(t, cluster, login("ann")+" history greeting --values"), "\n")
 		want := []struct{ version, user, size, value string }{
 			{"3", "ann", "3", `"333"`}, {"2", "root", "2", `"22"`}, {"1", "-", "1", `"1"`}}
 		if len(lines) != len(want) {
@@ -41,7 +41,7 @@ func TestHistoryShowsWhenAndByWhomEachVersionWasWritten(t *testing.T) {
 		}
 	}
 	check()
-	json := must(t, cluster, login("ann")+" -w json history greeting --limit=1")
+	json := ctl(t, cluster, login("ann")+" -w json history greeting --limit=1")
 	if !strings.Contains(json, `"written_by":"ann"`) {
 		t.Errorf("%s", json)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
@@ -23,7 +24,7 @@ const jwtSecret = "a-secret-of-the-server-and-of-another-issuer"
 // readWithClaims reads the key "k" with a token that the server has not issued.
 func (g *guarded) readWithClaims(claims map[string]any) error {
 	text, err := json.Marshal(claims)
-	g.must(err)
+	must.Succeed(g.t, err)
 	encode := base64.RawURLEncoding.EncodeToString
 	content := encode([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "." + encode(text)
 	signature := hmac.New(sha256.New, []byte(jwtSecret))
@@ -45,7 +46,7 @@ func TestJSONWebTokens(t *testing.T) {
 	g.expires("leased")
 
 	status, err := g.root.AuthStatus(g.ctx)
-	g.must(err)
+	must.Succeed(g.t, err)
 	claims := map[string]any{"username": "limited", "revision": status.AuthRevision,
 		"exp": time.Now().Add(time.Hour).Unix()}
 	for name := range claims {
@@ -55,5 +56,5 @@ func TestJSONWebTokens(t *testing.T) {
 		delete(wrong, name)
 		g.refused("without "+name, g.readWithClaims(wrong), rpctypes.ErrInvalidAuthToken)
 	}
-	g.must(g.readWithClaims(claims))
+	must.Succeed(g.t, g.readWithClaims(claims))
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // others is the work of clients that no limit concerns. Each part must go on all the time.
@@ -110,7 +111,7 @@ func TestOneUserReachesEachLimitWhileOthersGoOn(t *testing.T) {
 	defer cancel()
 	all.start(ann, bob)
 	all.goOn()
-	set := func(arguments string) { must(t, cluster, login("root")+" limit set "+arguments) }
+	set := func(arguments string) { ctl(t, cluster, login("root")+" limit set "+arguments) }
 	put := func(key, value string) error {
 		_, err := ann.Put(ctx, key, value)
 		return err
@@ -168,15 +169,15 @@ func TestOneUserReachesEachLimitWhileOthersGoOn(t *testing.T) {
 // still wins.
 func electAboveLimits(g *guarded, ann *clientv3.Client, all *others) {
 	_, err := ann.Put(g.ctx, "ann/election-notes", "1234")
-	g.must(err)
+	must.Succeed(g.t, err)
 	for _, unit := range []string{"key", "byte"} {
-		must(g.t, g.Cluster, login("root")+" limit set full --user=ann --prefix=ann/election --"+unit+"s=1")
+		ctl(g.t, g.Cluster, login("root")+" limit set full --user=ann --prefix=ann/election --"+unit+"s=1")
 		if _, err := ann.Put(g.ctx, "ann/election/1", "ann"); !refusedBy(err, "full", "1 "+unit) {
 			g.t.Fatalf("a put above the limit of 1 %s: %v", unit, err)
 		}
 		all.goOn()
 	}
-	must(g.t, g.Cluster, login("root")+" limit remove full")
+	ctl(g.t, g.Cluster, login("root")+" limit remove full")
 }
 
 func checkList(t *testing.T, cluster *launcher.Cluster) {
@@ -184,12 +185,12 @@ func checkList(t *testing.T, cluster *launcher.Cluster) {
 	want := `bytes, ann, "ann/large/", -, 911 of 1000, -
 keys, ann, "ann/data/", 10 of 10, -, -
 requests, ann, -, -, -, 20`
-	if list := must(t, cluster, login("root")+" limit list"); list != want {
+	if list := ctl(t, cluster, login("root")+" limit list"); list != want {
 		t.Errorf("%s\nwant\n%s", list, want)
 	}
 	if output, done := datumctl(t, cluster, login("ann"), "limit", "remove", "keys"); done ||
 		!strings.Contains(output, "permission denied") {
 		t.Errorf("ann removes her own limit: %s", output)
 	}
-	must(t, cluster, login("root")+" limit remove keys")
+	ctl(t, cluster, login("root")+" limit remove keys")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -14,12 +15,12 @@ import (
 func TestMinimumPasswordLength(t *testing.T) {
 	g := guard(t, launcher.ForTest(t, 1))
 	_, err := g.root.UserAdd(g.ctx, "old", "a")
-	g.must(err)
-	g.must(g.Member(0).Stop())
-	g.must(g.Member(0).Restart("--min-password-length=8"))
+	must.Succeed(g.t, err)
+	must.Succeed(g.t, g.Member(0).Stop())
+	must.Succeed(g.t, g.Member(0).Restart("--min-password-length=8"))
 	root := g.as("root", g.Endpoints()...)
 	_, err = root.Authenticate(g.ctx, "old", "a")
-	g.must(err)
+	must.Succeed(g.t, err)
 
 	tooShort := func(_ any, err error) {
 		t.Helper()
@@ -33,7 +34,7 @@ func TestMinimumPasswordLength(t *testing.T) {
 		tooShort(root.UserChangePassword(g.ctx, "old", password))
 	}
 	_, err = root.UserAdd(g.ctx, "new", "12345678")
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = root.UserAddWithOptions(g.ctx, "locked", "", &clientv3.UserAddOptions{NoPassword: true})
-	g.must(err)
+	must.Succeed(g.t, err)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
@@ -24,22 +25,22 @@ func TestADeniedWatchOfPythonDropsUnreadEvents(t *testing.T) {
 	connection, err := grpc.NewClient(endpoint,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithUserAgent("grpc-python/1"), grpc.WithInitialWindowSize(64<<10))
-	g.must(err)
+	must.Succeed(g.t, err)
 	defer connection.Close()
 	stream, err := pb.NewWatchClient(connection).Watch(g.with(g.token(endpoint, "python")))
-	g.must(err)
+	must.Succeed(g.t, err)
 	watch := func(key string) {
-		g.must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		must.Succeed(g.t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 			CreateRequest: &pb.WatchCreateRequest{Key: []byte(key)}}}))
 	}
 	watch("mine")
 	_, err = stream.Recv()
-	g.must(err)
+	must.Succeed(g.t, err)
 	for range events {
 		_, err = g.root.Put(g.ctx, "mine", strings.Repeat("v", 100<<10))
-		g.must(err)
+		must.Succeed(g.t, err)
 	}
 	watch("foreign")
 	// Send fails when the stream has ended. That must happen although the client reads nothing.
-	g.eventually("the stream ends", func() bool { return stream.Send(&pb.WatchRequest{}) != nil })
+	must.Happen(g.t, "the stream ends", func() bool { return stream.Send(&pb.WatchRequest{}) != nil })
 }

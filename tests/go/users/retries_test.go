@@ -11,21 +11,22 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // handled returns how many calls of a method the first member has ended with this code.
 func (g *guarded) handled(method, code string) int {
 	answer, err := http.Get(g.Member(0).ClientURL + "/metrics")
-	g.must(err)
+	must.Succeed(g.t, err)
 	defer answer.Body.Close()
 	page, err := io.ReadAll(answer.Body)
-	g.must(err)
+	must.Succeed(g.t, err)
 	for line := range strings.Lines(string(page)) {
 		if strings.HasPrefix(line, "grpc_server_handled_total{") &&
 			strings.Contains(line, `"`+method+`"`) && strings.Contains(line, `"`+code+`"`) {
 			count, err := strconv.Atoi(strings.Fields(line)[1])
-			g.must(err)
+			must.Succeed(g.t, err)
 			return count
 		}
 	}
@@ -38,16 +39,16 @@ func TestEndlessRetriesCostLittle(t *testing.T) {
 	const clients, seconds = 50, 6
 	g := guard(t, launcher.ForTest(t, 1))
 	lease, err := g.root.Grant(g.ctx, 600)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.root.Put(g.ctx, "foreign", "1", clientv3.WithLease(lease.ID))
-	g.must(err)
+	must.Succeed(g.t, err)
 	var all []*clientv3.Client
 	for i := 0; i < clients; i++ {
 		all = append(all, g.as("limited", g.Endpoints()...))
 	}
 	used := func() time.Duration {
 		total, err := g.Member(0).CPUTime()
-		g.must(err)
+		must.Succeed(g.t, err)
 		return total
 	}
 	measure := func() time.Duration {

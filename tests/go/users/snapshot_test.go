@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -17,7 +18,7 @@ import (
 func (g *guarded) releaseLog() {
 	value := strings.Repeat("x", 1<<20)
 	for i := 0; i < 80; i++ { // more than one segment of 64 MiB
-		g.eventually("a large value is written", func() bool {
+		must.Happen(g.t, "a large value is written", func() bool {
 			_, err := g.root.Put(g.ctx, "large", value)
 			return err == nil
 		})
@@ -27,9 +28,9 @@ func (g *guarded) releaseLog() {
 			continue
 		}
 		// A clean stop flushes the state. Before that, the log cannot be released.
-		g.must(member.Stop())
-		g.must(member.Restart())
-		g.eventually(member.Name+" releases its log", func() bool {
+		must.Succeed(g.t, member.Stop())
+		must.Succeed(g.t, member.Restart())
+		must.Happen(g.t, member.Name+" releases its log", func() bool {
 			_, err := os.Stat(filepath.Join(member.DataDir(), "log", "0000000000000001.log"))
 			return os.IsNotExist(err)
 		})
@@ -37,30 +38,30 @@ func (g *guarded) releaseLog() {
 }
 
 // 14571: a member that catches up by a snapshot must use the rights in it. 13172, 13975: leases
-// must expire when that member is the leader.
+// ctl expire when that member is the leader.
 func TestRightsAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	// With this timeout, a busy machine causes no election.
 	g := guard(t, launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--election-timeout=2000"))
 	away, err := g.Follower(g.ctx)
-	g.must(err)
+	must.Succeed(g.t, err)
 	_, err = g.as("limited", away.Endpoint()).Put(g.ctx, "w/before", "1")
-	g.must(err)
-	g.must(away.Stop())
+	must.Succeed(g.t, err)
+	must.Succeed(g.t, away.Stop())
 	_, err = g.root.RoleRevokePermission(g.ctx, "limited", "w/", "w0")
-	g.must(err)
+	must.Succeed(g.t, err)
 	g.grant("limited", "late/", "late0", clientv3.PermReadWrite)
 	g.releaseLog()
-	g.must(away.Restart())
-	g.eventually("a snapshot arrives", func() bool {
+	must.Succeed(g.t, away.Restart())
+	must.Happen(g.t, "a snapshot arrives", func() bool {
 		return strings.Contains(away.LogOfThisProcess(), "snapshot received")
 	})
 
 	limited := g.as("limited", away.Endpoint())
 	_, err = limited.Put(g.ctx, "late/a", "1")
-	g.must(err)
+	must.Succeed(g.t, err)
 	answer, err := limited.Get(g.ctx, "late/a")
-	g.must(err)
+	must.Succeed(g.t, err)
 	if len(answer.Kvs) != 1 {
 		t.Error("the member has dropped an allowed write")
 	}
@@ -68,9 +69,9 @@ func TestRightsAfterASnapshot(t *testing.T) {
 	g.refused("a put with a revoked right", err, rpctypes.ErrPermissionDenied)
 	g.missing("w/after")
 
-	g.eventually("the member is the leader", func() bool {
+	must.Happen(g.t, "the member is the leader", func() bool {
 		leader, err := g.Leader(g.ctx)
-		g.must(err)
+		must.Succeed(g.t, err)
 		if leader != away {
 			_, _ = g.as("root", leader.Endpoint()).MoveLeader(g.ctx, answer.Header.MemberId)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func guardWithTLS(t *testing.T, members int) *guarded {
@@ -29,10 +30,10 @@ func guardWithTLS(t *testing.T, members int) *guarded {
 // sendRaw opens a TCP connection to an https URL, and sends the bytes without TLS.
 func (g *guarded) sendRaw(url, bytes string) net.Conn {
 	connection, err := net.Dial("tcp", strings.TrimPrefix(url, "https://"))
-	g.must(err)
+	must.Succeed(g.t, err)
 	g.t.Cleanup(func() { connection.Close() })
 	_, err = io.WriteString(connection, bytes)
-	g.must(err)
+	must.Succeed(g.t, err)
 	return connection
 }
 
@@ -46,7 +47,7 @@ func TestUnfinishedHandshakesAreClosed(t *testing.T) {
 		connections = append(connections, g.sendRaw(url, ""), g.sendRaw(url, startOfHello))
 	}
 	for _, connection := range connections {
-		g.must(connection.SetReadDeadline(time.Now().Add(time.Minute)))
+		must.Succeed(g.t, connection.SetReadDeadline(time.Now().Add(time.Minute)))
 		if _, err := io.ReadAll(connection); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("the connection to %v is still open", connection.RemoteAddr())
 		}
@@ -59,7 +60,7 @@ func TestTheLogNamesThePortOfARejectedConnection(t *testing.T) {
 	member := g.Member(0)
 	for port, url := range map[string]string{"client": member.ClientURL, "peer": member.PeerURL} {
 		// At most one such line is written in a second.
-		g.eventually("the log names the "+port+" port", func() bool {
+		must.Happen(g.t, "the log names the "+port+" port", func() bool {
 			g.sendRaw(url, "GET / HTTP/1.1\r\n\r\n")
 			return strings.Contains(member.Log(), "rejected connection on "+port+" endpoint")
 		})
@@ -72,17 +73,17 @@ func TestAMemberMustCallFromAnAddressOfItsCertificate(t *testing.T) {
 	g := guardWithTLS(t, 3)
 	moved := g.Member(2)
 	status, err := g.root.Status(g.ctx, moved.Endpoint())
-	g.must(err)
+	must.Succeed(g.t, err)
 	url := strings.Replace(moved.PeerURL, "127.0.0.1", "127.0.0.2", 1)
 	_, err = g.as("root", g.Member(0).Endpoint()).MemberUpdate(g.ctx, status.Header.MemberId, []string{url})
-	g.must(err)
+	must.Succeed(g.t, err)
 	flags, err := g.Certificates.PeerFlagsFor("127.0.0.2")
-	g.must(err)
-	g.must(moved.Stop())
-	g.must(moved.Restart(append(flags, "--listen-peer-urls="+url, "--initial-advertise-peer-urls="+url)...))
+	must.Succeed(g.t, err)
+	must.Succeed(g.t, moved.Stop())
+	must.Succeed(g.t, moved.Restart(append(flags, "--listen-peer-urls="+url, "--initial-advertise-peer-urls="+url)...))
 	_, err = g.as("root", moved.Endpoint()).Put(g.ctx, "k", "v")
-	g.must(err)
-	g.eventually("a member logs that it refused the first call", func() bool {
+	must.Succeed(g.t, err)
+	must.Happen(g.t, "a member logs that it refused the first call", func() bool {
 		return strings.Contains(g.Member(0).Log()+g.Member(1).Log(),
 			"certificate is valid for 127.0.0.2, not 127.0.0.1")
 	})
@@ -94,10 +95,10 @@ func TestTheCertificateOfEachEndpointIsChecked(t *testing.T) {
 	t.Parallel()
 	g := guardWithTLS(t, 3)
 	foreign, err := launcher.NewCertificates(t.TempDir())
-	g.must(err)
+	must.Succeed(g.t, err)
 	impostor := g.Member(2)
-	g.must(impostor.Stop())
-	g.must(impostor.Restart("--cert-file="+foreign.ServerCertificate, "--key-file="+foreign.ServerKey))
+	must.Succeed(g.t, impostor.Stop())
+	must.Succeed(g.t, impostor.Restart("--cert-file="+foreign.ServerCertificate, "--key-file="+foreign.ServerKey))
 	output, done := datumctl(t, g.Cluster, "--cacert="+g.Certificates.CA, login("root"),
 		"--cert="+g.Certificates.ClientCertificate, "--key="+g.Certificates.ClientKey,
 		"endpoint", "health")
@@ -106,11 +107,11 @@ func TestTheCertificateOfEachEndpointIsChecked(t *testing.T) {
 		t.Errorf("datumctl must refuse only %s: %s", impostor.Endpoint(), output)
 	}
 
-	g.must(impostor.Stop())
-	g.must(impostor.Launch("--peer-cert-file="+foreign.ServerCertificate,
+	must.Succeed(g.t, impostor.Stop())
+	must.Succeed(g.t, impostor.Launch("--peer-cert-file="+foreign.ServerCertificate,
 		"--peer-key-file="+foreign.ServerKey))
 	alert := regexp.MustCompile("rejected connection on peer endpoint.*remote error: tls")
-	g.eventually("a member refuses the certificate", func() bool {
+	must.Happen(g.t, "a member refuses the certificate", func() bool {
 		return alert.MatchString(impostor.LogOfThisProcess())
 	})
 }

@@ -28,8 +28,8 @@ func datumctl(t *testing.T, cluster *launcher.Cluster, arguments ...string) (str
 	return strings.TrimSpace(output.String()), err == nil
 }
 
-// must is datumctl for a command that must succeed. The arguments are the words of the line.
-func must(t *testing.T, cluster *launcher.Cluster, line string) string {
+// ctl is datumctl for a command that must succeed. The arguments are the words of the line.
+func ctl(t *testing.T, cluster *launcher.Cluster, line string) string {
 	t.Helper()
 	output, done := datumctl(t, cluster, strings.Fields(line)...)
 	if !done {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -36,7 +37,7 @@ func guard(t *testing.T, cluster *launcher.Cluster) *guarded {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
 	g := &guarded{Cluster: cluster, t: t, ctx: ctx}
-	g.must(cluster.TurnOnAuthentication(ctx))
+	must.Succeed(g.t, cluster.TurnOnAuthentication(ctx))
 	g.root = g.as("root", cluster.Endpoints()...)
 	g.add("limited")
 	g.grant("limited", "k", "", clientv3.PermRead)
@@ -45,26 +46,19 @@ func guard(t *testing.T, cluster *launcher.Cluster) *guarded {
 	return g
 }
 
-func (g *guarded) must(err error) {
-	g.t.Helper()
-	if err != nil {
-		g.t.Fatal(err)
-	}
-}
-
 // add creates a user with a role of the same name.
 func (g *guarded) add(name string) {
 	g.t.Helper()
 	_, roleErr := g.root.RoleAdd(g.ctx, name)
 	_, userErr := g.root.UserAdd(g.ctx, name, launcher.Password)
 	_, grantErr := g.root.UserGrantRole(g.ctx, name, name)
-	g.must(errors.Join(roleErr, userErr, grantErr))
+	must.Succeed(g.t, errors.Join(roleErr, userErr, grantErr))
 }
 
 func (g *guarded) grant(role, key, end string, kind authpb.Permission_Type) {
 	g.t.Helper()
 	_, err := g.root.RoleGrantPermission(g.ctx, role, key, end, clientv3.PermissionType(kind))
-	g.must(err)
+	must.Succeed(g.t, err)
 }
 
 // addWriter adds a user who may read and write all keys from "a" on.
@@ -77,7 +71,7 @@ func (g *guarded) addWriter(name string) {
 func (g *guarded) as(user string, endpoints ...string) *clientv3.Client {
 	g.t.Helper()
 	client, err := g.ConnectAs(user, endpoints...)
-	g.must(err)
+	must.Succeed(g.t, err)
 	g.t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -95,19 +89,9 @@ func (g *guarded) missing(key string) {
 	g.t.Helper()
 	for _, endpoint := range g.Endpoints() {
 		answer, err := g.as("root", endpoint).Get(g.ctx, key)
-		g.must(err)
+		must.Succeed(g.t, err)
 		if len(answer.Kvs) != 0 {
 			g.t.Errorf("%s has %s", endpoint, key)
-		}
-	}
-}
-
-// eventually waits until the condition is true.
-func (g *guarded) eventually(what string, condition func() bool) {
-	g.t.Helper()
-	for began := time.Now(); !condition(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			g.t.Fatalf("waited for a minute until %s", what)
 		}
 	}
 }
@@ -115,7 +99,7 @@ func (g *guarded) eventually(what string, condition func() bool) {
 // expires waits until a key with a short lease is deleted.
 func (g *guarded) expires(key string) {
 	g.t.Helper()
-	g.eventually(key+" expires", func() bool {
+	must.Happen(g.t, key+" expires", func() bool {
 		answer, err := g.root.Get(g.ctx, key)
 		return err == nil && len(answer.Kvs) == 0
 	})
@@ -125,7 +109,7 @@ func (g *guarded) expires(key string) {
 func (g *guarded) putWithShortLease(key string) {
 	g.t.Helper()
 	// On a busy machine, a lease may expire before the put.
-	g.eventually(key+" is written", func() bool {
+	must.Happen(g.t, key+" is written", func() bool {
 		lease, err := g.root.Grant(g.ctx, 2)
 		if err == nil {
 			_, err = g.root.Put(g.ctx, key, "1", clientv3.WithLease(lease.ID))
@@ -138,7 +122,7 @@ func (g *guarded) putWithShortLease(key string) {
 func (g *guarded) raw(endpoint string) *grpc.ClientConn {
 	g.t.Helper()
 	connection, err := grpc.NewClient(endpoint, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	g.must(err)
+	must.Succeed(g.t, err)
 	g.t.Cleanup(func() { connection.Close() })
 	return connection
 }
@@ -147,7 +131,7 @@ func (g *guarded) token(endpoint, user string) string {
 	g.t.Helper()
 	answer, err := etcdserverpb.NewAuthClient(g.raw(endpoint)).Authenticate(g.ctx,
 		&etcdserverpb.AuthenticateRequest{Name: user, Password: launcher.Password})
-	g.must(err)
+	must.Succeed(g.t, err)
 	return answer.Token
 }
 
@@ -186,15 +170,15 @@ func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
 		t.Helper()
 		_, err := etcdserverpb.NewKVClient(g.raw(g.Member(member).Endpoint())).Range(g.with(token),
 			&etcdserverpb.RangeRequest{Key: []byte("k"), Serializable: true}, grpc.WaitForReady(true))
-		g.must(err)
+		must.Succeed(g.t, err)
 	}
-	g.must(g.Member(2).Stop())
+	must.Succeed(g.t, g.Member(2).Stop())
 	for range 17 {
 		time.Sleep(time.Second)
 		read(0)
 	}
 	read(1)
-	g.must(g.Member(2).Launch())
+	must.Succeed(g.t, g.Member(2).Launch())
 	read(2)
 }
 
@@ -212,8 +196,8 @@ func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
 			last = g.putDespiteKills(client, "both/a")
 		}
 		if member != nil {
-			g.must(member.Kill9())
-			g.must(member.Restart())
+			must.Succeed(g.t, member.Kill9())
+			must.Succeed(g.t, member.Restart())
 		}
 	}
 	// An empty store has revision 1. Nobody else writes, so each later revision has one event.
@@ -229,7 +213,7 @@ func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
 		}
 	}
 	_, err := g.root.RoleRevokePermission(g.ctx, "limited", "both/", "both0")
-	g.must(err)
+	must.Succeed(g.t, err)
 	// If a watch ends that has begun, clientv3 closes the channel and drops the reason.
 	for open := true; open; {
 		select {

@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/release"
 )
 
 func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 	output, err := exec.Command(os.Getenv(launcher.ServerVariable), "--version").Output()
-	must(t, err)
+	must.Succeed(t, err)
 	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
 		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 5\n$`
 	if !regexp.MustCompile(wanted).Match(output) {
@@ -32,7 +33,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 		waitForLine(t, member, "cluster format in use format=5")
 		for _, name := range []string{"format-5", "lock/lock"} {
 			_, err := os.Stat(filepath.Join(member.DataDir(), name))
-			must(t, err)
+			must.Succeed(t, err)
 		}
 	}
 	first := cluster.Member(0)
@@ -43,9 +44,9 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	if !strings.Contains(string(second), "in use by a running member") {
 		t.Errorf("a second server on the directory said\n%s", second)
 	}
-	must(t, cluster.Member(2).Stop())
+	must.Succeed(t, cluster.Member(2).Stop())
 	endpoints := "--endpoints=" + first.Endpoint()
-	eventually(t, "the status shows the stopped member", func() bool {
+	must.Happen(t, "the status shows the stopped member", func() bool {
 		return strings.Contains(datumctl(t, endpoints, "cluster", "status"), "n3, not connected")
 	})
 	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 5\n" {
@@ -57,45 +58,45 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
 	client, wiped := clientOf(t, cluster.Member(0)), cluster.Member(2)
 	waitForLine(t, wiped, "cluster format in use format=5")
-	must(t, wiped.Stop())
-	must(t, wiped.Wipe())
+	must.Succeed(t, wiped.Stop())
+	must.Succeed(t, wiped.Wipe())
 	// The first segment of the log has the entry that raised the format.
 	value := strings.Repeat("v", 1<<20)
 	for range 70 {
 		_, err := client.Put(within(t, 30*time.Second), "key", value)
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	for _, member := range cluster.Members[:2] {
-		must(t, member.Stop())
+		must.Succeed(t, member.Stop())
 	}
 	for _, member := range cluster.Members[:2] {
-		must(t, member.Launch())
+		must.Succeed(t, member.Launch())
 	}
 	for _, member := range cluster.Members[:2] {
-		eventually(t, "the first segment is deleted", func() bool {
+		must.Happen(t, "the first segment is deleted", func() bool {
 			_, err := os.Stat(filepath.Join(member.DataDir(), "log/0000000000000001.log"))
 			return os.IsNotExist(err)
 		})
 	}
-	must(t, wiped.Restart())
+	must.Succeed(t, wiped.Restart())
 	waitForLine(t, wiped, "snapshot received")
 	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-5"))
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 	// The founders are restarted before the third member comes, so the format stays 1.
 	cluster := wipedCluster(t)
 	first := cluster.Member(0)
-	must(t, cluster.Member(1).Launch())
-	must(t, first.Restart())
+	must.Succeed(t, cluster.Member(1).Launch())
+	must.Succeed(t, first.Restart())
 	for _, member := range cluster.Members[:2] {
-		must(t, member.Stop())
+		must.Succeed(t, member.Stop())
 	}
-	must(t, os.WriteFile(filepath.Join(first.DataDir(), "format-5"), nil, 0o600))
-	must(t, cluster.RestartAll())
+	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-5"), nil, 0o600))
+	must.Succeed(t, cluster.RestartAll())
 	endpoints := "--endpoints=" + first.Endpoint()
-	eventually(t, "all members are connected", func() bool {
+	must.Happen(t, "all members are connected", func() bool {
 		return !strings.Contains(datumctl(t, endpoints, "cluster", "status"), "not connected")
 	})
 	wanted := "Cluster format: 1\nA raise of the format is unfinished"
@@ -111,40 +112,40 @@ func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 	member := launcher.ForTest(t, 1).Member(0)
 	put(t, member, "key", "value")
-	must(t, member.Kill9())
+	must.Succeed(t, member.Kill9())
 	setLogVersion := func(version byte) error {
 		path := filepath.Join(member.DataDir(), "log/0000000000000001.log")
 		segment, err := os.OpenFile(path, os.O_WRONLY, 0)
-		must(t, err)
+		must.Succeed(t, err)
 		defer segment.Close()
 		_, err = segment.WriteAt([]byte{version}, 8)
 		return err
 	}
 	expectRefusal := func(found string) {
 		before, err := release.HashFiles(member)
-		must(t, err)
-		must(t, member.Launch())
-		must(t, member.WaitEnd(30*time.Second))
+		must.Succeed(t, err)
+		must.Succeed(t, member.Launch())
+		must.Succeed(t, member.WaitEnd(30*time.Second))
 		if log := member.LogOfThisProcess(); !strings.Contains(log, found+". A newer Datum wrote") {
 			t.Errorf("the log lacks %q:\n%s", found, log)
 		}
 		after, err := release.HashFiles(member)
-		must(t, err)
+		must.Succeed(t, err)
 		if !maps.Equal(before, after) {
 			t.Errorf("files were changed, although the directory %s", found)
 		}
 	}
-	must(t, setLogVersion(3))
+	must.Succeed(t, setLogVersion(3))
 	expectRefusal("has a later version of the log's format")
-	must(t, setLogVersion(2))
+	must.Succeed(t, setLogVersion(2))
 	stated := filepath.Join(member.DataDir(), "format-6")
-	must(t, os.WriteFile(stated, nil, 0o600))
+	must.Succeed(t, os.WriteFile(stated, nil, 0o600))
 	expectRefusal("has format 6")
-	must(t, os.Remove(stated))
+	must.Succeed(t, os.Remove(stated))
 
-	must(t, member.Restart())
+	must.Succeed(t, member.Restart())
 	got, err := clientOf(t, member).Get(within(t, 30*time.Second), "key")
-	must(t, err)
+	must.Succeed(t, err)
 	if got.Count != 1 {
 		t.Errorf("the key is lost: %v", got)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -18,7 +19,7 @@ func backupWith(t *testing.T, value string) string {
 	put(t, member, "key", value)
 	path := filepath.Join(t.TempDir(), "backup")
 	datumctl(t, "--endpoints="+member.Endpoint(), "snapshot", "save", path)
-	must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	return path
 }
 
@@ -26,8 +27,8 @@ func backupWith(t *testing.T, value string) string {
 func wipedCluster(t *testing.T) *launcher.Cluster {
 	cluster := launcher.ForTest(t, 3)
 	for _, member := range cluster.Members {
-		must(t, member.Kill9())
-		must(t, member.Wipe())
+		must.Succeed(t, member.Kill9())
+		must.Succeed(t, member.Wipe())
 	}
 	return cluster
 }
@@ -62,7 +63,7 @@ func TestAMemberFromAnotherBackupServesNothing(t *testing.T) {
 	cluster := wipedCluster(t)
 	for i, backup := range []string{right, right, wrong} {
 		restore(t, cluster, cluster.Member(i), backup)
-		must(t, cluster.Member(i).Launch())
+		must.Succeed(t, cluster.Member(i).Launch())
 	}
 	odd := cluster.Member(2)
 	put(t, cluster.Member(0), "other", "")
@@ -70,20 +71,20 @@ func TestAMemberFromAnotherBackupServesNothing(t *testing.T) {
 
 	// The others still know their first state after a restart.
 	for _, member := range cluster.Members {
-		must(t, member.Stop())
+		must.Succeed(t, member.Stop())
 	}
 	for _, member := range cluster.Members {
-		must(t, member.Launch())
+		must.Succeed(t, member.Launch())
 	}
 	put(t, cluster.Member(0), "other", "")
 	expectNoAnswers(t, odd)
 
-	must(t, odd.Stop())
-	must(t, odd.Wipe())
+	must.Succeed(t, odd.Stop())
+	must.Succeed(t, odd.Wipe())
 	restore(t, cluster, odd, right)
-	must(t, odd.Restart())
+	must.Succeed(t, odd.Restart())
 	got, err := clientOf(t, odd).Get(within(t, 30*time.Second), "key")
-	must(t, err)
+	must.Succeed(t, err)
 	if got.Count != 1 || string(got.Kvs[0].Value) != "right" {
 		t.Errorf("got %v", got)
 	}
@@ -94,9 +95,9 @@ func TestARestoredMemberDoesNotJoinEmptyMembers(t *testing.T) {
 	cluster := wipedCluster(t)
 	restored := cluster.Member(0)
 	restore(t, cluster, restored, backup)
-	must(t, cluster.Member(1).Launch())
-	must(t, cluster.Member(2).Restart())
-	must(t, restored.Launch())
+	must.Succeed(t, cluster.Member(1).Launch())
+	must.Succeed(t, cluster.Member(2).Restart())
+	must.Succeed(t, restored.Launch())
 	expectNoAnswers(t, restored)
 }
 
@@ -106,7 +107,7 @@ func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
 	for _, member := range cluster.Members {
 		restore(t, cluster, member, backup)
 	}
-	must(t, cluster.RestartAll())
+	must.Succeed(t, cluster.RestartAll())
 	for _, member := range cluster.Members {
 		waitForLine(t, member, "cluster format in use format=5")
 		if strings.Contains(member.LogOfThisProcess(), "flag ignored") {
@@ -119,6 +120,6 @@ func TestAMemberThatWasRestoredAloneWarns(t *testing.T) {
 	member := wipedCluster(t).Member(0)
 	datumctl(t, "snapshot", "restore", backupWith(t, "value"), "--name="+member.Name,
 		"--data-dir="+member.DataDir(), "--initial-advertise-peer-urls="+member.PeerURL)
-	must(t, member.Restart())
+	must.Succeed(t, member.Restart())
 	waitForLine(t, member, `flag=--initial-cluster not_members="n2,n3" members="n1"`)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -52,7 +53,7 @@ func copyLate(to, from net.Conn) {
 // slowLinkTo returns an address that leads to `target`.
 func slowLinkTo(t *testing.T, target string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for {
@@ -75,7 +76,7 @@ func slowLinkTo(t *testing.T, target string) string {
 // farMember returns a member that other members reach over a slow link. It does not run yet.
 func farMember(t *testing.T, name string) *launcher.Member {
 	ports, err := launcher.FreePorts(2)
-	must(t, err)
+	must.Succeed(t, err)
 	client, peer := fmt.Sprint("http://127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
 	advertised := "http://" + slowLinkTo(t, peer)
 	member := launcher.Program(name, os.Getenv(launcher.ServerVariable), t.TempDir(), []string{
@@ -89,7 +90,7 @@ func farMember(t *testing.T, name string) *launcher.Member {
 			t.Logf("the end of the log of %s:\n%s", name, member.LogTail(30))
 		}
 		if member.Running() {
-			must(t, member.Kill9())
+			must.Succeed(t, member.Kill9())
 		}
 	})
 	return member
@@ -109,10 +110,10 @@ func farCluster(t *testing.T, size int) []*launcher.Member {
 		members = append(members, farMember(t, fmt.Sprint("n", i+1)))
 	}
 	for _, member := range members {
-		must(t, member.Launch(initialCluster(members)))
+		must.Succeed(t, member.Launch(initialCluster(members)))
 	}
 	for _, member := range members {
-		must(t, member.WaitReady(60*time.Second))
+		must.Succeed(t, member.WaitReady(60*time.Second))
 	}
 	return members
 }
@@ -122,20 +123,20 @@ func useAllTimers(t *testing.T, member *launcher.Member) bool {
 	client, ctx := clientOf(t, member), within(t, 40*time.Second)
 	// This also waits for a leader. Unlike a write, a read is repeated by the client.
 	_, err := client.Get(ctx, "key")
-	must(t, err)
+	must.Succeed(t, err)
 	lease, err := client.Grant(ctx, 600)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = client.Put(ctx, "key", member.Name, clientv3.WithLease(lease.ID))
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = client.KeepAliveOnce(ctx, lease.ID)
-	must(t, err)
+	must.Succeed(t, err)
 	left, err := client.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys())
-	must(t, err)
+	must.Succeed(t, err)
 	if left.TTL <= 0 || len(left.Keys) != 1 {
 		t.Errorf("%s: the lease is %v", member.Name, left)
 	}
 	status, err := client.Status(ctx, member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	return status.Leader == status.Header.MemberId
 }
 
@@ -152,7 +153,7 @@ func TestFiveMembersThatAreFarApartServeAndFailOver(t *testing.T) {
 	if leader == nil {
 		t.Fatal("no member leads")
 	}
-	must(t, leader.Kill9())
+	must.Succeed(t, leader.Kill9())
 	useAllTimers(t, follower)
 }
 
@@ -162,9 +163,9 @@ func TestANewVoterVotesWhenItIsReady(t *testing.T) {
 	members := farCluster(t, 2)
 	added := farMember(t, "added")
 	_, err := clientOf(t, members[0]).MemberAdd(within(t, 30*time.Second), []string{added.PeerURL})
-	must(t, err)
-	must(t, added.Launch(initialCluster(append(members, added)), "--initial-cluster-state=existing"))
-	eventually(t, "the new member is ready", func() bool {
+	must.Succeed(t, err)
+	must.Succeed(t, added.Launch(initialCluster(append(members, added)), "--initial-cluster-state=existing"))
+	must.Happen(t, "the new member is ready", func() bool {
 		// Without the read, the probe takes no round trip.
 		response, err := http.Get(added.ClientURL + "/readyz?exclude=linearizable_read")
 		if err != nil {
@@ -173,7 +174,7 @@ func TestANewVoterVotesWhenItIsReady(t *testing.T) {
 		defer response.Body.Close()
 		return response.StatusCode == http.StatusOK
 	})
-	must(t, members[1].Kill9())
+	must.Succeed(t, members[1].Kill9())
 	useAllTimers(t, added)
 }
 
@@ -189,13 +190,13 @@ func TestALargeApplyOnASlowLinkCausesNoElection(t *testing.T) {
 			continue
 		}
 		before, err := clientOf(t, member).Status(within(t, time.Minute), member.Endpoint())
-		must(t, err)
+		must.Succeed(t, err)
 		response, err := http.Post(member.ClientURL+"/datum/v1/apply", "application/json",
 			strings.NewReader(`{"edits":[`+strings.Join(edits, ",")+"]}"))
-		must(t, err)
+		must.Succeed(t, err)
 		defer response.Body.Close()
 		answer, err := io.ReadAll(response.Body)
-		must(t, err)
+		must.Succeed(t, err)
 		if !strings.Contains(string(answer), fmt.Sprintf(`"raft_term":"%d"`, before.RaftTerm)) {
 			t.Fatalf("%s, want term %d", answer, before.RaftTerm)
 		}

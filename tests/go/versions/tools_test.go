@@ -13,15 +13,9 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func within(t *testing.T, timeout time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
@@ -29,18 +23,9 @@ func within(t *testing.T, timeout time.Duration) context.Context {
 	return ctx
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(60 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("this did not happen: %s", what)
-		}
-	}
-}
-
 func waitForLine(t *testing.T, member *launcher.Member, text string) {
 	t.Helper()
-	eventually(t, member.Name+" logs "+text, func() bool {
+	must.Happen(t, member.Name+" logs "+text, func() bool {
 		return strings.Contains(member.LogOfThisProcess(), text)
 	})
 }
@@ -48,7 +33,7 @@ func waitForLine(t *testing.T, member *launcher.Member, text string) {
 func clientOf(t *testing.T, member *launcher.Member) *clientv3.Client {
 	t.Helper()
 	client, err := launcher.Connect(member.Endpoint())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -56,7 +41,7 @@ func clientOf(t *testing.T, member *launcher.Member) *clientv3.Client {
 func put(t *testing.T, member *launcher.Member, key, value string) {
 	t.Helper()
 	_, err := clientOf(t, member).Put(within(t, 30*time.Second), key, value)
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 // datumctl returns the output of a command that must succeed.
