@@ -5,7 +5,6 @@ package configuration
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -122,7 +121,7 @@ func (p projects) runTutorial(t *testing.T) {
 func guardedRig(t *testing.T) *rig {
 	key := filepath.Join(folder(t, map[string]string{"key": strings.Repeat("not random ", 6)}), "key")
 	cluster, err := launcher.StartWith(launcher.Options{Members: 3, Binary: os.Getenv(launcher.ServerVariable), TLS: true,
-		Flags: []string{"--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=3s,priv-key=" + key}})
+		Flags: []string{"--bcrypt-cost=4", electionTimeout, "--auth-token=jwt,sign-method=HS256,ttl=3s,priv-key=" + key}})
 	must.Succeed(t, err)
 	t.Cleanup(cluster.Close)
 	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
@@ -148,6 +147,7 @@ func (p projects) runFaults(t *testing.T) {
 		r.write("/shop/a", name, "/shop/z", name)
 		awaitAll(probes, "view "+name+" keys=204 MB=50")
 	}
+	r.faulty = true
 	// Each member has its turn, so the member of each application is among them.
 	for _, member := range r.Members {
 		must.Succeed(t, member.Kill9())
@@ -181,9 +181,9 @@ func (p projects) runFaults(t *testing.T) {
 	signalAll(probes, syscall.SIGCONT)
 	awaitAll(probes, "view compacted keys=203 MB=50 stale=false")
 	for _, project := range []string{p.golang, p.java} {
-		must.Recover(r, "the cache file", func(context.Context) error {
+		must.Eventually(r, "the cache file", func(context.Context) error {
 			if cache, _ := os.ReadFile(filepath.Join(project, "cache")); !strings.Contains(string(cache), "Y29tcGFjdGVk") {
-				return fmt.Errorf("%s has no cache file with \"compacted\"", project)
+				return must.NotYet("%s has no cache file with \"compacted\"", project)
 			}
 			return nil
 		})

@@ -3,7 +3,6 @@
 package configuration
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -61,10 +60,8 @@ func BenchmarkHistory(b *testing.B) {
 				if i%250 == 0 {
 					puts = append(puts, clientv3.OpPut("/p/few/key", "v"), clientv3.OpPut(fmt.Sprint("/p/few/", writer), "v"))
 				}
-				must.Recover(r, "write", func(ctx context.Context) error {
-					_, err := r.client.Txn(ctx).Then(puts...).Commit()
-					return err
-				})
+				_, err := r.client.Txn(r.Context()).Then(puts...).Commit()
+				must.Succeed(r, err)
 			}
 		})
 	}

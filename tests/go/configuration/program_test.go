@@ -72,6 +72,7 @@ func TestDatumctlWatchLeavesAFrozenMember(t *testing.T) {
 	time.Sleep(4 * time.Second)
 	must.Succeed(t, r.Member(0).Pause())
 	defer r.Member(0).Resume()
+	r.faulty = true
 	r.write("k", "second")
 	for _, watch := range watches {
 		watch.await("second")

@@ -44,9 +44,9 @@ func TestANewLimitCountsTheHistoryOfItsPrefixUntilAPurge(t *testing.T) {
 	r.write("/team/1", value, "/team/2", value)
 	r.ctl("del", "--prefix", "/team/")
 	r.ctl("limit", "set", "team", "--prefix=/team/", "--bytes=2500")
-	must.Recover(r, "the limit", func(context.Context) error {
+	must.Eventually(r, "the limit", func(context.Context) error {
 		if limits := r.ctl("limit", "list"); !strings.Contains(limits, "2000 of 2500") {
-			return fmt.Errorf("the leader has not counted the history: %s", limits)
+			return must.NotYet("the leader has not counted the history: %s", limits)
 		}
 		return nil
 	})

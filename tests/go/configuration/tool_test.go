@@ -24,16 +24,21 @@ import (
 // How long a test waits for something that must happen.
 const patience = 90 * time.Second
 
+// With less, a busy machine causes elections.
+const electionTimeout = "--election-timeout=2000"
+
 type rig struct {
 	testing.TB
 	*launcher.Cluster
 	client *clientv3.Client
 	// Flags for each run of datumctl.
 	flags []string
+	// Set when the test begins to kill or pause members. Only then is a write repeated.
+	faulty bool
 }
 
 func newRig(t testing.TB, members int, flags ...string) *rig {
-	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4")...)
+	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4", electionTimeout)...)
 	client, err := cluster.Connect(cluster.Endpoints()...)
 	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
@@ -77,35 +82,34 @@ func (r *rig) has(output string, texts ...string) {
 	}
 }
 
-// write puts keys and values in one revision, by any member that answers.
+// write puts keys and values in one revision.
 func (r *rig) write(keysAndValues ...string) {
 	r.Helper()
 	var puts []clientv3.Op
 	for i := 0; i < len(keysAndValues); i += 2 {
 		puts = append(puts, clientv3.OpPut(keysAndValues[i], keysAndValues[i+1]))
 	}
-	must.Recover(r, "write", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		defer cancel()
+	write := func(ctx context.Context) error {
 		_, err := r.client.Txn(ctx).Then(puts...).Commit()
 		return err
-	})
+	}
+	if r.faulty {
+		write = must.AcrossFault(3*time.Second, write)
+	}
+	must.Eventually(r, "write", write)
 }
 
 // state returns the values by their keys without the prefix, and the newest revision.
 func (r *rig) state(prefix string) (values map[string]string, revision int64) {
 	r.Helper()
-	must.Recover(r, "read", func(ctx context.Context) error {
-		response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
-		if err != nil {
-			return err
-		}
-		values, revision = map[string]string{}, response.Header.Revision
-		for _, datum := range response.Kvs {
-			values[string(datum.Key[len(prefix):])] = string(datum.Value)
-		}
-		return nil
-	})
+	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	defer cancel()
+	response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
+	must.Succeed(r, err)
+	values, revision = map[string]string{}, response.Header.Revision
+	for _, datum := range response.Kvs {
+		values[string(datum.Key[len(prefix):])] = string(datum.Value)
+	}
 	return values, revision
 }
 

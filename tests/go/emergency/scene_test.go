@@ -40,17 +40,14 @@ func (s *scene) logs(member *launcher.Member, text string) {
 	})
 }
 
-// ask repeats the call until it succeeds, because a busy machine may cause an election.
 func (s *scene) ask(member *launcher.Member, call func(context.Context, *clientv3.Client) error) {
 	s.Helper()
-	must.Recover(s, "ask", func(ctx context.Context) error {
-		client, err := release.Connect(s.user, member)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		return call(ctx, client)
-	})
+	ctx, cancel := context.WithTimeout(s.Context(), must.Patience)
+	defer cancel()
+	client, err := release.Connect(s.user, member)
+	must.Succeed(s, err)
+	defer client.Close()
+	must.Succeed(s, call(ctx, client))
 }
 
 func (s *scene) put(member *launcher.Member, key, value string) (revision int64) {

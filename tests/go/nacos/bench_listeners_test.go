@@ -179,12 +179,12 @@ func BenchmarkListeners(b *testing.B) {
 		// A slow publish does not hold the next one back.
 		go func() { a.fail(writer(i).Publish(numbered(config), randomText(valueBytes), nil)) }()
 	}
-	must.Recover(b, "the notices", func(context.Context) error {
+	must.Eventually(b, "the notices", func(context.Context) error {
 		a.mutex.Lock()
 		defer a.mutex.Unlock()
 		must.Succeed(b, a.failure)
 		if heard := len(a.delays["long polls"]) + len(a.delays["gRPC listeners"]); heard != notices {
-			return fmt.Errorf("%d of %d", heard, notices)
+			return must.NotYet("%d of %d", heard, notices)
 		}
 		return nil
 	})

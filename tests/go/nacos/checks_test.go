@@ -46,19 +46,42 @@ func leaderOf(t *testing.T, cluster *launcher.Cluster) *launcher.Member {
 	return leader
 }
 
-// publish repeats the call while there is no leader.
-func publish(t *testing.T, client Client, config Config, content string) {
-	t.Helper()
-	must.Recover(t, "publish", func(context.Context) error { return client.Publish(config, content, nil) })
+// For clusters whose leader stays: with it, even a very busy machine causes no election.
+const noElections = "--election-timeout=5000"
+
+// acrossFault repeats the reads and writes that fail, after the test has made a fault.
+type acrossFault struct {
+	t *testing.T
+	Client
 }
 
-// wantContent repeats a read that fails. The first one that succeeds must have the content.
-func wantContent(t *testing.T, client Client, config Config, content string) (value Value) {
-	t.Helper()
-	must.Recover(t, "read", func(context.Context) (err error) {
-		value, err = client.Get(config, "")
+func (a acrossFault) Publish(config Config, content string, with With) error {
+	must.Recover(a.t, "publish", func(context.Context) error { return a.Client.Publish(config, content, with) })
+	return nil
+}
+
+func (a acrossFault) Remove(config Config) error {
+	must.Recover(a.t, "remove", func(context.Context) error { return a.Client.Remove(config) })
+	return nil
+}
+
+func (a acrossFault) Get(config Config, tag string) (value Value, err error) {
+	must.Recover(a.t, "read", func(context.Context) error {
+		value, err = a.Client.Get(config, tag)
 		return err
 	})
+	return value, err
+}
+
+func publish(t *testing.T, client Client, config Config, content string) {
+	t.Helper()
+	must.Succeed(t, client.Publish(config, content, nil))
+}
+
+func wantContent(t *testing.T, client Client, config Config, content string) Value {
+	t.Helper()
+	value, err := client.Get(config, "")
+	must.Succeed(t, err)
 	if value.Content != content || value.MD5 != MD5(content) {
 		t.Fatalf("%v is %.100q with md5 %q, want %.100q with %q", config, value.Content, value.MD5,
 			content, MD5(content))

@@ -65,13 +65,11 @@ func Dial(address, clientIP string) (*GRPC, error) {
 	return g, nil
 }
 
-// Connect is Dial for a connection that ends with the test. It waits until the member serves.
-func Connect(t testing.TB, address, clientIP string) (g *GRPC) {
+// Connect is Dial for a connection that ends with the test.
+func Connect(t testing.TB, address, clientIP string) *GRPC {
 	t.Helper()
-	must.Recover(t, "connect to "+address, func(context.Context) (err error) {
-		g, err = Dial(address, clientIP)
-		return err
-	})
+	g, err := Dial(address, clientIP)
+	must.Succeed(t, err)
 	t.Cleanup(g.Close)
 	return g
 }

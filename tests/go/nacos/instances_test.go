@@ -3,7 +3,6 @@
 package nacos
 
 import (
-	"context"
 	"fmt"
 	"net/url"
 	"slices"
@@ -60,15 +59,11 @@ func changeByGRPC(connection *GRPC, kind, change, ip string, ephemeral bool) err
 func wantInstances(t *testing.T, address, want string) service {
 	t.Helper()
 	var listed service
-	must.Recover(t, "list", func(context.Context) error {
-		return HTTP{Address: address}.JSON("GET", instancePath+"/list",
-			url.Values{"serviceName": {"orders"}}, &listed)
-	})
+	must.Succeed(t, HTTP{Address: address}.JSON("GET", instancePath+"/list",
+		url.Values{"serviceName": {"orders"}}, &listed))
 	var queried struct{ ServiceInfo service }
 	connection := Connect(t, address, clientIP)
-	must.Recover(t, "query", func(context.Context) error {
-		return connection.Call("ServiceQueryRequest", orders(Fields{}), &queried)
-	})
+	must.Succeed(t, connection.Call("ServiceQueryRequest", orders(Fields{}), &queried))
 	if listed.addresses() != want || queried.ServiceInfo.addresses() != want {
 		t.Fatalf("HTTP lists %+v and gRPC %+v, want %q", listed, queried.ServiceInfo, want)
 	}
@@ -80,12 +75,8 @@ func TestPersistentInstancesAreListedAfterAllMembersAreKilled(t *testing.T) {
 	cluster := Start(t, 3)
 	web := HTTP{Address: cluster.Member(0).NacosAddress}
 	connection := Connect(t, cluster.Member(1).NacosAddress, clientIP)
-	must.Recover(t, "register", func(context.Context) error {
-		return changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false")
-	})
-	must.Recover(t, "register", func(context.Context) error {
-		return changeByGRPC(connection, "PersistentInstanceRequest", "registerInstance", "10.0.0.2", false)
-	})
+	must.Succeed(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false"))
+	must.Succeed(t, changeByGRPC(connection, "PersistentInstanceRequest", "registerInstance", "10.0.0.2", false))
 	killAll(t, cluster)
 	must.Succeed(t, cluster.RestartAll())
 	for _, member := range cluster.Members {

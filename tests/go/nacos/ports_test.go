@@ -3,8 +3,6 @@
 package nacos
 
 import (
-	"context"
-	"fmt"
 	"net/http"
 	"testing"
 
@@ -32,13 +30,10 @@ func statusOf(client *http.Client, url, host string) (int, error) {
 
 func wantStatus(t *testing.T, client *http.Client, url, host string, want int) {
 	t.Helper()
-	must.Recover(t, url, func(context.Context) error {
-		status, err := statusOf(client, url, host)
-		if err == nil && status != want {
-			return fmt.Errorf("status %d, want %d", status, want)
-		}
-		return err
-	})
+	status, err := statusOf(client, url, host)
+	if err != nil || status != want {
+		t.Fatalf("%s: status %d, want %d: %v", url, status, want, err)
+	}
 }
 
 // A web page that has pointed its own name to the member passes the check of origins.

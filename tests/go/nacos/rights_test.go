@@ -151,13 +151,8 @@ func TestATokenHoldsOnEachMemberAndAfterARestart(t *testing.T) {
 	readEverywhere := func() {
 		for _, member := range cluster.Members {
 			for _, client := range clientsWith(t, member, team.Token) {
-				must.Recover(t, "read", func(context.Context) error {
-					_, err := client.Get(writable, "")
-					if CodeOf(err) == 403 {
-						t.Fatalf("%s: %v", member.Name, err)
-					}
-					return err
-				})
+				_, err := client.Get(writable, "")
+				must.Succeed(t, err)
 			}
 		}
 	}

@@ -24,7 +24,7 @@ func TestAnInexactRequestChangesNothingElse(t *testing.T) {
 			t.Fatalf("%s %s: %+v", method, target, response)
 		}
 	}
-	must.Recover(t, "publish", func(context.Context) error { return web.Publish(config, "formal", With{}) })
+	must.Succeed(t, web.Publish(config, "formal", With{}))
 	send("DELETE", path+"?dataId=a&group=DEFAULT_GROUP&tenant=%NS%", 400)
 	send("POST", path+"?dataId=a&group=DEFAULT_GROUP&content=beta&betaIps=fe80::1%zone", 400)
 	send("DELETE", path+"?dataId=a&group=DEFAULT_GROUP&beta=True", 200)
@@ -61,7 +61,7 @@ func TestAnUpdateDoesNotBringAnInstanceBack(t *testing.T) {
 	cluster := Start(t, 1)
 	web := HTTP{Address: cluster.Member(0).NacosAddress}
 	for range 30 {
-		must.Recover(t, "register", func(context.Context) error { return changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false") })
+		must.Succeed(t, changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=false"))
 		var update sync.WaitGroup
 		// It fails if it comes second.
 		update.Go(func() { _ = changeByHTTP(web, "PUT", "10.0.0.1", "ephemeral=false&weight=2") })

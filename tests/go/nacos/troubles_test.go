@@ -59,6 +59,11 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 	var killer sync.WaitGroup
 	defer killer.Wait()
 	for i := range 1000 {
+		if i == 300 {
+			for member, both := range callers {
+				callers[member] = [2]Client{acrossFault{t, both[0]}, acrossFault{t, both[1]}}
+			}
+		}
 		if i == 300 || i == 700 {
 			killer.Wait()
 			leader := leaderOf(t, cluster)
@@ -71,7 +76,7 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 		writer, content := callers[i%3][i%2], fmt.Sprint("value ", i)
 		if i%10 == 9 {
 			content = ""
-			must.Recover(t, "remove", func(context.Context) error { return writer.Remove(config) })
+			must.Succeed(t, writer.Remove(config))
 		} else {
 			publish(t, writer, config, content)
 		}
@@ -82,7 +87,7 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 
 func TestEachListenerEndsAtTheLastValueOfABurst(t *testing.T) {
 	t.Parallel()
-	cluster := Start(t, 3)
+	cluster := Start(t, 3, noElections)
 	callers, config := callersOf(t, cluster), Named("app")
 	listeners := listenOnEach(t, cluster, config)
 	publish(t, callers[0][0], config, "first")
@@ -107,7 +112,7 @@ func TestAListenerHearsOfAChangeAfterItsMemberIsKilled(t *testing.T) {
 	wantHeard(t, "before", listeners...)
 	must.Succeed(t, leader.Kill9())
 	for _, content := range []string{"during the election", "after"} {
-		publish(t, writer, config, content)
+		publish(t, acrossFault{t, writer}, config, content)
 		wantHeard(t, content, listeners...)
 	}
 }
@@ -133,7 +138,7 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 	}
 	lost := make(chan error, 1)
 	go func() { lost <- callers[alone][0].Publish(config, "of the minority", nil) }()
-	publish(t, callers[others[0]][0], config, "of the majority")
+	publish(t, acrossFault{t, callers[others[0]][0]}, config, "of the majority")
 	wantHeard(t, "of the majority", moving...)
 	wantCode(t, "a publish without a majority", <-lost, 503)
 	_, err := callers[alone][0].Get(config, "")
@@ -144,8 +149,8 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 
 	must.Succeed(t, network.HealAll())
 	for _, clients := range callers {
-		wantContent(t, clients[0], config, "of the majority")
-		wantContent(t, clients[1], config, "of the majority")
+		wantContent(t, acrossFault{t, clients[0]}, config, "of the majority")
+		wantContent(t, acrossFault{t, clients[1]}, config, "of the majority")
 	}
 	wantHeard(t, "of the majority", staying...)
 }
@@ -160,7 +165,7 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 		t.Fatalf("cc: %v\n%s", err, output)
 	}
 	must.Succeed(t, os.WriteFile(ahead, nil, 0o600))
-	cluster := StartWith(t, launcher.Options{Members: 3, Places: []launcher.Place{
+	cluster := StartWith(t, launcher.Options{Members: 3, Flags: []string{noElections}, Places: []launcher.Place{
 		{Environment: []string{"LD_PRELOAD=" + library, "CLOCK_AHEAD_FILE=" + ahead}}}})
 	callers, config := callersOf(t, cluster), Named("app")
 	listeners := listenOnEach(t, cluster, config)
@@ -181,13 +186,10 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 
 func TestOfTwoWritersWithTheSameMD5OneWins(t *testing.T) {
 	t.Parallel()
-	callers, config := callersOf(t, Start(t, 3)), Named("app")
+	callers, config := callersOf(t, Start(t, 3, noElections)), Named("app")
 	content := "first"
 	publish(t, callers[0][0], config, content)
-	for round, decided := 0, 0; decided < 40; round++ {
-		if round == 60 {
-			t.Fatalf("only %d of %d rounds had an answer for both writers", decided, round)
-		}
+	for round := range 40 {
 		var results [2]error
 		var writers sync.WaitGroup
 		for i := range results {
@@ -197,18 +199,12 @@ func TestOfTwoWritersWithTheSameMD5OneWins(t *testing.T) {
 			})
 		}
 		writers.Wait()
-		lost := func(i int) bool { return CodeOf(results[i]) == 500 }
-		switch winner := slices.Index(results[:], nil); {
-		case results[0] == nil && results[1] == nil, lost(0) && lost(1):
+		winner := slices.Index(results[:], nil)
+		if winner < 0 || CodeOf(results[1-winner]) != 500 {
 			t.Fatalf("round %d: %v", round, results)
-		case winner >= 0 && lost(1-winner):
-			decided++
-			content = fmt.Sprint(round, "-", winner)
-			wantContent(t, callers[(round+2)%3][0], config, content)
-		default: // an election has left the outcome open
-			content = fmt.Sprint("after round ", round)
-			publish(t, callers[0][0], config, content)
 		}
+		content = fmt.Sprint(round, "-", winner)
+		wantContent(t, callers[(round+2)%3][0], config, content)
 	}
 }
 
@@ -232,11 +228,11 @@ func TestAMemberNamesBothPortsAndNeedsBoth(t *testing.T) {
 	member := Start(t, 1).Member(0)
 	port := netip.MustParseAddrPort(member.NacosAddress).Port()
 	ports := []string{fmt.Sprint(port), fmt.Sprint(port + launcher.NacosGRPCOffset)}
-	must.Recover(t, "the log", func(context.Context) error {
+	must.Eventually(t, "the log", func(context.Context) error {
 		_, line, _ := strings.Cut(member.Log(), "serving nacos clients")
 		line, _, _ = strings.Cut(line, "\n")
 		if !strings.Contains(line, ports[0]) || !strings.Contains(line, ports[1]) {
-			return fmt.Errorf("%q does not name %v", line, ports)
+			return must.NotYet("%q does not name %v", line, ports)
 		}
 		return nil
 	})
@@ -278,9 +274,9 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 				}
 			})
 		}
-		must.Recover(t, "publishes", func(context.Context) error {
+		must.Eventually(t, "publishes", func(context.Context) error {
 			if count.Load() < 100 {
-				return errors.New("too few")
+				return must.NotYet("too few")
 			}
 			return nil
 		})
@@ -304,7 +300,7 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 		}
 		callers := callersOf(t, cluster)
 		for i, name := range acknowledged {
-			wantContent(t, callers[i%3][0], Named(name), name)
+			wantContent(t, acrossFault{t, callers[i%3][0]}, Named(name), name)
 		}
 	}
 }

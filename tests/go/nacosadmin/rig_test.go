@@ -51,17 +51,7 @@ func startRig(t *testing.T, flags ...string) *rig {
 	r.url = url
 	r.cluster = launcher.ForTest(t, 1, append(flags, "--bcrypt-cost=4", "--nacos-listen-urls="+url)...)
 	r.connect()
-	// The face refuses requests until it can serve.
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if answer, err := http.Get(url + "/nacos" + namespaces); err == nil {
-			answer.Body.Close()
-			if answer.StatusCode == http.StatusOK {
-				return r
-			}
-		}
-	}
-	t.Fatal("the member does not serve Nacos's API")
-	return nil
+	return r
 }
 
 func (r *rig) connect() {

@@ -10,7 +10,6 @@ package nacosclients
 
 import (
 	"bufio"
-	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -133,21 +132,6 @@ func (p *program) call(words ...string) (string, error) {
 	case <-time.After(2 * nacos.Patience):
 	}
 	return "", errNoAnswer
-}
-
-// do repeats a command until it returns true. Some clients fail while they still connect.
-func (p *program) do(t *testing.T, words ...string) {
-	t.Helper()
-	must.Recover(t, fmt.Sprint(words), func(context.Context) error {
-		result, err := p.call(words...)
-		if errors.Is(err, errNoAnswer) {
-			t.Fatalf("%v: %v", words, err)
-		}
-		if err == nil && result != "true" {
-			return errors.New("the client returns " + result)
-		}
-		return err
-	})
 }
 
 // await returns how long it took until a listener's latest value was this one. It gives up before

@@ -42,6 +42,8 @@ type scene struct {
 	t       *testing.T
 	cluster *launcher.Cluster
 	token   string
+	// Set from the first kill or cut until the client has recovered. Only then may calls fail.
+	faulty bool
 }
 
 func (c client) test(t *testing.T) {
@@ -80,27 +82,61 @@ func (s *scene) on(member int) nacos.HTTP {
 	return nacos.HTTP{Address: members[member%len(members)].NacosAddress, Token: s.token}
 }
 
-// onAny tries one member after the other.
-func (s *scene) onAny(call func(nacos.HTTP) error) (err error) {
-	deadline := time.Now().Add(nacos.Patience)
-	for i := 0; time.Now().Before(deadline); i++ {
-		if err = call(s.on(i)); err == nil {
-			break
-		}
-		time.Sleep(20 * time.Millisecond)
+// succeed makes a call that must succeed. It repeats an error only across a fault.
+func (s *scene) succeed(what string, call func(context.Context) error) {
+	s.t.Helper()
+	if s.faulty {
+		must.Recover(s.t, what, call)
+	} else {
+		must.Eventually(s.t, what, call)
 	}
-	return err
 }
 
+// ask is program.call for a command that must be answered.
+func (s *scene) ask(words ...string) (string, error) {
+	result, err := s.call(words...)
+	if errors.Is(err, errNoAnswer) {
+		s.t.Fatalf("%v: %v", words, err)
+	}
+	// The client refuses the call itself, because it still makes its first connection.
+	if err != nil && strings.Contains(err.Error(), "current status:STARTING") {
+		return "", must.NotYet("%w", err)
+	}
+	return result, err
+}
+
+// do runs a command that must return true.
+func (s *scene) do(words ...string) {
+	s.t.Helper()
+	s.succeed(fmt.Sprint(words), func(context.Context) error {
+		result, err := s.ask(words...)
+		if err == nil && result != "true" {
+			return errors.New("the client returns " + result)
+		}
+		return err
+	})
+}
+
+// publish uses the test's own client. Across a fault, it tries one member after the other.
 func (s *scene) publish(dataID, content string) error {
-	return s.onAny(func(web nacos.HTTP) error { return web.Publish(nacos.Named(dataID), content, nil) })
+	ctx, cancel := context.WithTimeout(s.t.Context(), nacos.Patience)
+	defer cancel()
+	member := 0
+	return must.Poll(ctx, func(context.Context) error {
+		err := s.on(member).Publish(nacos.Named(dataID), content, nil)
+		if err != nil && s.faulty {
+			member++
+			return must.NotYet("%w", err)
+		}
+		return err
+	})
 }
 
 // wantStored reads with the test's own client.
 func (s *scene) wantStored(member int, dataID, want string) {
 	s.t.Helper()
 	var value nacos.Value
-	must.Recover(s.t, "read", func(context.Context) (err error) {
+	s.succeed("read", func(context.Context) (err error) {
 		value, err = s.on(member).Get(nacos.Named(dataID), "")
 		return err
 	})
@@ -112,8 +148,8 @@ func (s *scene) wantStored(member int, dataID, want string) {
 func (s *scene) wantRead(dataID, want string) {
 	s.t.Helper()
 	var got string
-	must.Recover(s.t, "get", func(context.Context) (err error) {
-		got, err = s.call("get", dataID)
+	s.succeed("get", func(context.Context) (err error) {
+		got, err = s.ask("get", dataID)
 		return err
 	})
 	if got != want {
@@ -127,45 +163,38 @@ func (s *scene) begin(command []string, user string) {
 	t := s.t
 	must.Succeed(t, s.publish(heard, "value=one"))
 	s.program = start(t, command, s.cluster, user)
-	s.do(t, "listen", heard)
+	s.do("listen", heard)
 
 	const text = "名称=配置 😀\r\nsum=1+1&%41\r\n"
-	s.do(t, "publish", "text", text)
+	s.do("publish", "text", text)
 	s.wantRead("text", text)
 	s.wantRead("absent", "")
 	for range 2 {
-		s.do(t, "remove", "text")
+		s.do("remove", "text")
 		s.wantRead("text", "")
 	}
 
-	s.do(t, "publish", heard, "value=二")
+	s.do("publish", heard, "value=二")
 	s.await(t, "heard", "value=二")
 	if s.cas {
-		must.Recover(t, "cas", func(context.Context) error {
-			// An attempt that has timed out may have changed the md5.
-			must.Succeed(t, s.publish(heard, "value=二"))
-			if result, err := s.call("cas", heard, "value=won", nacos.MD5("value=二")); result != "true" {
-				return errors.Join(err, fmt.Errorf("the client returns %q", result))
-			}
-			return nil
-		})
+		s.do("cas", heard, "value=won", nacos.MD5("value=二"))
 		if result, _ := s.call("cas", heard, "value=lost", nacos.MD5("value=二")); result == "true" {
 			t.Error("the same md5 has won twice")
 		}
 		s.wantRead(heard, "value=won")
 		s.await(t, "heard", "value=won")
 	}
-	s.do(t, "remove", heard)
+	s.do("remove", heard)
 	s.wantRead(heard, "")
 	if !s.keepsRemoved {
 		s.await(t, "heard", "")
 	}
 
 	if s.instances {
-		s.do(t, "register", "orders", "10.0.0.1")
-		s.do(t, "subscribe", "orders")
+		s.do("register", "orders", "10.0.0.1")
+		s.do("subscribe", "orders")
 		s.await(t, "instances", "10.0.0.1")
-		s.do(t, "register", "orders", "10.0.0.2")
+		s.do("register", "orders", "10.0.0.2")
 		s.await(t, "instances", "10.0.0.1 10.0.0.2")
 	}
 }
@@ -180,10 +209,8 @@ func (s *scene) withOddities() {
 	must.Succeed(t, err)
 	defer etcd.Close()
 	for _, content := range []string{"value=of etcd", ""} {
-		must.Recover(t, "put", func(context.Context) error {
-			_, err := etcd.Put(t.Context(), nacos.Named(heard).Key(), content)
-			return err
-		})
+		_, err := etcd.Put(t.Context(), nacos.Named(heard).Key(), content)
+		must.Succeed(t, err)
 		if content != "" || !s.keepsRemoved {
 			s.await(t, "heard", content)
 		}
@@ -220,6 +247,7 @@ func (s *scene) calls() (sum float64) {
 // underKills kills each member once while it leads. So the client loses its own member too.
 func (s *scene) underKills() {
 	t := s.t
+	s.faulty = true
 	ctx, stop := context.WithCancel(t.Context())
 	var stored map[string]string
 	var worker sync.WaitGroup
@@ -244,11 +272,17 @@ func (s *scene) underKills() {
 			s.wantStored(member, dataID, content)
 		}
 	}
-	s.do(t, "publish", "text", "at the end")
+	s.do("publish", "text", "at the end")
 	s.wantRead("text", "at the end")
 	if s.instances {
-		s.do(t, "deregister", "orders", "10.0.0.1")
+		s.do("deregister", "orders", "10.0.0.1")
 		s.await(t, "instances", "10.0.0.2")
+	}
+	s.faulty = false
+	for i := range 10 {
+		name := fmt.Sprint("recovered-", i)
+		s.do("publish", name, name)
+		s.wantRead(name, name)
 	}
 }
 
@@ -256,6 +290,7 @@ func (s *scene) underKills() {
 // leaves only if the member sends it away.
 func (s *scene) underCuts(network *fault.Network) {
 	t := s.t
+	s.faulty = true
 	for alone := range s.cluster.Members {
 		for _, other := range []int{(alone + 1) % 3, (alone + 2) % 3} {
 			must.Succeed(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
@@ -266,7 +301,7 @@ func (s *scene) underCuts(network *fault.Network) {
 		})
 		took := s.await(t, "heard", content)
 		t.Logf("after the cut, the listener had the change in %v", took.Round(time.Millisecond))
-		s.do(t, "publish", "text", content)
+		s.do("publish", "text", content)
 		must.Succeed(t, network.HealAll())
 		s.wantStored(alone, "text", content)
 	}

@@ -141,13 +141,10 @@ func (o *opened) restart(end func(*launcher.Member) error) {
 	must.Succeed(o, o.RestartAll())
 }
 
-// answersOf repeats only after errors, which an election may cause. Wrong answers are returned.
-func (o *opened) answersOf(member *launcher.Member) (answers []string) {
+func (o *opened) answersOf(member *launcher.Member) []string {
 	o.Helper()
-	must.Recover(o, "ask", func(ctx context.Context) (err error) {
-		answers, err = Ask(ctx, o.user, member)
-		return err
-	})
+	answers, err := Ask(o.ctx, o.user, member)
+	must.Succeed(o, err)
 	return answers
 }
 

@@ -108,7 +108,10 @@ func (b Build) Raise(user string, members []*launcher.Member) error {
 	defer cancel()
 	return must.Poll(ctx, func(context.Context) error {
 		if _, err := b.Run(user, members[0], "cluster", "upgrade"); err != nil {
-			return must.NotYet("%w", err)
+			if strings.Contains(err.Error(), "the cluster stays at format") {
+				return must.NotYet("%w", err)
+			}
+			return err
 		}
 		for _, member := range members {
 			status, err := b.Status(user, member)

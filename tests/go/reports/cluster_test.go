@@ -67,7 +67,7 @@ func (c caller) cluster() (view clusterView, err error) {
 // the place of that leader. The others must be unreachable.
 func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view clusterView, leader int) {
 	t.Helper()
-	must.Recover(t, "a leader", func(context.Context) (err error) {
+	must.Eventually(t, "a leader", func(context.Context) (err error) {
 		if view, err = asking.cluster(); err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view c
 			return member.Report != nil && member.Report.Role == "LEADER"
 		})
 		if leader < 0 || len(view.Members) != len(cluster.Members) {
-			return fmt.Errorf("a leader or a member is missing: %+v", view)
+			return must.NotYet("a leader or a member is missing: %+v", view)
 		}
 		for i, member := range view.Members {
 			right := member.Source.Outcome == "UNREACHABLE" && member.Report == nil
@@ -85,7 +85,7 @@ func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view c
 			}
 			if !right || !slices.Equal(member.ClientURLs, []string{cluster.Member(i).ClientURL}) ||
 				member.Source.Name != cluster.Member(i).Name {
-				return fmt.Errorf("member %d is %+v with %+v", i, member, member.Report)
+				return must.NotYet("member %d is %+v with %+v", i, member, member.Report)
 			}
 		}
 		return nil
@@ -99,7 +99,7 @@ func checkReport(t *testing.T, r *report) {
 	if r.Role == "LEADER" {
 		runs, longest, stands = r.HeartbeatDueMs, r.HeartbeatDueMsMax, r.LeaderDueMs
 	}
-	if runs <= 0 || runs > longest || stands != 0 || r.LeaderDueMsMax != 2000 || r.HeartbeatDueMsMax != 100 {
+	if runs <= 0 || runs > longest || stands != 0 || r.LeaderDueMsMax != 4000 || r.HeartbeatDueMsMax != 100 {
 		t.Errorf("wrong clocks: %+v", r)
 	}
 	if r.AppliedIndex == 0 || r.DiskFreeBytes <= 0 || r.MemoryBytes < 1<<20 || r.Version == "" {
@@ -153,14 +153,14 @@ func TestUsersSeeTheClusterWithoutAQuorum(t *testing.T) {
 	app, root := logIn(t, last, "app"), logIn(t, last, "root")
 	must.Succeed(t, cluster.Member(1).Kill9())
 
-	must.Recover(t, "a lost quorum", func(context.Context) error {
+	must.Eventually(t, "a lost quorum", func(context.Context) error {
 		view, err := app.cluster()
 		if err != nil {
 			return err
 		}
 		own := view.Members[0].Report
 		if own.Role != "PRE_CANDIDATE" || own.Leader != 0 || view.Members[1].Source.Outcome != "UNREACHABLE" {
-			return fmt.Errorf("%+v with %+v", view, own)
+			return must.NotYet("%+v with %+v", view, own)
 		}
 		return nil
 	})
@@ -183,7 +183,7 @@ func TestCallsDoNotPileUpBehindAHungMember(t *testing.T) {
 	asking, hung := caller{member: cluster.Member(0)}, 1
 
 	// A round may be too slow to reach the limit, or come after the member was disconnected.
-	must.Recover(t, "refused calls", func(context.Context) error {
+	must.Eventually(t, "refused calls", func(context.Context) error {
 		awaitLeader(t, cluster, asking)
 		must.Succeed(t, cluster.Member(hung).Pause())
 		defer func() { must.Succeed(t, cluster.Member(hung).Resume()) }()
@@ -210,7 +210,7 @@ func TestCallsDoNotPileUpBehindAHungMember(t *testing.T) {
 			}
 		}
 		if answered < 32 || refused == 0 {
-			return fmt.Errorf("%d calls were answered and %d refused", answered, refused)
+			return must.NotYet("%d calls were answered and %d refused", answered, refused)
 		}
 		return nil
 	})
@@ -230,7 +230,7 @@ func TestAMemberThatHasLostItsStateReportsToo(t *testing.T) {
 		return err
 	})
 
-	must.Recover(t, "a lost state", func(context.Context) error {
+	must.Eventually(t, "a lost state", func(context.Context) error {
 		files, err := filepath.Glob(filepath.Join(damaged.member.DataDir(), "state-*", "*.sst"))
 		must.Succeed(t, err)
 		for _, file := range files {
@@ -240,7 +240,7 @@ func TestAMemberThatHasLostItsStateReportsToo(t *testing.T) {
 		view, err := damaged.cluster()
 		must.Succeed(t, err)
 		if len(view.Members) != 2 || !view.Members[0].Report.StateIsLost {
-			return fmt.Errorf("%+v with %+v", view, view.Members[0].Report)
+			return must.NotYet("%+v with %+v", view, view.Members[0].Report)
 		}
 		return nil
 	})

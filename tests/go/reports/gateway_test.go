@@ -22,7 +22,7 @@ import (
 
 const patience = time.Minute
 
-var flags = []string{"--election-timeout=1000", "--heartbeat-interval=100", "--bcrypt-cost=4"}
+var flags = []string{"--election-timeout=2000", "--heartbeat-interval=100", "--bcrypt-cost=4"}
 
 // The gateway leaves out fields that are zero, so an empty outcome means ANSWERED.
 type source struct {
@@ -83,10 +83,8 @@ func (c caller) post(path string, request, response any) error {
 func logIn(t *testing.T, member *launcher.Member, user string) caller {
 	t.Helper()
 	var response struct{ Token string }
-	must.Recover(t, "log in", func(context.Context) error {
-		return caller{member: member}.post("/v3/auth/authenticate",
-			map[string]string{"name": user, "password": launcher.Password}, &response)
-	})
+	must.Succeed(t, caller{member: member}.post("/v3/auth/authenticate",
+		map[string]string{"name": user, "password": launcher.Password}, &response))
 	return caller{member, response.Token}
 }
 
@@ -107,14 +105,13 @@ func inTime(t *testing.T) context.Context {
 func connect(t *testing.T, cluster *launcher.Cluster, member *launcher.Member, user string) *clientv3.Client {
 	t.Helper()
 	var client *clientv3.Client
-	must.Recover(t, "connect", func(context.Context) (err error) {
-		if user == "" {
-			client, err = cluster.Connect(member.Endpoint())
-		} else {
-			client, err = cluster.ConnectAs(user, member.Endpoint())
-		}
-		return err
-	})
+	var err error
+	if user == "" {
+		client, err = cluster.Connect(member.Endpoint())
+	} else {
+		client, err = cluster.ConnectAs(user, member.Endpoint())
+	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = client.Close() })
 	return client
 }

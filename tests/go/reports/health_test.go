@@ -70,7 +70,7 @@ func TestLoadCountsTheCallsOfClientsButNotTheConsoles(t *testing.T) {
 
 	// A late sample covers more than ten seconds, so one call may count as less than one.
 	calls := func(perSecond float64) int { return int(math.Ceil(10*perSecond - 0.001)) }
-	must.Recover(t, "the load", func(context.Context) error {
+	must.Eventually(t, "the load", func(context.Context) error {
 		view, err := asking.health()
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ func TestLoadCountsTheCallsOfClientsButNotTheConsoles(t *testing.T) {
 			}
 			if got != want || len(view.Members[i].Samples) == 0 {
 				time.Sleep(200 * time.Millisecond)
-				return fmt.Errorf("the load of member %d is %+v", i, view.Members[i])
+				return must.NotYet("the load of member %d is %+v", i, view.Members[i])
 			}
 		}
 		return nil
@@ -123,7 +123,7 @@ func TestHealthHasBackupsAlarmsPrefixesAndLeases(t *testing.T) {
 	began := time.Now().Add(-time.Second).UnixMilli()
 	must.Succeed(t, member.Stop())
 	must.Succeed(t, member.Restart("--backup-dir="+t.TempDir(), "--backup-interval=1h"))
-	must.Recover(t, "a backup", func(context.Context) error {
+	must.Eventually(t, "a backup", func(context.Context) error {
 		view, err := caller{member: member}.health()
 		if err != nil {
 			return err
@@ -132,7 +132,7 @@ func TestHealthHasBackupsAlarmsPrefixesAndLeases(t *testing.T) {
 		if backups.IntervalMs != time.Hour.Milliseconds() || backups.LastSuccessAtMs < began ||
 			backups.LastSuccessAtMs > time.Now().UnixMilli() ||
 			len(view.Prefixes) != 1 || string(view.Prefixes[0].Prefix) != "shop/db/" {
-			return fmt.Errorf("the health is %+v with %+v", view, backups)
+			return must.NotYet("the health is %+v with %+v", view, backups)
 		}
 		return nil
 	})
@@ -147,10 +147,14 @@ func TestCertificatesAreThoseInUse(t *testing.T) {
 	defer cluster.Close()
 	expiries := func() map[string]int64 {
 		byFlag := map[string]int64{}
-		must.Recover(t, "the certificates", func(context.Context) error {
+		must.Eventually(t, "the certificates", func(context.Context) error {
 			view, err := caller{member: cluster.Member(0)}.health()
-			if err != nil || view.Members[1].Source.Outcome != "" {
-				return fmt.Errorf("%+v: %v", view, err)
+			if err != nil {
+				return err
+			}
+			// On a busy machine, a healthy member may miss the deadline of a report.
+			if view.Members[1].Source.Outcome != "" {
+				return must.NotYet("%+v", view)
 			}
 			for _, certificate := range view.Members[1].Certificates {
 				byFlag[certificate.Flag] = certificate.ExpiresAtMs

@@ -53,7 +53,7 @@ func (c caller) watchers(key string) ([]memberWatchers, error) {
 // awaitWatchers waits for these lines: "place of the member, user, range, sent revision".
 func awaitWatchers(t *testing.T, asking caller, key string, want ...string) (members []memberWatchers) {
 	t.Helper()
-	must.Recover(t, "the watchers", func(context.Context) (err error) {
+	must.Eventually(t, "the watchers", func(context.Context) (err error) {
 		if members, err = asking.watchers(key); err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func awaitWatchers(t *testing.T, asking caller, key string, want ...string) (mem
 			}
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
-			return fmt.Errorf("the watchers are %q, want %q", got, want)
+			return must.NotYet("the watchers are %q, want %q", got, want)
 		}
 		return nil
 	})

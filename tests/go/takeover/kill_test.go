@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -63,9 +62,9 @@ func TestAKillBeforeAChangeOfANameLosesNothing(t *testing.T) {
 				kill(t, datum(), member)
 				shell(t, member, `rm -rf "$DATA"/member "$DATA"/set-aside-*; cp -a "$DATA.member" "$DATA/member"`)
 				launchToBeKilled(t, member, "/^"+calls, 1+kills*stride())
-				must.Recover(t, "a kill or a takeover", func(context.Context) error {
+				must.Eventually(t, "a kill or a takeover", func(context.Context) error {
 					if member.Running() && !isComplete(member) {
-						return syscall.EAGAIN
+						return must.ErrNotYet
 					}
 					return nil
 				})

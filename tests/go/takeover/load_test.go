@@ -48,9 +48,9 @@ func (w *writers) waitFor(t *testing.T, more int) {
 		return len(w.revisions)
 	}
 	wanted := count() + more
-	must.Recover(t, "the load", func(context.Context) error {
+	must.Eventually(t, "the load", func(context.Context) error {
 		if count() < wanted {
-			return fmt.Errorf("only %d writes", count())
+			return must.NotYet("only %d writes", count())
 		}
 		return nil
 	})

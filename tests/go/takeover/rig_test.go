@@ -116,14 +116,14 @@ func requireValue(t testing.TB, value string, members ...*launcher.Member) (got 
 
 func waitForLine(t testing.TB, member *launcher.Member, text string) {
 	t.Helper()
-	must.Recover(t, "the log", func(context.Context) error {
+	must.Eventually(t, "the log", func(context.Context) error {
 		if strings.Contains(member.LogOfThisProcess(), text) {
 			return nil
 		}
 		if !member.Running() && !strings.Contains(member.LogOfThisProcess(), text) {
 			t.Fatalf("%s has ended without %q:\n%s", member.Name, text, member.LogOfThisProcess())
 		}
-		return fmt.Errorf("%s has not logged %q", member.Name, text)
+		return must.NotYet("%s has not logged %q", member.Name, text)
 	})
 }
 

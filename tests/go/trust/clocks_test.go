@@ -50,15 +50,20 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 			&pb.RangeRequest{Key: []byte("k")})
 		return err
 	}
-	// On a busy machine, a token may expire before its use, and there may be no leader for a while.
 	tokens := make([]string, len(members))
 	for i, issuer := range members {
 		for _, member := range members {
-			must.Recover(t, "a fresh token", func(context.Context) (err error) {
+			must.Eventually(t, "a fresh token", func(context.Context) (err error) {
+				began := time.Now()
 				if tokens[i], err = logIn(issuer); err != nil {
 					return err
 				}
-				return read(member, tokens[i])
+				err = read(member, tokens[i])
+				// On a busy machine, a token may expire before its use.
+				if status.Code(err) == codes.Unauthenticated && time.Since(began) > ttl/3 {
+					return must.NotYet("%w", err)
+				}
+				return err
 			})
 		}
 	}
@@ -87,9 +92,8 @@ func TestChangesGetTheRightTimeOnMembersWithWrongClocks(t *testing.T) {
 		// A member needs a moment to read the other clocks.
 		for ; ; time.Sleep(100 * time.Millisecond) {
 			must.Succeed(t, ctx.Err())
-			if _, err = client.Put(ctx, "k", "v"); err != nil {
-				continue
-			}
+			_, err = client.Put(ctx, "k", "v")
+			must.Succeed(t, err)
 			response, err := http.Post(member.ClientURL+"/datum/v1/read", "", strings.NewReader(`{"key":"aw=="}`))
 			must.Succeed(t, err)
 			var read struct {

@@ -23,6 +23,8 @@ var wrongClockSource string
 func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 	t.Helper()
 	options.Binary = os.Getenv(launcher.ServerVariable)
+	// With less, a busy machine causes elections.
+	options.Flags = append(options.Flags, "--election-timeout=2000")
 	cluster, err := launcher.StartWith(options)
 	must.Succeed(t, err)
 	t.Cleanup(cluster.Close)

@@ -152,9 +152,9 @@ func (m *mixed) releaseLog(members ...*launcher.Member) {
 		// A clean stop flushes the state. Before that, the log cannot be released.
 		must.Succeed(m, member.Stop())
 		must.Succeed(m, member.Restart())
-		must.Recover(m, member.Name+" releases its log", func(context.Context) error {
+		must.Eventually(m, member.Name+" releases its log", func(context.Context) error {
 			if last := slices.Max(before[member]); slices.Contains(segments(member), last) {
-				return fmt.Errorf("%s is still there", last)
+				return must.NotYet("%s is still there", last)
 			}
 			return nil
 		})

@@ -123,9 +123,9 @@ func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
 	m.replace(member, m.new)
 	m.put(member, "after", marker)
 	m.equalHashes()
-	must.Recover(m, "the new build logs a snapshot", func(context.Context) error {
+	must.Eventually(m, "the new build logs a snapshot", func(context.Context) error {
 		if said := member.LogOfThisProcess(); !strings.Contains(said, "snapshot transfer started") {
-			return fmt.Errorf("it says: %s", said)
+			return must.NotYet("it says: %s", said)
 		}
 		return nil
 	})
@@ -140,7 +140,7 @@ func (m *mixed) oldBuildGetsNothing(member *launcher.Member) {
 func (m *mixed) runOldBuild(member *launcher.Member, marker string) {
 	must.Succeed(m, member.Launch())
 	var refused time.Time
-	must.Recover(m, "the old build is refused, and keeps running", func(context.Context) error {
+	must.Eventually(m, "the old build is refused, and keeps running", func(context.Context) error {
 		m.put(m.Member(0), "after", marker)
 		m.put(m.Member(1), "after", marker)
 		running, said := member.Running(), member.LogOfThisProcess()
@@ -156,7 +156,7 @@ func (m *mixed) runOldBuild(member *launcher.Member, marker string) {
 		case !refused.IsZero() && time.Since(refused) > watchTime:
 			return nil
 		}
-		return fmt.Errorf("it says: %s", said)
+		return must.NotYet("it says: %s", said)
 	})
 	must.Succeed(m, member.Kill9())
 }

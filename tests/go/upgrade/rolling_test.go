@@ -108,14 +108,14 @@ func (r *rolling) phase(name string, leaders ...*launcher.Member) {
 func (r *rolling) leadUnderLoad(leader *launcher.Member) {
 	r.lead(leader)
 	first := r.status(leader)
-	must.Recover(r, "the load goes on", func(context.Context) error {
+	must.Eventually(r, "the load goes on", func(context.Context) error {
 		now := r.status(leader)
 		if now.RaftTerm != first.RaftTerm {
 			r.lead(leader)
 			first, now = r.status(leader), first
 		}
 		if now.RaftAppliedIndex < first.RaftAppliedIndex+entriesPerLeader {
-			return fmt.Errorf("only from entry %d to %d", first.RaftAppliedIndex,
+			return must.NotYet("only from entry %d to %d", first.RaftAppliedIndex,
 				now.RaftAppliedIndex)
 		}
 		return nil
@@ -128,9 +128,9 @@ func (r *rolling) replaceBySnapshot(member *launcher.Member, build release.Build
 	must.Succeed(r, member.Stop())
 	r.releaseLog(others...)
 	r.replace(member, build)
-	must.Recover(r, "a snapshot for "+member.Name, func(context.Context) error {
+	must.Eventually(r, "a snapshot for "+member.Name, func(context.Context) error {
 		if !strings.Contains(member.LogOfThisProcess(), "snapshot received index=") {
-			return fmt.Errorf("%s has not logged that it received one", member.Name)
+			return must.NotYet("%s has not logged that it received one", member.Name)
 		}
 		for _, other := range others {
 			if strings.Contains(other.LogOfThisProcess(), "snapshot sent peer=") {
@@ -139,6 +139,6 @@ func (r *rolling) replaceBySnapshot(member *launcher.Member, build release.Build
 				return nil
 			}
 		}
-		return fmt.Errorf("no member has logged that it sent one")
+		return must.NotYet("no member has logged that it sent one")
 	})
 }

@@ -64,10 +64,10 @@ func (l *load) settle() int64 {
 	})
 	last, err := root.Put(l.ctx, loadPrefix+"last", "")
 	must.Succeed(l, err)
-	must.Recover(l, "watchers catch up", func(context.Context) error {
+	must.Eventually(l, "watchers catch up", func(context.Context) error {
 		for _, watcher := range l.watchers {
 			if at := watcher.revision(); at < last.Header.Revision {
-				return fmt.Errorf("%s is at %d of %d", watcher.member, at, last.Header.Revision)
+				return must.NotYet("%s is at %d of %d", watcher.member, at, last.Header.Revision)
 			}
 		}
 		return nil

@@ -258,6 +258,7 @@ func leaseAfterALeader(g *guarded) {
 	leader, err := g.Leader(g.ctx)
 	must.Succeed(g.t, err)
 	must.Succeed(g.t, leader.Kill9())
+	g.putDespiteKills(g.root, "after the kill")
 	g.expires("both/leased")
 	must.Succeed(g.t, leader.Restart())
 	g.missing("both/leased")

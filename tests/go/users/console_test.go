@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +38,7 @@ func askHTTP(t *testing.T, method, url, token, body string) string {
 	return fmt.Sprint(response.StatusCode, " ", string(text))
 }
 
-// logInByHTTP repeats the login, because a member without a leader refuses the first ones.
+// logInByHTTP repeats the login after a kill: a member without a leader refuses the first ones.
 func (g *guarded) logInByHTTP(member *launcher.Member, user string) string {
 	g.t.Helper()
 	for ; g.ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
@@ -47,6 +48,9 @@ func (g *guarded) logInByHTTP(member *launcher.Member, user string) string {
 			var login struct{ Token string }
 			must.Succeed(g.t, json.Unmarshal([]byte(body), &login))
 			return login.Token
+		}
+		if !slices.ContainsFunc(g.Members, func(m *launcher.Member) bool { return !m.Running() }) {
+			g.t.Fatalf("%s logs in: %s", user, got)
 		}
 	}
 	g.t.Fatalf("%s cannot log in", user)
@@ -64,7 +68,7 @@ func (g *guarded) expectRoute(member *launcher.Member, route, token, body string
 }
 
 func TestTheConsoleKnowsItsUserWithAndWithoutAQuorum(t *testing.T) {
-	g := guard(t, launcher.ForTest(t, 3))
+	g := guard(t, launcher.ForTest(t, 3, "--election-timeout=2000"))
 	member := g.Member(0)
 	g.add("new")
 	fresh := g.logInByHTTP(g.Member(1), "new")

@@ -18,10 +18,8 @@ import (
 func (g *guarded) releaseLog() {
 	value := strings.Repeat("x", 1<<20)
 	for i := 0; i < 80; i++ { // more than one segment of 64 MiB
-		must.Happen(g.t, "a large value is written", func() bool {
-			_, err := g.root.Put(g.ctx, "large", value)
-			return err == nil
-		})
+		_, err := g.root.Put(g.ctx, "large", value)
+		must.Succeed(g.t, err)
 	}
 	for _, member := range g.Members {
 		if !member.Running() {
@@ -42,7 +40,7 @@ func (g *guarded) releaseLog() {
 func TestRightsAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	// With this timeout, a busy machine causes no election.
-	g := guard(t, launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--election-timeout=2000"))
+	g := guard(t, launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--election-timeout=3000"))
 	away, err := g.Follower(g.ctx)
 	must.Succeed(g.t, err)
 	_, err = g.as("limited", away.Endpoint()).Put(g.ctx, "w/before", "1")

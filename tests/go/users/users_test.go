@@ -101,7 +101,8 @@ func (g *guarded) expires(key string) {
 	g.t.Helper()
 	must.Happen(g.t, key+" expires", func() bool {
 		answer, err := g.root.Get(g.ctx, key)
-		return err == nil && len(answer.Kvs) == 0
+		must.Succeed(g.t, err)
+		return len(answer.Kvs) == 0
 	})
 }
 
@@ -113,6 +114,9 @@ func (g *guarded) putWithShortLease(key string) {
 		lease, err := g.root.Grant(g.ctx, 2)
 		if err == nil {
 			_, err = g.root.Put(g.ctx, key, "1", clientv3.WithLease(lease.ID))
+		}
+		if !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+			must.Succeed(g.t, err)
 		}
 		return err == nil
 	})
