@@ -8,6 +8,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import run_go_tests
+
 HEAD = 'package p\nimport "testing"\n'
 FILES = {
     "go.mod": "module planted\ngo 1.26\n",
@@ -17,6 +19,8 @@ FILES = {
     "excluded_test.go": "//go:build never\n\n" + HEAD + "func TestExcluded(t *testing.T) {}",
     "skip_test.go": HEAD + "func TestSkip(t *testing.T) { t.Skip() }",
     "part_test.go": HEAD + 'func TestPart(t *testing.T) { t.Run("x", (*testing.T).SkipNow) }',
+    "root_test.go": HEAD + """func TestRoot(t *testing.T) {
+        t.Skip("TestRoot is left out: it needs root, because it mounts") }""",
 }
 
 
@@ -28,9 +32,9 @@ class RunTestsTest(unittest.TestCase):
             (cls.package / name).write_text(text)
         subprocess.run(["go", "test", "-c", "-vet=off", "-o", "tests"], cwd=cls.package, check=True)
 
-    def expect(self, passes, text, *arguments, allow=""):
+    def expect(self, passes, text, *arguments, allow="", prefix=()):
         done = subprocess.run(
-            [sys.executable, "-B", Path(__file__).with_name("run_go_tests.py"),
+            [*prefix, sys.executable, "-B", Path(__file__).with_name("run_go_tests.py"),
              self.package / "tests", self.package, *arguments],
             env={**os.environ, "DATUM_ALLOW_SKIPS": allow},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
@@ -56,6 +60,24 @@ class RunTestsTest(unittest.TestCase):
         self.expect(False, "TestSkip was skipped", "skip_test.go")
         self.expect(False, "TestPart/x was skipped", "part_test.go")
         self.expect(True, "--- SKIP: TestSkip", "skip_test.go", allow="1")
+
+    def test_only_others_than_root_may_leave_out_what_needs_root(self):
+        prefix = []
+        if run_go_tests.is_root():
+            self.expect(False, "TestRoot was skipped", "root_test.go")
+            prefix = ["setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin"]
+        self.expect(True, "\nLEFT OUT: TestRoot: it needs root, because it mounts\n",
+                    "root_test.go", prefix=prefix)
+        self.expect(False, "TestSkip was skipped", "root_test.go", "skip_test.go", prefix=prefix)
+
+    def test_root_of_a_container_is_not_root(self):
+        for root, user, capabilities, users in [(True, 0, "1ffffffffff", "0 0 4294967295"),
+                                                (False, 9, "1ffffffffff", "0 0 4294967295"),
+                                                (False, 0, "000a80425fb", "0 0 4294967295"),
+                                                (False, 0, "1ffffffffff", "0 1000 1")]:
+            (self.package / "status").write_text(f"Uid:\t{user} {user}\nCapEff:\t{capabilities}\n")
+            (self.package / "uid_map").write_text(users)
+            self.assertEqual(run_go_tests.is_root(self.package), root)
 
     def test_each_alternative_must_match(self):
         self.expect(True, "--- PASS: TestGood/part", "--run", "Good$/part")

@@ -20,6 +20,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const (
@@ -303,9 +304,7 @@ func TestAlertsOfAFullStore(t *testing.T) {
 
 func TestAlertsOfAFullDisk(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts a disk")
-	}
+	must.BeRoot(t, "it mounts a disk")
 	disk, err := fault.NewDisk("alerts", 1024)
 	if err != nil {
 		t.Fatal(err)

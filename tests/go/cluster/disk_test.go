@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 func atoi(t *testing.T, text string) int {
@@ -93,6 +94,7 @@ func TestAMemberWithATruncatedLogCatchesUp(t *testing.T) {
 
 // Each batch needs one fdatasync, for the log. strace shows that no other file is synced.
 func TestEachBatchNeedsOneSync(t *testing.T) {
+	must.BeAbleToTrace(t, 0)
 	if _, err := exec.LookPath("strace"); err != nil {
 		t.Fatal("this test needs strace (Debian package strace)")
 	}

@@ -129,9 +129,7 @@ func TestTheScheduleSurvivesKillsAndTheBackupsSurviveAWipe(t *testing.T) {
 
 func TestABadBackupDiskHarmsNeitherTheMemberNorOlderBackups(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts a disk")
-	}
+	must.BeRoot(t, "it mounts a disk")
 	disk, err := fault.NewDisk("backups", 64)
 	if err != nil {
 		t.Fatal(err)

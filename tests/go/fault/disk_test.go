@@ -21,9 +21,7 @@ import (
 
 // onDisks returns a cluster in which each member has its own disk. It needs root.
 func onDisks(t *testing.T, flags ...string) (*damaged, *Rig) {
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts disks")
-	}
+	must.BeRoot(t, "it mounts disks")
 	rig, err := NewRig(os.Getenv(launcher.ServerVariable), false, flags...)
 	if err != nil {
 		t.Fatal(err)

@@ -8,14 +8,13 @@ import (
 	"testing"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // This test starts servers that do not sync, and checks that the power cuts of TestPowerCuts make
 // them lose writes. Otherwise TestPowerCuts would prove nothing.
 func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts disks")
-	}
+	must.BeRoot(t, "it mounts disks")
 	shim, err := NewShim(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -32,9 +31,7 @@ func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
 }
 
 func TestPowerCuts(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it mounts disks")
-	}
+	must.BeRoot(t, "it mounts disks")
 	err := LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 2, Seed: 2,
 		Print: t.Logf})
 	if err != nil {

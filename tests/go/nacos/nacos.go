@@ -104,9 +104,7 @@ func Start(t testing.TB, n int, flags ...string) *launcher.Cluster {
 // StartInNetwork is Start with a network namespace for each member. It skips the test without root.
 func StartInNetwork(t testing.TB, n int) (*launcher.Cluster, *fault.Network) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("this test needs root, because it makes network namespaces")
-	}
+	must.BeRoot(t, "it makes network namespaces")
 	network, err := fault.NewNetwork(n)
 	must.Succeed(t, err)
 	t.Cleanup(func() { network.Close() })

@@ -18,12 +18,15 @@ import (
 
 func optionsFor(t *testing.T) Options {
 	return Options{Server: os.Getenv(launcher.ServerVariable), Datumctl: os.Getenv("DATUMCTL"),
-		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: os.Geteuid() != 0,
+		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: !must.IsRoot(),
 		Print: t.Logf}
 }
 
 func TestAMinuteWithEverythingOn(t *testing.T) {
 	t.Parallel()
+	if !must.IsRoot() {
+		t.Run("partitions", func(t *testing.T) { must.BeRoot(t, "it makes network namespaces") })
+	}
 	must.Succeed(t, Run(optionsFor(t)))
 }
 

@@ -26,6 +26,7 @@ func stride() int {
 // launchToBeKilled lets strace kill the server before its main thread makes the nth of these calls.
 // All durable steps of a takeover are on that thread.
 func launchToBeKilled(t *testing.T, member *launcher.Member, calls string, n int) {
+	must.BeAbleToTrace(t, 1)
 	// With -D, the server is the process that the launcher knows.
 	member.Place.Prefix = []string{"strace", "-D", "-o", os.DevNull, "-e", "trace=" + calls,
 		"-e", fmt.Sprintf("inject=%s:signal=KILL:when=%d", calls, n)}

@@ -14,6 +14,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/soak"
 )
 
@@ -95,7 +96,7 @@ func nemesis(arguments []string) (bool, error) {
 	server := flags.String("server", os.Getenv(launcher.ServerVariable), "the binary of our server")
 	minutes := flags.Float64("minutes", 30, "duration of the run")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()%1_000_000), "seed for the order of the faults")
-	local := flags.Bool("local", os.Geteuid() != 0, "run without root, so without namespaces and disks")
+	local := flags.Bool("local", !must.IsRoot(), "run without root, so without namespaces and disks")
 	only := flags.String("only", "",
 		"the allowed faults, separated by commas: "+strings.Join(fault.FaultNames(), ","))
 	extra := flags.String("flags", "", "more flags for every member, separated by spaces")
@@ -116,7 +117,7 @@ func runSoak(arguments []string) (bool, error) {
 	datumctl := flags.String("datumctl", os.Getenv("DATUMCTL"), "the binary of datumctl")
 	minutes := flags.Float64("minutes", 20, "duration of the run")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()%1_000_000), "seed for the order of the faults")
-	local := flags.Bool("local", os.Geteuid() != 0, "run without root, so with pauses for partitions")
+	local := flags.Bool("local", !must.IsRoot(), "run without root, so with pauses for partitions")
 	sanitized := flags.Bool("sanitized", false,
 		"the server has a sanitizer: it may be ten times slower, and its memory has no bounds")
 	_ = flags.Parse(arguments)
