@@ -49,7 +49,7 @@ func clusterIn(home, server string, members int) *launcher.Cluster {
 			append(identityFlags(i, members), "--listen-client-urls="+url,
 				"--advertise-client-urls="+url, "--listen-peer-urls=http://"+host(i)+":12380",
 				// With this timeout, a busy machine causes no election.
-				"--election-timeout=2000"),
+				"--election-timeout=1000"),
 			[]string{"ETCD_BCRYPT_COST=4"})
 		member.ClientURL = url
 		cluster.Members = append(cluster.Members, member)
