@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -120,6 +122,27 @@ func (r *Recording) expect(t *testing.T, rules, job string, names ...string) {
 // end is the time of the last reading.
 func (r *Recording) end() string { return (time.Duration(r.count-1) * ruleInterval).String() }
 
+var methodOfResults = regexp.MustCompile(`^grpc_server_handled_total\{.*grpc_method="(\w+)"`)
+
+// withoutIdleMethods leaves out the results of methods that nobody has called. They are a thousand
+// series of zeros for each member. Two such methods stay, to show that they cause no alert.
+func (r *Recording) withoutIdleMethods() map[string][]string {
+	methods := map[string]bool{"Txn": true, "Watch": true}
+	counts := func(value string) bool { return value != "0" && value != "_" }
+	for labels, values := range r.series {
+		if found := methodOfResults.FindStringSubmatch(labels); found != nil && slices.ContainsFunc(values, counts) {
+			methods[found[1]] = true
+		}
+	}
+	kept := map[string][]string{}
+	for labels, values := range r.series {
+		if found := methodOfResults.FindStringSubmatch(labels); found == nil || methods[found[1]] {
+			kept[labels] = values
+		}
+	}
+	return kept
+}
+
 // test runs tests of queries (Prometheus' promql_test_case) on the recording.
 func (r *Recording) test(t *testing.T, rules, job string, queries []any) {
 	t.Helper()
@@ -129,7 +152,7 @@ func (r *Recording) test(t *testing.T, rules, job string, queries []any) {
 	}
 	expressions := fmt.Sprint(string(rulesText), queries)
 	var input []any
-	for labels, values := range r.series {
+	for labels, values := range r.withoutIdleMethods() {
 		// Each series costs promtool CPU time, and most of them are in no expression.
 		name, _, _ := strings.Cut(labels, "{")
 		if !strings.Contains(expressions, name) && !strings.Contains(expressions, "__name__") {
@@ -156,7 +179,9 @@ func (r *Recording) test(t *testing.T, rules, job string, queries []any) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(os.Getenv("PROMTOOL"), "test", "rules", path).CombinedOutput(); err != nil {
+	promtool := exec.Command(os.Getenv("PROMTOOL"), "test", "rules", path)
+	promtool.Env = append(os.Environ(), "GOGC=400") // its garbage collector would take half of its time
+	if out, err := promtool.CombinedOutput(); err != nil {
 		t.Errorf("job %s, %s: %v\n%s", job, rules, err, out)
 	}
 }

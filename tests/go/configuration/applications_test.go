@@ -42,7 +42,7 @@ func (p projects) decodeInJava(t *testing.T) {
 		"endless": "&a {size: 5, a: *a}", "duration": "size: 5\ntimeout: 5"}
 	r.ctl("apply", folder(t, good), "--prefix=/values")
 	r.ctl("apply", folder(t, bad), "--prefix=/values")
-	output := shell(t, p.java, "java -cp 'lib/*:.' Probe decode", "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
+	output := shell(t, p.java, "java -XX:TieredStopAtLevel=1 -cp 'lib/*:.' Probe decode", "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
 	for name := range good {
 		r.has(output, name+" Pool[size=5, version=1.10, timeout=PT1M30S]")
 	}

@@ -69,7 +69,7 @@ func newProject(t testing.TB, language string) string {
 		const inTurn = "mvn() { mkdir -p ~/.m2; flock ~/.m2/datum.lock mvn --batch-mode \"$@\"; }\n"
 		shell(t, project, inTurn+block.code, "DATUM_URL=file://"+repository, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 	}
-	name, build := "Probe.java", "javac -cp 'lib/*' Probe.java"
+	name, build := "Probe.java", "javac -J-XX:TieredStopAtLevel=1 -cp 'lib/*' Probe.java"
 	if language == "go" {
 		name, build = "probe.go", "mkdir cmd; mv probe.go cmd; go mod tidy; go build -o probe ./cmd"
 	}

@@ -68,7 +68,7 @@ func (g *guarded) expectRoute(member *launcher.Member, route, token, body string
 }
 
 func TestTheConsoleKnowsItsUserWithAndWithoutAQuorum(t *testing.T) {
-	g := guard(t, launcher.ForTest(t, 3, "--election-timeout=2000"))
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--election-timeout=2000"))
 	member := g.Member(0)
 	g.add("new")
 	fresh := g.logInByHTTP(g.Member(1), "new")

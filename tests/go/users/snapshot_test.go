@@ -40,7 +40,7 @@ func (g *guarded) releaseLog() {
 func TestRightsAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	// With this timeout, a busy machine causes no election.
-	g := guard(t, launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--election-timeout=3000"))
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--log-reserve-bytes=1", "--election-timeout=3000"))
 	away, err := g.Follower(g.ctx)
 	must.Succeed(g.t, err)
 	_, err = g.as("limited", away.Endpoint()).Put(g.ctx, "w/before", "1")

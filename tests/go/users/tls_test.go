@@ -19,7 +19,8 @@ import (
 func guardWithTLS(t *testing.T, members int) *guarded {
 	t.Helper()
 	cluster, err := launcher.StartWith(launcher.Options{
-		Members: members, Binary: os.Getenv(launcher.ServerVariable), TLS: true})
+		Members: members, Binary: os.Getenv(launcher.ServerVariable), TLS: true,
+		Flags: []string{cheapPasswords}})
 	if err != nil {
 		t.Fatal(err)
 	}

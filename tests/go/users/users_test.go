@@ -23,6 +23,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+// For tests that are not about passwords. The default cost takes 64 times as long.
+const cheapPasswords = "--bcrypt-cost=4"
+
 // guarded is a cluster with authentication. Beside root and app, who may change everything, it has
 // the user limited. He may read the key "k", write below "w/", and do both below "both/".
 type guarded struct {
@@ -168,7 +171,7 @@ func (g *guarded) putDespiteKills(client *clientv3.Client, key string) int64 {
 // The token is older than its TTL, and one member has missed all its uses.
 func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
 	t.Parallel()
-	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=15"))
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--auth-token-ttl=15"))
 	token := g.token(g.Member(0).Endpoint(), "limited")
 	read := func(member int) {
 		t.Helper()
@@ -190,7 +193,7 @@ func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
 // events, until its right is taken away.
 func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
 	t.Parallel()
-	g := guard(t, launcher.ForTest(t, 3, "--auth-token-ttl=1"))
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--auth-token-ttl=1"))
 	client := g.as("limited", g.Endpoints()...)
 	watch := client.Watch(g.ctx, "both/", clientv3.WithPrefix(), clientv3.WithRev(1))
 	var last int64
