@@ -3,7 +3,6 @@
 package configuration
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -60,10 +60,8 @@ func BenchmarkHistory(b *testing.B) {
 				if i%250 == 0 {
 					puts = append(puts, clientv3.OpPut("/p/few/key", "v"), clientv3.OpPut(fmt.Sprint("/p/few/", writer), "v"))
 				}
-				r.insist(func(ctx context.Context) error {
-					_, err := r.client.Txn(ctx).Then(puts...).Commit()
-					return err
-				})
+				_, err := r.client.Txn(r.Context()).Then(puts...).Commit()
+				must.Succeed(r, err)
 			}
 		})
 	}
@@ -103,7 +101,7 @@ func BenchmarkChangeReachesApplications(b *testing.B) {
 	var all []time.Duration
 	for _, number := range regexp.MustCompile(`\d+`).FindAllString(fleet.output(), -1) {
 		microseconds, err := strconv.Atoi(number)
-		check(b, err)
+		must.Succeed(b, err)
 		all = append(all, time.Duration(microseconds)*time.Microsecond)
 	}
 	if len(all) != 50*1000 {

@@ -17,18 +17,15 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // How long a test waits for something that must happen.
 const patience = 90 * time.Second
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+// With less, a busy machine causes elections.
+const electionTimeout = "--election-timeout=2000"
 
 type rig struct {
 	testing.TB
@@ -36,12 +33,14 @@ type rig struct {
 	client *clientv3.Client
 	// Flags for each run of datumctl.
 	flags []string
+	// Set when the test begins to kill or pause members. Only then is a write repeated.
+	faulty bool
 }
 
 func newRig(t testing.TB, members int, flags ...string) *rig {
-	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4")...)
+	cluster := launcher.ForTest(t, members, append(flags, "--bcrypt-cost=4", electionTimeout)...)
 	client, err := cluster.Connect(cluster.Endpoints()...)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { client.Close() })
 	return &rig{TB: t, Cluster: cluster, client: client}
 }
@@ -83,49 +82,34 @@ func (r *rig) has(output string, texts ...string) {
 	}
 }
 
-// insist repeats a request that may run twice.
-func (r *rig) insist(request func(ctx context.Context) error) {
-	r.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
-		err := request(ctx)
-		cancel()
-		if err == nil || time.Now().After(end) {
-			check(r, err)
-			return
-		}
-	}
-}
-
-// write puts keys and values in one revision, by any member that answers.
+// write puts keys and values in one revision.
 func (r *rig) write(keysAndValues ...string) {
 	r.Helper()
 	var puts []clientv3.Op
 	for i := 0; i < len(keysAndValues); i += 2 {
 		puts = append(puts, clientv3.OpPut(keysAndValues[i], keysAndValues[i+1]))
 	}
-	r.insist(func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		defer cancel()
+	write := func(ctx context.Context) error {
 		_, err := r.client.Txn(ctx).Then(puts...).Commit()
 		return err
-	})
+	}
+	if r.faulty {
+		write = must.AcrossFault(3*time.Second, write)
+	}
+	must.Eventually(r, "write", write)
 }
 
 // state returns the values by their keys without the prefix, and the newest revision.
 func (r *rig) state(prefix string) (values map[string]string, revision int64) {
 	r.Helper()
-	r.insist(func(ctx context.Context) error {
-		response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
-		if err != nil {
-			return err
-		}
-		values, revision = map[string]string{}, response.Header.Revision
-		for _, datum := range response.Kvs {
-			values[string(datum.Key[len(prefix):])] = string(datum.Value)
-		}
-		return nil
-	})
+	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	defer cancel()
+	response, err := r.client.Get(ctx, prefix, clientv3.WithPrefix())
+	must.Succeed(r, err)
+	values, revision = map[string]string{}, response.Header.Revision
+	for _, datum := range response.Kvs {
+		values[string(datum.Key[len(prefix):])] = string(datum.Value)
+	}
 	return values, revision
 }
 
@@ -139,7 +123,7 @@ func (r *rig) compact() { r.ctl("compaction", "--physical", fmt.Sprint(r.revisio
 
 func (r *rig) killAll() {
 	for _, member := range r.Members {
-		check(r, member.Kill9())
+		must.Succeed(r, member.Kill9())
 	}
 }
 
@@ -147,15 +131,15 @@ func (r *rig) killAll() {
 func folder(t testing.TB, files map[string]string) string {
 	root := t.TempDir()
 	for name, content := range files {
-		check(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
-		check(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o644))
+		must.Succeed(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
+		must.Succeed(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o644))
 	}
 	return root
 }
 
 func filesIn(t testing.TB, root string) map[string]string {
 	files := map[string]string{}
-	check(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	must.Succeed(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

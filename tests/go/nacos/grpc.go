@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Fields are the JSON of a request.
@@ -64,13 +65,11 @@ func Dial(address, clientIP string) (*GRPC, error) {
 	return g, nil
 }
 
-// Connect is Dial for a connection that ends with the test. It waits until the member serves.
-func Connect(t testing.TB, address, clientIP string) (g *GRPC) {
+// Connect is Dial for a connection that ends with the test.
+func Connect(t testing.TB, address, clientIP string) *GRPC {
 	t.Helper()
-	Eventually(t, "connect to "+address, func() (err error) {
-		g, err = Dial(address, clientIP)
-		return err
-	})
+	g, err := Dial(address, clientIP)
+	must.Succeed(t, err)
 	t.Cleanup(g.Close)
 	return g
 }

@@ -3,7 +3,6 @@
 package nacos
 
 import (
-	"fmt"
 	"net/http"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const publishOfA = ConfigsPath + "?dataId=a&group=DEFAULT_GROUP&content=one"
@@ -30,13 +30,10 @@ func statusOf(client *http.Client, url, host string) (int, error) {
 
 func wantStatus(t *testing.T, client *http.Client, url, host string, want int) {
 	t.Helper()
-	Eventually(t, url, func() error {
-		status, err := statusOf(client, url, host)
-		if err == nil && status != want {
-			return fmt.Errorf("status %d, want %d", status, want)
-		}
-		return err
-	})
+	status, err := statusOf(client, url, host)
+	if err != nil || status != want {
+		t.Fatalf("%s: status %d, want %d: %v", url, status, want, err)
+	}
 }
 
 // A web page that has pointed its own name to the member passes the check of origins.
@@ -59,7 +56,7 @@ func TestBothPortsUseTheCertificatesForClients(t *testing.T) {
 
 	wantStatus(t, &http.Client{Transport: &http.Transport{TLSClientConfig: known}}, url, "", http.StatusOK)
 	connection, err := Open(address, grpc.WithTransportCredentials(credentials.NewTLS(known)))
-	Must(t, err)
+	must.Succeed(t, err)
 	defer connection.Close()
 	wantContent(t, connection, Named("a"), "one")
 
@@ -71,7 +68,7 @@ func TestBothPortsUseTheCertificatesForClients(t *testing.T) {
 	}
 	for _, options := range [][]grpc.DialOption{nil, {grpc.WithTransportCredentials(credentials.NewTLS(stranger))}} {
 		refused, err := Open(address, options...)
-		Must(t, err)
+		must.Succeed(t, err)
 		if value, err := refused.Get(Named("a"), ""); err == nil {
 			t.Errorf("gRPC without a certificate has read %+v", value)
 		}

@@ -6,6 +6,7 @@
 package nacos
 
 import (
+	"context"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 //go:embed shim/jumping_clock.c
@@ -43,7 +45,7 @@ func killAll(t *testing.T, cluster *launcher.Cluster) {
 func callersOf(t *testing.T, cluster *launcher.Cluster) (callers [][2]Client) {
 	for _, member := range cluster.Members {
 		connection, err := Open(member.NacosAddress)
-		Must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(connection.Close)
 		callers = append(callers, [2]Client{HTTP{Address: member.NacosAddress}, connection})
 	}
@@ -57,6 +59,11 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 	var killer sync.WaitGroup
 	defer killer.Wait()
 	for i := range 1000 {
+		if i == 300 {
+			for member, both := range callers {
+				callers[member] = [2]Client{acrossFault{t, both[0]}, acrossFault{t, both[1]}}
+			}
+		}
 		if i == 300 || i == 700 {
 			killer.Wait()
 			leader := leaderOf(t, cluster)
@@ -69,7 +76,7 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 		writer, content := callers[i%3][i%2], fmt.Sprint("value ", i)
 		if i%10 == 9 {
 			content = ""
-			Eventually(t, "remove", func() error { return writer.Remove(config) })
+			must.Succeed(t, writer.Remove(config))
 		} else {
 			publish(t, writer, config, content)
 		}
@@ -80,7 +87,7 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 
 func TestEachListenerEndsAtTheLastValueOfABurst(t *testing.T) {
 	t.Parallel()
-	cluster := Start(t, 3)
+	cluster := Start(t, 3, noElections)
 	callers, config := callersOf(t, cluster), Named("app")
 	listeners := listenOnEach(t, cluster, config)
 	publish(t, callers[0][0], config, "first")
@@ -103,9 +110,9 @@ func TestAListenerHearsOfAChangeAfterItsMemberIsKilled(t *testing.T) {
 		listen(t, "http", config, leader, other), listen(t, "grpc", config, leader, other)}
 	publish(t, writer, config, "before")
 	wantHeard(t, "before", listeners...)
-	Must(t, leader.Kill9())
+	must.Succeed(t, leader.Kill9())
 	for _, content := range []string{"during the election", "after"} {
-		publish(t, writer, config, content)
+		publish(t, acrossFault{t, writer}, config, content)
 		wantHeard(t, content, listeners...)
 	}
 }
@@ -127,11 +134,11 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 	wantHeard(t, "before", slices.Concat(staying, moving)...)
 
 	for _, other := range others {
-		Must(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
+		must.Succeed(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
 	}
 	lost := make(chan error, 1)
 	go func() { lost <- callers[alone][0].Publish(config, "of the minority", nil) }()
-	publish(t, callers[others[0]][0], config, "of the majority")
+	publish(t, acrossFault{t, callers[others[0]][0]}, config, "of the majority")
 	wantHeard(t, "of the majority", moving...)
 	wantCode(t, "a publish without a majority", <-lost, 503)
 	_, err := callers[alone][0].Get(config, "")
@@ -140,10 +147,10 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 		t.Errorf("without a majority, gRPC has read %+v", value)
 	}
 
-	Must(t, network.HealAll())
+	must.Succeed(t, network.HealAll())
 	for _, clients := range callers {
-		wantContent(t, clients[0], config, "of the majority")
-		wantContent(t, clients[1], config, "of the majority")
+		wantContent(t, acrossFault{t, clients[0]}, config, "of the majority")
+		wantContent(t, acrossFault{t, clients[1]}, config, "of the majority")
 	}
 	wantHeard(t, "of the majority", staying...)
 }
@@ -157,8 +164,8 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	if output, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("cc: %v\n%s", err, output)
 	}
-	Must(t, os.WriteFile(ahead, nil, 0o600))
-	cluster := StartWith(t, launcher.Options{Members: 3, Places: []launcher.Place{
+	must.Succeed(t, os.WriteFile(ahead, nil, 0o600))
+	cluster := StartWith(t, launcher.Options{Members: 3, Flags: []string{noElections}, Places: []launcher.Place{
 		{Environment: []string{"LD_PRELOAD=" + library, "CLOCK_AHEAD_FILE=" + ahead}}}})
 	callers, config := callersOf(t, cluster), Named("app")
 	listeners := listenOnEach(t, cluster, config)
@@ -173,19 +180,16 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	}
 	change(1, "from the present")
 	change(0, "from the future again")
-	Must(t, os.Remove(ahead))
+	must.Succeed(t, os.Remove(ahead))
 	change(0, "after the jump")
 }
 
 func TestOfTwoWritersWithTheSameMD5OneWins(t *testing.T) {
 	t.Parallel()
-	callers, config := callersOf(t, Start(t, 3)), Named("app")
+	callers, config := callersOf(t, Start(t, 3, noElections)), Named("app")
 	content := "first"
 	publish(t, callers[0][0], config, content)
-	for round, decided := 0, 0; decided < 40; round++ {
-		if round == 60 {
-			t.Fatalf("only %d of %d rounds had an answer for both writers", decided, round)
-		}
+	for round := range 40 {
 		var results [2]error
 		var writers sync.WaitGroup
 		for i := range results {
@@ -195,18 +199,12 @@ func TestOfTwoWritersWithTheSameMD5OneWins(t *testing.T) {
 			})
 		}
 		writers.Wait()
-		lost := func(i int) bool { return CodeOf(results[i]) == 500 }
-		switch winner := slices.Index(results[:], nil); {
-		case results[0] == nil && results[1] == nil, lost(0) && lost(1):
+		winner := slices.Index(results[:], nil)
+		if winner < 0 || CodeOf(results[1-winner]) != 500 {
 			t.Fatalf("round %d: %v", round, results)
-		case winner >= 0 && lost(1-winner):
-			decided++
-			content = fmt.Sprint(round, "-", winner)
-			wantContent(t, callers[(round+2)%3][0], config, content)
-		default: // an election has left the outcome open
-			content = fmt.Sprint("after round ", round)
-			publish(t, callers[0][0], config, content)
 		}
+		content = fmt.Sprint(round, "-", winner)
+		wantContent(t, callers[(round+2)%3][0], config, content)
 	}
 }
 
@@ -214,9 +212,9 @@ func TestTheSecondEditorIsTold(t *testing.T) {
 	t.Parallel()
 	withEachProtocol(t, func(t *testing.T, protocol string, cluster *launcher.Cluster) {
 		client, config := clientOf(t, protocol, cluster.Member(0), clientIP), Named("app")
-		Must(t, client.Publish(config, "opened by both", nil))
+		must.Succeed(t, client.Publish(config, "opened by both", nil))
 		opened := With{"casMd5": wantContent(t, client, config, "opened by both").MD5}
-		Must(t, client.Publish(config, "the first edit", opened))
+		must.Succeed(t, client.Publish(config, "the first edit", opened))
 		err := client.Publish(config, "the second edit", opened)
 		if CodeOf(err) != 500 || !strings.Contains(err.Error(), "md5") {
 			t.Errorf("the second editor gets %v", err)
@@ -230,21 +228,21 @@ func TestAMemberNamesBothPortsAndNeedsBoth(t *testing.T) {
 	member := Start(t, 1).Member(0)
 	port := netip.MustParseAddrPort(member.NacosAddress).Port()
 	ports := []string{fmt.Sprint(port), fmt.Sprint(port + launcher.NacosGRPCOffset)}
-	Eventually(t, "the log", func() error {
+	must.Eventually(t, "the log", func(context.Context) error {
 		_, line, _ := strings.Cut(member.Log(), "serving nacos clients")
 		line, _, _ = strings.Cut(line, "\n")
 		if !strings.Contains(line, ports[0]) || !strings.Contains(line, ports[1]) {
-			return fmt.Errorf("%q does not name %v", line, ports)
+			return must.NotYet("%q does not name %v", line, ports)
 		}
 		return nil
 	})
-	Must(t, member.Stop())
+	must.Succeed(t, member.Stop())
 	for _, taken := range ports {
 		occupant, err := net.Listen("tcp", "127.0.0.1:"+taken)
-		Must(t, err)
-		Must(t, member.Launch())
-		Must(t, member.WaitEnd(Patience))
-		Must(t, occupant.Close())
+		must.Succeed(t, err)
+		must.Succeed(t, member.Launch())
+		must.Succeed(t, member.WaitEnd(Patience))
+		must.Succeed(t, occupant.Close())
 		lines := strings.Split(member.LogOfThisProcess(), "\n")
 		if member.ExitCode() <= 0 || !slices.ContainsFunc(lines, func(line string) bool {
 			return strings.Contains(line, taken) && strings.Contains(line, "in use")
@@ -276,9 +274,9 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 				}
 			})
 		}
-		Eventually(t, "publishes", func() error {
+		must.Eventually(t, "publishes", func(context.Context) error {
 			if count.Load() < 100 {
-				return errors.New("too few")
+				return must.NotYet("too few")
 			}
 			return nil
 		})
@@ -286,10 +284,10 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 		killed.Store(true)
 		writers.Wait()
 
-		Must(t, cluster.Member(order[0]).Launch())
+		must.Succeed(t, cluster.Member(order[0]).Launch())
 		if round == 1 {
 			// The first member is up, and alone.
-			Eventually(t, "a member without a leader", func() error {
+			must.Recover(t, "a member without a leader", func(context.Context) error {
 				connection, err := net.Dial("tcp", cluster.Member(order[0]).NacosAddress)
 				if err == nil {
 					connection.Close()
@@ -298,11 +296,11 @@ func TestAcknowledgedConfigurationsOutliveAllMembersAndAnyOrderOfStarts(t *testi
 			})
 		}
 		for _, i := range order[1:] {
-			Must(t, cluster.Member(i).Launch())
+			must.Succeed(t, cluster.Member(i).Launch())
 		}
 		callers := callersOf(t, cluster)
 		for i, name := range acknowledged {
-			wantContent(t, callers[i%3][0], Named(name), name)
+			wantContent(t, acrossFault{t, callers[i%3][0]}, Named(name), name)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"datum.dev/tests/nacos"
 )
 
@@ -41,6 +42,8 @@ type scene struct {
 	t       *testing.T
 	cluster *launcher.Cluster
 	token   string
+	// Set from the first kill or cut until the client has recovered. Only then may calls fail.
+	faulty bool
 }
 
 func (c client) test(t *testing.T) {
@@ -56,9 +59,9 @@ func (c client) test(t *testing.T) {
 	t.Run("three members with users and kills", func(t *testing.T) {
 		t.Parallel()
 		s := &scene{client: c, t: t, cluster: nacos.Start(t, 3)}
-		nacos.Must(t, s.cluster.TurnOnAuthentication(t.Context()))
+		must.Succeed(t, s.cluster.TurnOnAuthentication(t.Context()))
 		user, err := s.on(0).LogIn("app", launcher.Password)
-		nacos.Must(t, err)
+		must.Succeed(t, err)
 		s.token = user.Token
 		s.begin(command, "app")
 		s.underKills()
@@ -79,27 +82,61 @@ func (s *scene) on(member int) nacos.HTTP {
 	return nacos.HTTP{Address: members[member%len(members)].NacosAddress, Token: s.token}
 }
 
-// onAny tries one member after the other.
-func (s *scene) onAny(call func(nacos.HTTP) error) (err error) {
-	deadline := time.Now().Add(nacos.Patience)
-	for i := 0; time.Now().Before(deadline); i++ {
-		if err = call(s.on(i)); err == nil {
-			break
-		}
-		time.Sleep(20 * time.Millisecond)
+// succeed makes a call that must succeed. It repeats an error only across a fault.
+func (s *scene) succeed(what string, call func(context.Context) error) {
+	s.t.Helper()
+	if s.faulty {
+		must.Recover(s.t, what, call)
+	} else {
+		must.Eventually(s.t, what, call)
 	}
-	return err
 }
 
+// ask is program.call for a command that must be answered.
+func (s *scene) ask(words ...string) (string, error) {
+	result, err := s.call(words...)
+	if errors.Is(err, errNoAnswer) {
+		s.t.Fatalf("%v: %v", words, err)
+	}
+	// The client refuses the call itself, because it still makes its first connection.
+	if err != nil && strings.Contains(err.Error(), "current status:STARTING") {
+		return "", must.NotYet("%w", err)
+	}
+	return result, err
+}
+
+// do runs a command that must return true.
+func (s *scene) do(words ...string) {
+	s.t.Helper()
+	s.succeed(fmt.Sprint(words), func(context.Context) error {
+		result, err := s.ask(words...)
+		if err == nil && result != "true" {
+			return errors.New("the client returns " + result)
+		}
+		return err
+	})
+}
+
+// publish uses the test's own client. Across a fault, it tries one member after the other.
 func (s *scene) publish(dataID, content string) error {
-	return s.onAny(func(web nacos.HTTP) error { return web.Publish(nacos.Named(dataID), content, nil) })
+	ctx, cancel := context.WithTimeout(s.t.Context(), nacos.Patience)
+	defer cancel()
+	member := 0
+	return must.Poll(ctx, func(context.Context) error {
+		err := s.on(member).Publish(nacos.Named(dataID), content, nil)
+		if err != nil && s.faulty {
+			member++
+			return must.NotYet("%w", err)
+		}
+		return err
+	})
 }
 
 // wantStored reads with the test's own client.
 func (s *scene) wantStored(member int, dataID, want string) {
 	s.t.Helper()
 	var value nacos.Value
-	nacos.Eventually(s.t, "read", func() (err error) {
+	s.succeed("read", func(context.Context) (err error) {
 		value, err = s.on(member).Get(nacos.Named(dataID), "")
 		return err
 	})
@@ -111,8 +148,8 @@ func (s *scene) wantStored(member int, dataID, want string) {
 func (s *scene) wantRead(dataID, want string) {
 	s.t.Helper()
 	var got string
-	nacos.Eventually(s.t, "get", func() (err error) {
-		got, err = s.call("get", dataID)
+	s.succeed("get", func(context.Context) (err error) {
+		got, err = s.ask("get", dataID)
 		return err
 	})
 	if got != want {
@@ -124,47 +161,40 @@ func (s *scene) wantRead(dataID, want string) {
 // begin starts the client, and makes each of its calls while all members run.
 func (s *scene) begin(command []string, user string) {
 	t := s.t
-	nacos.Must(t, s.publish(heard, "value=one"))
+	must.Succeed(t, s.publish(heard, "value=one"))
 	s.program = start(t, command, s.cluster, user)
-	s.do(t, "listen", heard)
+	s.do("listen", heard)
 
 	const text = "名称=配置 😀\r\nsum=1+1&%41\r\n"
-	s.do(t, "publish", "text", text)
+	s.do("publish", "text", text)
 	s.wantRead("text", text)
 	s.wantRead("absent", "")
 	for range 2 {
-		s.do(t, "remove", "text")
+		s.do("remove", "text")
 		s.wantRead("text", "")
 	}
 
-	s.do(t, "publish", heard, "value=二")
+	s.do("publish", heard, "value=二")
 	s.await(t, "heard", "value=二")
 	if s.cas {
-		nacos.Eventually(t, "cas", func() error {
-			// An attempt that has timed out may have changed the md5.
-			nacos.Must(t, s.publish(heard, "value=二"))
-			if result, err := s.call("cas", heard, "value=won", nacos.MD5("value=二")); result != "true" {
-				return errors.Join(err, fmt.Errorf("the client returns %q", result))
-			}
-			return nil
-		})
+		s.do("cas", heard, "value=won", nacos.MD5("value=二"))
 		if result, _ := s.call("cas", heard, "value=lost", nacos.MD5("value=二")); result == "true" {
 			t.Error("the same md5 has won twice")
 		}
 		s.wantRead(heard, "value=won")
 		s.await(t, "heard", "value=won")
 	}
-	s.do(t, "remove", heard)
+	s.do("remove", heard)
 	s.wantRead(heard, "")
 	if !s.keepsRemoved {
 		s.await(t, "heard", "")
 	}
 
 	if s.instances {
-		s.do(t, "register", "orders", "10.0.0.1")
-		s.do(t, "subscribe", "orders")
+		s.do("register", "orders", "10.0.0.1")
+		s.do("subscribe", "orders")
 		s.await(t, "instances", "10.0.0.1")
-		s.do(t, "register", "orders", "10.0.0.2")
+		s.do("register", "orders", "10.0.0.2")
 		s.await(t, "instances", "10.0.0.1 10.0.0.2")
 	}
 }
@@ -176,13 +206,11 @@ func (s *scene) withOddities() {
 	// Some clients refuse the name themselves.
 	_, _ = s.call("listen", "配置")
 	etcd, err := launcher.Connect(s.cluster.Endpoints()...)
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	defer etcd.Close()
 	for _, content := range []string{"value=of etcd", ""} {
-		nacos.Eventually(t, "put", func() error {
-			_, err := etcd.Put(t.Context(), nacos.Named(heard).Key(), content)
-			return err
-		})
+		_, err := etcd.Put(t.Context(), nacos.Named(heard).Key(), content)
+		must.Succeed(t, err)
 		if content != "" || !s.keepsRemoved {
 			s.await(t, "heard", content)
 		}
@@ -201,12 +229,12 @@ func (s *scene) withOddities() {
 // calls returns how many calls the first member has begun.
 func (s *scene) calls() (sum float64) {
 	response, err := http.Get(s.cluster.Member(0).ClientURL + "/metrics")
-	nacos.Must(s.t, err)
+	must.Succeed(s.t, err)
 	defer response.Body.Close()
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
 		if line := lines.Text(); strings.HasPrefix(line, "grpc_server_started_total{") {
 			count, err := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
-			nacos.Must(s.t, err)
+			must.Succeed(s.t, err)
 			sum += count
 		}
 	}
@@ -219,6 +247,7 @@ func (s *scene) calls() (sum float64) {
 // underKills kills each member once while it leads. So the client loses its own member too.
 func (s *scene) underKills() {
 	t := s.t
+	s.faulty = true
 	ctx, stop := context.WithCancel(t.Context())
 	var stored map[string]string
 	var worker sync.WaitGroup
@@ -227,12 +256,12 @@ func (s *scene) underKills() {
 	defer stop()
 
 	for round, member := range s.cluster.Members {
-		nacos.Eventually(t, "move the leader", func() error { return s.makeLeader(member) })
-		nacos.Must(t, member.Kill9())
+		must.Recover(t, "move the leader", func(context.Context) error { return s.makeLeader(member) })
+		must.Succeed(t, member.Kill9())
 		s.change("after the kill", fmt.Sprint("value=killed-", round))
-		nacos.Must(t, member.Restart())
+		must.Succeed(t, member.Restart())
 		for i := range 20 {
-			nacos.Must(t, s.publish(heard, fmt.Sprint("value=", round, "-", i)))
+			must.Succeed(t, s.publish(heard, fmt.Sprint("value=", round, "-", i)))
 		}
 		s.change("at the end of a burst", fmt.Sprint("value=last-", round))
 	}
@@ -243,11 +272,17 @@ func (s *scene) underKills() {
 			s.wantStored(member, dataID, content)
 		}
 	}
-	s.do(t, "publish", "text", "at the end")
+	s.do("publish", "text", "at the end")
 	s.wantRead("text", "at the end")
 	if s.instances {
-		s.do(t, "deregister", "orders", "10.0.0.1")
+		s.do("deregister", "orders", "10.0.0.1")
 		s.await(t, "instances", "10.0.0.2")
+	}
+	s.faulty = false
+	for i := range 10 {
+		name := fmt.Sprint("recovered-", i)
+		s.do("publish", name, name)
+		s.wantRead(name, name)
 	}
 }
 
@@ -255,25 +290,26 @@ func (s *scene) underKills() {
 // leaves only if the member sends it away.
 func (s *scene) underCuts(network *fault.Network) {
 	t := s.t
+	s.faulty = true
 	for alone := range s.cluster.Members {
 		for _, other := range []int{(alone + 1) % 3, (alone + 2) % 3} {
-			nacos.Must(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
+			must.Succeed(t, errors.Join(network.Cut(alone, other), network.Cut(other, alone)))
 		}
 		content := fmt.Sprint("value=cut-", alone)
-		nacos.Eventually(t, "publish", func() error {
+		must.Recover(t, "publish", func(context.Context) error {
 			return s.on(alone+1).Publish(nacos.Named(heard), content, nil)
 		})
 		took := s.await(t, "heard", content)
 		t.Logf("after the cut, the listener had the change in %v", took.Round(time.Millisecond))
-		s.do(t, "publish", "text", content)
-		nacos.Must(t, network.HealAll())
+		s.do("publish", "text", content)
+		must.Succeed(t, network.HealAll())
 		s.wantStored(alone, "text", content)
 	}
 }
 
 func (s *scene) change(when, content string) {
 	s.t.Helper()
-	nacos.Must(s.t, s.publish(heard, content))
+	must.Succeed(s.t, s.publish(heard, content))
 	took := s.await(s.t, "heard", content)
 	s.t.Logf("%s, the listener had the change in %v", when, took.Round(time.Millisecond))
 	if s.within != 0 && took > s.within {

@@ -3,6 +3,7 @@
 package reports
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // An empty role means FOLLOWER.
@@ -65,7 +67,7 @@ func (c caller) cluster() (view clusterView, err error) {
 // the place of that leader. The others must be unreachable.
 func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view clusterView, leader int) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	must.Eventually(t, "a leader", func(context.Context) (err error) {
 		if view, err = asking.cluster(); err != nil {
 			return err
 		}
@@ -73,7 +75,7 @@ func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view c
 			return member.Report != nil && member.Report.Role == "LEADER"
 		})
 		if leader < 0 || len(view.Members) != len(cluster.Members) {
-			return fmt.Errorf("a leader or a member is missing: %+v", view)
+			return must.NotYet("a leader or a member is missing: %+v", view)
 		}
 		for i, member := range view.Members {
 			right := member.Source.Outcome == "UNREACHABLE" && member.Report == nil
@@ -83,7 +85,7 @@ func awaitLeader(t *testing.T, cluster *launcher.Cluster, asking caller) (view c
 			}
 			if !right || !slices.Equal(member.ClientURLs, []string{cluster.Member(i).ClientURL}) ||
 				member.Source.Name != cluster.Member(i).Name {
-				return fmt.Errorf("member %d is %+v with %+v", i, member, member.Report)
+				return must.NotYet("member %d is %+v with %+v", i, member, member.Report)
 			}
 		}
 		return nil
@@ -97,7 +99,7 @@ func checkReport(t *testing.T, r *report) {
 	if r.Role == "LEADER" {
 		runs, longest, stands = r.HeartbeatDueMs, r.HeartbeatDueMsMax, r.LeaderDueMs
 	}
-	if runs <= 0 || runs > longest || stands != 0 || r.LeaderDueMsMax != 2000 || r.HeartbeatDueMsMax != 100 {
+	if runs <= 0 || runs > longest || stands != 0 || r.LeaderDueMsMax != 4000 || r.HeartbeatDueMsMax != 100 {
 		t.Errorf("wrong clocks: %+v", r)
 	}
 	if r.AppliedIndex == 0 || r.DiskFreeBytes <= 0 || r.MemoryBytes < 1<<20 || r.Version == "" {
@@ -121,7 +123,7 @@ func TestTheElectionAfterALeadersDeathIsInTheEvents(t *testing.T) {
 		checkReport(t, member.Report)
 	}
 
-	must(t, cluster.Member(first).Kill9())
+	must.Succeed(t, cluster.Member(first).Kill9())
 	survivor := (first + 1) % 3
 	after, second := awaitLeader(t, cluster, caller{member: cluster.Member(survivor)})
 	if after.MemberID != after.Members[survivor].Source.ID {
@@ -146,24 +148,24 @@ func TestTheElectionAfterALeadersDeathIsInTheEvents(t *testing.T) {
 func TestUsersSeeTheClusterWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 2, flags...)
-	must(t, cluster.TurnOnAuthentication(inTime(t)))
+	must.Succeed(t, cluster.TurnOnAuthentication(inTime(t)))
 	last := cluster.Member(0)
 	app, root := logIn(t, last, "app"), logIn(t, last, "root")
-	must(t, cluster.Member(1).Kill9())
+	must.Succeed(t, cluster.Member(1).Kill9())
 
-	eventually(t, func() error {
+	must.Eventually(t, "a lost quorum", func(context.Context) error {
 		view, err := app.cluster()
 		if err != nil {
 			return err
 		}
 		own := view.Members[0].Report
 		if own.Role != "PRE_CANDIDATE" || own.Leader != 0 || view.Members[1].Source.Outcome != "UNREACHABLE" {
-			return fmt.Errorf("%+v with %+v", view, own)
+			return must.NotYet("%+v with %+v", view, own)
 		}
 		return nil
 	})
 	health, err := root.health()
-	must(t, err)
+	must.Succeed(t, err)
 	if health.Members[0].QuotaBytes == 0 || health.Members[1].Source.Outcome != "UNREACHABLE" {
 		t.Errorf("the health is %+v", health)
 	}
@@ -181,10 +183,10 @@ func TestCallsDoNotPileUpBehindAHungMember(t *testing.T) {
 	asking, hung := caller{member: cluster.Member(0)}, 1
 
 	// A round may be too slow to reach the limit, or come after the member was disconnected.
-	eventually(t, func() error {
+	must.Eventually(t, "refused calls", func(context.Context) error {
 		awaitLeader(t, cluster, asking)
-		must(t, cluster.Member(hung).Pause())
-		defer func() { must(t, cluster.Member(hung).Resume()) }()
+		must.Succeed(t, cluster.Member(hung).Pause())
+		defer func() { must.Succeed(t, cluster.Member(hung).Resume()) }()
 		const calls = 100
 		ends := make(chan error)
 		for range calls {
@@ -208,7 +210,7 @@ func TestCallsDoNotPileUpBehindAHungMember(t *testing.T) {
 			}
 		}
 		if answered < 32 || refused == 0 {
-			return fmt.Errorf("%d calls were answered and %d refused", answered, refused)
+			return must.NotYet("%d calls were answered and %d refused", answered, refused)
 		}
 		return nil
 	})
@@ -220,46 +222,46 @@ func TestAMemberThatHasLostItsStateReportsToo(t *testing.T) {
 	cluster := launcher.ForTest(t, 2, flags...)
 	damaged := caller{member: cluster.Member(0)}
 	// The stop writes the state to files. Without the other member, no leader replaces it.
-	must(t, damaged.member.Stop())
-	must(t, cluster.Member(1).Kill9())
-	must(t, damaged.member.Launch())
-	eventually(t, func() error {
+	must.Succeed(t, damaged.member.Stop())
+	must.Succeed(t, cluster.Member(1).Kill9())
+	must.Succeed(t, damaged.member.Launch())
+	must.Recover(t, "the start", func(context.Context) error {
 		_, err := damaged.cluster()
 		return err
 	})
 
-	eventually(t, func() error {
+	must.Eventually(t, "a lost state", func(context.Context) error {
 		files, err := filepath.Glob(filepath.Join(damaged.member.DataDir(), "state-*", "*.sst"))
-		must(t, err)
+		must.Succeed(t, err)
 		for _, file := range files {
 			// RocksDB may have deleted it since.
 			_ = os.Truncate(file, 1)
 		}
 		view, err := damaged.cluster()
-		must(t, err)
+		must.Succeed(t, err)
 		if len(view.Members) != 2 || !view.Members[0].Report.StateIsLost {
-			return fmt.Errorf("%+v with %+v", view, view.Members[0].Report)
+			return must.NotYet("%+v with %+v", view, view.Members[0].Report)
 		}
 		return nil
 	})
 	_, err := damaged.health()
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestALearnerReportsToo(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 1, flags...)
 	learner, err := cluster.Extend(launcher.Place{})
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = connect(t, cluster, cluster.Member(0), "").MemberAddAsLearner(inTime(t), []string{learner.PeerURL})
-	must(t, err)
-	must(t, learner.Launch())
-	must(t, learner.WaitReady(time.Minute))
+	must.Succeed(t, err)
+	must.Succeed(t, learner.Launch())
+	must.Succeed(t, learner.WaitReady(time.Minute))
 
 	view, _ := awaitLeader(t, cluster, caller{member: learner})
 	if own := view.Members[1]; !own.IsLearner || own.Report.LeaderDueMs != 0 || view.Members[0].IsLearner {
 		t.Errorf("the learner is %+v with %+v", own, own.Report)
 	}
 	_, err = caller{member: learner}.health()
-	must(t, err)
+	must.Succeed(t, err)
 }

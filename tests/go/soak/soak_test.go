@@ -13,18 +13,21 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/nacos"
+	"datum.dev/tests/must"
 )
 
 func optionsFor(t *testing.T) Options {
 	return Options{Server: os.Getenv(launcher.ServerVariable), Datumctl: os.Getenv("DATUMCTL"),
-		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: os.Geteuid() != 0,
+		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: !must.IsRoot(),
 		Print: t.Logf}
 }
 
 func TestAMinuteWithEverythingOn(t *testing.T) {
 	t.Parallel()
-	nacos.Must(t, Run(optionsFor(t)))
+	if !must.IsRoot() {
+		t.Run("partitions", func(t *testing.T) { must.BeRoot(t, "it makes network namespaces") })
+	}
+	must.Succeed(t, Run(optionsFor(t)))
 }
 
 func expectWrong(t *testing.T, err error, text string) {
@@ -62,9 +65,9 @@ func TestTheChecksFindDamage(t *testing.T) {
 	options := optionsFor(t)
 	options.Local = true
 	c, err := startCluster(options)
-	nacos.Must(t, err)
+	must.Succeed(t, err)
 	defer c.end()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience())
 	defer cancel()
 	stepOnce := func(w workload) error {
 		if len(w.clients) == 0 {
@@ -72,7 +75,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		}
 		var mended load
 		mended.mendedAt.Store(new(time.Now()))
-		return mended.repeat(w.clients[0], c.sessions[0], 0)
+		return mended.repeat(ctx, w.clients[0], c.sessions[0], 0)
 	}
 	for _, each := range []struct {
 		workload workload
@@ -92,9 +95,9 @@ func TestTheChecksFindDamage(t *testing.T) {
 	} {
 		w := each.workload
 		if w.begin != nil {
-			nacos.Must(t, w.begin(ctx, c))
+			must.Succeed(t, w.begin(ctx, c))
 		}
-		nacos.Must(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
+		must.Succeed(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
 		if w.check != nil && w.name != "leases" {
 			expectWrong(t, w.check(ctx, c), each.finding)
 		} else {
@@ -107,15 +110,21 @@ func TestTheChecksFindDamage(t *testing.T) {
 }
 
 func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
-	quiet := func(string, ...any) {}
+	quiet := Options{Print: func(string, ...any) {}}
+	sanitized := Options{Print: quiet.Print, Sanitized: true}
 	for i, resource := range resources {
 		swings, grows := make([]sample, 300), make([]sample, 300)
 		for second := range int64(len(swings)) {
 			swings[second].used[i] = resource.max * (second % 20) / 20
 			grows[second].used[i] = swings[second].used[i] + resource.swing*second/50
 		}
-		nacos.Must(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
+		must.Succeed(t, errors.Join(checkTrends(swings, quiet), checkPeaks(swings, quiet)))
 		expectWrong(t, checkTrends(grows, quiet), resource.name)
 		expectWrong(t, checkPeaks(grows, quiet), resource.name)
+		for _, err := range []error{checkTrends(grows, sanitized), checkPeaks(grows, sanitized)} {
+			if (err == nil) != strings.Contains(resource.name, "memory") {
+				t.Errorf("%s with a sanitizer: %v", resource.name, err)
+			}
+		}
 	}
 }

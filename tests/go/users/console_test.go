@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // askHTTP returns the status and the body of the response, divided by a space.
@@ -36,7 +38,7 @@ func askHTTP(t *testing.T, method, url, token, body string) string {
 	return fmt.Sprint(response.StatusCode, " ", string(text))
 }
 
-// logInByHTTP repeats the login, because a member without a leader refuses the first ones.
+// logInByHTTP repeats the login after a kill: a member without a leader refuses the first ones.
 func (g *guarded) logInByHTTP(member *launcher.Member, user string) string {
 	g.t.Helper()
 	for ; g.ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
@@ -44,8 +46,11 @@ func (g *guarded) logInByHTTP(member *launcher.Member, user string) string {
 			fmt.Sprintf(`{"name":%q,"password":%q}`, user, launcher.Password))
 		if body, ok := strings.CutPrefix(got, "200 "); ok {
 			var login struct{ Token string }
-			g.must(json.Unmarshal([]byte(body), &login))
+			must.Succeed(g.t, json.Unmarshal([]byte(body), &login))
 			return login.Token
+		}
+		if !slices.ContainsFunc(g.Members, func(m *launcher.Member) bool { return !m.Running() }) {
+			g.t.Fatalf("%s logs in: %s", user, got)
 		}
 	}
 	g.t.Fatalf("%s cannot log in", user)
@@ -63,7 +68,7 @@ func (g *guarded) expectRoute(member *launcher.Member, route, token, body string
 }
 
 func TestTheConsoleKnowsItsUserWithAndWithoutAQuorum(t *testing.T) {
-	g := guard(t, launcher.ForTest(t, 3))
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--election-timeout=2000"))
 	member := g.Member(0)
 	g.add("new")
 	fresh := g.logInByHTTP(g.Member(1), "new")
@@ -76,8 +81,8 @@ func TestTheConsoleKnowsItsUserWithAndWithoutAQuorum(t *testing.T) {
 	g.expectRoute(member, "limits/list", root, "", "200 ", `"name":"few"`)
 	g.expectRoute(member, "limits/remove", root, `{"name":"few"}`, "200 ")
 
-	g.must(g.Member(1).Kill9())
-	g.must(g.Member(2).Kill9())
+	must.Succeed(g.t, g.Member(1).Kill9())
+	must.Succeed(g.t, g.Member(2).Kill9())
 	provisional := g.logInByHTTP(member, "root")
 	if !strings.HasPrefix(provisional, "~") {
 		t.Fatal("the token is not provisional")
