@@ -35,6 +35,10 @@
 #include "server/service_manager.h"
 #include "server/takeover/preparation.h"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 namespace {
 
 constexpr rlim_t kDescriptorsWanted = 4096;
@@ -187,6 +191,9 @@ int Serve(const server::Config& config) {
   // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
   if (!(*app)->state_is_lost()) app->reset();
   server::FlushLog();
+#ifdef __SANITIZE_ADDRESS__
+  __lsan_do_leak_check();  // _exit skips it
+#endif
   // exit() would destroy static objects that other threads may still use.
   _exit(why.empty() ? 0 : 1);
 }
