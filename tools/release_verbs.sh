@@ -159,20 +159,20 @@ run_record-release() {
 
 mixed_usage() {
   cat <<'END'
-usage: tools/dev mixed --with SERVER
+usage: tools/dev mixed SERVER DATUMCTL
 
-  SERVER is a build of this commit for another system, or a script that starts one. It shares a
+  These are builds of this commit for another system, or scripts that start them. SERVER shares a
   cluster with this system's build. Snapshots, data directories and backups go both ways.
 END
 }
 
 run_mixed() {
-  [[ $# = 2 && $1 = --with && -x $2 ]] || fail "mixed wants --with and the path of a program"
+  [[ $# = 2 && -x $1 && -x $2 ]] || fail "mixed wants the paths of a server and a datumctl"
   local built
   bazelw build --ui_event_filters=-info //server //client/ctl:datumctl
   built=$(bazel_bin)
-  DATUM_OTHER_SERVER=$(readlink -f "$2") DATUM_SERVER=$built/server/server \
-    DATUMCTL=$built/client/ctl/datumctl go_test mixed --timeout=30m
+  DATUM_OTHER_SERVER=$(readlink -f "$1") DATUM_OTHER_DATUMCTL=$(readlink -f "$2") \
+    DATUM_SERVER=$built/server/server DATUMCTL=$built/client/ctl/datumctl go_test mixed --timeout=30m
 }
 
 # --- release-check --------------------------------------------------------------------------

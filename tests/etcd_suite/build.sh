@@ -10,7 +10,7 @@ here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=tests/go/find_go.sh
 source "$here/../go/find_go.sh"
 # Packages are built by path, because `go install` refuses modules whose go.mod has replace lines.
-export GOFLAGS="-mod=mod -buildvcs=false"
+GOFLAGS+=" -mod=mod"
 
 out=${DATUM_ETCD_SUITE:-$HOME/.cache/datum-etcd-suite}
 [ -e "$out/done-3.7.4-e2e" ] && exit 0

@@ -6,6 +6,10 @@
 
 export HOME=${HOME:-$(getent passwd "$(id -u)" | cut -d: -f6)}
 export GOCACHE=${GOCACHE:-$HOME/.cache/go-build}
+# Without -trimpath, the directory of a package is part of its key in Go's cache. Leaving out the
+# debug information makes compiling and linking faster. Stack traces do not need it.
+export GOFLAGS="-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s"
+export CGO_ENABLED=0
 
 go_is_new_enough() {
   local version

@@ -6,10 +6,6 @@
 
 # shellcheck source=tests/go/find_go.sh
 source tests/go/find_go.sh
-# Without -trimpath, the directory of a package is part of its key in Go's cache. Leaving out the
-# debug information makes compiling and linking faster. Stack traces do not need it.
-export GOFLAGS="-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s"
-export CGO_ENABLED=0
 
 # go_in_turn ARGUMENT...: runs go while no other test does. Otherwise tests that start together
 # would each compile the same packages.

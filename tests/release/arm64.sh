@@ -22,5 +22,6 @@ printf '#!/bin/sh\nexec aarch64-linux-gnu-gcc "--sysroot=%s" "$@"\n' "$libraries
 chmod +x "$1/gcc"
 ln -sf "$(command -v aarch64-linux-gnu-ld.gold)" "$1/ld.gold"
 ./bazelw --batch "--output_base=$1/bazel" build "--symlink_prefix=$1/bazel-" \
-  --experimental_no_product_name_out_symlink "--repo_env=CC=$1/gcc" //server
-tests/release/mixed.sh qemu-aarch64-static -L "$libraries" "$1/bazel-bin/server/server"
+  --experimental_no_product_name_out_symlink "--repo_env=CC=$1/gcc" //server //client/ctl:datumctl
+tests/release/mixed.sh "$1"/bazel-bin/{server/server,client/ctl/datumctl} \
+  qemu-aarch64-static -L "$libraries"

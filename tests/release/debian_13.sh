@@ -49,8 +49,8 @@ case "$2" in
     ;;
   mixed)
     libraries=$root/usr/lib/$(gcc -print-multiarch)
-    tests/release/mixed.sh "$libraries"/ld-linux-*.so.? --library-path "$libraries" \
-      "$root/usr/bin/datum-server"
+    tests/release/mixed.sh "$root"/usr/bin/{datum-server,datumctl} \
+      "$libraries"/ld-linux-*.so.? --library-path "$libraries"
     ;;
   *) exit 2 ;;
 esac

@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# mixed.sh COMMAND...: runs tests/go/mixed on this system's server and the one that COMMAND starts.
+# mixed.sh SERVER DATUMCTL RUNNER...: runs `tools/dev mixed` with programs that need RUNNER to start.
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-printf '#!/usr/bin/env bash\nexec %s "$@"\n' "${*@Q}" >"$work/server"
-chmod +x "$work/server"
-tools/dev mixed --with "$work/server"
+runner=("${@:3}")
+wrap() {
+  printf '#!/usr/bin/env bash\nexec %s %q "$@"\n' "${runner[*]@Q}" "$1" >"$2"
+  chmod +x "$2"
+}
+wrap "$1" "$work/server"
+wrap "$2" "$work/datumctl"
+tools/dev mixed "$work/server" "$work/datumctl"

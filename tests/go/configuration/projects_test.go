@@ -78,5 +78,12 @@ func newProject(t testing.TB, language string) string {
 	must.Succeed(t, err)
 	must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
 	shell(t, project, build)
+	if language == "java" {
+		// Applications of the first releases name the version 0.1.0, and must get the same jars.
+		shell(t, project, `sed '/datum-client/{n;s/>.*</>0.1.0</}' pom.xml >first.xml; grep -q '>0.1.0<' first.xml
+			flock ~/.m2/datum.lock mvn --batch-mode -q -f first.xml -DoutputDirectory=first \
+				org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+			diff -r lib first`, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	}
 	return project
 }
