@@ -27,6 +27,8 @@ const (
 // acknowledged after that, and a key that exists too long.
 type checker struct {
 	cluster *launcher.Cluster
+	// The first offence ends the run.
+	stop context.CancelFunc
 
 	mutex    sync.Mutex
 	offences []string
@@ -39,6 +41,7 @@ func (c *checker) offend(format string, values ...any) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.offences = append(c.offences, fmt.Sprintf(format, values...))
+	c.stop()
 }
 
 func (c *checker) count(sessions, renewals, failed int) {
@@ -159,9 +162,9 @@ func killLeaders(t *testing.T, ctx context.Context, cluster *launcher.Cluster) i
 
 func check(t *testing.T, cluster *launcher.Cluster, duration time.Duration) *checker {
 	t.Helper()
-	c := &checker{cluster: cluster}
 	ctx, stop := context.WithTimeout(context.Background(), duration)
 	defer stop()
+	c := &checker{cluster: cluster, stop: stop}
 	kills := make(chan int, 1)
 	go func() { kills <- killLeaders(t, ctx, cluster) }()
 	c.run(ctx, 60)

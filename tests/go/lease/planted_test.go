@@ -5,9 +5,9 @@ package lease
 import (
 	"os"
 	"testing"
-	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // The checker must find bugs that are planted in the server of DATUM_SERVER_WITH_CANARIES.
@@ -28,11 +28,12 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer cluster.Close()
-			c := check(t, cluster, 16*time.Second)
+			// Not every kill shows a bug: after a slow election, all leases get more time.
+			c := check(t, cluster, must.Patience)
 			if len(c.offences) == 0 {
 				t.Fatal("not found")
 			}
-			t.Logf("found %d times; the first time: %s", len(c.offences), c.offences[0])
+			t.Logf("found: %s", c.offences[0])
 		})
 	}
 }

@@ -98,8 +98,10 @@ func (s *scene) ask(words ...string) (string, error) {
 	if errors.Is(err, errNoAnswer) {
 		s.t.Fatalf("%v: %v", words, err)
 	}
-	// The client refuses the call itself, because it still makes its first connection.
-	if err != nil && strings.Contains(err.Error(), "current status:STARTING") {
+	// The client refuses the call itself: it still makes its first connection, or the one for Go has
+	// read a configuration five times within a second.
+	if err != nil && (strings.Contains(err.Error(), "current status:STARTING") ||
+		strings.Contains(err.Error(), "ConfigQueryRequest is limited")) {
 		return "", must.NotYet("%w", err)
 	}
 	return result, err
