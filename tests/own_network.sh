@@ -8,7 +8,8 @@ set -euo pipefail
 namespaces=(--net)
 [ "$EUID" = 0 ] || namespaces+=(--map-root-user)
 # Containers and Ubuntu deny this. The fault tests then cannot change addresses either.
-if [ -n "${TEST_TARGET:-}" ] && ! PATH=$PATH:/sbin unshare "${namespaces[@]}" ip link set lo up; then
+if [ -n "${TEST_TARGET:-}" ] &&
+  ! PATH=$PATH:/sbin unshare "${namespaces[@]}" ip link set lo up; then
   exec "$@"
 fi
 # shellcheck disable=SC2016 # the inner shell expands them

@@ -172,7 +172,8 @@ run_mixed() {
   bazelw build --ui_event_filters=-info //server //client/ctl:datumctl
   built=$(bazel_bin)
   DATUM_OTHER_SERVER=$(readlink -f "$1") DATUM_OTHER_DATUMCTL=$(readlink -f "$2") \
-    DATUM_SERVER=$built/server/server DATUMCTL=$built/client/ctl/datumctl go_test mixed --timeout=30m
+    DATUM_SERVER=$built/server/server DATUMCTL=$built/client/ctl/datumctl \
+    go_test mixed --timeout=30m
 }
 
 # --- release-check --------------------------------------------------------------------------

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/hex.h"
 #include "base/utf8.h"
 
 namespace rpc {
@@ -105,7 +106,7 @@ std::string DecodeGrpcMessage(std::string_view text) {
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
         absl::ascii_isxdigit(text[i + 2])) {
-      message += absl::HexStringToBytes(std::string(text.substr(i + 1, 2)));
+      message += base::BytesOfHex(std::string(text.substr(i + 1, 2)));
       i += 2;
     } else {
       message.push_back(text[i]);

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
+#include "base/hex.h"
 
 namespace server {
 namespace {
@@ -23,7 +23,7 @@ std::optional<std::string> Decode(absl::string_view text) {
       const bool complete = at + 2 < text.size() && absl::ascii_isxdigit(text[at + 1]) &&
                             absl::ascii_isxdigit(text[at + 2]);
       if (!complete) return std::nullopt;
-      decoded += absl::HexStringToBytes(text.substr(at + 1, 2));
+      decoded += base::BytesOfHex(text.substr(at + 1, 2));
       at += 2;
     }
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/hex.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "rpc/frames.h"
@@ -36,9 +37,7 @@ uint64_t SenderOf(const rpc::Call& call) {
   return absl::SimpleHexAtoi(FieldOf(call, kFromName), &id) ? id : 0;
 }
 
-std::string UuidOf(const rpc::Call& call) {
-  return absl::HexStringToBytes(FieldOf(call, kUuidName));
-}
+std::string UuidOf(const rpc::Call& call) { return base::BytesOfHex(FieldOf(call, kUuidName)); }
 
 // The handler of a refused stream.
 class Refused final : public rpc::StreamHandler {
@@ -126,7 +125,7 @@ absl::Status PeerTransport::CheckSender(const rpc::Call& call) const {
                                                       to.empty() ? "the requested member" : to));
   }
   const std::string to_uuid = FieldOf(call, kToUuidName);
-  if (!to_uuid.empty() && absl::HexStringToBytes(to_uuid) != identity_.data_dir_uuid) {
+  if (!to_uuid.empty() && base::BytesOfHex(to_uuid) != identity_.data_dir_uuid) {
     return absl::FailedPreconditionError(
         absl::StrCat("member ", base::Hex(identity_.self),
                      " was started with another data directory than the requested one"));

@@ -10,8 +10,8 @@ import unittest
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-REAL = ["awk", "bash", "cat", "cp", "cut", "dirname", "dpkg", "env", "grep", "mkdir", "mktemp", "mv",
-        "python3", "readlink", "rm", "sed", "sha256sum", "sort", "tail", "touch", "true"]
+REAL = ["awk", "bash", "cat", "cp", "cut", "dirname", "dpkg", "env", "grep", "mkdir", "mktemp",
+        "mv", "python3", "readlink", "rm", "sed", "sha256sum", "sort", "tail", "touch", "true"]
 
 
 class BazelwTest(unittest.TestCase):
@@ -30,7 +30,7 @@ class BazelwTest(unittest.TestCase):
         self.installed = {}
         for name, script in {"apt-get": "", "system-bazel": "", "sudo": 'exec "$@"',
                              "apt-cache": "cat ~/offered", "dpkg-query": "cat ~/installed",
-                             "id": "echo 1000", "nproc": "echo 8"}.items():
+                             "id": "echo 1000", "nproc": "echo 8", "g++": "echo 13"}.items():
             self.program(name, script)
         self.write("proc/meminfo", f"MemTotal: {64 << 20} kB\n")
         self.write("proc/self/cgroup", "0::/a/b\n")
@@ -126,7 +126,8 @@ class BazelwTest(unittest.TestCase):
         self.program("system-bazel", """[ "$1" = build ] && exit
             echo '"file://'$HOME'/testlogs/a/b_test/test.log"' >"${2#*=}"; exit 3""")
         self.assertIn("LEFT OUT: a/b_test: TestDisk needs root", self.bazelw("test", ":a", code=3))
-        self.assertEqual([call.split()[0] for call in self.calls("system-bazel")], ["build", "test"])
+        commands = [call.split()[0] for call in self.calls("system-bazel")]
+        self.assertEqual(commands, ["build", "test"])
 
 
 if __name__ == "__main__":

@@ -40,7 +40,7 @@ def names_of(header):
 class UnitsTest(unittest.TestCase):
     def test_a_source_never_sees_a_private_name_that_it_mentions(self):
         for declaration in ("int Name(int a) {}", "constexpr char Name[] = {};", "int* Name;",
-                            "class Name final : public A {", "using Name = int;", "enum class Name {",
+                            "class Name final : A {", "using Name = int;", "enum class Name {",
                             "std::function<void(int a)> Name(", "[[noreturn]] void Name() {"):
             with self.subTest(declaration):
                 self.assertFalse(are_joined(private(declaration), "auto b = Name(1.5);"))

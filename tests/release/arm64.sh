@@ -7,8 +7,8 @@ libraries=$1/libraries
 
 if [ ! -d "$libraries" ]; then
   rm -rf "$libraries.part"
-  mmdebstrap --variant=extract --architectures=arm64 \
-    "--include=libc6-dev,libstdc++6,$(grep -oE '^\S+-dev' third_party/debian_packages.txt | paste -sd,)" \
+  packages=$(grep -oE '^\S+-dev' third_party/debian_packages.txt | paste -sd,)
+  mmdebstrap --variant=extract --architectures=arm64 "--include=libc6-dev,libstdc++6,$packages" \
     "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$libraries.part"
   # An absolute link would lead to the library of this machine.
   find "$libraries.part/usr/lib" -lname '/*' -print0 | while read -rd '' link; do

@@ -6,7 +6,8 @@ set -euo pipefail
 version=$(sed -n 's/^USE_BAZEL_VERSION=//p' .bazeliskrc)
 prefix=$1/$version
 [ -x "$prefix/bin/bazel" ] ||
-  micromamba create --quiet --yes --prefix "$prefix" --override-channels -c conda-forge "bazel=$version"
+  micromamba create --quiet --yes --prefix "$prefix" --override-channels -c conda-forge \
+    "bazel=$version"
 rm -rf "$1/clone"
 git clone --quiet --depth=1 "file://$PWD" "$1/clone"
 cd "$1/clone"

@@ -12,10 +12,10 @@ as_user() { # SCRIPT
   for name in {http,https,no}_proxy GOPROXY NODE_EXTRA_CA_CERTS PIP_CERT; do
     [ -z "${!name:-}" ] || settings+=("--setenv=$name=${!name}")
   done
-  SYSTEMD_NSPAWN_TMPFS_TMP=0 SYSTEMD_NSPAWN_LOCK=0 systemd-nspawn --quiet --register=no --keep-unit \
-    --as-pid2 --console=pipe --link-journal=no --resolv-conf=copy-host "--directory=$root" \
-    "--machine=datum-$$" --hostname=localhost --user=user --chdir=/home/user "${settings[@]}" \
-    bash --login -euo pipefail -c "$1"
+  SYSTEMD_NSPAWN_TMPFS_TMP=0 SYSTEMD_NSPAWN_LOCK=0 systemd-nspawn --quiet --register=no \
+    --keep-unit --as-pid2 --console=pipe --link-journal=no --resolv-conf=copy-host \
+    "--directory=$root" "--machine=datum-$$" --hostname=localhost --user=user --chdir=/home/user \
+    "${settings[@]}" bash --login -euo pipefail -c "$1"
 }
 
 install_system() {

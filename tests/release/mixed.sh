@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# mixed.sh SERVER DATUMCTL RUNNER...: runs `tools/dev mixed` with programs that need RUNNER to start.
+# mixed.sh SERVER DATUMCTL RUNNER...: runs `tools/dev mixed` with programs that RUNNER starts.
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# quick_start.sh COMMAND...: runs the README's first command, and checks that a put survives kill -9.
+# quick_start.sh COMMAND...: runs the README's first command. A put must survive kill -9.
 # The command must become the server's process, as `bazel run` does.
 set -euo pipefail
 log=$(mktemp)

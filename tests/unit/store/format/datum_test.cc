@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/hex.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 
@@ -75,7 +75,7 @@ TEST(DatumTest, AnOriginIsStoredBetweenLinksAndValue) {
 
 // The bytes of a put in an older data directory.
 TEST(DatumTest, RecordsWithoutAnOriginCanBeRead) {
-  const std::string bytes = absl::HexStringToBytes(absl::StrCat(
+  const std::string bytes = base::BytesOfHex(absl::StrCat(
       "02", "0000000000000009",                        // a put, and the size of earlier changes
       "000000000000000000000000", "00000001", "6b",    // no previous change; the key "k"
       "0000000000000002", "000000000000000200000000",  // created and written at revision 2
