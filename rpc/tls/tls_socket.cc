@@ -26,6 +26,7 @@ Certificate Shared(X509* certificate) {
 std::string WhyRevoked(const TlsSetup& setup, const ChainVerdict& chain, X509_STORE_CTX* received) {
   if (setup.IsRevoked(X509_STORE_CTX_get0_cert(received))) return "revoked";
   std::vector<X509*> cas;
+  cas.reserve(chain.path.size());
   for (const OwnedCertificate& ca : chain.path) cas.push_back(ca.get());
   const STACK_OF(X509)* const sent = X509_STORE_CTX_get0_untrusted(received);
   for (int i = 0; i < sk_X509_num(sent); ++i) cas.push_back(sk_X509_value(sent, i));

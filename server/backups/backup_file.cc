@@ -36,7 +36,7 @@ BackupFile::BackupFile(const std::string& path)
 absl::StatusOr<std::unique_ptr<BackupFile>> BackupFile::Create(const std::string& path) {
   std::unique_ptr<BackupFile> file(new BackupFile(path));
   // The file of an earlier attempt may be longer than the new one.
-  const absl::Status removed = file->files_.Remove(file->part_);
+  absl::Status removed = file->files_.Remove(file->part_);
   if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
   ASSIGN_OR_RETURN(file->file_, file->files_.Open(file->part_, /*create=*/true));
   return file;

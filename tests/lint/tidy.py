@@ -58,9 +58,11 @@ class Tidy:
         return self.marks / hashlib.sha256("\0".join(parts).encode()).hexdigest()
 
     def findings(self, path: str) -> str:
+        # Debian 12's dtl has an error in a function that nobody calls.
+        late = ["-fdelayed-template-parsing"] if '#include "dtl/' in self.text_of(path) else []
         done = subprocess.run([program(), "--quiet", "--config-file=.clang-tidy",
                                f"--header-filter={self.header_filter}", path, "--", *FLAGS,
-                               "-isystem", self.generated],
+                               *late, "-isystem", self.generated],
                               cwd=self.root, capture_output=True, text=True, check=False)
         if done.returncode:
             return f"{done.stdout}{done.stderr}{path}: exit code {done.returncode}\n"
