@@ -26,7 +26,16 @@ local_repository(
     path = "third_party/remote_coverage_tools",
 )
 
+load("//tools/build:abseil.bzl", "abseil_libraries")
 load("//tools/build:npm.bzl", "npm_modules")
+
+abseil_libraries(
+    name = "abseil",
+    candidates = [
+        "absl_kernel_timeout_internal",
+        "absl_string_view",
+    ],
+)
 
 npm_modules(
     name = "console_modules",
