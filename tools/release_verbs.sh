@@ -95,6 +95,8 @@ build_release() {
   ) 9>"$directory/lock"
 }
 
+newest_format() { "$1" --version | grep -i format; }
+
 upgrade_usage() {
   cat <<'END'
 usage: tools/dev upgrade --from COMMIT [--tests PATTERN]
@@ -102,8 +104,7 @@ usage: tools/dev upgrade --from COMMIT [--tests PATTERN]
   Builds COMMIT and the working tree. Three members of COMMIT are upgraded one by one under load,
   rolled back, upgraded again, and raised to the newest format. Other tests start COMMIT in a
   raised cluster (tests/go/upgrade). The build of COMMIT is kept in ~/.cache/datum-tools/releases.
-  If both builds have the same newest format, the tests of a raise skip themselves. That is a
-  failure unless DATUM_ALLOW_SKIPS=1 is set.
+  If both builds have the same newest format, the tests of a raise are left out.
   --tests PATTERN  only the tests whose names match
 END
 }
@@ -125,6 +126,8 @@ run_upgrade() {
   build_release "$commit" "$TOOLS_DIRECTORY/releases/$commit"
   bazelw build --ui_event_filters=-info //server //client:datumctl
   built=$(bazel_bin)
+  if [ "$(newest_format "$TOOLS_DIRECTORY/releases/$commit/server")" = \
+    "$(newest_format "$built/server/server")" ]; then export DATUM_ALLOW_SKIPS=1; fi
   DATUM_OLD_RELEASE=$TOOLS_DIRECTORY/releases/$commit DATUM_SERVER=$built/server/server \
     DATUMCTL=$built/client/ctl/datumctl go_test upgrade --timeout=30m --run="$tests"
 }
@@ -146,6 +149,7 @@ run_record-release() {
   commit=$(full_commit "$1") || exit 2
   directory=$TOOLS_DIRECTORY/releases/$commit
   build_release "$commit" "$directory"
+  tools_of_tests
   # shellcheck source=tests/go/find_go.sh
   source tests/go/find_go.sh
   cd tests/go || exit
@@ -182,7 +186,10 @@ release-check_usage() { python3 -B tests/release/check.py --help; }
 
 run_release-check() {
   if [[ " $* " != *" --table "* ]]; then
-    [ "$(id -u)" = 0 ] || fail "release-check needs root"
+    # Otherwise tests would be left out, and the mixed cluster would have only one RocksDB.
+    grep -qx VERSION_CODENAME=bookworm /etc/os-release || fail "release-check needs Debian 12"
+    PYTHONPATH=tests/lint python3 -B -c 'import run_go_tests; exit(not run_go_tests.is_root())' ||
+      fail "release-check needs root, with the rights to mount disks and to make networks"
     tools/setup/install third_party/debian_*.txt tests/release/debian_packages.txt
   fi
   exec python3 -B tests/release/check.py "--work=$TOOLS_DIRECTORY/release-check" "$@"

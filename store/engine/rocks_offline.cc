@@ -46,7 +46,7 @@ void Compact(const std::string& directory, rocksdb::BottommostLevelCompaction la
 
 void AddFamily(const std::string& directory, const std::string& name) {
   WithDatabase(directory, [&](rocksdb::DB* db, Handles* handles) {
-    Must(db->CreateColumnFamily({}, name, &handles->emplace_back()));
+    Must(db->CreateColumnFamily(PortableFamilyOptions(), name, &handles->emplace_back()));
   });
 }
 

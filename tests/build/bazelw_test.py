@@ -83,7 +83,7 @@ class BazelwTest(unittest.TestCase):
         self.assertEqual((self.bazelw("build"), self.calls("sudo")), ("", []))
 
     def test_a_wrong_version_is_named_and_nothing_is_installed(self):
-        for version in ("6.11.4-3", "10.4.2-1"):
+        for version in ("6.11.4-3", "8.3.2-1", "10.4.2-1"):
             self.offered["librocksdb-dev"] = self.installed["librocksdb-dev"] = version
             self.assertRegex(self.bazelw("build", code=1),
                              f"librocksdb-dev .* offers {version}\n.*podman or docker")
@@ -120,6 +120,12 @@ class BazelwTest(unittest.TestCase):
         before = self.settings()
         self.installed["librocksdb-dev"] = "9.10.0-1"
         self.assertNotEqual(self.settings(), before)
+
+    def test_a_signal_reaches_bazel(self):
+        self.program("system-bazel", """trap '/bin/sleep 0.2; exit 8' TERM; /bin/sleep 1; kill $PPID
+            for _ in {1..100}; do /bin/sleep 0.1; done""")
+        self.bazelw("test", ":a", code=8)
+        self.assertEqual(self.calls("system-bazel"), ["build :a"])
 
     def test_tests_run_after_the_build_and_name_what_they_left_out(self):
         self.write("testlogs/a/b_test/test.log", "PASS\nLEFT OUT: TestDisk needs root\n")

@@ -48,6 +48,12 @@ class UnitsTest(unittest.TestCase):
         self.assertFalse(are_joined("static int Name();\n", "Name();"))
         self.assertFalse(are_joined("#define NAME 1\n", "NAME"))
 
+    def test_a_using_declaration_reaches_only_sources_that_have_it_too(self):
+        self.assertFalse(are_joined("using a::Name;", "Name();"))
+        self.assertTrue(are_joined("using a::Name;", "using a::Name;\nName();", "b::Name();"))
+        for declaration in ("using namespace a;", "enum Kind { kOne };", "bool operator<(A, A);"):
+            self.assertFalse(are_joined(private(declaration), ""), declaration)
+
     def test_planted_bugs_and_configured_headers_stay_apart(self):
         self.assertFalse(are_joined("", 'base::Planted("a");'))
         self.assertFalse(are_joined("", "#define WITH_TLS\n#include <library.h>\n"))

@@ -192,6 +192,8 @@ def main():
     subprocess.run([os.path.join(HERE, "build.sh")], check=True)
     known = reasons(options.suite)
     names = [n for n in test_names(options.suite) if re.search(options.tests, n)]
+    if not names:
+        sys.exit(f"no test matches {options.tests}")
     server = os.path.join(SUITE, "etcd-reference") if options.reference else options.server
     excused = [] if options.reference else known
     logs = tempfile.mkdtemp(prefix="etcd-suite-logs-")

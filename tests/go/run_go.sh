@@ -12,7 +12,7 @@ source tests/go/find_go.sh
 go_in_turn() {
   mkdir -p "$GOCACHE"
   # The compiler is faster if it collects its garbage less often.
-  GOGC=400 flock --close "$GOCACHE/datum.lock" go "$@"
+  GOGC=400 flock --close "$GOCACHE/datum.lock" nice -n 10 go "$@"
 }
 
 # copy_module DIRECTORY: copies a module to $go_module. Runfiles are links, and Go does not follow

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A fresh Debian 12 that runs systemd in a container, without access to the checkout."""
+"""A fresh copy of this machine's Debian with systemd, in a container without the checkout."""
 
+import platform
 import shutil
 from functools import cache
 from pathlib import Path
@@ -16,13 +17,14 @@ PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 @cache
 def base_root() -> Path:
     """Has the .deb files that the tests install in apt's cache, because they have no network."""
-    root = places.cache / "debian-12-root"
+    codename = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    root = places.cache / f"{codename}-root"
     if not root.exists():
         unfinished = root.with_suffix(".part")
         shutil.rmtree(unfinished, ignore_errors=True)
         # debootstrap's mounts end with this namespace, also if it is interrupted.
         run("unshare", "--mount", "debootstrap", "--variant=minbase",
-            "--include=systemd,systemd-sysv,dbus", "bookworm", unfinished, seconds=1800)
+            "--include=systemd,systemd-sysv,dbus", codename, unfinished, seconds=1800)
         unfinished.rename(root)
     depends = run("dpkg-deb", "--field", places.package("*.deb"), "Depends").strip()
     shutil.copyfile("/etc/resolv.conf", root / "etc/resolv.conf")

@@ -57,7 +57,7 @@ class TarTest(unittest.TestCase):
         run("tar", "-xzf", places.package("*.tar.gz"), "--strip-components=1", "-C", top)
         names = [f"*/x86_64-linux-gnu/{path.name}" for path in (top / "lib/datum").iterdir()]
         owners = {line.split(":")[0] for line in run("dpkg-query", "-S", *names).splitlines()}
-        self.assertIn("libssl3", owners)
+        self.assertTrue({"libssl3", "libssl3t64"} & owners)
         licences = top / "share/licenses/datum"
         for package in owners | {"libjemalloc-dev", "nlohmann-json3-dev"}:
             self.assertIn(f"\n{package} ", (licences / "BUNDLED").read_text())

@@ -45,7 +45,10 @@ case "$2" in
       tools/dev package --quick
       sudo apt-get install -y --reinstall ./dist/datum_*.deb
       datumctl version
-      tests/release/quick_start.sh datum-server "--data-dir=$(mktemp -d)"'
+      tests/release/quick_start.sh datum-server "--data-dir=$(mktemp -d)"
+      unpacked=$(mktemp -d)
+      tar -xzf dist/datum-*.tar.gz --strip-components=1 -C "$unpacked"
+      tests/release/quick_start.sh "$unpacked/bin/datum-server" "--data-dir=$unpacked/data"'
     ;;
   mixed)
     libraries=$root/usr/lib/$(gcc -print-multiarch)

@@ -48,7 +48,7 @@ STAGES = [
           reads_manual=True),
     Stage("fresh-test", "there, the second command without root", f"{DEBIAN_13} test",
           reads_manual=True, needs="fresh-run"),
-    Stage("fresh-deb", "there, the .deb installs and serves", f"{DEBIAN_13} package",
+    Stage("fresh-deb", "there, the .deb and the tar file install and serve", f"{DEBIAN_13} package",
           needs="fresh-run"),
     Stage("mixed", "that server in a cluster with this system's", f"{DEBIAN_13} mixed",
           needs="fresh-deb"),

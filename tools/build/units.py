@@ -18,6 +18,11 @@ PRIVATE_PART = re.compile(r"(?ms)^namespace \{$.*?^\}  // namespace$|^static [^\
 DECLARATION = re.compile(
     r"(?m)^(?=[A-Za-z\[])(?:(?:[^=({<\n]|<.*>)*? )??(\w+)(?:\[\w*\])?(?: final)?(?:[({;]| [={:])")
 FREE_NAME = re.compile(r"(?<![\w.])(?<!->)[A-Za-z_]\w*")
+BARE_NAME = re.compile(r"(?<!::)" + FREE_NAME.pattern)
+USING = re.compile(r"(?m)^using (?:::)?([\w:]+);")
+# These have an effect that no single name shows.
+UNNAMED_EFFECT = re.compile(
+    r"(?m)^(using namespace (?!.*literals;)|enum (?!class)|\w.* operator\b)")
 NOT_NAMES = {"namespace", "static_assert", "TEST", "TEST_F", "TEST_P", "INSTANTIATE_TEST_SUITE_P"}
 
 
@@ -27,16 +32,20 @@ class Source:
     text: str
     private_names: frozenset[str]
     used_names: frozenset[str]
+    bare_names: frozenset[str]
+    usings: frozenset[str]
     must_be_alone: bool
 
     @staticmethod
     def of(path: str, text: str) -> "Source":
         private = COMMENT_OR_STRING.sub("", "\n".join(PRIVATE_PART.findall(text)))
         names = DECLARATION.findall(private) + re.findall(r"(?m)^#define (\w+)", text)
-        used = FREE_NAME.findall(COMMENT_OR_STRING.sub("", text))
+        code = COMMENT_OR_STRING.sub("", text)
         # Such an #include cannot move to the top of a unit.
-        alone = re.search(r"(?ms)^#(define|if).*^#include ", text) is not None
-        return Source(path, text, frozenset(names) - NOT_NAMES, frozenset(used), alone)
+        alone = re.search(r"(?ms)^#(define|if).*^#include ", text) or UNNAMED_EFFECT.search(private)
+        return Source(path, text, frozenset(names) - NOT_NAMES, frozenset(FREE_NAME.findall(code)),
+                      frozenset(BARE_NAME.findall(code)), frozenset(USING.findall(code)),
+                      bool(alone))
 
     def may_follow(self, earlier: "Source") -> bool:
         if self.must_be_alone or earlier.must_be_alone:
@@ -44,7 +53,8 @@ class Source:
         # A planted library replaces the objects with planted bugs, and no others (cc.bzl).
         if ("Planted" in self.used_names) != ("Planted" in earlier.used_names):
             return False
-        return not earlier.private_names & self.used_names
+        brought = {name.rpartition("::")[2] for name in earlier.usings - self.usings}
+        return not (earlier.private_names & self.used_names or brought & self.bare_names)
 
 
 def group(sources: Iterable[Source], files_max: int) -> list[list[Source]]:
