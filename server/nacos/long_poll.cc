@@ -77,7 +77,7 @@ class LongPoll final : public Listener, public std::enable_shared_from_this<Long
 }  // namespace
 
 absl::StatusOr<std::vector<Interest>> InterestsIn(const std::string& probe) {
-  const absl::Status invalid = absl::InvalidArgumentError("invalid probeModify");
+  absl::Status invalid = absl::InvalidArgumentError("invalid probeModify");
   Interests interests;
   for (const absl::string_view line : absl::StrSplit(probe, '\1', absl::SkipEmpty())) {
     std::vector<std::string> words = absl::StrSplit(line, absl::MaxSplits('\2', 3));

@@ -40,7 +40,9 @@ bool EmptiedRanges::Contains(std::string_view key) const {
 
 void EmptiedRanges::Remove(std::string_view key) {
   auto at = ends_.upper_bound(key);
-  if (at == ends_.begin() || !IsBelow(key, (--at)->second)) return;
+  if (at == ends_.begin()) return;
+  --at;
+  if (!IsBelow(key, at->second)) return;
   const std::string end = std::exchange(at->second, key);
   if (at->first == key) ends_.erase(at);
   std::string behind = std::string(key) + '\0';

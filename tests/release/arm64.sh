@@ -7,6 +7,7 @@ libraries=$1/libraries
 
 if [ ! -d "$libraries" ]; then
   rm -rf "$libraries.part"
+  mkdir -p "$1"
   packages=$(grep -oE '^\S+-dev' third_party/debian_packages.txt | paste -sd,)
   mmdebstrap --variant=extract --architectures=arm64 "--include=libc6-dev,libstdc++6,$packages" \
     "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$libraries.part"

@@ -40,6 +40,7 @@ class Source:
     def of(path: str, text: str) -> "Source":
         private = COMMENT_OR_STRING.sub("", "\n".join(PRIVATE_PART.findall(text)))
         names = DECLARATION.findall(private) + re.findall(r"(?m)^#define (\w+)", text)
+        names += re.findall(r"int (main|LLVMFuzzerTestOneInput)\(", text)
         code = COMMENT_OR_STRING.sub("", text)
         # Such an #include cannot move to the top of a unit.
         alone = re.search(r"(?ms)^#(define|if).*^#include ", text) or UNNAMED_EFFECT.search(private)
