@@ -114,7 +114,7 @@ absl::StatusOr<std::vector<Json>> MetadataIn(const std::string& text) {
     ASSIGN_OR_RETURN(Json json, Json::Parse(text));
     return std::move(json.children);
   }
-  const absl::Status illegal = absl::InvalidArgumentError(
+  absl::Status illegal = absl::InvalidArgumentError(
       "Param 'metadata' is illegal, it needs JSON or a=b,c=d, in up to 16384 bytes");
   if (text.size() > Instance::kBytesMax) return illegal;
   std::vector<Json> entries;

@@ -118,6 +118,7 @@ TEST_F(ListenerIndexTest, MemoryIsClaimedAndReturned) {
   const auto account = memory->OpenAccount(0);
   Recorder client({.account = account});
   std::vector<Interest> interests;
+  interests.reserve(5000);
   for (uint64_t key = 0; key < 5000; ++key) interests.push_back({Key(key)});
   EXPECT_TRUE(absl::IsResourceExhausted(index_.Add(View(), &client, {}, interests).status()));
   index_.Remove(&client);
