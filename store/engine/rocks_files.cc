@@ -118,6 +118,14 @@ absl::StatusOr<std::vector<TableFile>> FilesOfCheckpoint(const std::string& dire
 
 }  // namespace
 
+bool IsFlushing(rocksdb::DB* db, uint64_t sequence) {
+  uint64_t buffers = 0;
+  db->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &buffers);
+  // Flushes are atomic and end in order. So a file with a later write shows that this one is done.
+  const auto has_it = [&](const TableFile& file) { return file.largest_seqno >= sequence; };
+  return buffers > 0 && std::ranges::none_of(LiveFiles(db), has_it);
+}
+
 absl::Status CheckFileSizes(rocksdb::DB* db) {
   for (const TableFile& file : LiveFiles(db)) {
     struct stat found = {};

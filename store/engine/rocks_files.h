@@ -21,6 +21,9 @@
 
 namespace store {
 
+// False if the writes up to `sequence` are in files. Requires: their flush has been requested.
+bool IsFlushing(rocksdb::DB* db, uint64_t sequence);
+
 // Checks only the sizes, so it is quick.
 absl::Status CheckFileSizes(rocksdb::DB* db);
 

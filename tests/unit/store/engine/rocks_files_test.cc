@@ -82,6 +82,25 @@ class RocksFilesTest : public testing::Test {
   std::unique_ptr<Engine> engine_;
 };
 
+TEST_F(RocksFilesTest, AFlushDoesNotEndWithAnEarlierOneOfRocksDb) {
+  RocksOptions options{.directory = state_};
+  options.family_write_buffer_bytes = 64 << 10;
+  engine_ = RocksEngine::Open(options).value();
+  const std::string large(options.family_write_buffer_bytes * 2, 'x');
+  for (int round = 0; round < 20; ++round) {
+    const std::string key = absl::StrCat("last", round);
+    const WriteOperation full[] = {{Family::kDatum, false, key, large},
+                                   {Family::kLease, false, key, large},
+                                   {Family::kApplied, false, "first", ""}};
+    engine_->Write(full);
+    // This write starts the flush of the full buffers.
+    const WriteOperation last{Family::kApplied, false, key, ""};
+    engine_->Write({&last, 1});
+    engine_->Flush();
+    ASSERT_TRUE(engine_->GetPersisted(Family::kApplied, key, [](auto) {}).value()) << round;
+  }
+}
+
 TEST_F(RocksFilesTest, AScanReportsADamagedFirstBlockOfALaterFile) {
   ASSERT_TRUE(FlipBit(Table(1), 50));
   Open();
