@@ -35,7 +35,7 @@ def dependencies(programs: list[Path], work: Path) -> str:
 
 
 def built_using(release: Release) -> str:
-    """The source packages whose fixes reach this package only when it is built again."""
+    """The source packages with code in the programs, also inline code of shared libraries."""
     packages = licences.owners(linked.compiled_in(release.programs.values())).values()
     listed = files.output_of("dpkg-query", "--show", "--showformat",
                              "${source:Package} (= ${source:Version})\n", *set(packages))

@@ -120,7 +120,7 @@ absl::StatusOr<Moment> ParseMoment(const std::string& given, absl::TimeZone zone
   if (absl::ConsumeSuffix(&text, "ago")) {
     ASSIGN_OR_RETURN(const absl::Duration age,
                      ParseAge(std::string(absl::StripAsciiWhitespace(text))));
-    moment.set_ago_ms(absl::ToInt64Milliseconds(age));
+    moment.set_ago_ms(absl::ToInt64Milliseconds(absl::Ceil(age, absl::Milliseconds(1))));
     return moment;
   }
   if (ParseAge(given).ok()) return Bad(given, "is a duration. Write \"", text, " ago\"");

@@ -20,9 +20,20 @@ absl::Status TooManyParameters() {
   return absl::InvalidArgumentError("the request has more than 1000 parameters");
 }
 
+// Splits a header at line ends, and at semicolons outside of quotes.
+struct ByAttribute {
+  absl::string_view Find(absl::string_view header, size_t at) const {
+    for (bool is_quoted = false; at < header.size(); ++at) {
+      if (header[at] == '"') is_quoted = !is_quoted;
+      if (header[at] == '\r' || header[at] == '\n' || (header[at] == ';' && !is_quoted)) break;
+    }
+    return header.substr(at, 1);
+  }
+};
+
 // The value of `name` in `a; name="value"` or `a; name=value`.
 std::string AttributeOf(absl::string_view header, absl::string_view name) {
-  for (absl::string_view part : absl::StrSplit(header, absl::ByAnyChar(";\r\n"))) {
+  for (absl::string_view part : absl::StrSplit(header, ByAttribute())) {
     part = absl::StripAsciiWhitespace(part);
     if (!absl::ConsumePrefix(&part, name) || !absl::ConsumePrefix(&part, "=")) continue;
     return std::string(absl::StripSuffix(absl::StripPrefix(part, "\""), "\""));

@@ -177,7 +177,12 @@ bool EtcdLog::Take(Place place, const Record& record) {
     case Record::ENTRY: {
       Entry entry;
       if (!entry.ParseFromString(record.data())) return false;
-      if (entry.index() <= last_.index) replacements_.push_back({place, entry.index()});
+      if (entry.index() <= last_.index) {
+        while (!replacements_.empty() && replacements_.back().index >= entry.index()) {
+          replacements_.pop_back();
+        }
+        replacements_.push_back({place, entry.index()});
+      }
       last_ = {entry.term(), entry.index()};
       return true;
     }
@@ -197,10 +202,9 @@ absl::Status EtcdLog::ForEachAfter(uint64_t index,
   RETURN_IF_ERROR(ForEachRecord(first_file, [&](Place place, const Record& record) {
     if (record.type() != Record::ENTRY) return absl::OkStatus();
     if (!entry.ParseFromString(record.data())) return Damaged(place, "an invalid record");
-    const auto replaces = [&](const Replacement& by) {
-      return by.place > place && by.index <= entry.index();
-    };
-    if (entry.index() <= index || std::ranges::any_of(replacements_, replaces)) {
+    // Places and indexes both ascend, so the next replacement reaches furthest back.
+    const auto by = std::ranges::upper_bound(replacements_, place, {}, &Replacement::place);
+    if (entry.index() <= index || (by != replacements_.end() && by->index <= entry.index())) {
       return absl::OkStatus();
     }
     if (entry.index() != next) return Damaged(place, missing());

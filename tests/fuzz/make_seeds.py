@@ -206,6 +206,7 @@ REQUESTS = {
     "long_form": b"\0" + b"a=&" * 1000 + b"a=",
     "parts": b'\1multipart/form-data; boundary="b"\n--b\r\nContent-Disposition: form-data; '
              b'name="file"; filename="f"\r\n\r\nzip\r\n--b--\r\n',
+    "name_in_filename": b"\1a; name=b\nzip",
     "listen": b"\2a.yaml\2G\2\1" + repeated("b:c\2G\2d41d8cd98f\2dev\1", 3),
 }
 REQUEST_WORDS = ["%0", "\r\n--b\r\n", "\r\n\r\n", "; name=", "../", "+meta", "public"]
@@ -233,6 +234,7 @@ MOMENTS = {
     "revision": b"42",
     "now": b" now",
     "age": b"2 weeks 1h30.5m ago",
+    "under_a_millisecond": b"0.1ms ago",
     "offset": b"2026-03-01T14:30:01.25+01:00",
     "skipped": b"2026-03-29 02:30",
     "repeated": b"2026-10-25 02:30:00",
