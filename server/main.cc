@@ -35,9 +35,8 @@
 #include "server/service_manager.h"
 #include "server/takeover/preparation.h"
 
-#ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/lsan_interface.h>
-#endif
+// It exists only in a build with ASan.
+extern "C" __attribute__((weak)) void __lsan_do_leak_check();
 
 namespace {
 
@@ -191,9 +190,7 @@ int Serve(const server::Config& config) {
   // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
   if (!(*app)->state_is_lost()) app->reset();
   server::FlushLog();
-#ifdef __SANITIZE_ADDRESS__
-  __lsan_do_leak_check();  // _exit skips it
-#endif
+  if (__lsan_do_leak_check != nullptr) __lsan_do_leak_check();  // _exit skips it
   // exit() would destroy static objects that other threads may still use.
   _exit(why.empty() ? 0 : 1);
 }

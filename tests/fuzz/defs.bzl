@@ -20,6 +20,7 @@ def fuzz_target(name, srcs, deps):
     native.cc_binary(
         name = name,
         testonly = True,
+        linkopts = ["-fsanitize=fuzzer"],
         tags = ["manual"],
         deps = [":" + name + "_target"],
     )
