@@ -57,7 +57,10 @@ func startCluster(options Options) (*cluster, error) {
 	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
 		Prepare: launcher.ServeNacos, Flags: []string{
 			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
-			"--backup-dir=" + backupDirectory, "--backup-interval=10s", fmt.Sprint("--backup-keep=", backupsKept),
+			"--backup-dir=" + backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),
+			// A slow server must not spend all its time on backups, and a token must last for a round.
+			fmt.Sprint("--backup-interval=", 10*min(int(launcher.Slowdown), 3), "s"),
+			fmt.Sprint("--auth-token-ttl=", 300*int(launcher.Slowdown)),
 			// Members need snapshots, and the log soon has its full size.
 			"--log-reserve-bytes=1",
 			fmt.Sprint("--election-timeout=", electionTimeout().Milliseconds()),
