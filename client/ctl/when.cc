@@ -120,7 +120,9 @@ absl::StatusOr<Moment> ParseMoment(const std::string& given, absl::TimeZone zone
   if (absl::ConsumeSuffix(&text, "ago")) {
     ASSIGN_OR_RETURN(const absl::Duration age,
                      ParseAge(std::string(absl::StripAsciiWhitespace(text))));
-    moment.set_ago_ms(absl::ToInt64Milliseconds(absl::Ceil(age, absl::Milliseconds(1))));
+    // The age was computed with doubles, so it is rounded.
+    moment.set_ago_ms(
+        std::max<int64_t>((age + absl::Microseconds(500)) / absl::Milliseconds(1), 1));
     return moment;
   }
   if (ParseAge(given).ok()) return Bad(given, "is a duration. Write \"", text, " ago\"");

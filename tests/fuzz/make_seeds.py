@@ -235,6 +235,7 @@ MOMENTS = {
     "now": b" now",
     "age": b"2 weeks 1h30.5m ago",
     "under_a_millisecond": b"0.1ms ago",
+    "inexact": b"3110400001ms ago",
     "offset": b"2026-03-01T14:30:01.25+01:00",
     "skipped": b"2026-03-29 02:30",
     "repeated": b"2026-10-25 02:30:00",
