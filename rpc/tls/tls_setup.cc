@@ -3,6 +3,7 @@
 #include "rpc/tls/tls_setup.h"
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <ctime>
@@ -119,6 +120,10 @@ absl::Status SetOwnCertificate(const TlsContent& content, SSL_CTX* context) {
 
 absl::Status Trust(const std::vector<OwnedCertificate>& cas, SSL_CTX* context) {
   for (const OwnedCertificate& ca : cas) {
+    // Caches the extensions. Otherwise the first handshakes do that, on several loops at a time.
+    ERR_set_mark();
+    X509_check_purpose(ca.get(), -1, 0);
+    ERR_pop_to_mark();
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get()) == 1) continue;
     return absl::InternalError(absl::StrCat("TLS: ", TakeOpensslError()));
   }
