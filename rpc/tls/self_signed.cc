@@ -19,12 +19,12 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "rpc/tls/openssl_pointer.h"
+#include "rpc/tls/pem_file.h"
 
 namespace rpc {
 namespace {
 
 using Key = OpensslPointer<EVP_PKEY, EVP_PKEY_free>;
-using OwnedX509 = OpensslPointer<X509, X509_free>;
 
 absl::Status Failed(const std::string& what) {
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
@@ -52,8 +52,9 @@ bool AddExtension(X509* certificate, int id, const std::string& value) {
   return added;
 }
 
-absl::StatusOr<OwnedX509> Sign(const std::vector<std::string>& hosts, int years, EVP_PKEY* key) {
-  OwnedX509 certificate(X509_new());
+absl::StatusOr<OwnedCertificate> Sign(const std::vector<std::string>& hosts, int years,
+                                      EVP_PKEY* key) {
+  OwnedCertificate certificate(X509_new());
   constexpr long kYearSeconds = 365L * 24 * 60 * 60;  // NOLINT: OpenSSL's type
   uint32_t serial = 0;
   RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof(serial));
@@ -90,7 +91,7 @@ absl::Status MakeSelfSigned(const std::vector<std::string>& hosts, int years,
                             const std::string& certificate_file, const std::string& key_file) {
   const Key key(EVP_EC_gen("P-256"));
   if (key == nullptr) return Failed("no key");
-  ASSIGN_OR_RETURN(const OwnedX509 certificate, Sign(hosts, years, key.get()));
+  ASSIGN_OR_RETURN(const OwnedCertificate certificate, Sign(hosts, years, key.get()));
   RETURN_IF_ERROR(WriteFile(key_file, [&](BIO* file) {
     return PEM_write_bio_PrivateKey(file, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   }));
