@@ -25,6 +25,7 @@ struct ByAttribute {
   absl::string_view Find(absl::string_view header, size_t at) const {
     for (bool is_quoted = false; at < header.size(); ++at) {
       if (header[at] == '"') is_quoted = !is_quoted;
+      if (is_quoted && header[at] == '\\' && at + 1 < header.size()) ++at;
       if (header[at] == '\r' || header[at] == '\n' || (header[at] == ';' && !is_quoted)) break;
     }
     return header.substr(at, 1);

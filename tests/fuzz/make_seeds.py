@@ -207,6 +207,7 @@ REQUESTS = {
     "parts": b'\1multipart/form-data; boundary="b"\n--b\r\nContent-Disposition: form-data; '
              b'name="file"; filename="f"\r\n\r\nzip\r\n--b--\r\n',
     "name_in_filename": b"\1a; name=b\nzip",
+    "quote_in_filename": b'\1a"b\nzip',
     "listen": b"\2a.yaml\2G\2\1" + repeated("b:c\2G\2d41d8cd98f\2dev\1", 3),
 }
 REQUEST_WORDS = ["%0", "\r\n--b\r\n", "\r\n\r\n", "; name=", "../", "+meta", "public"]

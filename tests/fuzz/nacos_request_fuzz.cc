@@ -14,6 +14,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
 #include "glog/logging.h"
@@ -50,12 +51,11 @@ void CheckParts(const std::string& input) {
   CheckStatus(AddParts(rest, first_line, &parameters));
   CHECK_LE(parameters.size(), kParametersMax);
 
-  // A client escapes these characters in a file's name, and chooses a boundary that is not in it.
-  if (first_line.find_first_of("\r\"\\") != std::string::npos || absl::StrContains(rest, "--B"))
-    return;
-  const std::string body =
-      absl::StrCat("--B\r\nContent-Disposition: form-data; filename=\"", first_line,
-                   "\"; name=\"file\"\r\n\r\n", rest, "\r\n--B--\r\n");
+  // A client sends no line end in a file's name, and chooses a boundary that is not in the file.
+  if (absl::StrContains(first_line, '\r') || absl::StrContains(rest, "--B")) return;
+  const std::string name = absl::StrReplaceAll(first_line, {{"\\", "\\\\"}, {"\"", "\\\""}});
+  const std::string body = absl::StrCat("--B\r\nContent-Disposition: form-data; filename=\"", name,
+                                        "\"; name=\"file\"\r\n\r\n", rest, "\r\n--B--\r\n");
   parameters.clear();
   CHECK(AddParts(body, "multipart/form-data; boundary=B", &parameters).ok());
   CHECK((parameters == Query{{"file", rest}}));
