@@ -122,6 +122,7 @@ class Suite:
             results = dict(zip(names, pool.map(self.run, names)))
         for name in names:
             if jobs > 1 and results[name] in FAILED and not reason(name, self.known):
+                print(f"second attempt, alone: {name}", flush=True)
                 results[name] = self.run(name)
         return results
 

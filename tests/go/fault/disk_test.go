@@ -105,7 +105,7 @@ func TestAFullDisk(t *testing.T) {
 
 // Compact, delete, compact: the way out of NOSPACE. Small values must be copied for that.
 func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
-	d, rig := onDisks(t)
+	d, rig := onDisks(t, "--election-timeout=3000") // the large writes must cause no election
 	member := d.Members[0]
 	d.said(member, `cluster format in use format=5`)
 	client, err := launcher.Connect(member.Endpoint())
@@ -122,13 +122,9 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 				_, _ = rand.Read(value)
 				puts = append(puts, clientv3.OpPut(fmt.Sprintf("%s%05d", prefix, key), string(value)))
 			}
-			must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
-				written, err := client.Txn(ctx).Then(puts...).Commit()
-				if err == nil {
-					revision = written.Header.Revision
-				}
-				return err
-			}))
+			written, err := client.Txn(ctx).Then(puts...).Commit()
+			must.Succeed(d.t, err)
+			revision = written.Header.Revision
 		}
 	}
 	_, err = client.Compact(ctx, revision, clientv3.WithCompactPhysical())

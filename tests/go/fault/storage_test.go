@@ -46,14 +46,21 @@ func (d *damaged) put(n int) {
 		d.t.Fatal(err)
 	}
 	defer client.Close()
+	// Each test writes its first keys before its fault.
+	disturbed := len(d.promised) > 0 || d.Disturbed()
 	ctx := within(d.t, time.Minute)
 	for i := 0; i < n; i++ {
 		key := fmt.Sprintf("key%06d", len(d.promised))
 		value := fmt.Sprintf("the value of %s is %08x", key, rand.Uint32())
-		err := untilDone(ctx, func(ctx context.Context) error {
+		write := func(ctx context.Context) error {
 			_, err := client.Put(ctx, key, value)
 			return err
-		})
+		}
+		if disturbed {
+			err = untilDone(ctx, write)
+		} else {
+			err = write(ctx)
+		}
 		if err != nil {
 			d.t.Fatal(err)
 		}

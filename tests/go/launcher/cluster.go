@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,8 @@ type Cluster struct {
 	flags  []string
 	asRoot bool // authentication is on
 	named  int  // the number of members ever created, so that no name is used twice
+
+	disturbed atomic.Bool
 }
 
 // Options are for StartWith. Members and Binary are required.
@@ -244,6 +247,7 @@ func (c *Cluster) newMember(place Place) (*Member, error) {
 		Place:     place,
 		binary:    c.binary,
 		home:      c.home,
+		cluster:   c,
 	}
 	if c.Certificates != nil {
 		member.Certificates, err = c.Certificates.CopyTo(filepath.Join(c.home, member.Name+".tls"))
@@ -293,6 +297,9 @@ func (c *Cluster) RestartAll() error {
 
 // Home is the directory with the logs. By default it also has the data directories.
 func (c *Cluster) Home() string { return c.home }
+
+// Disturbed says whether the test has killed, stopped or paused a member. Before that, no call may fail.
+func (c *Cluster) Disturbed() bool { return c.disturbed.Load() }
 
 // Member returns member i, counted from 0.
 func (c *Cluster) Member(i int) *Member { return c.Members[i] }

@@ -33,6 +33,8 @@ type Member struct {
 	binary string
 	flags  []string
 	home   string
+	// nil for a Program.
+	cluster *Cluster
 
 	mutex   sync.Mutex
 	process *os.Process
@@ -269,8 +271,14 @@ func (m *Member) signal(signal syscall.Signal) error {
 	if m.process == nil {
 		return fmt.Errorf("%s does not run", m.Name)
 	}
+	if m.cluster != nil {
+		m.cluster.disturbed.Store(true)
+	}
 	return m.process.Signal(signal)
 }
+
+// Disturbed is that of the member's cluster.
+func (m *Member) Disturbed() bool { return m.cluster != nil && m.cluster.Disturbed() }
 
 func (m *Member) end(signal syscall.Signal, timeout time.Duration) error {
 	m.mutex.Lock()

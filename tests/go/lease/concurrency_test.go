@@ -31,6 +31,7 @@ func TestConcurrencyPackage(t *testing.T) {
 // progress counts the finished work. The leader is killed in the middle.
 type progress struct {
 	done   atomic.Int64
+	struck atomic.Bool   // set just before the kill
 	killed chan struct{} // closed when the killed member serves again, or could not be restarted
 	enough int64
 }
@@ -45,6 +46,7 @@ func killAmid(t *testing.T, ctx context.Context, cluster *launcher.Cluster, enou
 		}
 		leader, err := cluster.Leader(ctx)
 		if err == nil {
+			p.struck.Store(true)
 			err = leader.Restart() // kills it with kill -9 first
 		}
 		if err != nil {
@@ -88,9 +90,11 @@ func sessionsOf(t *testing.T, client *clientv3.Client, n int) []*concurrency.Ses
 	return sessions
 }
 
-// again repeats the call until it succeeds or the time is over, because the leader may have been
-// killed.
-func again(ctx context.Context, try func(context.Context) error) error {
+// again repeats a call that fails after the kill, until it succeeds or the time is over.
+func (p *progress) again(ctx context.Context, try func(context.Context) error) error {
+	if err := try(ctx); err == nil || !p.struck.Load() {
+		return err
+	}
 	return must.Poll(ctx, must.AcrossFault(must.Patience, try))
 }
 
@@ -108,7 +112,7 @@ func mutexes(t *testing.T, ctx context.Context, cluster *launcher.Cluster) {
 			defer session.Close()
 			mutex := concurrency.NewMutex(session, "mutex")
 			for !progress.over(ctx) {
-				if err := again(ctx, mutex.Lock); err != nil {
+				if err := progress.again(ctx, mutex.Lock); err != nil {
 					t.Error(err)
 					return
 				}
@@ -119,7 +123,7 @@ func mutexes(t *testing.T, ctx context.Context, cluster *launcher.Cluster) {
 				count++
 				inside--
 				progress.done.Add(1)
-				if err := again(ctx, mutex.Unlock); err != nil {
+				if err := progress.again(ctx, mutex.Unlock); err != nil {
 					t.Error(err)
 				}
 			}
@@ -150,7 +154,7 @@ func elections(t *testing.T, ctx context.Context, cluster *launcher.Cluster) {
 			election := concurrency.NewElection(session, "election")
 			for term := 0; !progress.over(ctx); term++ {
 				name := fmt.Sprintf("%d/%d", number, term)
-				if err := again(ctx, func(ctx context.Context) error {
+				if err := progress.again(ctx, func(ctx context.Context) error {
 					return election.Campaign(ctx, name)
 				}); err != nil {
 					t.Error(err)
@@ -162,7 +166,7 @@ func elections(t *testing.T, ctx context.Context, cluster *launcher.Cluster) {
 				progress.done.Add(1)
 				time.Sleep(time.Millisecond)
 				leading.Add(-1)
-				if err := again(ctx, election.Resign); err != nil {
+				if err := progress.again(ctx, election.Resign); err != nil {
 					t.Error(err)
 				}
 			}

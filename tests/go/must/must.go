@@ -98,3 +98,13 @@ func Recover(t testing.TB, what string, try func(context.Context) error) {
 	t.Helper()
 	Eventually(t, what, AcrossFault(10*time.Second, try))
 }
+
+// RecoverIf is Recover once the test has made a fault, and Eventually before that.
+func RecoverIf(t testing.TB, disturbed bool, what string, try func(context.Context) error) {
+	t.Helper()
+	if disturbed {
+		Recover(t, what, try)
+	} else {
+		Eventually(t, what, try)
+	}
+}

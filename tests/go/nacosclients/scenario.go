@@ -85,11 +85,7 @@ func (s *scene) on(member int) nacos.HTTP {
 // succeed makes a call that must succeed. It repeats an error only across a fault.
 func (s *scene) succeed(what string, call func(context.Context) error) {
 	s.t.Helper()
-	if s.faulty {
-		must.Recover(s.t, what, call)
-	} else {
-		must.Eventually(s.t, what, call)
-	}
+	must.RecoverIf(s.t, s.faulty, what, call)
 }
 
 // ask is program.call for a command that must be answered.

@@ -58,7 +58,7 @@ func (w *writers) waitFor(t *testing.T, more int) {
 
 func login(t *testing.T, cluster *launcher.Cluster, user string, member *launcher.Member) (client *clientv3.Client) {
 	t.Helper()
-	must.Recover(t, "log in", func(context.Context) (err error) {
+	must.RecoverIf(t, cluster.Disturbed(), "log in", func(context.Context) (err error) {
 		client, err = cluster.ConnectAs(user, member.Endpoint())
 		return err
 	})
@@ -67,8 +67,9 @@ func login(t *testing.T, cluster *launcher.Cluster, user string, member *launche
 }
 
 // describe returns all but the keys of the load, as this member has it.
-func describe(t *testing.T, root *clientv3.Client) (text string) {
-	must.Recover(t, "describe", func(ctx context.Context) error {
+func describe(t *testing.T, cluster *launcher.Cluster, member *launcher.Member) (text string) {
+	root := login(t, cluster, "root", member)
+	must.RecoverIf(t, cluster.Disturbed(), "describe", func(ctx context.Context) error {
 		keys, err := root.Get(ctx, "fixed/", clientv3.WithPrefix())
 		if err != nil {
 			return err
@@ -127,7 +128,7 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	must.Succeed(t, err)
 	described := map[string]string{}
 	for _, member := range cluster.Members {
-		described[member.Name] = describe(t, login(t, cluster, "root", member))
+		described[member.Name] = describe(t, cluster, member)
 	}
 	// Only the log has this user.
 	root := login(t, cluster, "root", leader)
@@ -145,8 +146,7 @@ func TestThreeMembersThatWereKilledUnderLoad(t *testing.T) {
 	must.Succeed(t, cluster.RestartAll())
 	var first string
 	for _, member := range cluster.Members {
-		root := login(t, cluster, "root", member)
-		requireEqual(t, member.Name, describe(t, root), described[member.Name])
+		requireEqual(t, member.Name, describe(t, cluster, member), described[member.Name])
 		login(t, cluster, "late", member)
 		all, err := login(t, cluster, "app", member).Get(t.Context(), "load/", clientv3.WithPrefix())
 		must.Succeed(t, err)

@@ -87,7 +87,7 @@ func connect(t testing.TB, member *launcher.Member) *clientv3.Client {
 func put(t testing.TB, member *launcher.Member, value string) {
 	t.Helper()
 	client := connect(t, member)
-	must.Recover(t, "put", func(ctx context.Context) error {
+	must.RecoverIf(t, member.Disturbed(), "put", func(ctx context.Context) error {
 		_, err := client.Put(ctx, "a", value)
 		return err
 	})
@@ -99,7 +99,7 @@ func requireValue(t testing.TB, value string, members ...*launcher.Member) (got 
 	t.Helper()
 	for _, member := range members {
 		client := connect(t, member)
-		must.Recover(t, "read", func(ctx context.Context) (err error) {
+		must.RecoverIf(t, member.Disturbed(), "read", func(ctx context.Context) (err error) {
 			got, err = client.Get(ctx, "a")
 			return err
 		})

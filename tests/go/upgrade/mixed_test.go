@@ -75,7 +75,7 @@ func start(t *testing.T, oldMembers int) *mixed {
 func (m *mixed) connect(user string, members ...*launcher.Member) *clientv3.Client {
 	m.Helper()
 	var client *clientv3.Client
-	must.Recover(m, user+" logs in", func(context.Context) (err error) {
+	must.RecoverIf(m, m.Disturbed(), user+" logs in", func(context.Context) (err error) {
 		client, err = release.Connect(user, members...)
 		return err
 	})
@@ -102,7 +102,7 @@ func (m *mixed) replace(member *launcher.Member, build release.Build) {
 func (m *mixed) status(member *launcher.Member) *clientv3.StatusResponse {
 	m.Helper()
 	var status *clientv3.StatusResponse
-	must.Recover(m, "status of "+member.Name, func(ctx context.Context) (err error) {
+	must.RecoverIf(m, m.Disturbed(), "status of "+member.Name, func(ctx context.Context) (err error) {
 		status, err = m.root[member].Status(ctx, member.Endpoint())
 		return err
 	})
@@ -125,7 +125,7 @@ func (m *mixed) lead(member *launcher.Member) {
 
 func (m *mixed) put(member *launcher.Member, key, value string) {
 	m.Helper()
-	must.Recover(m, "put "+key, func(ctx context.Context) error {
+	must.RecoverIf(m, m.Disturbed(), "put "+key, func(ctx context.Context) error {
 		_, err := m.root[member].Put(ctx, key, value)
 		return err
 	})
