@@ -27,9 +27,10 @@ def git(*arguments: str) -> str:
 
 
 def files_of(stage: Stage) -> str:
-    """A hash of the files on which the stage's result depends."""
-    lines = git("ls-tree", "-r", "HEAD").splitlines() + git("status", "--porcelain").splitlines()
-    counted = [line for line in lines if stage.reads_manual or not line.endswith(".md")]
+    """A hash of the script and the files on which the stage's result depends."""
+    counted = [line for line in git("ls-tree", "-r", "HEAD").splitlines()
+               if stage.depends_on(line.partition("\t")[2])]
+    counted += [stage.script, git("status", "--porcelain")]
     return hashlib.sha256("\n".join(counted).encode()).hexdigest()
 
 

@@ -24,6 +24,7 @@ class CheckTest(unittest.TestCase):
         self.commit("a.cc")
 
     def commit(self, name):
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
         Path(name).touch()
         check.git("add", name)
         check.git("-c", "user.name=test", "-c", "user.email=test@localhost", "commit",
@@ -46,10 +47,12 @@ class CheckTest(unittest.TestCase):
         self.assertEqual(self.check(stages, "c"), (0, "c"))
 
     def test_a_commit_outdates_the_stages_that_read_its_files(self):
-        stages = [stage("a"), stage("b", reads_manual=True)]
+        stages = [stage("a", uses_go=True), stage("b", reads=("README.md", "tests/b/"))]
         self.check(stages)
-        self.commit("README.md")
-        self.assertEqual(self.check(stages), (0, "b"))
+        for path, again in {"README.md": "b", "tests/b/x": "b", "tests/c/x": "",
+                            "tests/go/x.go": "a", "tests/go/x_test.go": ""}.items():
+            self.commit(path)
+            self.assertEqual(self.check(stages), (0, again), path)
         self.commit("b.cc")
         self.assertEqual(self.check(stages, "--table"), (1, ""))
         self.assertEqual(self.check(stages), (0, "ab"))

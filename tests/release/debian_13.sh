@@ -27,6 +27,10 @@ install_system() {
   cp /etc/hosts "$root/etc"
   chroot "$root" useradd --create-home user
   echo "user ALL=NOPASSWD: ALL" >"$root/etc/sudoers.d/user"
+}
+
+offer_repository() {
+  rm -rf "$root/srv/datum.git"
   git clone --quiet --bare "file://$PWD" "$root/srv/datum.git"
   chroot "$root" chown -R user /srv/datum.git
 }
@@ -34,11 +38,23 @@ install_system() {
 case "$2" in
   build)
     install_system
+    offer_repository
     as_user 'git clone --depth=1 file:///srv/datum.git
       cd datum
       tests/release/quick_start.sh ./bazelw run //server'
     ;;
-  test) as_user 'cd datum; ./bazelw test //...' ;;
+  test)
+    offer_repository
+    # A second attempt gets the mended tests. It keeps what is built, but no download.
+    as_user 'sudo rm -rf go .m2 .npm .cache/pip
+      find .cache/datum-* -maxdepth 0 ! -name datum-bazel ! -name datum-tools -exec rm -rf {} +
+      [ ! -d .cache/datum-tools ] ||
+        find .cache/datum-tools -mindepth 1 -maxdepth 1 ! -name tidy -exec rm -rf {} +
+      cd datum
+      git fetch --quiet --depth=1 origin HEAD
+      git checkout --quiet FETCH_HEAD
+      ./bazelw test --keep_going //...'
+    ;;
   package)
     # shellcheck disable=SC2016 # the inner shell expands it
     as_user 'cd datum

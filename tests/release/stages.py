@@ -3,6 +3,11 @@
 
 from dataclasses import dataclass
 
+# What several stages use of the folder tests.
+SHARED = ("tests/go/find_go.sh", "tests/lint/run_go_tests.py", "tests/own_network.sh",
+          "tests/release/mixed.sh", "tests/release/quick_start.sh")
+EVERYTHING = ("",)
+
 
 @dataclass(frozen=True)
 class Stage:
@@ -10,11 +15,20 @@ class Stage:
     what: str
     # For bash, in the root of the checkout. $WORK is a directory that outlasts the run.
     script: str
-    # Its result also depends on the pages of the manual.
-    reads_manual: bool = False
+    # Beginnings of the paths of tests and of the manual's pages on which its result depends.
+    reads: tuple[str, ...] = ()
+    # It also depends on the libraries and programs in tests/go.
+    uses_go: bool = False
     # The stage whose files it uses.
     needs: str = ""
     minutes_max: int = 120
+
+    def depends_on(self, path: str) -> bool:
+        if path.startswith(self.reads + SHARED):
+            return True
+        if path.startswith("tests/go/"):
+            return self.uses_go and not path.endswith("_test.go")
+        return not path.startswith("tests/") and not path.endswith(".md")
 
 
 DEBIAN_13 = 'tests/release/debian_13.sh "$WORK/debian-13"'
@@ -22,34 +36,39 @@ DEBIAN_13 = 'tests/release/debian_13.sh "$WORK/debian-13"'
 STAGES = [
     Stage("tests", "all tests, three times in a row, without cached results",
           "for _ in 1 2 3; do ./bazelw test --nocache_test_results //...; done",
-          reads_manual=True, minutes_max=240),
+          EVERYTHING, minutes_max=240),
     Stage("clang", "everything builds with clang, and the quick tests pass",
-          "tools/dev test --clang --quick; ./bazelw build --config=clang //..."),
-    Stage("asan", "the soak under ASan and UBSan", "tools/dev soak --asan --minutes 5"),
-    Stage("tsan", "the soak under TSan", "tools/dev soak --tsan --minutes 5"),
-    Stage("fuzz", "each fuzzer for five CPU minutes", "tools/dev fuzz --minutes 5"),
-    Stage("soak", "the soak for 20 minutes", "tools/dev soak"),
+          "tools/dev test --clang --quick; ./bazelw build --config=clang //...", EVERYTHING),
+    Stage("asan", "the soak under ASan and UBSan", "tools/dev soak --asan --minutes 5",
+          uses_go=True),
+    Stage("tsan", "the soak under TSan", "tools/dev soak --tsan --minutes 5", uses_go=True),
+    Stage("fuzz", "each fuzzer for a CPU minute, and those of the newest parsers for five",
+          "tools/dev fuzz; tools/dev fuzz --minutes 4 etcd_log moment nacos nacos_request",
+          ("tests/fuzz/", "tests/unit/")),
+    Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
           'for release in tests/go/surface/testdata/*.txt; do\n'
-          'tools/dev upgrade --from "$(basename "$release" .txt)"; done'),
+          'tools/dev upgrade --from "$(basename "$release" .txt)"; done', ("tests/go/upgrade/",),
+          uses_go=True),
     Stage("packages", "the packages, installed as the manual says", "tools/dev package --test",
-          reads_manual=True),
+          ("tests/packaging/", "tests/go/deployments/", "docs/operations/")),
     Stage("clients", "the clients of other projects, also Nacos's for Java", "tools/dev compat",
-          reads_manual=True),
+          EVERYTHING),
     Stage("etcd-common", "etcd's suite tests/common, and its table",
-          "tools/dev compat common --check-table", reads_manual=True),
+          "tools/dev compat common --check-table", ("tests/etcd_suite/", "docs/api/etcd-suite.md")),
     Stage("etcd-e2e", "etcd's suite tests/e2e, and its table",
-          "tools/dev compat e2e --check-table", reads_manual=True),
+          "tools/dev compat e2e --check-table", ("tests/etcd_suite/", "docs/api/etcd-e2e.md")),
     Stage("bazel-7", "Bazel 7 builds and runs the server",
-          'tests/release/bazel_7.sh "$WORK/bazel-7"'),
+          'tests/release/bazel_7.sh "$WORK/bazel-7"', ("tests/",)),
     Stage("arm64", "an arm64 server under qemu in a mixed cluster",
-          'tests/release/arm64.sh "$WORK/arm64"'),
+          'tests/release/arm64.sh "$WORK/arm64"', ("tests/release/arm64.sh", "tests/go/mixed/"),
+          uses_go=True),
     Stage("fresh-run", "a new Debian 13: the README's first command", f"{DEBIAN_13} build",
-          reads_manual=True),
+          ("tests/release/debian_13.sh",)),
     Stage("fresh-test", "there, the second command without root", f"{DEBIAN_13} test",
-          reads_manual=True, needs="fresh-run"),
+          EVERYTHING, needs="fresh-run"),
     Stage("fresh-deb", "there, the .deb and the tar file install and serve", f"{DEBIAN_13} package",
           needs="fresh-run"),
     Stage("mixed", "that server in a cluster with this system's", f"{DEBIAN_13} mixed",
-          needs="fresh-deb"),
+          ("tests/go/mixed/",), uses_go=True, needs="fresh-deb"),
 ]
