@@ -202,7 +202,8 @@ def main():
     if options.table:
         write_table(options.table, options.suite, int(options.reference), results, known)
     wrong = [n for n in names if results[n] in FAILED and not reason(n, excused)]
-    better = [n for n in names if results[n] == "PASS" and reason(n, excused)]
+    better = [n for n in names if results[n] == "PASS" and reason(n, excused)
+              and not reason(n, excused).startswith("depends on the speed")]
     passed = sum(1 for n in names if results[n] == "PASS")
     print(f"{passed} of {len(names)} pass; outputs of those that do not are in {logs}")
     if better:
