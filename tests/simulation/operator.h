@@ -17,7 +17,6 @@
 
 #include "proto/membership_change.pb.h"
 #include "tests/simulation/sim_node.h"
-#include "tests/simulation/timeline.h"
 #include "tests/simulation/world.h"
 
 namespace simulation {
@@ -41,9 +40,9 @@ struct OperatorSettings {
 
 class Operator {
  public:
-  Operator(const OperatorSettings& settings, World* world, Timeline* timeline,
+  Operator(const OperatorSettings& settings, World* world,
            const std::vector<std::unique_ptr<SimNode>>* nodes)
-      : settings_(settings), world_(world), timeline_(timeline), nodes_(nodes) {}
+      : settings_(settings), world_(world), nodes_(nodes) {}
 
   void Start();
   // Starts no new task.
@@ -83,7 +82,6 @@ class Operator {
 
   const OperatorSettings settings_;
   World* const world_;
-  Timeline* const timeline_;
   const std::vector<std::unique_ptr<SimNode>>* const nodes_;
   std::deque<Task> tasks_;
   bool stopped_ = false;

@@ -179,7 +179,7 @@ Simulation::Simulation(const RunOptions& options)
         return network_->IsCut(from.host(), to.host()) || network_->IsCut(to.host(), from.host());
       });
   BuildNodes(members_, hosts);
-  operator_ = std::make_unique<Operator>(DrawOperator(random), &world_, &timeline_, &nodes_);
+  operator_ = std::make_unique<Operator>(DrawOperator(random), &world_, &nodes_);
   faults_ = std::make_unique<FaultInjector>(&world_, &timeline_, network_.get(), operator_.get(),
                                             &nodes_);
   clients_ = std::make_unique<Clients>(DrawClients(random), &world_, &checker_, &nodes_);
