@@ -96,7 +96,7 @@ class DebTest(unittest.TestCase):
             self.assertIn("--data-dir", flags)
             self.assertLessEqual(flags, set(re.findall(r"--\w[\w-]+", text)))
         # One library is linked statically, and the other has only headers.
-        self.machine.run("cd /usr/share/doc/datum/licenses; ls libsnappy-dev.* libcli11-dev.*")
+        self.machine.run("cd /usr/share/doc/datum/licenses; ls librocksdb-dev.* libcli11-dev.*")
 
     def check_confinement(self) -> None:
         pid = self.machine.run(PID).strip()
