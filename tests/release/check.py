@@ -7,6 +7,7 @@ It needs Debian 12 on x86-64, root, micromamba, and the ports 2379 and 2380.
 
 import argparse
 import contextlib
+import fcntl
 import hashlib
 import json
 import os
@@ -74,6 +75,18 @@ class Check:
         if stage.needs and not self.has_passed(stage.needs):
             self.save(name, Result("not run"))
             return
+        first = stage
+        while first.needs:
+            first = self.stages[first.needs]
+        with (self.work / f"{first.name}.lock").open("w") as lock:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                sys.exit(f"{name}: another release-check uses the files of this stage")
+            self.run_alone(stage)
+
+    def run_alone(self, stage: Stage) -> None:
+        name = stage.name
         # This stage replaces the files on which those have run.
         for later in self.stages.values():
             if later.needs == name:

@@ -3,6 +3,7 @@
 """Runs the release check with small stages, in a repository of its own."""
 
 import contextlib
+import fcntl
 import io
 import tempfile
 import unittest
@@ -66,6 +67,13 @@ class CheckTest(unittest.TestCase):
         self.assertEqual(self.check([stage("a", "echo >a.cc")]), (1, "a"))
         with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
             self.check([stage("a")])
+
+    def test_two_checks_do_not_use_the_same_files(self):
+        stages = [stage("a"), stage("b", needs="a"), stage("c")]
+        self.check(stages)
+        fcntl.flock(self.enterContext((self.work / "a.lock").open()), fcntl.LOCK_EX)
+        self.assertEqual(self.check(stages, "c"), (0, "c"))
+        self.assertRaisesRegex(SystemExit, "another release-check", self.check, stages, "b")
 
     def test_a_stage_that_hangs_is_stopped(self):
         self.assertEqual(self.check([Stage("a", "", "exec sleep 100", minutes_max=0)])[0], 1)

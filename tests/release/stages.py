@@ -51,7 +51,7 @@ STAGES = [
           'tools/dev upgrade --from "$(basename "$release" .txt)"; done', ("tests/go/upgrade/",),
           uses_go=True),
     Stage("packages", "the packages, installed as the manual says", "tools/dev package --test",
-          ("tests/packaging/", "tests/go/deployments/", "docs/operations/")),
+          ("tests/packaging/", "tests/go/deployments/", "docs/operations/", "CHANGELOG.md")),
     Stage("clients", "the clients of other projects, also Nacos's for Java", "tools/dev compat",
           EVERYTHING),
     Stage("etcd-common", "etcd's suite tests/common, and its table",
