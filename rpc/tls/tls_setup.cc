@@ -93,12 +93,18 @@ std::string WhyUnusable() {
     case SSL_R_CA_KEY_TOO_SMALL:
       ERR_clear_error();
       return "its key is too small to be safe (RSA needs 2048 bits)";
-    case SSL_R_CA_MD_TOO_WEAK:
-      ERR_clear_error();
-      return "it is signed with a hash that is not safe (SHA-1 or MD5)";
     default:
       return TakeOpensslError();
   }
+}
+
+// The other side would refuse it. Newer versions of OpenSSL load it all the same (openssl#31271).
+bool HasUnsafeSignature(X509* certificate, const SSL_CTX* context) {
+  if (SSL_CTX_get_security_level(context) == 0) return false;
+  if ((X509_get_extension_flags(certificate) & EXFLAG_SS) != 0) return false;
+  int hash = NID_undef;
+  X509_get_signature_info(certificate, &hash, nullptr, nullptr, nullptr);
+  return hash == NID_sha1 || hash == NID_md5;
 }
 
 absl::Status SetOwnCertificate(const TlsContent& content, SSL_CTX* context) {
@@ -108,11 +114,16 @@ absl::Status SetOwnCertificate(const TlsContent& content, SSL_CTX* context) {
   ASSIGN_OR_RETURN(const OwnedKey key, content.key.PrivateKey());
   RETURN_IF_ERROR(CheckPair(content, chain, key.get()));
   for (size_t i = 0; i < chain.size(); ++i) {
+    const auto refusal = [&](const std::string& why) {
+      return content.certificate.Error(
+          absl::StrCat("cannot use certificate number ", i + 1, ": ", why));
+    };
+    if (HasUnsafeSignature(chain[i].get(), context)) {
+      return refusal("it is signed with a hash that is not safe (SHA-1 or MD5)");
+    }
     const bool is_set = i == 0 ? SSL_CTX_use_certificate(context, chain[i].get()) == 1
                                : SSL_CTX_add1_chain_cert(context, chain[i].get()) == 1;
-    if (is_set) continue;
-    return content.certificate.Error(
-        absl::StrCat("cannot use certificate number ", i + 1, ": ", WhyUnusable()));
+    if (!is_set) return refusal(WhyUnusable());
   }
   if (SSL_CTX_use_PrivateKey(context, key.get()) == 1) return absl::OkStatus();
   return content.key.Error(absl::StrCat("cannot use the private key: ", TakeOpensslError()));
