@@ -79,8 +79,11 @@ class BazelwTest(unittest.TestCase):
 
     def test_a_complete_system_needs_no_sudo_and_hears_the_time_once(self):
         self.installed = self.offered
-        self.assertRegex(self.bazelw("build"), r"takes about \d+ minutes")
-        self.assertEqual((self.bazelw("build"), self.calls("sudo")), ("", []))
+        self.assertEqual(self.bazelw("build", "//client"), "")
+        self.assertRegex(self.bazelw("run", "//server"), r"takes about \d+ minutes")
+        self.assertEqual((self.bazelw("run", "//server"), self.calls("sudo")), ("", []))
+        self.assertNotIn("minutes", self.bazelw("test", "//tests/docs:all"))
+        self.assertIn("all tests takes about", self.bazelw("test", "//..."))
 
     def test_a_wrong_version_is_named_and_nothing_is_installed(self):
         for version in ("6.11.4-3", "8.3.2-1", "10.4.2-1"):
