@@ -182,7 +182,7 @@ std::vector<Flag> HttpFlags() {
        "Serves the web console under /console/. 'read' hides its means to edit, and 'off' serves "
        "no page. Neither changes what the API allows.",
        SetConsole()},
-      {"cors", kGroup, "origins", "*", "The origins whose web pages may use the API under /v3/.",
+      {"cors", kGroup, "origins", "*", "The origins whose web pages may read answers under /v3/.",
        SetTexts(&Config::cors)},
       {"host-whitelist", kGroup, "hosts", "*",
        "The host names that HTTP requests without TLS may be for.",
