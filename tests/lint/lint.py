@@ -26,7 +26,7 @@ HOMES_OF_LIBRARIES = [
     ("layering", ("client/",), r"^(client|tests)/", "the server does not use the client library"),
     ("layering", ("proto/etcd/",), r"^(?!base/|raft/|rpc/)", "this folder knows nothing of keys"),
     ("layering", ("./", "../"), r"$^", "write the path from the root of the checkout"),
-    ("rocksdb", ("rocksdb/",), r"^store/(engine|log)/rocks_",
+    ("rocksdb", ("rocksdb/",), r"^(store/(engine|log)|tests/unit/store)/rocks_",
      "RocksDB headers stand in rocks_* of store/engine and store/log; use store/engine/engine.h"),
     ("grpc", ("grpc/", "grpcpp/"), r"^(client/|tests/)",
      "grpc++ headers stand in client/; use rpc/handler.h"),

@@ -20,6 +20,7 @@
 #include "glog/logging.h"
 #include "gtest/gtest.h"
 #include "tests/unit/run_tests.h"
+#include "tests/unit/store/rocks_bugs.h"
 #include "tests/unit/store/state_scenario.h"
 
 namespace store {
@@ -38,24 +39,42 @@ absl::Status RunSeed(uint64_t seed, Happened* happened) {
 
 #ifdef DATUM_CANARIES
 
-class PlantedTest : public testing::TestWithParam<const char*> {};
+struct Bug {
+  const char* name;
+  // Only the seeds that are multiples of this are tried.
+  uint64_t stride = 1;
+};
+
+std::vector<Bug> Bugs() {
+  // Each sixth seed retains history, and spends no time on repairs.
+  std::vector<Bug> bugs = {{"history-from-last-batch"},
+                           {"checkpoint-not-checked"},
+                           {"value-erased-early"},
+                           {"retained-key-forgotten-silently", 6}};
+  // This one removes a guard, which does no harm in a mended RocksDB.
+  if (kScansSwallowDamage) bugs.push_back({"scan-swallows-damage"});
+  return bugs;
+}
+
+class PlantedTest : public testing::TestWithParam<Bug> {};
 
 TEST_P(PlantedTest, IsFound) {
   constexpr uint64_t kSeedsMax = 300;
-  base::PlantedCanary() = GetParam();
+  const Bug& bug = GetParam();
+  base::PlantedCanary() = bug.name;
   Happened happened;
   absl::Status status;
-  uint64_t seed = first_seed;
-  while (status.ok() && seed < first_seed + kSeedsMax) status = RunSeed(seed++, &happened);
+  uint64_t seed = 0;
+  for (uint64_t run = 0; status.ok() && run < kSeedsMax; ++run) {
+    seed = (first_seed + run) * bug.stride;
+    status = RunSeed(seed, &happened);
+  }
   base::PlantedCanary().clear();
-  ASSERT_FALSE(status.ok()) << GetParam() << " is not found in " << kSeedsMax << " seeds";
-  std::puts(absl::StrCat(GetParam(), ": found by seed ", seed - 1, ": ", status.message()).c_str());
+  ASSERT_FALSE(status.ok()) << bug.name << " is not found in " << kSeedsMax << " seeds";
+  std::puts(absl::StrCat(bug.name, ": found by seed ", seed, ": ", status.message()).c_str());
 }
 
-INSTANTIATE_TEST_SUITE_P(State, PlantedTest,
-                         testing::Values("history-from-last-batch", "scan-swallows-damage",
-                                         "checkpoint-not-checked", "value-erased-early",
-                                         "retained-key-forgotten-silently"));
+INSTANTIATE_TEST_SUITE_P(State, PlantedTest, testing::ValuesIn(Bugs()));
 
 #else
 
