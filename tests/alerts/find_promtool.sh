@@ -26,7 +26,12 @@ take() {
 
 promtool=$(command -v promtool || true)
 if [ -z "$promtool" ]; then
-  take promtool prometheus
+  # Debian 13 has a package for promtool alone.
+  if [ -n "$(apt-cache show promtool 2>/dev/null)" ]; then
+    take promtool promtool
+  else
+    take promtool prometheus
+  fi
   promtool="$prometheus_tools/usr/bin/promtool"
 fi
 

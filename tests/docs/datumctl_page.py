@@ -64,6 +64,11 @@ def page_of(program: str) -> str:
     return "\n".join(parts)
 
 
+def words(page: str) -> list[str]:
+    """CLI11 2.1 prints a default as TEXT=x, and 2.4 as TEXT [x]. That also moves line breaks."""
+    return re.sub(r"\s+\[(\S+)\]", r"=\1", page).split()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("datumctl", help="the path of the program")
@@ -75,7 +80,7 @@ def main() -> int:
         (checkout / PAGE).write_text(wanted, encoding="utf-8")
         return 0
     found = PAGE.read_text(encoding="utf-8")
-    if found == wanted:
+    if words(found) == words(wanted):
         return 0
     sys.stdout.writelines(
         difflib.unified_diff(found.splitlines(True), wanted.splitlines(True), str(PAGE), "--help")

@@ -87,7 +87,8 @@ void SimLeases::FollowState(Member* member) {
   if (!member->boot) {
     member->boot = std::make_shared<Boot>(member);
     // Ids are used once, so a file that is older than the state is still right.
-    auto filed = member->boot->file.Read().value_or(server::LeaseFile::Content());
+    server::LeaseFile::Content filed;
+    if (auto read = member->boot->file.Read(); read.ok()) filed = *std::move(read);
     member->boot->book.Load(leases, world_->now(), std::move(filed.ages));
     member->boot->book.AwaitFile();
     member->boot->remembered_to = filed.applied;
