@@ -28,7 +28,7 @@ class Stage:
             return True
         if path.startswith("tests/go/"):
             return self.uses_go and not path.endswith("_test.go")
-        return not path.startswith("tests/") and not path.endswith(".md")
+        return not path.startswith(("tests/", "docs/")) and not path.endswith(".md")
 
 
 DEBIAN_13 = 'tests/release/debian_13.sh "$WORK/debian-13"'
