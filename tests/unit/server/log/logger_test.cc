@@ -17,6 +17,10 @@ class AppLogTest : public testing::Test {
 
   std::string ReadAll() {
     close(pipe_[1]);
+    return ReadUntilClosed();
+  }
+
+  std::string ReadUntilClosed() {
     std::string all;
     std::array<char, 4096> some;
     for (ssize_t got = 0; (got = read(pipe_[0], some.data(), some.size())) > 0;) {
@@ -57,15 +61,14 @@ TEST_F(AppLogTest, LoggingNeverBlocksAndDroppedLinesAreCounted) {
   const std::string line(1000, 'x');
   auto log = Start(10'000);
   for (int i = 0; i < 1000; ++i) log->Write(RecordOf(line));
-  std::thread reader_starts_late([&] { log = nullptr; });
-  std::string all;
-  std::array<char, 4096> some;
-  while (all.find("log lines dropped") == std::string::npos) {
-    const ssize_t got = read(pipe_[0], some.data(), some.size());
-    ASSERT_GT(got, 0);
-    all.append(some.data(), static_cast<size_t>(got));
-  }
-  reader_starts_late.join();
+  // The logger ends only after its last line, and more lines may follow the first report.
+  std::thread closer([&] {
+    log = nullptr;
+    close(pipe_[1]);
+  });
+  const std::string all = ReadUntilClosed();
+  closer.join();
+  EXPECT_NE(all.find("log lines dropped"), std::string::npos);
   EXPECT_EQ(all.substr(0, begin_.size() + 1001), begin_ + line + "\n");
   EXPECT_LT(all.size(), 200'000u);
 }
