@@ -17,15 +17,15 @@ func TestJava1(t *testing.T) {
 
 func TestJava2(t *testing.T) {
 	client{folder: "java", version: "2.5.2", cas: true, instances: true, hidesOutages: true,
-		within: withoutAnotherPoll}.test(t)
+		within: time.Second}.test(t)
 }
 
 func TestJava3(t *testing.T) {
 	client{folder: "java", version: "3.2.1", cas: true, instances: true, hidesOutages: true,
-		within: withoutAnotherPoll}.test(t)
+		within: time.Second}.test(t)
 }
 
 func TestSpring(t *testing.T) {
 	client{folder: "spring", cas: true, hidesOutages: true, keepsRemoved: true,
-		within: withoutAnotherPoll}.test(t)
+		within: time.Second}.test(t)
 }
