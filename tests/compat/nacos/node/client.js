@@ -2,7 +2,6 @@
 //
 // Runs the commands of tests/go/nacosclients with npm's nacos, which uses HTTP.
 
-const fs = require("node:fs");
 const readline = require("node:readline");
 const { NacosConfigClient } = require("nacos");
 
@@ -14,6 +13,8 @@ const client = new NacosConfigClient({
   password: process.env.NACOS_PASSWORD,
   cacheDir,
 });
+// Without a server the client would return its snapshot, and it has no switch for that.
+require("nacos-config").Snapshot.prototype.get = async () => null;
 client.on("error", (error) => console.error(error.message));
 
 function say(kind, text) {
@@ -23,8 +24,6 @@ function say(kind, text) {
 async function run(verb, dataId, content) {
   switch (verb) {
     case "get":
-      // Without a server the client would return its snapshot, and it has no switch for that.
-      fs.rmSync(cacheDir, { recursive: true, force: true, maxRetries: 5 });
       return client.getConfig(dataId, group);
     case "publish":
       return String(await client.publishSingle(dataId, group, content));
