@@ -70,7 +70,12 @@ ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, const Se
       cluster_(SurveyPartsOf(member), ClusterSourcesOf(member), &calls->registry),
       health_(SurveyPartsOf(member), HealthSourcesOf(member, services, &load_), &calls->registry),
       watchers_(SurveyPartsOf(member), &calls->gate, &member->watch_hub, ListenersOf(nacos),
-                &calls->registry) {}
+                &calls->registry),
+      applications_(SurveyPartsOf(member), &calls->gate, &calls->registry) {}
+
+std::array<Survey*, 4> ConsoleReports::Surveys() {
+  return {&cluster_.survey(), &health_.survey(), &watchers_.survey(), &applications_.survey()};
+}
 
 void ConsoleReports::Start() {
   sampler_.Repeat("load", [this] { return load_.Sample(clock_->Now()); });
@@ -78,16 +83,13 @@ void ConsoleReports::Start() {
 
 void ConsoleReports::BeginStop() {
   sampler_.Stop();
-  for (Survey* survey : {&cluster_.survey(), &health_.survey(), &watchers_.survey()}) {
-    survey->BeginStop();
-  }
+  applications_.EndReports();
+  for (Survey* survey : Surveys()) survey->BeginStop();
 }
 
 void ConsoleReports::FinishStop() {
   sampler_.Join();
-  for (Survey* survey : {&cluster_.survey(), &health_.survey(), &watchers_.survey()}) {
-    survey->FinishStop();
-  }
+  for (Survey* survey : Surveys()) survey->FinishStop();
 }
 
 }  // namespace server

@@ -6,8 +6,11 @@
 
 #pragma once
 
+#include <array>
+
 #include "base/worker.h"
 #include "server/client_calls.h"
+#include "server/console/reports/applications_report.h"
 #include "server/console/reports/cluster_report.h"
 #include "server/console/reports/health_report.h"
 #include "server/console/reports/load_history.h"
@@ -32,11 +35,14 @@ class ConsoleReports {
   void FinishStop();
 
  private:
+  std::array<Survey*, 4> Surveys();
+
   const base::Clock* const clock_;
   LoadHistory load_;
   ClusterReport cluster_;
   HealthReport health_;
   WatchersReport watchers_;
+  ApplicationsReport applications_;
   base::Worker sampler_;
 };
 

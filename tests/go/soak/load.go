@@ -38,7 +38,7 @@ type workload struct {
 func allWorkloads() []workload {
 	return []workload{
 		historyLimit(), keyLimit(), rights(), registers(), ledger(), releases(retainedFolder),
-		releases(largeFolder), configurations(), compactions(), watchers(), backups(),
+		releases(largeFolder), configurations(), compactions(), watchers(), backups(), applications(),
 		leases(), // last, because nobody renews between its beginning and the load
 	}
 }

@@ -25,6 +25,7 @@
 #include "server/configuration/configuration_service.h"
 #include "server/configuration/retention_service.h"
 #include "server/console/browse_service.h"
+#include "server/console/reports/applications_report.h"
 #include "server/console/reports/cluster_report.h"
 #include "server/console/reports/health_report.h"
 #include "server/console/reports/watchers_report.h"
@@ -79,8 +80,12 @@ class GuardedMember {
     registry.AddStream(kSnapshotMethod, [](std::shared_ptr<rpc::Stream>) {
       return std::make_unique<EmptySnapshot>();
     });
+    registry.AddStream(kReportMethod, [](std::shared_ptr<rpc::Stream>) {
+      return std::make_unique<EmptySnapshot>();
+    });
     // The real ones ask other members. Only the guard in front of them is tested here.
-    for (const Method& method : {kWatchersMethod, kClusterMethod, kHealthMethod}) {
+    for (const Method& method :
+         {kWatchersMethod, kClusterMethod, kHealthMethod, kApplicationsMethod}) {
       registry.AddUnary(method, [](const rpc::Call&, const std::string&,
                                    const rpc::UnaryDone& done) { done(absl::OkStatus(), ""); });
     }

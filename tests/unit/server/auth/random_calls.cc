@@ -108,6 +108,9 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.console.Console/Watchers", Field("key", key), user},
       {"/datum.console.Console/Cluster", "", user},
       {"/datum.console.Console/Health", "", admin},
+      // docs/api/applications.md
+      {"/datum.applications.Applications/Report", "", user},
+      {"/datum.applications.Applications/List", Field("key", key), user},
       {"/datum.format.ClusterFormat/Status", "", user},
       {"/datum.format.ClusterFormat/Upgrade", "", admin},
   };

@@ -20,7 +20,7 @@ static_assert(!std::is_default_constructible_v<decltype(Method::keys)>);
 bool NamesKeys(const google::protobuf::Descriptor* type, int depth = 2) {
   for (int i = 0; type != nullptr && depth > 0 && i < type->field_count(); ++i) {
     const auto* const field = type->field(i);
-    const std::set<std::string> names = {"key", "keys", "prefix", "name"};
+    const std::set<std::string> names = {"key", "keys", "prefix", "prefixes", "name"};
     const bool is_bytes = field->type() == google::protobuf::FieldDescriptor::TYPE_BYTES;
     if (is_bytes && names.contains(field->name())) return true;
     if (NamesKeys(field->message_type(), depth - 1)) return true;

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/console/reports/application_table.h"
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "tests/unit/server/lone_member.h"
+
+namespace server {
+namespace {
+
+using datum::applications::ListRequest;
+
+TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
+  base::Random random(42);
+  const std::vector<std::string> keys = {"", "a", "aa", "ab", "aba", "b", "ba", "c"};
+  const auto any_key = [&] { return keys[random.Below(keys.size())]; };
+  ApplicationTable table;
+  std::vector<ApplicationTable::Owner> owners(12);
+  std::map<uint64_t, ApplicationTable::Entry> model;
+  for (int second = 0; second < 2000; ++second) {
+    const base::TimePoint now{std::chrono::seconds(second)};
+    const uint64_t id = random.Below(owners.size());
+    auto* const report = model[id].application.mutable_report();
+    if (report->prefixes().empty()) {
+      owners[id] = std::make_shared<LoneStream>();
+      report->set_id(id);
+      for (uint64_t i = random.Below(3); i < 3; ++i) report->add_prefixes(any_key());
+    }
+    report->set_accepted_revision(second);
+    model[id].heard_at = now;
+    table.Set(owners[id], model[id]);
+    if (random.Below(3) == 0) {
+      table.Remove(owners[id]);
+      model.erase(id);
+    }
+
+    ListRequest request;
+    request.set_key(any_key());
+    request.set_range_end(any_key());
+    std::multiset<std::string> wanted;
+    for (const auto& [each, entry] : model) {
+      bool follows = false;
+      for (const std::string& key : keys) {
+        if (key != request.key() && (key < request.key() || key >= request.range_end())) continue;
+        for (const auto& own : entry.application.report().prefixes())
+          follows |= key.starts_with(own);
+      }
+      if (follows && now - entry.heard_at <= std::chrono::seconds(30)) {
+        wanted.insert(entry.application.SerializeAsString());
+      }
+    }
+    std::multiset<std::string> listed;
+    const auto list = table.List(request, {}, now);
+    for (const auto& one : list.applications()) listed.insert(one.SerializeAsString());
+    ASSERT_EQ(listed, wanted) << second;
+    // None of them has a user.
+    ASSERT_EQ(table.List(request, {.enabled = true}, now).applications_size(), 0);
+  }
+}
+
+TEST(ApplicationTableTest, ACutListBeginsWithTheRefusal) {
+  ApplicationTable table;
+  ListRequest request;
+  request.set_key(std::string(4000, 'k'));
+  for (int i = 0; i < 1000; ++i) {
+    ApplicationTable::Entry entry;
+    entry.application.mutable_report()->add_prefixes(request.key());
+    entry.application.mutable_report()->set_accepted_revision(i);
+    entry.application.mutable_report()->set_refused_revision(i == 800 ? 900 : 0);
+    table.Set(std::make_shared<LoneStream>(), entry);
+  }
+  request.set_revision(900);
+  const auto list = table.List(request, {}, {});
+  EXPECT_EQ(list.accepted_ids_size(), 100);
+  EXPECT_GT(list.left_out(), 0);
+  EXPECT_EQ(list.applications_size() + list.left_out(), 900);
+  EXPECT_EQ(list.applications(0).report().refused_revision(), 900);
+}
+
+}  // namespace
+}  // namespace server
