@@ -171,6 +171,8 @@ struct Config {
   bool enable_grpc_gateway = true;
   // "on", "read" or "off". See server/console/page.h.
   std::string console = "on";
+  std::string console_label;
+  std::string console_color = "blue";
   // "extensive" adds histograms of the duration of each RPC.
   std::string metrics = "basic";
   // Origins such as http://host:port. "*" or an empty list allows all.

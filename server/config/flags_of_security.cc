@@ -99,6 +99,26 @@ FlagValue SetConsole() {
           }};
 }
 
+FlagValue SetConsoleLabel() {
+  return {FlagKind::kText, [](const std::string& value, Config* config) {
+            if (value.size() > 64) return absl::InvalidArgumentError("it has more than 64 bytes");
+            config->console_label = value;
+            return absl::OkStatus();
+          }};
+}
+
+FlagValue SetConsoleColor() {
+  return {
+      FlagKind::kText, [](const std::string& value, Config* config) {
+        for (const char* color : {"red", "orange", "green", "blue", "purple", "gray"}) {
+          if (value != color) continue;
+          config->console_color = value;
+          return absl::OkStatus();
+        }
+        return absl::InvalidArgumentError("it must be red, orange, green, blue, purple or gray");
+      }};
+}
+
 }  // namespace
 
 std::vector<Flag> TlsFlags() {
@@ -182,6 +202,12 @@ std::vector<Flag> HttpFlags() {
        "Serves the web console under /console/. 'read' hides its means to edit, and 'off' serves "
        "no page. Neither changes what the API allows.",
        SetConsole()},
+      {"console-label", kGroup, "text", "",
+       "Names the cluster on each page of the console, such as 'production'. Up to 64 bytes.",
+       SetConsoleLabel()},
+      {"console-color", kGroup, "color", "blue",
+       "The color of --console-label: red, orange, green, blue, purple or gray.",
+       SetConsoleColor()},
       {"cors", kGroup, "origins", "*", "The origins whose web pages may read answers under /v3/.",
        SetTexts(&Config::cors)},
       {"host-whitelist", kGroup, "hosts", "*",

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -72,19 +73,22 @@ void Send(rpc::HttpExchange* exchange, rpc::HttpFields fields, std::string_view 
 }
 
 // What the page learns of the flags.
-struct Settings {
-  std::string mode;
-  std::string nacos;
-};
+using Settings = std::vector<std::pair<std::string, std::string>>;
 
-void SendIndex(rpc::HttpExchange* exchange, const Asset& index, const Settings& settings) {
+Settings SettingsOf(const Config& config) {
+  return {{"%MODE%", config.console},
+          {"%NACOS%", config.nacos_listen_urls.empty() ? "off" : "on"},
+          // In base64, no label can be markup.
+          {"%LABEL%", absl::Base64Escape(config.console_label)},
+          {"%COLOR%", config.console_color}};
+}
+
+void SendIndex(rpc::HttpExchange* exchange, const Asset& index, Settings settings) {
   const std::string nonce = NewNonce();
+  settings.emplace_back("%NONCE%", nonce);
   rpc::HttpFields fields = FieldsOf(index, nonce);
   fields.emplace_back("cache-control", "no-store");
-  Send(exchange, std::move(fields),
-       absl::StrReplaceAll(
-           std::string(index.content),
-           {{"%NONCE%", nonce}, {"%MODE%", settings.mode}, {"%NACOS%", settings.nacos}}));
+  Send(exchange, std::move(fields), absl::StrReplaceAll(std::string(index.content), settings));
 }
 
 void SendAsset(rpc::HttpExchange* exchange, const Asset& asset) {
@@ -125,19 +129,17 @@ std::vector<HostPort> WithoutFiles(const std::vector<std::string>& urls) {
 }  // namespace
 
 rpc::HttpHandler ConsolePage(const Config& config, std::span<const Asset> assets) {
-  return
-      [assets, settings = Settings{config.console, config.nacos_listen_urls.empty() ? "off" : "on"},
-       has_gateway =
-           config.enable_grpc_gateway](const std::shared_ptr<rpc::HttpExchange>& exchange) {
-        if (has_gateway) {
-          Serve(exchange.get(), assets, settings);
-        } else {
-          RespondText(exchange.get(), 404,
-                      "The console needs the JSON gateway, but this member runs with "
-                      "--enable-grpc-gateway=false.\n");
-        }
-        return IgnoreBody();
-      };
+  return [assets, settings = SettingsOf(config), has_gateway = config.enable_grpc_gateway](
+             const std::shared_ptr<rpc::HttpExchange>& exchange) {
+    if (has_gateway) {
+      Serve(exchange.get(), assets, settings);
+    } else {
+      RespondText(exchange.get(), 404,
+                  "The console needs the JSON gateway, but this member runs with "
+                  "--enable-grpc-gateway=false.\n");
+    }
+    return IgnoreBody();
+  };
 }
 
 std::string ConsoleUrl(const Config& config) {

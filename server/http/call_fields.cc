@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -59,8 +60,11 @@ absl::StatusOr<CallFields> CallFields::Read(const rpc::HttpRequest& request, bas
   // The token is added after the other metadata, so that Grpc-Metadata-Token has priority.
   std::optional<std::string> token;
   if (request.websocket) token = TokenOfWebSocket(request);
-  if (const auto field = request.Find("authorization"); !token && field)
+  // The password for a proxy is no token.
+  if (const auto field = request.Find("authorization");
+      !token && field && !absl::StartsWithIgnoreCase(View(*field), "Basic ")) {
     token = std::string(*field);
+  }
   if (token) {
     read.metadata_.emplace_back("authorization", *token);
     read.metadata_.emplace_back("token", *token);

@@ -19,6 +19,13 @@ const rpc::HttpFields& FieldsOfSuccess() {
   return *fields;
 }
 
+// Without this field, nginx holds the messages back until its buffer is full.
+rpc::HttpFields FieldsOfStream() {
+  rpc::HttpFields fields = FieldsOfSuccess();
+  fields.emplace_back("x-accel-buffering", "no");
+  return fields;
+}
+
 }  // namespace
 
 GatewayCall::GatewayCall(std::shared_ptr<rpc::HttpExchange> exchange, const DeclaredMethod* method,
@@ -73,7 +80,7 @@ std::optional<std::string> GatewayCall::NextLine(const std::vector<std::string_v
   {
     std::lock_guard lock(mutex_);
     if (ended_) return std::nullopt;
-    if (!std::exchange(begun_, true)) exchange_->Begin(200, FieldsOfSuccess(), std::nullopt);
+    if (!std::exchange(begun_, true)) exchange_->Begin(200, FieldsOfStream(), std::nullopt);
   }
   absl::StatusOr<std::string> line =
       JsonOfMessage(method_.descriptor->output_type()->full_name(), pieces,

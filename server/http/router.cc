@@ -88,6 +88,8 @@ absl::Status CheckSameOrigin(const rpc::HttpRequest& request) {
     if (site == "same-origin" || site == "none") return absl::OkStatus();
     return refusal("the header Sec-Fetch-Site is neither same-origin nor none");
   }
+  // A page of another origin needs a preflight to send this field, and that is refused below.
+  if (request.Find("x-datum-console")) return absl::OkStatus();
   const auto field = request.Find("origin");
   if (!field) return absl::OkStatus();
   const std::string origin = absl::AsciiStrToLower(std::string(*field));
@@ -188,7 +190,8 @@ std::unique_ptr<rpc::StreamHandler> Router::Serve(
   }
   auto route = routes.find(path);
   if (route == routes.end() && routes.contains(path + "/")) {
-    return Redirect(exchange.get(), path + "/");
+    // A relative location keeps the browser below the path of a proxy.
+    return Redirect(exchange.get(), (path + "/").substr(path + "/" == kConsolePath ? 1 : 0));
   }
   if (route == routes.end()) {
     // The longest route that includes the path comes last.

@@ -98,6 +98,8 @@ void AddMemberRows(std::map<std::string, Row>* rows) {
       {"metrics", {FIELD(metrics), kDefault, kDefault, kDefault}},
       {"enable-grpc-gateway", Switch(FIELD(enable_grpc_gateway))},
       {"console", {FIELD(console), "off", kRefused, kRefused}},
+      {"console-label", {FIELD(console_label), "0", "", kRefused}},
+      {"console-color", {FIELD(console_color), kRefused, kRefused, kRefused}},
       {"cors", {FIELD(cors), kRefused, "", kRefused}},
       {"host-whitelist", Text(FIELD(host_whitelist))},
       {"warning-unary-request-duration", Time(FIELD(warning_unary_request_duration), kDefault)},
