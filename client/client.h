@@ -35,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/request.h"
+#include "proto/applications.pb.h"
 #include "proto/cluster_format.pb.h"
 #include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
@@ -239,6 +240,9 @@ class Client {
   absl::StatusOr<datum::config::RetentionResponse> RetentionPurge(std::string_view key,
                                                                   std::string_view range_end) const;
   absl::StatusOr<datum::config::RetentionResponse> RetentionList() const;
+  // What the applications have accepted or refused (docs/api/applications.md).
+  absl::StatusOr<datum::applications::ListResponse> Applications(
+      const datum::applications::ListRequest& request) const;
 
   // The format of the cluster and the versions of its members (docs/operations/upgrade.md).
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;
@@ -263,6 +267,7 @@ class Client {
   const std::vector<std::string>& endpoints() const;
 
  private:
+  friend class Subscription;
   friend class Watcher;
   friend class ElectionWatcher;
   explicit Client(std::unique_ptr<Connections> connections);

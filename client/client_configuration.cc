@@ -55,4 +55,17 @@ absl::StatusOr<config::RetentionResponse> Client::RetentionList() const {
                            config::RetentionListRequest());
 }
 
+absl::StatusOr<datum::applications::ListResponse> Client::Applications(
+    const datum::applications::ListRequest& request) const {
+  constexpr auto kList = &datum::applications::Applications::Stub::List;
+  auto listing = connections_->Ask(Repeat::kFreely, &Endpoint::applications, kList, request);
+  // During an upgrade, another member may have the service.
+  for (const std::string& endpoint : endpoints()) {
+    if (!absl::IsUnimplemented(listing.status())) break;
+    auto other = connections_->AskOn(endpoint, &Endpoint::applications, kList, request);
+    if (other.ok()) return other;
+  }
+  return listing;
+}
+
 }  // namespace client

@@ -26,6 +26,7 @@
 #include "client/client.h"
 #include "client/login.h"
 #include "grpcpp/grpcpp.h"
+#include "proto/applications.grpc.pb.h"
 #include "proto/cluster_format.grpc.pb.h"
 #include "proto/configuration.grpc.pb.h"
 #include "proto/etcd/rpc.grpc.pb.h"
@@ -60,6 +61,7 @@ struct Endpoint {
   std::unique_ptr<datum::limits::Limits::Stub> limits;
   std::unique_ptr<datum::config::Configuration::Stub> configuration;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
+  std::unique_ptr<datum::applications::Applications::Stub> applications;
 };
 
 // Sends a request to one endpoint.

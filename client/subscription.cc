@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/subscription.h"
+
+#include <condition_variable>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/status.h"
+#include "client/connections.h"
+#include "client/watch.h"
+
+namespace client {
+
+using datum::applications::ReportRequest;
+
+class Subscription::Calls {
+ public:
+  Calls(const Endpoint& endpoint, const std::string& token, const ReportRequest& report,
+        int64_t revision, base::Duration patience)
+      : patience_(patience), report_(report) {
+    for (grpc::ClientContext* context : {&watch_context_, &report_context_}) {
+      // A member without a leader may miss changes, so it must end the watch.
+      context->AddMetadata("hasleader", "true");
+      if (!token.empty()) context->AddMetadata("token", token);
+    }
+    etcdserverpb::WatchRequest request;
+    *request.mutable_create_request() = WatchPrefix(report.prefixes(0));
+    // A watch that begins after the newest revision gets no progress.
+    request.mutable_create_request()->set_start_revision(revision);
+    request.mutable_create_request()->set_fragment(true);
+    watch_ = endpoint.watch->Watch(&watch_context_);
+    watch_->Write(request);
+    threads_.emplace_back([this] { Listen(); });
+    threads_.emplace_back([this] { AskForProgress(); });
+    threads_.emplace_back([this, &endpoint] { KeepReporting(endpoint); });
+  }
+
+  ~Calls() {
+    End(absl::CancelledError("closed"));
+    for (std::thread& thread : threads_) thread.join();
+  }
+
+  absl::StatusOr<bool> AwaitChange(int64_t revision, base::Duration timeout) {
+    std::unique_lock lock(mutex_);
+    news_.wait_for(lock, timeout, [&] { return !ended_.ok() || changed_at_ > revision; });
+    RETURN_IF_ERROR(ended_);
+    return changed_at_ > revision;
+  }
+
+  void Report(const ReportRequest& report) {
+    const std::lock_guard lock(mutex_);
+    report_ = report;
+    is_report_new_ = true;
+    news_.notify_all();
+  }
+
+ private:
+  void End(const absl::Status& cause) {
+    const std::lock_guard lock(mutex_);
+    ended_.Update(cause.ok() ? absl::UnavailableError("the member has ended the call") : cause);
+    watch_context_.TryCancel();
+    report_context_.TryCancel();
+    news_.notify_all();
+  }
+
+  void Listen() {
+    for (etcdserverpb::WatchResponse response; watch_->Read(&response);) {
+      if (response.canceled()) {
+        End(absl::AbortedError(response.compact_revision() > 0 ? "a compaction has ended the watch"
+                                                               : response.cancel_reason()));
+      }
+      const std::lock_guard lock(mutex_);
+      unanswered_ = 0;
+      if (!response.events().empty()) changed_at_ = response.events().rbegin()->kv().mod_revision();
+      news_.notify_all();
+    }
+    const std::lock_guard lock(write_mutex_);
+    End(StatusOf(watch_->Finish()));
+    watch_ = nullptr;
+  }
+
+  void AskForProgress() {
+    constexpr int kQuestions = 3;
+    etcdserverpb::WatchRequest request;
+    request.mutable_progress_request();
+    while (true) {
+      {
+        std::unique_lock lock(mutex_);
+        if (news_.wait_for(lock, patience_ / kQuestions, [&] { return !ended_.ok(); })) return;
+        if (++unanswered_ == kQuestions) break;
+      }
+      const std::lock_guard lock(write_mutex_);
+      if (watch_ != nullptr) watch_->Write(request);
+    }
+    End(absl::UnavailableError("no answer for " +
+                               absl::FormatDuration(absl::FromChrono(patience_))));
+  }
+
+  void KeepReporting(const Endpoint& endpoint) {
+    const auto call = endpoint.applications->Report(&report_context_);
+    datum::applications::ReportResponse listed;
+    if (call->Write(NextReport()) && call->Read(&listed)) {
+      while (call->Write(NextReport())) continue;
+    }
+    while (call->Read(&listed)) continue;
+    const absl::Status cause = StatusOf(call->Finish());
+    if (!absl::IsUnimplemented(cause)) End(cause);
+  }
+
+  ReportRequest NextReport() {
+    std::unique_lock lock(mutex_);
+    news_.wait_for(lock, std::chrono::seconds(int{ReportRequest::REPEAT_SECONDS}),
+                   [&] { return !ended_.ok() || is_report_new_; });
+    is_report_new_ = false;
+    return report_;
+  }
+
+  const base::Duration patience_;
+  grpc::ClientContext watch_context_;
+  grpc::ClientContext report_context_;
+  // No thread may write during or after Finish().
+  std::mutex write_mutex_;
+  std::unique_ptr<grpc::ClientReaderWriter<etcdserverpb::WatchRequest, etcdserverpb::WatchResponse>>
+      watch_;
+  std::vector<std::thread> threads_;
+
+  // Guards the rest.
+  std::mutex mutex_;
+  std::condition_variable news_;
+  absl::Status ended_;
+  int64_t changed_at_ = 0;
+  int unanswered_ = 0;
+  ReportRequest report_;
+  bool is_report_new_ = true;
+};
+
+absl::StatusOr<std::unique_ptr<Subscription>> Subscription::Open(const Client& client,
+                                                                 const ReportRequest& report,
+                                                                 int64_t revision) {
+  Connections& connections = *client.connections_;
+  const Endpoint& endpoint = connections.endpoints()[connections.preferred()];
+  ASSIGN_OR_RETURN(const std::string token, connections.TokenFor(endpoint, base::kForever));
+  const base::Duration patience = absl::ToChronoNanoseconds(connections.options().call_timeout);
+  return std::unique_ptr<Subscription>(
+      new Subscription(std::make_unique<Calls>(endpoint, token, report, revision, patience)));
+}
+
+Subscription::Subscription(std::unique_ptr<Calls> calls) : calls_(std::move(calls)) {}
+
+Subscription::~Subscription() = default;
+
+absl::StatusOr<bool> Subscription::AwaitChange(int64_t revision, absl::Duration timeout) {
+  return calls_->AwaitChange(revision, absl::ToChronoNanoseconds(timeout));
+}
+
+void Subscription::Report(const ReportRequest& report) { calls_->Report(report); }
+
+}  // namespace client

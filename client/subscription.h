@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// subscription.h: hears of the changes of a prefix from one member, and tells that member what the
+// application has made of them.
+//
+// Unlike a Watcher, it ends with its connection. The cluster may be restored from a backup before
+// the next one, so the application must then read its keys again.
+//
+// Threads: one. It has three of its own, so the application stays listed while it is busy.
+// Errors:  the server's; Unavailable if the member is silent for Options::call_timeout.
+
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/client.h"
+
+namespace client {
+
+class Subscription {
+ public:
+  // Uses the member that has answered `client` last. `report` has one prefix, which the application
+  // has just read at `revision`. `client` must outlive the result.
+  static absl::StatusOr<std::unique_ptr<Subscription>> Open(
+      const Client& client, const datum::applications::ReportRequest& report, int64_t revision);
+  ~Subscription();
+
+  // Returns true as soon as the prefix has changed after `revision`, and false after `timeout`.
+  absl::StatusOr<bool> AwaitChange(int64_t revision, absl::Duration timeout);
+  // A member without the service Applications ignores it.
+  void Report(const datum::applications::ReportRequest& report);
+
+ private:
+  class Calls;
+  explicit Subscription(std::unique_ptr<Calls> calls);
+
+  const std::unique_ptr<Calls> calls_;
+};
+
+}  // namespace client
