@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
 #include "client/ctl/completion.h"
+#include "client/ctl/flag_values.h"
 #include "client/ctl/flags.h"
 
 namespace client {
@@ -144,6 +145,9 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
   app->add_flag(
       "--insecure-transport", [options](int64_t insecure) { options->tls.wanted = insecure <= 0; },
       "connect without TLS, unless an endpoint begins with https://. This is the default");
+  app->add_flag("--strict", arguments->strict,
+                "Datum's own commands fail at a warning, unless --yes is given")
+      ->envname("DATUMCTL_STRICT");
   AddUserFlags(app, arguments);
 }
 
@@ -301,6 +305,7 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kUserGet:
       return !table && (!fields || arguments.user.detail);
     case Verb::kSearch:
+    case Verb::kApplications:
     case Verb::kRetentionList:
     case Verb::kLimitList:
     case Verb::kClusterStatus:
@@ -333,9 +338,12 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
     parsed.out = Complete(app, {line.begin() + 1, line.end()});
     return parsed;
   }
+  const absl::StatusOr<PairedLine> paired = PairFlagsWithValues(app, line);
+  if (!paired.ok()) return BadLine(std::string(paired.status().message()));
+  arguments->connection_flags = paired->connection_flags;
   try {
     // CLI11 expects the arguments in reverse order.
-    app.parse(std::vector<std::string>(line.rbegin(), line.rend()));
+    app.parse(std::vector<std::string>(paired->words.rbegin(), paired->words.rend()));
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() != 0) return BadLine(ReasonOf(app, error));
     std::ostringstream help;
@@ -385,6 +393,13 @@ CLI::App* AddVerb(CLI::App* parent, const std::string& name, const std::string& 
   CLI::App* added = parent->add_subcommand(name, help);
   added->fallthrough();
   Becomes(added, verb, arguments);
+  return added;
+}
+
+CLI::App* AddCautiousVerb(CLI::App* parent, const std::string& name, const std::string& help,
+                          Verb verb, Arguments* arguments) {
+  CLI::App* added = AddVerb(parent, name, help, verb, arguments);
+  added->add_flag("-y,--yes", arguments->yes, "do not ask, and go on after a warning");
   return added;
 }
 

@@ -73,6 +73,8 @@ enum class Verb {
   kExport,
   kDiff,
   kSearch,
+  kSync,
+  kApplications,
   kRetentionSet,
   kRetentionRemove,
   kRetentionPurge,
@@ -240,7 +242,7 @@ struct HistoryArguments {
   std::string page;
 };
 
-// For apply, rollback, export and diff.
+// For apply, rollback, export, diff, sync and applications.
 struct PrefixArguments {
   std::optional<std::string> prefix;
   // For diff without --prefix, this is the prefix.
@@ -251,10 +253,25 @@ struct PrefixArguments {
   bool prune = false;
   bool dry_run = false;
   bool no_check = false;
-  bool yes = false;
   bool partial = false;
   bool without_lease = false;
   bool exit_code = false;
+  // Patterns as in .gitignore.
+  std::vector<std::string> excluded;
+  std::vector<std::string> unchecked;
+  // The revision whose changes a rollback takes back.
+  int64_t undo = 0;
+  bool wait = false;
+  absl::Duration wait_timeout = absl::Seconds(60);
+  bool rollback_on_refusal = false;
+};
+
+struct SyncArguments {
+  std::string check;
+  std::string reload;
+  absl::Duration timeout = absl::Seconds(30);
+  std::string name;
+  bool once = false;
 };
 
 struct SearchArguments {
@@ -274,10 +291,9 @@ struct RetentionArguments {
   absl::Duration age;
   bool prefix = false;
   bool compact = false;
-  bool yes = false;
 };
 
-// For nacos import, which also takes the message, --dry-run and --yes from PrefixArguments.
+// For nacos import, which also takes the message and --dry-run from PrefixArguments.
 struct NacosArguments {
   // A file or a URL.
   std::string source;
@@ -296,6 +312,11 @@ struct Arguments {
   LoginArguments login;
   OutputFormat format = OutputFormat::kSimple;
   bool hex = false;
+  // See caution.h.
+  bool strict = false;
+  bool yes = false;
+  // The flags of the line that name the cluster and the user, without secrets.
+  std::vector<std::string> connection_flags;
   GetArguments get;
   PutArguments put;
   DeleteArguments del;
@@ -319,6 +340,7 @@ struct Arguments {
   RoleArguments role;
   HistoryArguments history;
   PrefixArguments keys;
+  SyncArguments sync;
   SearchArguments search;
   RetentionArguments retention;
   NacosArguments nacos;

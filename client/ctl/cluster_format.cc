@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
@@ -39,16 +40,28 @@ void Print(const datum::format::FormatStatusResponse& status, OutputFormat forma
   PrintTable({"ID", "NAME", "VERSION", "NEWEST FORMAT"}, rows, &std::cout);
 }
 
+// An upgrade that will be refused, or has nothing to do, needs no question.
+Surprises SurprisesOfUpgrade(const datum::format::FormatStatusResponse& status) {
+  for (const datum::format::MemberBuild& member : status.members()) {
+    if (member.newest_format() <= status.format()) return {};
+  }
+  return {absl::StrCat("this leaves format ", status.format(),
+                       " for good. Older versions cannot run in this cluster afterwards")};
+}
+
 }  // namespace
 
 int RunCluster(Command* command) {
   const OutputFormat format = command->arguments.format;
+  const auto status = command->client->ClusterStatus();
+  if (!status.ok()) return FailWithAdvice(status.status());
   if (command->arguments.verb == Verb::kClusterStatus) {
-    const auto status = command->client->ClusterStatus();
-    if (!status.ok()) return FailWithAdvice(status.status());
     Print(*status, format);
     return kDone;
   }
+  const absl::Status confirmed =
+      Confirm(command->arguments, SurprisesOfUpgrade(*status), Asks::kIfSurprised);
+  if (!confirmed.ok()) return Fail(confirmed, kFailed);
   const auto upgraded = command->client->ClusterUpgrade();
   if (!upgraded.ok()) {
     const int code = FailWithAdvice(upgraded.status());

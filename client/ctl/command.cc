@@ -11,7 +11,6 @@
 #include <iostream>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -60,14 +59,6 @@ int Fail(const absl::Status& status, int code) {
 int RefuseEmptyPrefix() {
   return Fail(absl::InvalidArgumentError("the prefix is empty, which would mean all keys"),
               kBadUsage);
-}
-
-bool Agrees(const std::string& question) {
-  if (isatty(STDIN_FILENO) != 1) return true;
-  std::cerr << question << " [y/N] " << std::flush;
-  std::string answer;
-  std::getline(std::cin, answer);
-  return absl::EqualsIgnoreCase(answer, "y") || absl::EqualsIgnoreCase(answer, "yes");
 }
 
 absl::Status FindEndpoints(Command* command) {

@@ -57,6 +57,8 @@ int RunRetention(Command* command);   // retention.cc
 int RunNacos(Command* command);       // nacos_import.cc
 int RunLimit(Command* command);       // limits.cc
 int RunCluster(Command* command);     // cluster_format.cc
+int RunApplications(Command* command);  // applications.cc
+int RunSync(Command* command);          // sync.cc
 
 // Puts --user and --password into the options. Asks for the password if it is missing.
 absl::Status CompleteUser(const LoginArguments& login, Options* options);
@@ -66,9 +68,6 @@ int Fail(const absl::Status& status, int code);
 
 // For commands that destroy. An unset variable in a script must not mean the whole store.
 int RefuseEmptyPrefix();
-
-// Asks on stderr, and returns true for a yes. Without a terminal, it does not ask.
-bool Agrees(const std::string& question);
 
 // With --cluster, replaces the endpoints by the client URLs of all members.
 absl::Status FindEndpoints(Command* command);

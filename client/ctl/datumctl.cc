@@ -284,6 +284,10 @@ int Run(Command* command) {
       return RunDiff(command);
     case Verb::kSearch:
       return RunSearch(command);
+    case Verb::kSync:
+      return RunSync(command);
+    case Verb::kApplications:
+      return RunApplications(command);
     case Verb::kRetentionSet:
     case Verb::kRetentionRemove:
     case Verb::kRetentionPurge:
@@ -332,7 +336,10 @@ int Main(const std::vector<std::string>& line) {
     const absl::Status user = CompleteUser(arguments.login, &arguments.options);
     if (!user.ok()) return Fail(user, kBadUsage);
   }
-  if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf) BlockEndSignals();
+  if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf ||
+      (verb == Verb::kSync && !arguments.sync.once)) {
+    BlockEndSignals();
+  }
   if (NeedsServer(arguments)) {
     ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
   }

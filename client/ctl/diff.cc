@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <filesystem>
 #include <iostream>
 #include <optional>
 #include <set>
@@ -12,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/folder.h"
 #include "client/ctl/past.h"
@@ -24,16 +26,19 @@ namespace {
 constexpr int kDiffers = 3;
 
 // The files as if they were applied with --prune.
-absl::StatusOr<KeysAtMoment> KeysOfFolder(const std::string& folder, const std::string& prefix,
+absl::StatusOr<KeysAtMoment> KeysOfFolder(const PrefixArguments& wanted, const std::string& prefix,
                                           const KeysAtMoment& stored) {
-  ASSIGN_OR_RETURN(Files files, ReadFolder(folder));
+  ASSIGN_OR_RETURN(Folder folder, ReadFolder(wanted.folder.value_or(""), wanted.excluded));
+  Files& files = folder.files;
   KeysAtMoment keys;
   for (auto& [name, content] : files) keys.datums[prefix + name].set_value(std::move(content));
   const auto stays = [&](const std::string& key) {
     return stored.datums.contains(key) && files.contains(key.substr(prefix.size()));
   };
   for (const auto& [key, datum] : stored.datums) {
-    if (!WhyNoFile(key, prefix, stays).empty()) keys.datums[key] = datum;
+    if (!WhyNoFile(key, prefix, stays).empty() || folder.Excludes(key.substr(prefix.size()))) {
+      keys.datums[key] = datum;
+    }
   }
   return keys;
 }
@@ -83,6 +88,16 @@ bool Print(const KeysAtMoment& before, const KeysAtMoment& after, size_t hidden_
   return !changes.empty();
 }
 
+absl::Status CheckPrefixIsMeant(const Command& command, const std::string& prefix,
+                                bool has_folder) {
+  const Surprises surprises = (has_folder ? IfMistyped : IfUnused)(*command.client, prefix);
+  std::error_code error;
+  if (!surprises.empty() && !has_folder && std::filesystem::is_directory(prefix, error)) {
+    return absl::NotFoundError(surprises.front() + ". To compare that folder, add --prefix");
+  }
+  return Confirm(command.arguments, surprises, Asks::kNever);
+}
+
 }  // namespace
 
 int RunDiff(Command* command) {
@@ -94,13 +109,20 @@ int RunDiff(Command* command) {
                                            "`diff FOLDER --prefix PREFIX [--from WHEN]`"),
                 kBadUsage);
   }
+  if (!has_folder && !wanted.excluded.empty()) {
+    return Fail(absl::InvalidArgumentError("--exclude needs a folder and --prefix"), kBadUsage);
+  }
   const std::string given = wanted.prefix.value_or(wanted.folder.value_or(""));
   const std::string prefix = has_folder ? FolderPrefix(given) : given;
   const auto before = ReadPrefix(*command->client, prefix, wanted.from);
   if (!before.ok()) return Fail(before.status(), kFailed);
-  const auto after = has_folder ? KeysOfFolder(*wanted.folder, prefix, *before)
+  const auto after = has_folder ? KeysOfFolder(wanted, prefix, *before)
                                 : ReadPrefix(*command->client, prefix, wanted.to);
   if (!after.ok()) return Fail(after.status(), kFailed);
+  if (before->datums.empty()) {
+    const absl::Status meant = CheckPrefixIsMeant(*command, prefix, has_folder);
+    if (!meant.ok()) return Fail(meant, kFailed);
+  }
   const bool differs = Print(*before, *after, has_folder ? prefix.size() : 0,
                              command->arguments.format == OutputFormat::kJson);
   absl::Status complete = before->CheckComplete();

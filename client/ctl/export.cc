@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/folder.h"
 #include "client/ctl/past.h"
@@ -16,6 +18,34 @@
 #include "client/ctl/text.h"
 
 namespace client {
+namespace {
+
+absl::Status ConfirmExport(const Command& command, const std::string& prefix,
+                           const KeysAtMoment& keys) {
+  if (keys.datums.empty()) {
+    Surprises surprises = IfUnused(*command.client, prefix);
+    if (surprises.empty()) {
+      surprises = {absl::StrCat(GoQuoted(prefix), " has no keys at revision ", keys.revision)};
+    }
+    return Confirm(command.arguments, surprises, Asks::kNever);
+  }
+  std::vector<std::string> replaced;
+  for (const auto& [key, datum] : keys.datums) {
+    const std::string name = key.substr(prefix.size());
+    const std::string path = command.arguments.keys.folder.value_or("") + "/" + name;
+    std::error_code error;
+    if (WhyNoFileName(name).empty() && std::filesystem::is_regular_file(path, error) &&
+        !FileHas(path, datum.value())) {
+      replaced.push_back(name);
+    }
+  }
+  if (replaced.empty()) return absl::OkStatus();
+  return Confirm(command.arguments,
+                 {"this replaces the content of " + Examples(replaced, "file") + " for good"},
+                 Asks::kIfSurprised);
+}
+
+}  // namespace
 
 int RunExport(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
@@ -23,6 +53,9 @@ int RunExport(Command* command) {
   // All is read first, so that a failed read leaves no folder with half of a revision.
   const auto keys = ReadPrefix(*command->client, prefix, wanted.from);
   if (!keys.ok()) return Fail(keys.status(), kFailed);
+  if (const absl::Status confirmed = ConfirmExport(*command, prefix, *keys); !confirmed.ok()) {
+    return Fail(confirmed, kFailed);
+  }
   const auto folder = FolderWriter::Open(wanted.folder.value_or(""));
   if (!folder.ok()) return Fail(folder.status(), kFailed);
   std::vector<std::string> skipped;

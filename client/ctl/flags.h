@@ -27,6 +27,9 @@ void Becomes(CLI::App* app, Verb verb, Arguments* arguments);
 // Adds a command under `parent`. The global flags can follow it.
 CLI::App* AddVerb(CLI::App* parent, const std::string& name, const std::string& help, Verb verb,
                   Arguments* arguments);
+// The same for a command that follows the rule of caution.h.
+CLI::App* AddCautiousVerb(CLI::App* parent, const std::string& name, const std::string& help,
+                          Verb verb, Arguments* arguments);
 // Adds a word that other commands follow, such as "lease" in "lease grant".
 CLI::App* AddGroup(CLI::App* app, const std::string& name, const std::string& help);
 

@@ -94,8 +94,8 @@ void AddClusterVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* group = AddGroup(app, "cluster", "Shows and raises the format of the cluster");
   AddVerb(group, "status", "Shows the format, and the version and newest format of each member",
           Verb::kClusterStatus, arguments);
-  AddNote(AddVerb(group, "upgrade", "Raises the format, after all members were upgraded",
-                  Verb::kClusterUpgrade, arguments),
+  AddNote(AddCautiousVerb(group, "upgrade", "Raises the format, after all members were upgraded",
+                          Verb::kClusterUpgrade, arguments),
           "It refuses while a member is older or not connected. Afterwards older versions cannot\n"
           "run in this cluster, so save a snapshot first.");
 }

@@ -16,7 +16,8 @@ constexpr char kWhenNote[] =
     "\"2026-03-01 14:30\" (local) or 2026-03-01T14:30:00Z.";
 constexpr char kFolderNote[] =
     "The key of a file is the prefix, a slash if the prefix has none at its end, and the file's\n"
-    "path in the folder. Folders named .git are left out.";
+    "path in the folder. Folders named .git are left out, and so is what a file .datumignore\n"
+    "names. Patterns are as in .gitignore.";
 
 template <typename Value>
 Value OrThrow(const std::string& flag, absl::StatusOr<Value> parsed) {
@@ -60,6 +61,25 @@ void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
   app->add_flag("--dry-run", keys->dry_run, "only print the plan");
 }
 
+void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
+                 const std::string& help) {
+  // As a list, CLI11 would split "[a,b]", and take the words that follow.
+  app->add_option(name)
+      ->description(help + "; can be repeated")
+      ->type_name("PATTERN")
+      ->take_all()
+      ->each([patterns](const std::string& pattern) { patterns->push_back(pattern); });
+}
+
+void AddWaitFlags(CLI::App* app, PrefixArguments* keys) {
+  app->add_flag("--wait", keys->wait,
+                "end when all connected applications have accepted the change, or else fail");
+  AddDuration(app, "--wait-timeout", &keys->wait_timeout, "the time limit of --wait")
+      ->each([keys](const std::string& /*text*/) { keys->wait = true; });
+  app->add_flag("--rollback-on-refusal", keys->rollback_on_refusal,
+                "wait, and undo the change if an application refuses it");
+}
+
 void AddHistory(CLI::App* app, HistoryArguments* history) {
   app->add_option("key", history->key, "the key")->required();
   app->add_flag("--prefix", history->prefix, "all keys with this prefix");
@@ -79,14 +99,20 @@ void AddApply(CLI::App* app, PrefixArguments* keys) {
   app->add_flag("--prune", keys->prune, "delete the keys of the prefix that have no file");
   AddWriteFlags(app, keys);
   app->add_flag("--no-check", keys->no_check, "do not check the syntax of .json, .yaml and .yml");
+  AddPatterns(app, "--no-check-for", &keys->unchecked, "do not check the syntax of these files");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these files and their keys alone");
+  AddWaitFlags(app, keys);
   AddNote(app, kFolderNote);
 }
 
 void AddRollback(CLI::App* app, PrefixArguments* keys) {
   AddText(app, "prefix", &keys->prefix, "the prefix of the keys")->required();
-  AddWhen(app, "--to", &keys->to, "the moment to go back to")->required();
+  CLI::Option* const to = AddWhen(app, "--to", &keys->to, "the moment to go back to");
+  app->add_option("--undo", keys->undo, "in place of --to: take back only this revision's changes")
+      ->check(CLI::PositiveNumber)
+      ->excludes(to);
   AddWriteFlags(app, keys);
-  app->add_flag("-y,--yes", keys->yes, "on a terminal, do not ask");
+  AddWaitFlags(app, keys);
   app->add_flag("--without-lease", keys->without_lease,
                 "restore keys whose lease has ended, as keys without a lease");
   app->add_flag("--partial", keys->partial,
@@ -108,10 +134,25 @@ void AddDiff(CLI::App* app, PrefixArguments* keys) {
   AddText(app, "--prefix", &keys->prefix, "the prefix of the keys");
   AddWhen(app, "--from,--at", &keys->from, "the old side (with a folder, default: now)");
   AddWhen(app, "--to", &keys->to, "the new side (default: the folder, or now)");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these files and their keys out");
   app->add_flag("--exit-code", keys->exit_code, "exit with 3 if there is a difference");
   AddNote(app, std::string("  datumctl diff /app/ --from \"1h ago\"\n"
                            "  datumctl diff ./config --prefix /app/\n\n") +
                    kWhenNote);
+}
+
+void AddSync(CLI::App* app, PrefixArguments* keys, SyncArguments* sync) {
+  AddText(app, "folder", &keys->folder, "becomes a link to the files. It must be new or empty")
+      ->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  app->add_option("--check", sync->check, "a shell command that must accept the new files");
+  app->add_option("--reload", sync->reload, "a shell command that runs after each switch");
+  AddDuration(app, "--exec-timeout", &sync->timeout, "the time limit of each of these commands");
+  app->add_option("--name", sync->name, "the name in reports (default: sync@HOST)");
+  app->add_flag("--once", sync->once, "end after the present revision");
+  AddNote(app,
+          "Both commands get the folder with the new files in DATUM_DIR, and their revision in\n"
+          "DATUM_REVISION. If one fails, the last good files stay, and its output is reported.");
 }
 
 void AddSearch(CLI::App* app, SearchArguments* search) {
@@ -127,8 +168,8 @@ void AddSearch(CLI::App* app, SearchArguments* search) {
 void AddRetention(CLI::App* app, Arguments* arguments) {
   RetentionArguments* const retention = &arguments->retention;
   CLI::App* group = AddGroup(app, "retention", "Keeps history past compactions. Only for Datum");
-  CLI::App* set = AddVerb(group, "set", "Adds a rule, or replaces the one with this prefix",
-                          Verb::kRetentionSet, arguments);
+  CLI::App* set = AddCautiousVerb(group, "set", "Adds a rule, or replaces the one with this prefix",
+                                  Verb::kRetentionSet, arguments);
   set->add_option("prefix", retention->key, "the prefix of the keys")->required();
   set->add_option("--versions", retention->versions, "keep so many newest values of each key")
       ->check(CLI::PositiveNumber);
@@ -141,17 +182,14 @@ void AddRetention(CLI::App* app, Arguments* arguments) {
   AddNote(set,
           "With both flags, a version stays while either one keeps it. A deleted key loses all\n"
           "versions after --age. A key follows the rule with the longest prefix.");
-  CLI::App* remove = AddVerb(group, "remove", "Removes a rule, and the history that only it keeps",
-                             Verb::kRetentionRemove, arguments);
+  CLI::App* remove =
+      AddCautiousVerb(group, "remove", "Removes a rule, and the history that only it keeps",
+                      Verb::kRetentionRemove, arguments);
   remove->add_option("prefix", retention->key, "the prefix of the rule")->required();
-  for (CLI::App* drops : {set, remove}) {
-    drops->add_flag("-y,--yes", retention->yes,
-                    "on a terminal, do not ask before history is dropped");
-  }
   AddVerb(group, "list", "Lists the rules", Verb::kRetentionList, arguments);
   CLI::App* purge =
-      AddVerb(group, "purge", "Drops the old versions of a key, such as a leaked secret",
-              Verb::kRetentionPurge, arguments);
+      AddCautiousVerb(group, "purge", "Drops the old versions of a key, such as a leaked secret",
+                      Verb::kRetentionPurge, arguments);
   purge->add_option("key", retention->key, "the key")->required();
   purge->add_flag("--prefix", retention->prefix, "all keys with this prefix");
   purge->add_flag("--compact", retention->compact,
@@ -161,8 +199,8 @@ void AddRetention(CLI::App* app, Arguments* arguments) {
 void AddNacos(CLI::App* app, Arguments* arguments) {
   NacosArguments* const nacos = &arguments->nacos;
   CLI::App* group = AddGroup(app, "nacos", "Moves configurations from Nacos. Only for Datum");
-  CLI::App* in = AddVerb(group, "import", "Writes Nacos's configurations as one revision",
-                         Verb::kNacosImport, arguments);
+  CLI::App* in = AddCautiousVerb(group, "import", "Writes Nacos's configurations as one revision",
+                                 Verb::kNacosImport, arguments);
   in->add_option("source", nacos->source, "an export file, or a URL such as http://host:8848")
       ->required();
   CLI::Option* const one =
@@ -178,7 +216,6 @@ void AddNacos(CLI::App* app, Arguments* arguments) {
   in->add_option("--nacos-cacert", nacos->ca_file, "the CA of Nacos's certificate, for https");
   AddDuration(in, "--nacos-timeout", &nacos->timeout, "the time limit of each call to Nacos");
   AddWriteFlags(in, &arguments->keys);
-  in->add_flag("-y,--yes", arguments->keys.yes, "on a terminal, do not ask");
   AddNote(in,
           "Writes all or nothing, up to 20 MiB. Beyond that, import one namespace at a time.\n"
           "Nacos exports no history, no beta releases and no tags.");
@@ -204,11 +241,12 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
 
 void AddConfigurationVerbs(CLI::App* app, Arguments* arguments) {
   const auto add = [app, arguments](const std::string& name, const std::string& help, Verb verb) {
-    return AddVerb(app, name, help, verb, arguments);
+    return AddCautiousVerb(app, name, help, verb, arguments);
   };
   PrefixArguments* const keys = &arguments->keys;
-  AddHistory(add("history", "Lists the changes of a key or prefix", Verb::kHistory),
-             &arguments->history);
+  AddHistory(
+      AddVerb(app, "history", "Lists the changes of a key or prefix", Verb::kHistory, arguments),
+      &arguments->history);
   AddApply(
       add("apply", "Writes the files of a folder as one revision. Only for Datum", Verb::kApply),
       keys);
@@ -221,9 +259,15 @@ void AddConfigurationVerbs(CLI::App* app, Arguments* arguments) {
       keys);
   AddSearch(add("search", "Finds a text in names and values. Only for Datum", Verb::kSearch),
             &arguments->search);
+  AddSync(add("sync", "Keeps a folder at the newest good revision. Only for Datum", Verb::kSync),
+          keys, &arguments->sync);
+  AddText(add("applications", "Lists who has accepted or refused a prefix. Only for Datum",
+              Verb::kApplications),
+          "prefix", &keys->prefix, "the prefix of the keys (default: all)");
   AddRetention(app, arguments);
   AddNacos(app, arguments);
-  CLI::App* completion = add("completion", "Prints a script for the Tab key", Verb::kCompletion);
+  CLI::App* completion =
+      AddVerb(app, "completion", "Prints a script for the Tab key", Verb::kCompletion, arguments);
   completion->add_option("shell", arguments->shell, "the shell")
       ->check(CLI::IsMember({"bash", "zsh", "fish"}))
       ->required();

@@ -97,7 +97,7 @@ void AddRoleVerbs(CLI::App* app, Arguments* arguments) {
 void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* arguments) {
   CLI::App* group = AddGroup(app, "limit", "Limits what users may store and send. Only for Datum");
   const auto of_one = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = AddVerb(group, name, help, verb, arguments);
+    CLI::App* added = AddCautiousVerb(group, name, help, verb, arguments);
     added->add_option("name", *limit->mutable_name(), "the name of the limit")->required();
     return added;
   };

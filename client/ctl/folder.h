@@ -11,10 +11,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/ctl/patterns.h"
 
 namespace client {
 
@@ -32,9 +34,26 @@ std::string_view WhyNoFileName(std::string_view name);
 std::string_view WhyNoFile(const std::string& key, const std::string& prefix,
                            absl::FunctionRef<bool(const std::string& key)> is_key);
 
-// Reads up to a million files and 1 GiB. Follows only links to files within the folder: others
-// could put a private file of this machine into the store.
-absl::StatusOr<Files> ReadFolder(const std::string& path);
+struct Folder {
+  Files files;
+  // Apart, so that no file can take back a flag.
+  Patterns excluded_by_flags;
+  Patterns excluded_by_files;
+
+  // Also for a name that has no file.
+  bool Excludes(const std::string& name, bool is_folder = false) const {
+    return excluded_by_flags.Match(name, is_folder) || excluded_by_files.Match(name, is_folder);
+  }
+};
+
+// Reads up to a million files and 1 GiB, but not what `excluded` or a file .datumignore names.
+// Follows only links within the folder: others could put a private file of this machine into the
+// store.
+absl::StatusOr<Folder> ReadFolder(const std::string& path,
+                                  const std::vector<std::string>& excluded);
+
+// True if a regular file is there, with exactly this content.
+bool FileHas(const std::string& path, std::string_view content);
 
 // Writes files below one folder. It follows no link below it, so it never writes elsewhere.
 class FolderWriter {
@@ -45,7 +64,8 @@ class FolderWriter {
   FolderWriter(const FolderWriter&) = delete;
   FolderWriter& operator=(const FolderWriter&) = delete;
 
-  // A program that reads the file meanwhile sees the old or the new one. It keeps its permissions.
+  // A program that reads the file meanwhile sees the old or the new one. It keeps its owner, group
+  // and permissions. A warning says if this user may not set them.
   absl::Status Write(const std::string& name, std::string_view content) const;
 
  private:

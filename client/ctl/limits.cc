@@ -2,9 +2,12 @@
 
 #include <cstdint>
 #include <iostream>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
@@ -38,22 +41,58 @@ void Print(const datum::limits::LimitListResponse& response, OutputFormat format
   PrintTable({"NAME", "USER", "PREFIX", "KEYS", "BYTES", "REQUESTS/S"}, rows, &std::cout);
 }
 
+// The values of the flags that would set the limit, by their names.
+std::map<std::string, std::string> FlagsOfLimit(const datum::limits::Limit& limit) {
+  const auto text = [](int64_t maximum) { return maximum == 0 ? "" : absl::StrCat(maximum); };
+  std::map<std::string, std::string> flags = {{"--user", limit.user()},
+                                              {"--prefix", limit.prefix()},
+                                              {"--keys", text(limit.keys_max())},
+                                              {"--bytes", text(limit.bytes_max())},
+                                              {"--requests", text(limit.requests_per_second())}};
+  std::erase_if(flags, [](const auto& flag) { return flag.second.empty(); });
+  return flags;
+}
+
+Surprises SurprisesOfLimit(const Client& client, const datum::limits::Limit& wanted,
+                           const std::map<std::string, std::string>& old_flags) {
+  Surprises surprises = IfMistyped(client, wanted.prefix());
+  if (old_flags.empty() && wanted.user().empty() && wanted.prefix().size() <= 1) {
+    surprises.emplace_back("this limits all users, at the top of the store");
+  }
+  for (const auto& [flag, value] : old_flags) {
+    if (FlagsOfLimit(wanted).contains(flag)) continue;
+    surprises.push_back(
+        absl::StrCat("this replaces the whole limit, which loses ", flag, " ", GoQuoted(value)));
+  }
+  return surprises;
+}
+
 }  // namespace
 
 int RunLimit(Command* command) {
   const Arguments& arguments = command->arguments;
+  const Client& client = *command->client;
   const std::string& name = arguments.limit.name();
+  const auto before = client.LimitList();
+  if (!before.ok()) return Fail(before.status(), kFailed);
   if (arguments.verb == Verb::kLimitList) {
-    const auto response = command->client->LimitList();
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    Print(*response, arguments.format);
+    Print(*before, arguments.format);
     return kDone;
   }
+  std::map<std::string, std::string> old_flags;
+  for (const datum::limits::LimitState& state : before->limits()) {
+    if (state.limit().name() == name) old_flags = FlagsOfLimit(state.limit());
+  }
   const bool sets = arguments.verb == Verb::kLimitSet;
-  const absl::Status done =
-      sets ? command->client->LimitSet(arguments.limit) : command->client->LimitRemove(name);
+  absl::Status done =
+      Confirm(arguments, sets ? SurprisesOfLimit(client, arguments.limit, old_flags) : Surprises(),
+              Asks::kIfSurprised);
+  if (done.ok()) done = sets ? client.LimitSet(arguments.limit) : client.LimitRemove(name);
   if (!done.ok()) return Fail(done, kFailed);
   std::cout << "Limit " << name << (sets ? " set" : " removed") << "\n";
+  std::vector<std::string> undo = {"--yes"};
+  for (const auto& [flag, value] : old_flags) undo.push_back(absl::StrCat(flag, "=", value));
+  PrintUndo(arguments, old_flags.empty() ? "limit remove" : "limit set", name, undo);
   return kDone;
 }
 

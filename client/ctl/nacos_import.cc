@@ -221,8 +221,9 @@ int RunNacos(Command* command) {
   const absl::Status planned = AddToPlan(*std::move(import), wanted.policy, *present, &plan);
   if (!planned.ok()) return Refuse(planned);
   const PrefixArguments& keys = command->arguments.keys;
-  return plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message,
-                  /*asks=*/!keys.yes);
+  const auto written =
+      plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways);
+  return written.ok() ? kDone : Fail(written.status(), kFailed);
 }
 
 }  // namespace client

@@ -2,14 +2,13 @@
 
 #include "client/ctl/plan.h"
 
-#include <unistd.h>
-
 #include <iostream>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/text.h"
 
@@ -20,10 +19,11 @@ using datum::config::ApplyRequest;
 using datum::config::Change;
 using datum::config::Edit;
 
+constexpr int kTries = 3;
+
 // After "leader changed", the request has certainly not been applied.
 absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
                                                   const ApplyRequest& request) {
-  constexpr int kTries = 3;
   auto response = client.Apply(request);
   for (int tries = 1; tries < kTries && response.status().message() == "etcdserver: leader changed";
        ++tries) {
@@ -34,6 +34,15 @@ absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
   }
   return absl::UnavailableError(absl::StrCat(
       response.status().message(), ". Either all or nothing was written; run the command again"));
+}
+
+// The longest folder that has all the keys. Requires: there is a key.
+std::string CommonFolder(const std::vector<std::string>& keys) {
+  std::string common = keys.front();
+  for (const std::string& key : keys) {
+    while (!key.starts_with(common)) common.pop_back();
+  }
+  return common.substr(0, common.rfind('/') + 1);
 }
 
 }  // namespace
@@ -76,6 +85,27 @@ void Plan::Skip(const std::string& key, std::string reason) {
   lines_[key] = {"skip", std::move(reason)};
 }
 
+std::vector<std::string> Plan::Keys(Which which) const {
+  std::vector<std::string> keys;
+  for (const Edit& edit : request_.edits()) {
+    if (which == kAll || edit.action() == Edit::DELETE ||
+        (which == kChanged && edit.action() == Edit::PUT)) {
+      keys.push_back(edit.key());
+    }
+  }
+  return keys;
+}
+
+void Plan::WarnOfDeletions() {
+  std::vector<std::string> keys = Keys(kDeleted);
+  if (2 * keys.size() > present_.datums.size()) {
+    Warn(absl::StrCat("this deletes ", Examples(keys), " of the ", present_.datums.size(), " in ",
+                      GoQuoted(prefix())));
+  }
+  std::erase_if(keys, [&](const std::string& key) { return present_.Find(key)->lease() == 0; });
+  if (!keys.empty()) Warn("this deletes " + Examples(keys) + " that a program holds by a lease");
+}
+
 // The server checks this too, but a dry run must refuse what a real one would.
 absl::Status Plan::CheckLimits() const {
   size_t bytes = request_.prefix().size();
@@ -108,11 +138,12 @@ std::string Plan::Json(int64_t revision) const {
                       absl::StrJoin(lines_, ",", add), "]}");
 }
 
-int Plan::Run(const Command& command, const std::string& message, bool asks) {
-  if (const absl::Status fits = CheckLimits(); !fits.ok()) return Fail(fits, kFailed);
+absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& message, Asks asks) {
+  RETURN_IF_ERROR(CheckLimits());
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !command.arguments.keys.dry_run;
-  if (!is_json || (asks && writes && isatty(STDIN_FILENO) == 1)) {
+  if (!writes) asks = Asks::kNever;
+  if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
     for (const auto& [key, line] : lines_) {
       out << line.action << " " << base::Printable(key);
@@ -120,14 +151,12 @@ int Plan::Run(const Command& command, const std::string& message, bool asks) {
     }
     out << Summary() << std::endl;
   }
+  RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks, "Write this?"));
   int64_t revision = 0;
   if (writes) {
-    if (asks && !Agrees("Write this?"))
-      return Fail(absl::CancelledError("nothing was written"), kFailed);
     request_.set_message(message);
-    const auto response = Send(*command.client, request_);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    revision = response->header().revision();
+    ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
+    revision = response.header().revision();
   }
   if (is_json) {
     std::cout << Json(revision) << "\n";
@@ -135,7 +164,42 @@ int Plan::Run(const Command& command, const std::string& message, bool asks) {
     std::cout << (writes ? absl::StrCat("Written as revision ", revision) : "Nothing was written")
               << "\n";
   }
-  return kDone;
+  if (writes) {
+    const std::string scope = prefix().empty() ? CommonFolder(Keys(kChanged)) : prefix();
+    PrintUndo(command.arguments, "rollback", scope, {"--undo", absl::StrCat(revision)});
+  }
+  return revision;
+}
+
+absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
+                                   const std::string& message) const {
+  ApplyRequest inverse;
+  inverse.set_message(message);
+  for (const Edit& done : request_.edits()) {
+    if (done.action() == Edit::CHECK) continue;
+    const Change* const before = present_.Find(done.key());
+    if (before != nullptr && before->lease() != 0) {
+      ASSIGN_OR_RETURN(const auto lease, client.LeaseTimeToLive(before->lease()));
+      // The key would be gone by now anyway.
+      if (lease.ttl() < 0) continue;
+    }
+    Edit* const edit = inverse.add_edits();
+    edit->set_key(done.key());
+    edit->set_mod_revision(done.action() == Edit::PUT ? revision : 0);
+    if (before != nullptr) {
+      edit->set_value(before->value());
+      edit->set_lease(before->lease());
+    } else {
+      edit->set_action(Edit::DELETE);
+    }
+  }
+  // It compares each key, so it cannot be written twice.
+  auto response = Send(client, inverse);
+  for (int tries = 1; tries < kTries && absl::IsUnavailable(response.status()); ++tries) {
+    response = Send(client, inverse);
+  }
+  RETURN_IF_ERROR(response.status());
+  return response->header().revision();
 }
 
 }  // namespace client

@@ -9,8 +9,10 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/past.h"
 
@@ -26,8 +28,22 @@ class Plan {
   void Delete(const std::string& key);
   void Skip(const std::string& key, std::string reason);
 
-  // Prints the plan, and writes it unless that is a dry run. Returns the exit code.
-  int Run(const Command& command, const std::string& message, bool asks);
+  enum Which { kDeleted, kChanged, kAll };
+  // Skipped keys are not among them.
+  std::vector<std::string> Keys(Which which) const;
+  const std::string& prefix() const { return request_.prefix(); }
+  const KeysAtMoment& present() const { return present_; }
+
+  void Warn(std::string surprise) { surprises_.push_back(std::move(surprise)); }
+  // Warns if the plan so far deletes most of the present keys, or one with a lease.
+  void WarnOfDeletions();
+
+  // Prints the plan, and writes it unless that is a dry run. Returns the new revision, or 0.
+  absl::StatusOr<int64_t> Run(const Command& command, const std::string& message, Asks asks);
+  // Takes back what Run has written as `revision`, unless one of those keys has changed again.
+  // Returns the new revision.
+  absl::StatusOr<int64_t> Undo(const Client& client, int64_t revision,
+                               const std::string& message) const;
 
  private:
   struct Line {
@@ -45,6 +61,7 @@ class Plan {
   datum::config::ApplyRequest request_;
   // By key. Unchanged keys have none.
   std::map<std::string, Line> lines_;
+  Surprises surprises_;
   int writes_ = 0;
   int unchanged_ = 0;
 };

@@ -2,10 +2,13 @@
 
 #include <iostream>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
@@ -17,6 +20,7 @@ namespace {
 
 using datum::config::Change;
 using datum::config::RetentionResponse;
+using datum::config::RetentionRule;
 
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
@@ -76,17 +80,62 @@ void PrintRules(const RetentionResponse& response, OutputFormat format) {
             << (response.unfinished() ? ". A change is not carried out yet\n" : "\n");
 }
 
-// True if the change can drop versions that are retained now.
-bool MayDrop(Verb verb, const RetentionArguments& wanted, const RetentionResponse& before) {
-  const datum::config::RetentionRule* old = nullptr;
-  for (const datum::config::RetentionRule& rule : before.rules()) {
-    if (wanted.key.starts_with(rule.prefix())) old = &rule;
+// The rule that the keys with this prefix follow. Null if there is none.
+const RetentionRule* RuleFor(const std::string& prefix, const RetentionResponse& rules) {
+  const RetentionRule* longest = nullptr;
+  for (const RetentionRule& rule : rules.rules()) {
+    if (prefix.starts_with(rule.prefix())) longest = &rule;
   }
-  if (old == nullptr) return false;
+  return longest;
+}
+
+std::vector<std::string> FlagsOfRule(const RetentionRule& rule) {
+  std::vector<std::string> flags;
+  if (rule.versions() > 0) flags.push_back(absl::StrCat("--versions=", rule.versions()));
+  if (rule.age_seconds() > 0) flags.push_back("--age=" + FormatAge(rule.age_seconds()));
+  return flags;
+}
+
+// True if the change can drop versions that `old` retains now.
+bool MayDrop(Verb verb, const RetentionArguments& wanted, const RetentionRule* old) {
   if (verb == Verb::kRetentionRemove) return old->prefix() == wanted.key;
   const int64_t age = absl::ToInt64Seconds(wanted.age);
   return wanted.versions < old->versions() || age < old->age_seconds() ||
          (age > 0 && old->age_seconds() == 0);
+}
+
+Surprises SurprisesOfRule(const Client& client, Verb verb, const RetentionArguments& wanted,
+                          const RetentionRule* old) {
+  const bool sets = verb == Verb::kRetentionSet;
+  Surprises surprises = sets ? IfMistyped(client, wanted.key) : Surprises();
+  if (sets && old == nullptr && (wanted.key.empty() || wanted.key == "/")) {
+    surprises.emplace_back("this stores each change of the store a second time, also of locks");
+  }
+  if (old != nullptr && MayDrop(verb, wanted, old)) {
+    surprises.push_back(absl::StrCat("this can drop history of ", GoQuoted(wanted.key),
+                                     " for good: it ", sets ? "replaces" : "removes",
+                                     " the rule with ", absl::StrJoin(FlagsOfRule(*old), " ")));
+  }
+  return surprises;
+}
+
+Surprises SurprisesOfPurge(const RetentionArguments& wanted) {
+  Surprises surprises = {absl::StrCat("this drops the old versions of ",
+                                      wanted.prefix ? "all keys that begin with " : "",
+                                      GoQuoted(wanted.key), " for good")};
+  if (wanted.compact) {
+    surprises.emplace_back("--compact ends the history of all keys without a retention rule");
+  }
+  return surprises;
+}
+
+// It brings back the rule, but no version that was dropped.
+void PrintUndoOfRule(const Arguments& arguments, const RetentionRule* old) {
+  const std::string& prefix = arguments.retention.key;
+  const bool existed = old != nullptr && old->prefix() == prefix;
+  std::vector<std::string> flags = existed ? FlagsOfRule(*old) : std::vector<std::string>();
+  flags.emplace_back("--yes");
+  PrintUndo(arguments, existed ? "retention set" : "retention remove", prefix, flags);
 }
 
 // Visits the changes of the keys to purge, newest first, until `visit` returns false.
@@ -139,11 +188,14 @@ int RunRetention(Command* command) {
     return Fail(checked, kFailed);
   }
   if (verb != Verb::kRetentionList) {
-    if (!purges && !wanted.yes && MayDrop(verb, wanted, *response) &&
-        !Agrees("This can drop retained history for good. Go on?")) {
-      return Fail(absl::CancelledError("nothing was changed"), kFailed);
-    }
+    const RetentionResponse before = *response;
+    const RetentionRule* const old = RuleFor(wanted.key, before);
+    const absl::Status confirmed = Confirm(
+        arguments, purges ? SurprisesOfPurge(wanted) : SurprisesOfRule(client, verb, wanted, old),
+        Asks::kIfSurprised);
+    if (!confirmed.ok()) return Fail(confirmed, kFailed);
     response = Send(client, verb, wanted);
+    if (response.ok() && !purges) PrintUndoOfRule(arguments, old);
     if (response.ok()) response = WaitForEnd(client, *response);
     if (!response.ok()) return Fail(response.status(), kFailed);
   }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
 #include "client/ctl/json.h"
 #include "client/ctl/progress.h"
@@ -46,6 +47,11 @@ absl::StatusOr<SearchResponse> FindHits(const Client& client, const SearchArgume
 int RunSearch(Command* command) {
   const auto found = FindHits(*command->client, command->arguments.search);
   if (!found.ok()) return Fail(found.status(), kFailed);
+  if (found->keys_searched() == 0) {
+    const Surprises unused = IfUnused(*command->client, command->arguments.search.prefix);
+    const absl::Status confirmed = Confirm(command->arguments, unused, Asks::kNever);
+    if (!confirmed.ok()) return Fail(confirmed, kFailed);
+  }
   const OutputFormat format = command->arguments.format;
   Rows rows;
   for (const datum::config::Hit& hit : found->hits()) {

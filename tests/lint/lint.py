@@ -70,7 +70,7 @@ HOMES_OF_CALLS = [
      r"\b(?:[A-Za-z0-9]+_)*(idx|cfg|msg|ctx|mgr|util|utils|helper|manager)(?:_[A-Za-z0-9]+)*_?\b"
      r"(?!\s*::)",
      # RocksDB and some C libraries use these names.
-     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/)",
+     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/|client/ctl/yaml_syntax\.cc)",
      "say index, options, message, ... in full"),
     ("core purity",
      r"\bstd::(mutex|shared_mutex|thread|condition_variable|atomic|async|future|ofstream|ifstream)"

@@ -16,6 +16,11 @@ TEST(SyntaxTest, FilesAsPeopleSaveThemPass) {
            {"a.yaml", "\xef\xbb\xbfx: &x {b: 1}\r\ny:\r\n  <<: *x\r\n---\r\nz: !Ref y\r\n"},
            {"a.yaml", std::string("\xff\xfex\0:\0 \0y\0", 10)},
            {"a.yml", "# only a comment"},
+           {"a.yaml", "base: &db.main {host: a}\nother: *db.main\n"},
+           {"a.yaml", "hosts: [::1]\n...\nsecond: document\n"},
+           {"a.yaml", "recipe: |\n  \tmake all\n"},
+           // The standard wants this list indented, but parsers do not.
+           {"a.yaml", "a:\n  b: [\n1,\n]\n"},
            {"a.txt", "{"}}) {
     EXPECT_EQ(CheckSyntax(name, content), absl::OkStatus()) << content;
   }
@@ -31,6 +36,8 @@ TEST(SyntaxTest, AnErrorNamesFileAndLineButNoContent) {
            {"a.yaml:2:", "a: 1\n\tsecret: 2\n"},
            {"a.yaml:2:", "a: 1\nb: \"secret"},
            {"a.yaml:3:", "secret: {a: a, b: [a, a]}\nb: 1\nsecret: 2\n"},
+           {"a.yaml:2:", std::string("a: 1\n\0secret", 12)},
+           {"a.yaml:1:", "a: &x.y 1\na: secret\n"},
            {"a.yml:2:", "a: 1\nb: *secret\n"},
            {"a.yaml:2:", "a: 1\nb: secret\xff\n"},
            {"a.yaml:1:", std::string(100'000, '[')}}) {

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// child.h: runs another program with a time limit, and keeps what it prints.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+
+namespace client {
+
+struct Child {
+  std::vector<std::string> words;
+  // "NAME=value". They replace those of this process.
+  std::vector<std::string> variables;
+  // After this time, it is killed with all that it has started.
+  absl::Duration timeout;
+  // Of a longer output, the end is kept.
+  size_t output_bytes_max = 0;
+};
+
+// Returns what it has printed to stdout and stderr. Its input is empty.
+// Errors: unless it exits with 0, how it has ended, and then its output.
+absl::StatusOr<std::string> RunChild(Child child);
+
+}  // namespace client

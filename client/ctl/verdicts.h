@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// verdicts.h: what the applications have made of one change, from a series of listings.
+//
+// Threads: one.
+
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "proto/applications.pb.h"
+
+namespace client {
+
+// Its name, user and address, and the text of its refusal. Both are safe for a terminal.
+std::string Who(const datum::applications::Application& application);
+std::string RefusalOf(const datum::applications::Application& application);
+
+class Verdicts {
+ public:
+  // An application leaves a silent member after 5 s. Until then, no member lists it.
+  static constexpr base::Duration kTimeToMove = std::chrono::seconds(7);
+  // After the first refusal, the others get this time for their reasons.
+  static constexpr base::Duration kTimeForReasons = std::chrono::seconds(5);
+
+  enum State { kAccepted, kRefused, kPending, kGone };
+
+  // `keys` has the revision that an application must accept if it follows that key. `revision` is
+  // that of the store with the change.
+  Verdicts(std::map<std::string, int64_t> keys, int64_t revision);
+
+  // Returns true if a later listing is not worth waiting for. Requires: `accepted_ids` are those of
+  // `revision`.
+  bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
+
+  // One line for each application in this state. Those of kAccepted may be empty.
+  std::vector<std::string> Lines(State state) const;
+  // The members whose applications the last listing lacks.
+  const std::vector<std::string>& silent_members() const { return silent_members_; }
+
+ private:
+  struct Verdict {
+    State state = kPending;
+    std::string line;
+  };
+
+  // 0 if the change does not concern the application.
+  int64_t NeededBy(const datum::applications::ReportRequest& report);
+  void Judge(const datum::applications::Application& application);
+  bool Has(State state) const;
+
+  const std::map<std::string, int64_t> keys_;
+  const int64_t revision_;
+  std::map<std::string, int64_t> needed_by_prefix_;
+  std::map<uint64_t, Verdict> by_id_;
+  std::vector<std::string> silent_members_;
+  // The ids of the members and applications that have had their time to move.
+  std::set<uint64_t> lost_;
+  base::TimePoint settled_at_{};
+  base::TimePoint refused_at_ = base::kForever;
+};
+
+}  // namespace client
