@@ -14,4 +14,5 @@ GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.0
 PATH=$plugins:$PATH protoc -I. \
   --go_out=client/go --go_opt=module=datum.dev/client/go \
   --go-grpc_out=client/go --go-grpc_opt=module=datum.dev/client/go \
-  proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto proto/{cluster_format,configuration,limits}.proto
+  proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto \
+  proto/{applications,cluster_format,configuration,limits}.proto

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"errors"
 	"reflect"
 	"sync/atomic"
 )
@@ -25,7 +26,8 @@ func (b *Binding[T]) Get() (value T) {
 // read them into one struct. If read fails, the binding keeps its value, and Options.OnError is
 // told. onChange may be nil. It gets the first good value, and each one that differs from the last.
 //
-// The error is that of the present view. The binding works nevertheless.
+// If read refuses the present view, the binding begins with the view of the cache file. If that
+// fails too, Bind returns the error of the present view. The binding works nevertheless.
 func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Binding[T], error) {
 	binding := &Binding[T]{}
 	update := func(view *View) error {
@@ -42,19 +44,29 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	last := update(c.View())
-	if last != nil {
-		c.unsaved = nil
-	}
-	c.bindings = append(c.bindings, func(view *View) bool {
+	c.bindings = append(c.bindings, func(view *View) error {
 		err := update(view)
 		// A change of another key must not report the same value again.
 		if err != nil && (last == nil || last.Error() != err.Error()) {
 			c.options.OnError(err)
 		}
 		last = err
-		return err == nil
+		return err
 	})
-	return binding, last
+	if last == nil {
+		return binding, nil
+	}
+	c.unsaved, c.refusal = nil, errors.Join(c.refusal, last)
+	c.reporter.judge(c.View(), c.refusal)
+	found, err := c.cache.fallBack(func(view *View) bool { return update(view) == nil })
+	if err != nil {
+		c.options.OnError(err)
+	}
+	if !found {
+		return binding, last
+	}
+	c.options.OnError(last)
+	return binding, nil
 }
 
 // BindKey is Bind for one key, which View.Decode reads.

@@ -9,7 +9,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"strings"
 	"sync"
@@ -25,14 +24,25 @@ type Options struct {
 	// gets a slash at its end if it has none.
 	Prefix string
 
-	TLS      *tls.Config
+	// Names the application in `datumctl applications` and in the console. The default is the name
+	// of the program and its host.
+	Name string
+	// Makes View.Decode refuse unknown and missing fields. A pointer may be missing, and so may a
+	// field whose tag has omitempty.
+	Strict bool
+
+	TLS *tls.Config
+	// PEM files that replace parts of TLS. Each connection reads them again, so they can be renewed.
+	CAFile, CertFile, KeyFile string
+
 	Username string
 	Password string
 
 	// A member that is silent for this time is left for the next one. The default is 5 s.
 	Timeout time.Duration
 	// The last view that all bindings have accepted is saved here. If no member answers, Open
-	// begins with it. The file has all values, and only its owner can read it.
+	// begins with it, and so does a binding that refuses the present view.
+	// The file has all values, and only its owner can read it.
 	CacheFile string
 
 	// OnChange is called for each view after the first one, also if only View.Stale differs. names
@@ -46,15 +56,19 @@ type Options struct {
 
 // Config follows one prefix. All its methods are safe for concurrent use.
 type Config struct {
-	options Options
-	view    atomic.Pointer[View]
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	options  Options
+	view     atomic.Pointer[View]
+	stop     context.CancelFunc
+	running  sync.WaitGroup
+	cache    cache
+	reporter *reporter
 
 	// Held while callbacks run. It guards the fields below.
 	mutex sync.Mutex
-	// Each returns false if it does not accept the view.
-	bindings []func(*View) bool
+	// Each returns why it refuses the view.
+	bindings []func(*View) error
+	// Why they refuse the present view.
+	refusal error
 	// The view that belongs in the cache file, if it is not there yet.
 	unsaved *View
 }
@@ -75,10 +89,14 @@ func Open(ctx context.Context, options Options) (*Config, error) {
 	if options.OnError == nil {
 		options.OnError = func(err error) { slog.Warn("datum", "error", err) }
 	}
+	if _, err := options.loadTLS(); err != nil {
+		return nil, fmt.Errorf("config: %w", err)
+	}
 	life, stop := context.WithCancel(context.Background())
-	c := &Config{options: options, stop: stop}
+	c := newConfig(options)
+	c.stop = stop
 	news := make(chan error, 1)
-	c.running.Go(func() { (&follower{config: c, news: news}).run(life) })
+	c.running.Go(func() { (&follower{config: c, news: news, told: causes{}}).run(life) })
 	if err := c.awaitView(ctx, news); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("config: cannot load %q: %w", options.Prefix, err)
@@ -87,6 +105,12 @@ func Open(ctx context.Context, options Options) (*Config, error) {
 		c.running.Go(func() { c.keepSaving(life) })
 	}
 	return c, nil
+}
+
+func newConfig(options Options) *Config {
+	c := &Config{options: options, reporter: newReporter(&options)}
+	c.cache.options = &c.options
+	return c
 }
 
 func (c *Config) awaitView(ctx context.Context, news <-chan error) error {
@@ -110,13 +134,12 @@ func (c *Config) awaitView(ctx context.Context, news <-chan error) error {
 func (c *Config) useCacheFile() {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.options.CacheFile == "" || c.View() != nil {
+	if c.View() != nil {
 		return
 	}
-	view, err := readCacheFile(c.options.CacheFile, c.options.Prefix)
-	if err == nil {
-		c.view.Store(view)
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	view, err := c.cache.newest()
+	c.view.Store(view)
+	if err != nil {
 		c.options.OnError(err)
 	}
 }
@@ -140,17 +163,18 @@ func (c *Config) publish(view *View, names []string) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	before := c.view.Swap(view)
-	good := true
+	c.refusal = nil
 	for _, update := range c.bindings {
-		good = update(view) && good
+		c.refusal = errors.Join(c.refusal, update(view))
 	}
-	if good && !view.stale {
+	if c.refusal == nil && !view.stale {
 		c.unsaved = view
 	}
 	differs := before != nil && (len(names) > 0 || before.stale != view.stale)
 	if differs && c.options.OnChange != nil {
 		c.options.OnChange(view, names)
 	}
+	c.reporter.judge(view, c.refusal)
 }
 
 // keepSaving pauses first, so that the application's bindings can refuse the first view.
@@ -163,7 +187,7 @@ func (c *Config) keepSaving(life context.Context) {
 		if view == nil {
 			continue
 		}
-		err := writeCacheFile(c.options.CacheFile, c.options.Prefix, view)
+		err := c.cache.save(view)
 		c.mutex.Lock()
 		if err != nil {
 			c.options.OnError(err)

@@ -14,6 +14,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 const (
@@ -28,11 +30,9 @@ type follower struct {
 	// Gets nil after a load, and the error after a refusal or a round without an answer.
 	news chan<- error
 
-	clusterID uint64
-	// The view is known to be that of this revision. 0: it must be loaded.
-	revision int64
-	// Sessions since the last one that was current.
+	// Both count from the last watch that has worked.
 	failures int
+	told     causes
 }
 
 func isRefusal(err error) bool {
@@ -45,7 +45,7 @@ func (f *follower) run(life context.Context) {
 	members := len(options.Endpoints)
 	for turn := rand.IntN(members); ; turn++ {
 		endpoint := options.Endpoints[turn%members]
-		// On a slow link, a large revision may need more time.
+		// On a slow link, a page may need more time.
 		patience := options.Timeout * time.Duration(1+min(f.failures/members, 5))
 		err := inSession(life, options, endpoint, patience, f.follow)
 		if life.Err() != nil {
@@ -53,14 +53,16 @@ func (f *follower) run(life context.Context) {
 		}
 		f.failures++
 		err = fmt.Errorf("config: %s: %w", endpoint, err)
-		if f.failures <= members {
+		if f.told.isNew(endpoint, err) {
 			f.config.report(err)
 		}
 		if f.failures >= members || isRefusal(err) {
 			f.tell(err)
 		}
 		if view := f.config.View(); f.failures > members && view != nil && !view.stale {
-			f.config.publish(&View{view.values, view.revision, true}, nil)
+			stale := *view
+			stale.stale = true
+			f.config.publish(&stale, nil)
 		}
 		// Applications must not all come back at the same moment.
 		pause(life, rand.N(50*time.Millisecond<<min(f.failures/members, 5)))
@@ -74,26 +76,41 @@ func (f *follower) tell(err error) {
 	}
 }
 
+// follow begins with a load. The cluster may have been restored from a backup since the last
+// session, and neither its id nor its revision need show that.
 func (f *follower) follow(s *session) error {
-	for {
+	f.config.reporter.forget()
+	for isFirst := true; ; isFirst = false {
 		// This read is linearizable. It also fails if the user may not read the prefix.
 		now, err := s.get(f.config.options.Prefix, clientv3.WithPrefix(), clientv3.WithLimit(1),
 			clientv3.WithKeysOnly())
 		if err != nil {
 			return err
 		}
-		// The cluster may have been restored from a backup.
-		if f.revision == 0 || now.Header.ClusterId != f.clusterID || now.Header.Revision < f.revision {
-			f.revision, f.clusterID = 0, now.Header.ClusterId
-			err = f.load(s, now.Header.Revision)
+		if isFirst {
+			f.config.running.Go(func() { f.keepReporting(s) })
 		}
-		if err == nil {
-			err = f.watch(s, now.Header.Revision)
+		if err = f.load(s, now.Header.Revision); err == nil {
+			err = f.watch(s)
 		}
 		if !errors.Is(err, rpctypes.ErrCompacted) {
 			return err
 		}
-		f.revision = 0
+	}
+}
+
+// The application gets its changes also if the member takes no reports.
+func (f *follower) keepReporting(s *session) {
+	for told := (causes{}); ; {
+		err := f.config.reporter.send(s.ctx, s.client.ActiveConnection())
+		// If the session fails too, its own error is enough.
+		pause(s.ctx, s.interval)
+		if s.ctx.Err() != nil || status.Code(err) == codes.Unimplemented {
+			return
+		}
+		if told.isNew("", err) {
+			f.config.report(fmt.Errorf("config: the member takes no report: %w", err))
+		}
 	}
 }
 
@@ -123,32 +140,33 @@ func (f *follower) load(s *session, revision int64) error {
 	if view := f.config.View(); view != nil {
 		before = view.values
 	}
-	f.revision = revision
-	s.unwatched(func() { f.config.publish(&View{values, revision, false}, differences(before, values)) })
+	view := &View{values: values, revision: revision, strict: f.config.options.Strict}
+	s.unwatched(func() { f.config.publish(view, differences(before, values)) })
 	f.tell(nil)
 	return nil
 }
 
-// The view is current once it has reached the revision `current`.
-func (f *follower) watch(s *session, current int64) error {
+func (f *follower) watch(s *session) error {
 	// A watch that begins after the newest revision gets no progress. So this one repeats a revision.
-	for response := range s.watch(f.config.options.Prefix, f.revision) {
+	for response := range s.watch(f.config.options.Prefix, f.config.View().revision) {
 		if err := response.Err(); err != nil {
 			return err
 		}
-		s.unwatched(func() { f.take(&response, current) })
+		f.failures = 0
+		clear(f.told)
+		s.patience.Store(int64(f.config.options.Timeout))
+		s.unwatched(func() { f.take(&response) })
 	}
 	return errors.New("the watch has ended")
 }
 
 // A response has whole revisions.
-func (f *follower) take(response *clientv3.WatchResponse, current int64) {
+func (f *follower) take(response *clientv3.WatchResponse) {
 	before := f.config.View()
 	after := *before
 	var names []string
-	known := f.revision
 	for _, event := range response.Events {
-		if event.Kv.ModRevision <= known {
+		if event.Kv.ModRevision <= before.revision {
 			continue
 		}
 		if names == nil {
@@ -161,15 +179,9 @@ func (f *follower) take(response *clientv3.WatchResponse, current int64) {
 		} else {
 			after.values[name] = string(event.Kv.Value)
 		}
-		f.revision, after.revision = event.Kv.ModRevision, event.Kv.ModRevision
+		after.revision = event.Kv.ModRevision
 	}
-	if response.IsProgressNotify() {
-		f.revision = max(f.revision, response.Header.Revision)
-	}
-	if f.revision >= current {
-		f.failures, after.stale = 0, false
-	}
-	if names != nil || after.stale != before.stale {
+	if names != nil {
 		slices.Sort(names)
 		f.config.publish(&after, slices.Compact(names))
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -22,7 +23,7 @@ type session struct {
 	client   *clientv3.Client
 	ctx      context.Context
 	end      context.CancelCauseFunc
-	patience time.Duration
+	patience atomic.Int64 // a time.Duration
 	watchdog *time.Timer
 	// How often the member is asked for a sign of life.
 	interval time.Duration
@@ -34,13 +35,19 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 	// A member without a leader may miss changes, so it must end the watch.
 	ctx, end := context.WithCancelCause(clientv3.WithRequireLeader(life))
 	defer end(nil)
-	s := &session{ctx: ctx, end: end, patience: patience, interval: options.Timeout / 3}
-	s.watchdog = time.AfterFunc(patience, func() { end(fmt.Errorf("no answer for %v", patience)) })
+	s := &session{ctx: ctx, end: end, interval: options.Timeout / 3}
+	s.patience.Store(int64(patience))
+	s.watchdog = time.AfterFunc(patience, func() {
+		end(fmt.Errorf("no answer for %v", time.Duration(s.patience.Load())))
+	})
 	defer s.watchdog.Stop()
-	var err error
+	settings, err := options.loadTLS()
+	if err != nil {
+		return err
+	}
 	s.client, err = clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: []string{endpoint}, Logger: zap.NewNop(),
-		TLS: options.TLS, Username: options.Username, Password: options.Password,
+		TLS: settings, Username: options.Username, Password: options.Password,
 		DialOptions: []grpc.DialOption{
 			grpc.WithChainUnaryInterceptor(s.call), grpc.WithStatsHandler(s),
 			// To size its windows, gRPC would answer each change with a ping.
@@ -58,7 +65,7 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 }
 
 func (s *session) get(key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	s.watchdog.Reset(s.patience)
+	s.watchdog.Reset(time.Duration(s.patience.Load()))
 	return s.client.Get(s.ctx, key, options...)
 }
 
@@ -87,7 +94,7 @@ func (s *session) watch(prefix string, from int64) func(yield func(clientv3.Watc
 func (s *session) unwatched(work func()) {
 	s.watchdog.Stop()
 	work()
-	s.watchdog.Reset(s.patience)
+	s.watchdog.Reset(time.Duration(s.patience.Load()))
 }
 
 func (s *session) call(ctx context.Context, method string, request, response any,

@@ -3,14 +3,10 @@
 package config
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-
-	"go.yaml.in/yaml/v3"
 )
 
 // ErrMissing is the cause if Decode is asked for a key that does not exist.
@@ -21,6 +17,7 @@ type View struct {
 	values   map[string]string
 	revision int64
 	stale    bool
+	strict   bool
 }
 
 // Revision is a revision of the store at which the keys had these values.
@@ -38,16 +35,51 @@ func (v *View) Get(name string) (string, bool) {
 	return value, exists
 }
 
-// Decode stores a value in what target points to. A *string or *[]byte gets its bytes. Otherwise
-// encoding/json reads the value if the name ends in .json, and go.yaml.in/yaml/v3 reads all others.
-// If target has a method Validate() error, that must pass too.
+// Decode stores a value in what target points to. A *string or *[]byte gets its bytes. Otherwise a
+// name that ends in .json or .properties has that format, and others are YAML. JSON goes by the tags
+// of encoding/json, and the others by those of go.yaml.in/yaml/v3. If target has a method
+// Validate() error, that must pass too. YAML with several documents needs DecodeAll.
 func (v *View) Decode(name string, target any) error {
+	return v.read(name, func(value string) error {
+		switch raw := target.(type) {
+		case *string:
+			*raw = value
+			return nil
+		case *[]byte:
+			*raw = []byte(value)
+			return nil
+		}
+		documents, err := parse(name, value)
+		if err != nil {
+			return err
+		}
+		if len(documents) > 1 {
+			return fmt.Errorf("it has %d documents, which only DecodeAll reads", len(documents))
+		}
+		return v.store(documents[0], target)
+	})
+}
+
+// DecodeAll is like View.Decode for each document of a value. It leaves out empty ones.
+func DecodeAll[T any](view *View, name string) ([]T, error) {
+	var all []T
+	err := view.read(name, func(value string) error {
+		documents, err := parse(name, value)
+		all = make([]T, len(documents))
+		for i, document := range documents {
+			if err := view.store(document, &all[i]); err != nil {
+				return fmt.Errorf("document %d: %w", i+1, err)
+			}
+		}
+		return err
+	})
+	return all, err
+}
+
+func (v *View) read(name string, use func(value string) error) error {
 	err := ErrMissing
 	if value, exists := v.values[name]; exists {
-		err = decode(name, value, target)
-	}
-	if validator, has := target.(interface{ Validate() error }); has && err == nil {
-		err = validator.Validate()
+		err = use(value)
 	}
 	if err != nil {
 		return fmt.Errorf("config: %q: %w", name, err)
@@ -55,26 +87,15 @@ func (v *View) Decode(name string, target any) error {
 	return nil
 }
 
-func decode(name, value string, target any) error {
-	switch raw := target.(type) {
-	case *string:
-		*raw = value
-		return nil
-	case *[]byte:
-		*raw = []byte(value)
-		return nil
+func (v *View) store(from document, target any) error {
+	if target == nil {
+		return errors.New("the target is nil")
 	}
-	text := []byte(strings.TrimPrefix(value, "\ufeff"))
-	unmarshal := yaml.Unmarshal
-	if strings.HasSuffix(strings.ToLower(name), ".json") {
-		unmarshal = json.Unmarshal
+	err := from(target, v.strict)
+	if validator, has := target.(interface{ Validate() error }); has && err == nil {
+		return validator.Validate()
 	}
-	// Both libraries would leave the target at its zero value.
-	var plain any
-	if unmarshal(text, &plain) == nil && plain == nil {
-		return errors.New("the value is empty")
-	}
-	return unmarshal(text, target)
+	return err
 }
 
 // differences returns the names whose values are not the same in both, sorted.

@@ -40,7 +40,7 @@ func TestValuesAreReadAsTheyAreWritten(t *testing.T) {
 
 func TestABindingKeepsItsValueAndReportsABadOneOnce(t *testing.T) {
 	errorsSeen := 0
-	c := &Config{options: Options{OnError: func(error) { errorsSeen++ }}}
+	c := newConfig(Options{OnError: func(error) { errorsSeen++ }})
 	good := &View{values: map[string]string{"a": "max_size: 1"}}
 	c.publish(good, nil)
 	binding, err := BindKey[pool](c, "a", nil)

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package config
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// A document stores itself in what target points to.
+type document func(target any, strict bool) error
+
+// parse returns at least one document, or an error.
+func parse(name, value string) ([]document, error) {
+	ending := strings.ToLower(path.Ext(name))
+	text, err := textOf(value, ending == ".properties")
+	if err != nil {
+		return nil, err
+	}
+	var documents []document
+	switch ending {
+	case ".json":
+		documents, err = parseJSON(text)
+	case ".properties":
+		documents, err = parseProperties(text)
+	default:
+		documents, err = parseYAML(text)
+	}
+	if err == nil && len(documents) == 0 {
+		err = errors.New("the value is empty")
+	}
+	return documents, err
+}
+
+// textOf reads UTF-8, and UTF-16 with a byte order mark.
+func textOf(value string, mayBeLatin1 bool) (string, error) {
+	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
+		if rest, has := strings.CutPrefix(value, mark); has {
+			units := make([]uint16, (len(rest)+1)/2)
+			_, err := binary.Decode([]byte(rest), order, units)
+			letters := utf16.Decode(units)
+			if err != nil || !slices.Equal(utf16.Encode(letters), units) {
+				return "", errors.New("it is not valid UTF-16")
+			}
+			return string(letters), nil
+		}
+	}
+	if utf8.ValidString(value) {
+		return strings.TrimPrefix(value, "\ufeff"), nil
+	}
+	if !mayBeLatin1 {
+		return "", errors.New("it is not valid UTF-8")
+	}
+	letters := make([]rune, len(value))
+	for i := range letters {
+		// ISO 8859-1 has no letters here, but the code pages of Windows do.
+		if letters[i] = rune(value[i]); letters[i] >= 0x80 && letters[i] < 0xa0 {
+			return "", errors.New("it is neither UTF-8 nor ISO 8859-1")
+		}
+	}
+	return string(letters), nil
+}
+
+func parseYAML(text string) ([]document, error) {
+	var documents []document
+	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var root yaml.Node
+		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
+			return documents, nil
+		} else if err != nil {
+			return nil, err
+		}
+		if !isNull(root.Content[0]) {
+			documents = append(documents, func(target any, strict bool) error { return storeNode(&root, target, strict) })
+		}
+	}
+}
+
+func storeNode(node *yaml.Node, target any, strict bool) error {
+	// This comes first, because it refuses aliases that have no end.
+	if err := node.Decode(target); err != nil {
+		return err
+	}
+	return (&fit{tag: "yaml", strict: strict}).check(node, reflect.TypeOf(target), "")
+}

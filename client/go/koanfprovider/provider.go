@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package koanfprovider gives the keys of a prefix to koanf. Its types have the methods of
+// koanf.Provider, so this module need not require koanf. README.md has an example.
+package koanfprovider
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"datum.dev/client/go/config"
+)
+
+// Keys provides some keys of one view. Load it in the function that config.Bind calls, so that your
+// own checks decide whether a revision is accepted.
+type Keys struct {
+	view  *config.View
+	names []string
+}
+
+// Of provides the keys with these names. Each must exist, and later ones override earlier ones.
+func Of(view *config.View, names ...string) Keys { return Keys{view, names} }
+
+// Read merges the values, as config.View.Decode reads them. koanf calls it if it has no parser.
+func (k Keys) Read() (map[string]any, error) {
+	if len(k.names) == 0 {
+		return nil, errors.New("koanfprovider: no key is named")
+	}
+	all := map[string]any{}
+	for _, name := range k.names {
+		var one map[string]any
+		err := k.view.Decode(name, &one)
+		if err == nil && strings.HasSuffix(strings.ToLower(name), ".properties") {
+			one, err = nested(name, one)
+		}
+		if err != nil {
+			return nil, err
+		}
+		merge(all, one)
+	}
+	return all, nil
+}
+
+// ReadBytes returns the value of the only key, for a parser of koanf.
+func (k Keys) ReadBytes() ([]byte, error) {
+	if len(k.names) != 1 {
+		return nil, fmt.Errorf("koanfprovider: a parser reads one key, not %d", len(k.names))
+	}
+	var value []byte
+	err := k.view.Decode(k.names[0], &value)
+	return value, err
+}
+
+func merge(into, from map[string]any) {
+	for name, value := range from {
+		lower, _ := into[name].(map[string]any)
+		if upper, isMap := value.(map[string]any); isMap && lower != nil {
+			merge(lower, upper)
+		} else {
+			into[name] = value
+		}
+	}
+}
+
+// nested divides the keys of a .properties file at their dots.
+func nested(name string, flat map[string]any) (map[string]any, error) {
+	all := map[string]any{}
+	for _, key := range slices.Sorted(maps.Keys(flat)) {
+		level, parts := all, strings.Split(key, ".")
+		for _, part := range parts[:len(parts)-1] {
+			if level[part] == nil {
+				level[part] = map[string]any{}
+			}
+			if level, _ = level[part].(map[string]any); level == nil {
+				return nil, fmt.Errorf("koanfprovider: %q: in %s, %s has both a value and parts", name, key, part)
+			}
+		}
+		level[parts[len(parts)-1]] = flat[key]
+	}
+	return all, nil
+}
+
+// Live provides the last view in which its keys could be read. It refuses only bad syntax and missing
+// keys, because koanf's callback cannot return an error.
+type Live struct {
+	good     atomic.Pointer[Keys]
+	callback atomic.Pointer[func(event any, err error)]
+}
+
+// Follow is like Of, for each view of the Config. The error is that of config.Bind.
+func Follow(c *config.Config, names ...string) (*Live, error) {
+	live := &Live{}
+	live.good.Store(&Keys{c.View(), names})
+	_, err := config.Bind(c, func(view *config.View) (map[string]any, error) {
+		keys := Of(view, names...)
+		values, err := keys.Read()
+		if err == nil {
+			live.good.Store(&keys)
+		}
+		return values, err
+	}, func(map[string]any) {
+		if callback := live.callback.Load(); callback != nil {
+			(*callback)(nil, nil)
+		}
+	})
+	return live, err
+}
+
+// Read is Keys.Read for the last good view.
+func (l *Live) Read() (map[string]any, error) { return l.good.Load().Read() }
+
+// ReadBytes is Keys.ReadBytes for the last good view.
+func (l *Live) ReadBytes() ([]byte, error) { return l.good.Load().ReadBytes() }
+
+// Watch sets the function that is called after each good change. Call it before the first Load, so
+// that no change falls between them. Errors go to config.Options.OnError.
+func (l *Live) Watch(callback func(event any, err error)) error {
+	l.callback.Store(&callback)
+	return nil
+}
