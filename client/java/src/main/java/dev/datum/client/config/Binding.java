@@ -3,6 +3,7 @@
 package dev.datum.client.config;
 
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -26,6 +27,8 @@ public final class Binding<T> implements Supplier<T> {
   private final Consumer<T> onChange;
   private volatile T value;
   private volatile Throwable error;
+  // What onChange has thrown for the newest view.
+  private volatile Throwable changeError;
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
     this.reader = reader;
@@ -47,7 +50,24 @@ public final class Binding<T> implements Supplier<T> {
     return good;
   }
 
-  /** Returns false if the view is refused. */
+  /** Returns what the reader or onChange has thrown for the newest view, if anything. */
+  public Optional<Throwable> refusal() {
+    return Optional.ofNullable(error).or(() -> Optional.ofNullable(changeError));
+  }
+
+  /** Takes the value of an older view. The refusal of the newest one stays. */
+  boolean beginWith(View saved, Consumer<Throwable> onError) {
+    T first;
+    try {
+      first = Objects.requireNonNull(reader.read(saved));
+    } catch (Throwable refusal) {
+      return false;
+    }
+    take(first, onError);
+    return true;
+  }
+
+  /** Returns false if the reader refuses the view. */
   boolean update(View view, Consumer<Throwable> onError) {
     T next;
     try {
@@ -61,16 +81,22 @@ public final class Binding<T> implements Supplier<T> {
       }
       return false;
     }
+    take(next, onError);
+    error = null;
+    return true;
+  }
+
+  private void take(T next, Consumer<Throwable> onError) {
     T before = value;
     value = next;
-    error = null;
+    changeError = null;
     try {
       if (!next.equals(before)) {
         onChange.accept(next);
       }
     } catch (Throwable failure) {
+      changeError = failure;
       onError.accept(failure);
     }
-    return true;
   }
 }

@@ -28,7 +28,7 @@ record CacheFile(byte[] prefix, long revision, List<Key> keys) {
           .disable(JsonGenerator.Feature.AUTO_CLOSE_TARGET)
           .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
-  static View read(Path path, String prefix) throws IOException {
+  static View read(Path path, String prefix, boolean strict) throws IOException {
     try {
       CacheFile saved = JSON.readValue(path.toFile(), CacheFile.class);
       if (saved == null || !Arrays.equals(saved.prefix, prefix.getBytes(UTF_8))) {
@@ -38,7 +38,7 @@ record CacheFile(byte[] prefix, long revision, List<Key> keys) {
       for (Key key : saved.keys) {
         values.put(ByteString.copyFrom(key.name), ByteString.copyFrom(key.value));
       }
-      return new View(values, saved.revision, true);
+      return new View(values, saved.revision, true, strict);
     } catch (IOException error) {
       throw new IOException("cannot use the cache file " + path + ": " + error.getMessage(), error);
     }

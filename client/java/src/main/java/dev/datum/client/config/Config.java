@@ -4,7 +4,6 @@ package dev.datum.client.config;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -20,7 +19,9 @@ public final class Config implements AutoCloseable {
   private static final long SAVE_PAUSE_MS = 1_000;
   private static final long FAILED_SAVE_PAUSE_MS = 60_000;
 
+  final Reporter reporter;
   private final Options options;
+  private final Cache cache;
   private final BlockingQueue<Follower.News> news = new LinkedBlockingQueue<>(1);
   private final Thread follower;
   private final Thread saver;
@@ -34,6 +35,8 @@ public final class Config implements AutoCloseable {
 
   private Config(Options options) {
     this.options = options;
+    reporter = new Reporter(options);
+    cache = new Cache(options);
     follower = new Thread(new Follower(this, options, news), "datum-config");
     saver = new Thread(this::keepSaving, "datum-config-file");
     follower.setDaemon(true);
@@ -69,24 +72,37 @@ public final class Config implements AutoCloseable {
 
   /**
    * Calls the reader with the present view and with each later one. If it fails, the binding keeps
-   * its value, and {@link Options#onError} is told.
+   * its value, and {@link Options#onError} is told. If it fails for the present view, the binding
+   * begins with the view of the cache file.
    *
    * @param onChange gets the first good value, and each one that does not equal the last
    */
   public <T> Binding<T> bind(Binding.Reader<T> reader, Consumer<T> onChange) {
-    Binding<T> binding = new Binding<>(reader, onChange);
     synchronized (lock) {
-      if (!binding.update(view, this::report)) {
+      Binding<T> binding = begin(reader, onChange);
+      bindings.add(binding);
+      if (binding.refusal().isPresent()) {
         unsaved = null;
       }
-      bindings.add(binding);
+      judge();
+      return binding;
     }
-    return binding;
   }
 
   /** Binds one key, which {@link View#decode} reads. */
   public <T> Binding<T> bind(String name, Class<T> type) {
     return bind(current -> current.decode(name, type), value -> {});
+  }
+
+  /**
+   * Returns the value with which a binding would begin. It also works after {@link #close}.
+   *
+   * @throws IllegalStateException as {@link Binding#get} does
+   */
+  public <T> T readOnce(Binding.Reader<T> reader) {
+    synchronized (lock) {
+      return begin(reader, value -> {}).get();
+    }
   }
 
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
@@ -130,13 +146,7 @@ public final class Config implements AutoCloseable {
       }
       final View before = view;
       view = next;
-      boolean good = true;
-      for (Binding<?> binding : bindings) {
-        good &= binding.update(next, this::report);
-      }
-      if (good && !next.stale()) {
-        unsaved = next;
-      }
+      bindings.forEach(binding -> binding.update(next, this::report));
       try {
         if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
           options.onChange.accept(next, names);
@@ -144,7 +154,32 @@ public final class Config implements AutoCloseable {
       } catch (Throwable failure) {
         report(failure);
       }
+      judge();
     }
+  }
+
+  private <T> Binding<T> begin(Binding.Reader<T> reader, Consumer<T> onChange) {
+    Binding<T> binding = new Binding<>(reader, onChange);
+    try {
+      if (!binding.update(view, this::report)) {
+        cache.fallBack(saved -> binding.beginWith(saved, this::report));
+      }
+    } catch (IOException error) {
+      report(error);
+    }
+    return binding;
+  }
+
+  private void judge() {
+    if (options.awaitsBinding && bindings.isEmpty()) {
+      return;
+    }
+    List<String> refusals =
+        bindings.stream().flatMap(one -> one.refusal().stream()).map(Causes::messageOf).toList();
+    if (refusals.isEmpty() && !view.stale()) {
+      unsaved = view;
+    }
+    reporter.judge(view, String.join("\n", refusals));
   }
 
   private void awaitView() throws IOException, InterruptedException {
@@ -158,7 +193,8 @@ public final class Config implements AutoCloseable {
         useCacheFile();
       }
       if (view == null && (isRefused || next == null)) {
-        throw new IOException("cannot load \"" + options.prefix + "\": " + cause);
+        String prefixes = String.join("\" and \"", options.followed);
+        throw new IOException("cannot load \"" + prefixes + "\": " + cause);
       }
     }
   }
@@ -166,8 +202,8 @@ public final class Config implements AutoCloseable {
   private void useCacheFile() {
     synchronized (lock) {
       try {
-        if (view == null && options.cacheFile != null && Files.exists(options.cacheFile)) {
-          view = CacheFile.read(options.cacheFile, options.prefix);
+        if (view == null) {
+          view = cache.newest();
         }
       } catch (IOException error) {
         report(error);
@@ -195,7 +231,7 @@ public final class Config implements AutoCloseable {
 
   private boolean save(View next) {
     try {
-      CacheFile.write(options.cacheFile, options.prefix, next);
+      cache.save(next);
     } catch (IOException error) {
       report(error);
       return false;

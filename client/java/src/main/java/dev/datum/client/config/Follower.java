@@ -5,7 +5,6 @@ package dev.datum.client.config;
 import com.google.protobuf.ByteString;
 import dev.datum.client.etcdserverpb.RangeRequest;
 import dev.datum.client.etcdserverpb.RangeResponse;
-import dev.datum.client.etcdserverpb.ResponseHeader;
 import dev.datum.client.etcdserverpb.WatchCreateRequest;
 import dev.datum.client.etcdserverpb.WatchResponse;
 import dev.datum.client.mvccpb.Event;
@@ -38,11 +37,9 @@ final class Follower implements Runnable {
   private final Options options;
   private final Queue<News> news;
   private final ByteString prefix;
-  private final RangeRequest range;
-  private long clusterId;
-  // The view is known to be that of this revision. 0: it must be loaded.
-  private long revision;
-  // Sessions since the last one that was current.
+  private final List<RangeRequest> ranges;
+  // Both count from the last watch that has worked.
+  private final Causes told = new Causes();
   private int failures;
 
   Follower(Config config, Options options, Queue<News> news) {
@@ -50,16 +47,20 @@ final class Follower implements Runnable {
     this.options = options;
     this.news = news;
     prefix = ByteString.copyFromUtf8(options.prefix);
+    ranges = options.followed.stream().map(Follower::rangeOf).toList();
+  }
+
+  private static RangeRequest rangeOf(String followed) {
+    ByteString prefix = ByteString.copyFromUtf8(followed);
     byte[] end = prefix.toByteArray();
     // UTF-8 has no byte 0xff, so this does not overflow.
     if (end.length > 0) {
       end[end.length - 1]++;
     }
-    range =
-        RangeRequest.newBuilder()
-            .setKey(prefix.isEmpty() ? ZERO : prefix)
-            .setRangeEnd(prefix.isEmpty() ? ZERO : ByteString.copyFrom(end))
-            .build();
+    return RangeRequest.newBuilder()
+        .setKey(prefix.isEmpty() ? ZERO : prefix)
+        .setRangeEnd(prefix.isEmpty() ? ZERO : ByteString.copyFrom(end))
+        .build();
   }
 
   @Override
@@ -69,12 +70,12 @@ final class Follower implements Runnable {
     for (int turn = random.nextInt(members); !config.closed(); turn = (turn + 1) % members) {
       String endpoint = options.endpoints.get(turn);
       int rounds = Math.min(failures / members, 5);
-      // On a slow link, a large revision may need more time.
+      // On a slow link, a page may need more time.
       Duration patience = options.timeout.multipliedBy(1 + rounds);
       try {
         try (Session session = new Session(options, endpoint, patience)) {
           follow(session);
-        } catch (RuntimeException | Error error) {
+        } catch (IOException | RuntimeException | Error error) {
           // If this thread ended, the view would seem current for ever.
           fail(endpoint, error);
         }
@@ -92,10 +93,9 @@ final class Follower implements Runnable {
     Status.Code code = Status.fromThrowable(error).getCode();
     boolean isRefusal =
         code == Status.Code.PERMISSION_DENIED || code == Status.Code.INVALID_ARGUMENT;
-    Throwable cause = error.getCause();
-    String text =
-        endpoint + ": " + error.getMessage() + (cause == null ? "" : ": " + cause.getMessage());
-    if (++failures <= members) {
+    String text = endpoint + ": " + Causes.textOf(error);
+    failures++;
+    if (told.isNew(endpoint, text)) {
       config.report(new IOException(text, error));
     }
     if (failures >= members || isRefusal) {
@@ -103,43 +103,52 @@ final class Follower implements Runnable {
     }
     View view = config.view();
     if (failures > members && view != null && !view.stale()) {
-      config.publish(new View(view.values, view.revision(), true), List.of());
+      config.publish(new View(view.values, view.revision(), true, options.strict), List.of());
     }
   }
 
+  /**
+   * Begins with a load. The cluster may have been restored from a backup since the last session,
+   * and neither its id nor its revision need show that.
+   */
   private void follow(Session session) throws InterruptedException {
-    while (!config.closed()) {
-      // This read is linearizable. It also fails if the user may not read the prefix.
-      ResponseHeader now =
-          session.range(range.toBuilder().setLimit(1).setKeysOnly(true).build()).getHeader();
-      try {
-        // The cluster may have been restored from a backup.
-        if (revision == 0 || now.getClusterId() != clusterId || now.getRevision() < revision) {
-          revision = 0;
-          clusterId = now.getClusterId();
-          load(session, now.getRevision());
-        }
-        // A watch that begins after the newest revision gets no progress. So this one repeats a
-        // revision.
-        session.watch(
-            WatchCreateRequest.newBuilder()
-                .setKey(range.getKey())
-                .setRangeEnd(range.getRangeEnd())
-                .setStartRevision(revision)
-                .build(),
-            response -> take(response, now.getRevision()));
-      } catch (StatusRuntimeException error) {
-        if (error.getStatus().getCode() != Status.Code.OUT_OF_RANGE) {
-          throw error;
-        }
-        // The revision is compacted.
-        revision = 0;
+    long revision = newestRevision(session);
+    Thread reports = config.reporter.start(session, config::report);
+    try {
+      while (!config.closed()) {
+        followUntilCompacted(session, revision);
+        revision = newestRevision(session);
+      }
+    } finally {
+      reports.interrupt();
+    }
+  }
+
+  /** This read is linearizable. It also fails if the user may not read the prefix. */
+  private long newestRevision(Session session) {
+    RangeRequest request = ranges.get(0).toBuilder().setLimit(1).setKeysOnly(true).build();
+    return session.range(request).getHeader().getRevision();
+  }
+
+  private void followUntilCompacted(Session session, long revision) throws InterruptedException {
+    // A watch that begins after the newest revision gets no progress. So these repeat a revision.
+    WatchCreateRequest.Builder watch = WatchCreateRequest.newBuilder().setStartRevision(revision);
+    try {
+      load(session, revision);
+      session.watch(
+          ranges.stream()
+              .map(range -> watch.setKey(range.getKey()).setRangeEnd(range.getRangeEnd()).build())
+              .toList(),
+          response -> take(session, response));
+    } catch (StatusRuntimeException error) {
+      if (error.getStatus().getCode() != Status.Code.OUT_OF_RANGE) {
+        throw error;
       }
     }
   }
 
-  private void load(Session session, long at) {
-    Map<ByteString, ByteString> values = new HashMap<>();
+  private void read(
+      Session session, RangeRequest range, long at, Map<ByteString, ByteString> values) {
     RangeRequest.Builder request = range.toBuilder().setRevision(at).setLimit(FIRST_PAGE_KEYS);
     for (boolean more = true; more; ) {
       long keys = request.getLimit();
@@ -161,6 +170,11 @@ final class Follower implements Runnable {
       request.setLimit(Math.min(fitting, Math.min(4 * keys, PAGE_KEYS_MAX)));
       more = page.getMore();
     }
+  }
+
+  private void load(Session session, long at) {
+    Map<ByteString, ByteString> values = new HashMap<>();
+    ranges.forEach(range -> read(session, range, at, values));
     View view = config.view();
     Map<ByteString, ByteString> before = view == null ? Map.of() : view.values;
     List<String> names =
@@ -170,42 +184,40 @@ final class Follower implements Runnable {
             .distinct()
             .sorted()
             .toList();
-    revision = at;
-    config.publish(new View(values, at, false), names);
+    config.publish(new View(values, at, false, options.strict), names);
     news.offer(new News("loaded", false));
   }
 
-  /** A response has whole revisions. The view is current once it has reached `current`. */
-  private void take(WatchResponse response, long current) {
+  /** A response has whole revisions of one range. */
+  private void take(Session session, WatchResponse response) {
+    failures = 0;
+    told.clear();
     View before = config.view();
-    Map<ByteString, ByteString> values = before.values;
+    List<Event> events =
+        response.getEventsList().stream()
+            .filter(event -> event.getKv().getModRevision() > before.revision())
+            .toList();
+    if (events.isEmpty()) {
+      return;
+    }
+    if (ranges.size() > 1) {
+      // The same revision may have changed another range, whose response is still to come.
+      load(session, newestRevision(session));
+      return;
+    }
+    Map<ByteString, ByteString> values = new HashMap<>(before.values);
     Set<String> names = new TreeSet<>();
-    long known = revision;
-    for (Event event : response.getEventsList()) {
+    for (Event event : events) {
       KeyValue datum = event.getKv();
-      if (datum.getModRevision() <= known) {
-        continue;
-      }
-      if (names.isEmpty()) {
-        values = new HashMap<>(values);
-      }
       names.add(nameOf(datum).toStringUtf8());
       if (event.getType() == Event.EventType.DELETE) {
         values.remove(nameOf(datum));
       } else {
         values.put(nameOf(datum), datum.getValue());
       }
-      revision = datum.getModRevision();
     }
-    long viewRevision = names.isEmpty() ? before.revision() : revision;
-    if (response.getEventsCount() == 0) {
-      revision = Math.max(revision, response.getHeader().getRevision());
-    }
-    failures = revision >= current ? 0 : failures;
-    boolean stale = before.stale() && revision < current;
-    if (!names.isEmpty() || stale != before.stale()) {
-      config.publish(new View(values, viewRevision, stale), List.copyOf(names));
-    }
+    long revision = events.get(events.size() - 1).getKv().getModRevision();
+    config.publish(new View(values, revision, false, options.strict), List.copyOf(names));
   }
 
   private ByteString nameOf(KeyValue datum) {

@@ -2,21 +2,36 @@
 
 package dev.datum.client.config;
 
+import dev.datum.client.applicationspb.ReportRequest;
 import io.grpc.ChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** The settings of a {@link Config}. They must not change after {@link Config#open}. */
 public final class Options {
+  interface Credentials {
+    ChannelCredentials load() throws IOException;
+  }
+
   final List<String> endpoints;
   final String prefix;
-  ChannelCredentials tls;
+  // The prefixes of the keys that are followed.
+  List<String> followed;
+  // Gives those of the next connection, or null.
+  Credentials tls = () -> null;
+  String name = "";
+  boolean strict;
+  boolean awaitsBinding;
   String username = "";
   String password = "";
   Duration timeout = Duration.ofSeconds(5);
@@ -38,11 +53,72 @@ public final class Options {
       throw new IllegalArgumentException("no endpoints are given");
     }
     this.endpoints = endpoints.stream().map(String::strip).toList();
-    this.prefix = prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
+    this.prefix = withSlash(prefix);
+    followed = List.of(this.prefix);
   }
 
-  /** Uses TLS with PEM files. Each may be null. The key must be in the format PKCS #8. */
+  private static String withSlash(String prefix) {
+    return prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
+  }
+
+  /**
+   * Follows only these folders of the prefix, still at one revision. The user needs no right to its
+   * other keys. With several folders, each change loads all of them again.
+   */
+  public Options only(List<String> folders) {
+    if (folders.isEmpty() || folders.size() > ReportRequest.Limit.PREFIXES_MAX_VALUE) {
+      throw new IllegalArgumentException(
+          "there must be 1 to " + ReportRequest.Limit.PREFIXES_MAX_VALUE + " folders");
+    }
+    followed = folders.stream().map(folder -> prefix + withSlash(folder)).distinct().toList();
+    return this;
+  }
+
+  /** Names the application in "datumctl applications". The default has its main class and host. */
+  public Options name(String name) {
+    this.name = name;
+    return this;
+  }
+
+  /** Makes {@link View#decode} refuse unknown and missing fields. See {@link MayBeMissing}. */
+  public Options strict(boolean strict) {
+    this.strict = strict;
+    return this;
+  }
+
+  /** For frameworks: no view is saved or reported until there is a binding that can judge it. */
+  public Options awaitBinding() {
+    awaitsBinding = true;
+    return this;
+  }
+
+  /**
+   * Uses TLS with PEM files. Each may be null. The key must be in the format PKCS #8. Each
+   * connection reads the files again, so they can be renewed.
+   */
   public Options tls(Path ca, Path certificate, Path key) throws IOException {
+    AtomicReference<ChannelCredentials> last = new AtomicReference<>(load(ca, certificate, key));
+    tls =
+        () -> {
+          // An application may delete its temporary files.
+          if (Stream.of(ca, certificate, key).filter(Objects::nonNull).allMatch(Files::exists)) {
+            last.set(load(ca, certificate, key));
+          }
+          return last.get();
+        };
+    return this;
+  }
+
+  /** Uses TLS with other sources of keys and trust. */
+  public Options tls(ChannelCredentials credentials) {
+    tls = () -> credentials;
+    return this;
+  }
+
+  private static ChannelCredentials load(Path ca, Path certificate, Path key) throws IOException {
+    if (certificate != null && key == null) {
+      throw new IOException("the certificate " + certificate + " needs its key");
+    }
     TlsChannelCredentials.Builder builder = TlsChannelCredentials.newBuilder();
     if (ca != null) {
       builder.trustManager(ca.toFile());
@@ -50,13 +126,7 @@ public final class Options {
     if (certificate != null) {
       builder.keyManager(certificate.toFile(), key.toFile());
     }
-    return tls(builder.build());
-  }
-
-  /** Uses TLS with other sources of keys and trust. */
-  public Options tls(ChannelCredentials credentials) {
-    tls = credentials;
-    return this;
+    return builder.build();
   }
 
   /** Logs in as this user. A cluster without authentication ignores it. */
@@ -83,7 +153,8 @@ public final class Options {
 
   /**
    * Saves the last view that all bindings have accepted. If no member answers, {@link Config#open}
-   * begins with it. The file has all values, and only its owner can read it.
+   * begins with it, and so does a binding that refuses the present view. The file has all values,
+   * and only its owner can read it.
    */
   public Options cacheFile(Path path) {
     cacheFile = path.toAbsolutePath();

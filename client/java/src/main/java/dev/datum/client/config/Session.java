@@ -2,6 +2,9 @@
 
 package dev.datum.client.config;
 
+import dev.datum.client.applicationspb.ApplicationsGrpc;
+import dev.datum.client.applicationspb.ReportRequest;
+import dev.datum.client.applicationspb.ReportResponse;
 import dev.datum.client.etcdserverpb.AuthGrpc;
 import dev.datum.client.etcdserverpb.AuthenticateRequest;
 import dev.datum.client.etcdserverpb.KVGrpc;
@@ -23,7 +26,9 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.stub.MetadataUtils;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -42,15 +47,15 @@ final class Session implements AutoCloseable {
       WatchRequest.newBuilder().setProgressRequest(WatchProgressRequest.newBuilder()).build();
 
   private final Options options;
-  private final long patienceMs;
+  private volatile long patienceMs;
   private final ManagedChannel channel;
   // Null before the login. Empty if the cluster needs none.
   private String token;
 
-  Session(Options options, String endpoint, Duration patience) {
+  Session(Options options, String endpoint, Duration patience) throws IOException {
     this.options = options;
     patienceMs = patience.toMillis();
-    ChannelCredentials credentials = options.tls;
+    ChannelCredentials credentials = options.tls.load();
     if (credentials == null) {
       credentials =
           endpoint.startsWith("https://")
@@ -74,7 +79,7 @@ final class Session implements AutoCloseable {
         if (isRepeated || error.getStatus().getCode() != Status.Code.UNAUTHENTICATED) {
           throw error;
         }
-        token = null;
+        forgetToken();
       }
     }
   }
@@ -83,7 +88,8 @@ final class Session implements AutoCloseable {
    * Passes on events and progress until the watch fails. It asks for progress, so a healthy member
    * is never silent. A compacted revision is OUT_OF_RANGE, as in a range.
    */
-  void watch(WatchCreateRequest create, Consumer<WatchResponse> take) throws InterruptedException {
+  void watch(List<WatchCreateRequest> creates, Consumer<WatchResponse> take)
+      throws InterruptedException {
     // It has at most one response and the status, because responses are requested one by one.
     BlockingQueue<Object> arrived = new LinkedBlockingQueue<>();
     ClientCall<WatchRequest, WatchResponse> call =
@@ -102,7 +108,9 @@ final class Session implements AutoCloseable {
         },
         headers());
     try {
-      call.sendMessage(WatchRequest.newBuilder().setCreateRequest(create).build());
+      for (WatchCreateRequest create : creates) {
+        call.sendMessage(WatchRequest.newBuilder().setCreateRequest(create).build());
+      }
       while (true) {
         WatchResponse response = next(call, arrived);
         if (response.getCanceled()) {
@@ -113,11 +121,28 @@ final class Session implements AutoCloseable {
           call.sendMessage(PROGRESS);
         } else {
           take.accept(response);
+          patienceMs = options.timeout.toMillis();
         }
       }
     } finally {
       call.cancel("the watch is over", null);
     }
+  }
+
+  ClientCall<ReportRequest, ReportResponse> report(ClientCall.Listener<ReportResponse> listener) {
+    ClientCall<ReportRequest, ReportResponse> call =
+        channel.newCall(ApplicationsGrpc.getReportMethod(), CallOptions.DEFAULT);
+    call.start(listener, headers());
+    call.request(Integer.MAX_VALUE);
+    return call;
+  }
+
+  synchronized void forgetToken() {
+    token = null;
+  }
+
+  boolean isClosed() {
+    return channel.isShutdown();
   }
 
   @Override
@@ -144,7 +169,7 @@ final class Session implements AutoCloseable {
         .asRuntimeException();
   }
 
-  private Metadata headers() {
+  private synchronized Metadata headers() {
     if (token == null) {
       token = options.username.isEmpty() ? "" : login();
     }

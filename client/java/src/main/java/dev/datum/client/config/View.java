@@ -2,7 +2,6 @@
 
 package dev.datum.client.config;
 
-import com.fasterxml.jackson.core.JacksonException;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.util.List;
@@ -14,11 +13,13 @@ public final class View {
   final Map<ByteString, ByteString> values;
   private final long revision;
   private final boolean stale;
+  private final boolean strict;
 
-  View(Map<ByteString, ByteString> values, long revision, boolean stale) {
+  View(Map<ByteString, ByteString> values, long revision, boolean stale, boolean strict) {
     this.values = values;
     this.revision = revision;
     this.stale = stale;
+    this.strict = strict;
   }
 
   /** A revision of the store at which the keys had these values. */
@@ -48,29 +49,32 @@ public final class View {
 
   /**
    * Converts a value with Jackson. A name that ends in .json or .properties has that format, and
-   * others are YAML. A String gets the text. Unknown fields are ignored, so that older programs can
-   * read newer files. A record's missing number is an error. A constructor can refuse a value by
-   * throwing an exception.
+   * others are YAML. A String gets the text. Without {@link Options#strict}, unknown fields are
+   * ignored, so that older programs can read newer files. A record's missing number is an error. A
+   * constructor can refuse a value by throwing an exception.
    *
-   * @throws IOException if the key is missing or its value is bad
+   * @throws IOException if the key is missing, or its value is bad or has several documents
    */
   public <T> T decode(String name, Class<T> type) throws IOException {
-    String text = get(name).orElseThrow(() -> bad(name, "the key does not exist", null));
-    if (type == String.class) {
-      return type.cast(text);
-    }
-    T value;
+    return convert(name, type, false).get(0);
+  }
+
+  /** Like {@link #decode}, for each document of a value. It leaves out empty ones. */
+  public <T> List<T> decodeAll(String name, Class<T> type) throws IOException {
+    return convert(name, type, true);
+  }
+
+  private <T> List<T> convert(String name, Class<T> type, boolean takesSeveral) throws IOException {
+    ByteString bytes = find(name).orElseThrow(() -> bad(name, "the key does not exist", null));
     try {
-      value = Values.convert(name, text, type);
-    } catch (JacksonException error) {
-      throw bad(name, error.getOriginalMessage(), error);
-    } catch (RuntimeException error) {
-      throw bad(name, error.getMessage(), error);
+      Values format = new Values(name, strict);
+      String text = format.textOf(bytes);
+      return type == String.class
+          ? List.of(type.cast(text))
+          : format.convert(text, type, takesSeveral);
+    } catch (IOException | RuntimeException error) {
+      throw bad(name, Values.reasonOf(error), error);
     }
-    if (value == null) {
-      throw bad(name, "the value is empty", null);
-    }
-    return value;
   }
 
   private Optional<ByteString> find(String name) {

@@ -5,9 +5,13 @@ package dev.datum.client.config;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import org.yaml.snakeyaml.DumperOptions.ScalarStyle;
+import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.YAMLException;
 import org.yaml.snakeyaml.nodes.MappingNode;
@@ -21,26 +25,46 @@ import org.yaml.snakeyaml.nodes.Tag;
 final class YamlAliases {
   // Aliases can make a short text grow exponentially, or without end.
   private static final int NODES_MAX = 2_000_000;
+  private static final int CHARACTERS_MAX = 32 << 20;
   private static final int DEPTH_MAX = 100;
 
   private int nodes;
+  private long characters;
 
   private YamlAliases() {}
 
-  /** Returns the first document. Throws YAMLException if it is not valid. */
-  static String resolve(String text) {
-    Yaml yaml = new Yaml();
+  /** SnakeYAML's own limits refuse ordinary files, such as one with 51 aliases. */
+  static LoaderOptions limits() {
+    LoaderOptions limits = new LoaderOptions();
+    limits.setMaxAliasesForCollections(NODES_MAX);
+    limits.setNestingDepthLimit(DEPTH_MAX);
+    limits.setCodePointLimit(CHARACTERS_MAX);
+    return limits;
+  }
+
+  /** Returns the documents that are not empty. Throws YAMLException if the text is not valid. */
+  static List<String> resolve(String text) {
+    Yaml yaml = new Yaml(limits());
+    YamlAliases aliases = new YamlAliases();
+    List<String> documents = new ArrayList<>();
     for (Node document : yaml.composeAll(new StringReader(text))) {
-      StringWriter resolved = new StringWriter();
-      yaml.serialize(new YamlAliases().copy(document, 0), resolved);
-      return resolved.toString();
+      if (!Tag.NULL.equals(document.getTag())) {
+        StringWriter resolved = new StringWriter();
+        yaml.serialize(aliases.copy(document, 0), resolved);
+        documents.add(resolved.toString());
+      }
     }
-    return "null";
+    return documents;
   }
 
   private Node copy(Node node, int depth) {
-    if (++nodes > NODES_MAX || depth > DEPTH_MAX) {
+    characters += node instanceof ScalarNode text ? text.getValue().length() : 0;
+    if (++nodes > NODES_MAX || depth > DEPTH_MAX || characters > CHARACTERS_MAX) {
       throw new YAMLException("its aliases make it too large");
+    }
+    if (Tag.NULL.equals(node.getTag())) {
+      // Jackson takes "Null" and "NULL" for text.
+      return new ScalarNode(Tag.NULL, "null", null, null, ScalarStyle.PLAIN);
     }
     if (node instanceof ScalarNode scalar) {
       return new ScalarNode(node.getTag(), scalar.getValue(), null, null, scalar.getScalarStyle());
@@ -54,12 +78,17 @@ final class YamlAliases {
     }
     MappingNode mapping = (MappingNode) node;
     Map<String, NodeTuple> fields = new LinkedHashMap<>();
+    Set<String> own = new HashSet<>();
     for (NodeTuple field : mapping.getValue()) {
       Node value = copy(field.getValueNode(), depth + 1);
       if (Tag.MERGE.equals(field.getKeyNode().getTag())) {
         merge(value, fields);
+      } else if (!own.add(nameOf(field))) {
+        throw new YAMLException(Fields.named(nameOf(field)) + " occurs twice");
       } else {
-        fields.put(nameOf(field), new NodeTuple(copy(field.getKeyNode(), depth + 1), value));
+        characters += nameOf(field).length();
+        Node key = new ScalarNode(Tag.STR, nameOf(field), null, null, ScalarStyle.DOUBLE_QUOTED);
+        fields.put(nameOf(field), new NodeTuple(key, value));
       }
     }
     return new MappingNode(node.getTag(), new ArrayList<>(fields.values()), mapping.getFlowStyle());

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.type.TypeFactory;
+import java.io.IOException;
+import java.io.StringReader;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Reads the format .properties. The application's type decides where a dot divides a key: "db.url"
+ * fills a nested record, but stays whole in a map of strings. Jackson's module always divides.
+ */
+final class PropertyFiles {
+  // As in Spring, this line begins a new document.
+  private static final Pattern SEPARATOR = Pattern.compile("(?m)^[#!]---[ \\t]*$");
+  private static final Pattern STEP = Pattern.compile("\\.([^.\\[]*)|\\[([^\\]]*)]?");
+  private static final int DEPTH_MAX = 100;
+
+  /** Has values by what is left of their keys, such as ".db.hosts[0]", "[0]" or "". */
+  private record Part(JavaType type, Map<String, String> values) {}
+
+  /** A key belongs to the part of this name and type. */
+  private record Place(String name, JavaType type, String rest) {}
+
+  private PropertyFiles() {}
+
+  /** Returns the documents that are not empty. */
+  static List<String> asJson(String text, JavaType type) throws IOException {
+    List<String> documents = new ArrayList<>();
+    for (String document : SEPARATOR.split(text)) {
+      Properties properties = new Properties();
+      properties.load(new StringReader(document));
+      Part all = new Part(type, new HashMap<>());
+      properties.forEach((key, value) -> all.values.put("." + key, (String) value));
+      if (!properties.isEmpty()) {
+        documents.add(Values.JSON.writeValueAsString(nest(all, "", 0)));
+      }
+    }
+    // A file with only comments was not emptied by mistake.
+    return documents.isEmpty() && !text.isBlank() ? List.of("{}") : documents;
+  }
+
+  private static Object nest(Part whole, String path, int depth) throws IOException {
+    if (whole.values.containsKey("")) {
+      if (whole.values.size() > 1) {
+        throw new IOException(Fields.named(path) + " has both a value and parts");
+      }
+      return whole.values.get("");
+    }
+    if (depth == DEPTH_MAX) {
+      throw new IOException("the value is nested too deeply");
+    }
+    List<Fields.Field> fields = Fields.of(whole.type);
+    Map<String, Part> parts = new TreeMap<>();
+    whole.values.forEach(
+        (key, value) -> {
+          Place place = placeOf(key, whole.type, fields);
+          parts.putIfAbsent(place.name, new Part(place.type, new HashMap<>()));
+          parts.get(place.name).values.put(place.rest, value);
+        });
+    Map<String, Object> nested = new TreeMap<>();
+    for (String name : parts.keySet()) {
+      nested.put(name, nest(parts.get(name), path + "." + name, depth + 1));
+    }
+    if (!isList(whole.type)) {
+      return nested;
+    }
+    List<Object> items = new ArrayList<>();
+    for (int i = 0; i < nested.size(); i++) {
+      items.add(nested.get(Integer.toString(i)));
+      if (items.get(i) == null) {
+        throw new IOException(Fields.named(path + "[" + i + "]") + " is missing");
+      }
+    }
+    return items;
+  }
+
+  private static Place placeOf(String key, JavaType type, List<Fields.Field> fields) {
+    Place longest = null;
+    for (Fields.Field field : fields) {
+      for (String name : field.names()) {
+        if (!key.startsWith(name, 1) || longest != null && longest.name.length() > name.length()) {
+          continue;
+        }
+        String rest = key.substring(1 + name.length());
+        boolean mayGoOn = hasParts(field.type()) || field.type().isJavaLangObject();
+        if (rest.isEmpty() || mayGoOn && STEP.matcher(rest).lookingAt()) {
+          longest = new Place(name, field.type(), rest);
+        }
+      }
+    }
+    if (longest != null) {
+      return longest;
+    }
+    JavaType others = type.isContainerType() ? type.getContentType() : TypeFactory.unknownType();
+    Matcher step = STEP.matcher(key);
+    if (step.lookingAt() && (isList(type) || hasParts(others) || step.end() == key.length())) {
+      return new Place(step.group(key.startsWith(".") ? 1 : 2), others, key.substring(step.end()));
+    }
+    return new Place(key.replaceFirst("^\\.", ""), others, "");
+  }
+
+  private static boolean isList(JavaType type) {
+    return type.isContainerType() && !type.isMapLikeType();
+  }
+
+  private static boolean hasParts(JavaType type) {
+    return type.isContainerType() || !Fields.of(type).isEmpty();
+  }
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import com.google.protobuf.ByteString;
+import dev.datum.client.applicationspb.ReportRequest;
+import dev.datum.client.applicationspb.ReportRequest.Limit;
+import dev.datum.client.applicationspb.ReportResponse;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/** Tells the member which revision the application has accepted or refused. */
+final class Reporter {
+  private final Options options;
+  private final ReportRequest.Builder report = ReportRequest.newBuilder();
+  private boolean hasJudged;
+
+  Reporter(Options options) {
+    this.options = options;
+    report.setId(UUID.randomUUID().getLeastSignificantBits());
+    options.followed.forEach(prefix -> report.addPrefixes(ByteString.copyFromUtf8(prefix)));
+  }
+
+  /** The refusal is empty if the view is accepted. */
+  synchronized void judge(View view, String refusal) {
+    if (view.stale()) {
+      return;
+    }
+    report.setRefusal(cut(refusal, Limit.REFUSAL_BYTES_MAX));
+    report.setRefusedRevision(refusal.isEmpty() ? 0 : view.revision());
+    if (refusal.isEmpty()) {
+      report.setAcceptedRevision(view.revision());
+    } else if (report.getAcceptedRevision() >= view.revision()) {
+      // A new binding takes an acceptance back.
+      report.clearAcceptedRevision();
+    }
+    hasJudged = true;
+    notifyAll();
+  }
+
+  /**
+   * Reports until the returned thread is interrupted. So the application stays listed during a long
+   * callback, and gets its changes also if the member takes no reports.
+   */
+  synchronized Thread start(Session session, Consumer<Throwable> onError) {
+    // After a restore, the same numbers mean other revisions.
+    report.clearAcceptedRevision().clearRefusedRevision().clearRefusal();
+    Thread thread = new Thread(() -> keepReporting(session, onError), "datum-config-report");
+    thread.setDaemon(true);
+    thread.start();
+    return thread;
+  }
+
+  private void keepReporting(Session session, Consumer<Throwable> onError) {
+    String name = cut(options.name.isEmpty() ? defaultName() : options.name, Limit.NAME_BYTES_MAX);
+    try {
+      for (Causes told = new Causes(); !session.isClosed(); ) {
+        Status ended = send(session, name);
+        if (ended.getCode() == Status.Code.UNIMPLEMENTED) {
+          return;
+        }
+        // If the session fails too, its own error is enough.
+        Thread.sleep(options.timeout.toMillis() / 3);
+        String text = Causes.textOf(ended.asException());
+        if (told.isNew("", text)) {
+          onError.accept(new IOException("the member takes no report: " + text));
+        }
+        session.forgetToken();
+      }
+    } catch (InterruptedException closed) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private Status send(Session session, String name) throws InterruptedException {
+    CompletableFuture<Status> ended = new CompletableFuture<>();
+    ClientCall<ReportRequest, ReportResponse> call;
+    try {
+      call =
+          session.report(
+              new ClientCall.Listener<>() {
+                @Override
+                public void onClose(Status status, Metadata trailers) {
+                  ended.complete(status);
+                  synchronized (Reporter.this) {
+                    Reporter.this.notifyAll();
+                  }
+                }
+              });
+    } catch (StatusRuntimeException error) {
+      return error.getStatus();
+    }
+    synchronized (this) {
+      while (!ended.isDone()) {
+        if (hasJudged) {
+          call.sendMessage(report.setName(name).build());
+        }
+        TimeUnit.SECONDS.timedWait(this, Limit.REPEAT_SECONDS_VALUE);
+      }
+    }
+    return ended.join();
+  }
+
+  /** The arguments are left out, because they may have secrets. */
+  private static String defaultName() {
+    String program = System.getProperty("sun.java.command", "java").split(" ", 2)[0];
+    try {
+      return program.replaceAll(".*[/\\\\]", "") + "@" + InetAddress.getLocalHost().getHostName();
+    } catch (IOException hostHasNoName) {
+      return program;
+    }
+  }
+
+  /** The member cuts it to its bytes. */
+  private static String cut(String text, Limit limit) {
+    return text.substring(0, Math.min(text.length(), limit.getNumber()));
+  }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.deser.std.StringDeserializer;
+import com.fasterxml.jackson.databind.module.SimpleModule;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Reads the types that Jackson lacks or misreads: it takes 2 for true, and 200 for a byte. */
+final class Scalars {
+  private static final Map<String, Long> NANOS =
+      Map.of(
+          "ns", 1L, "us", 1_000L, "µs", 1_000L, "μs", 1_000L, "ms", 1_000_000L,
+          "s", 1_000_000_000L, "m", 60_000_000_000L, "h", 3_600_000_000_000L);
+  private static final Pattern AMOUNT =
+      Pattern.compile("\\G(\\d{1,20}(?:\\.\\d{0,20})?|\\.\\d{1,20})([nuµμm]?s|m|h)");
+
+  private Scalars() {}
+
+  static SimpleModule module() {
+    SimpleModule module = new SimpleModule();
+    add(module, Duration.class, "a duration such as 1m30s", Scalars::duration);
+    add(module, Boolean.class, "true or false", Scalars::truth);
+    add(module, boolean.class, "true or false", Scalars::truth);
+    add(module, Byte.class, "a number from -128 to 127", Byte::valueOf);
+    add(module, byte.class, "a number from -128 to 127", Byte::valueOf);
+    add(module, Float.class, "a number that fits a float", Scalars::single);
+    add(module, float.class, "a number that fits a float", Scalars::single);
+    return module.addDeserializer(String.class, new UntaggedText());
+  }
+
+  /** Jackson would read "!env HOST" as "HOST", and the password "!secret" as an empty text. */
+  private static final class UntaggedText extends StringDeserializer {
+    @Override
+    public String deserialize(JsonParser parser, DeserializationContext context)
+        throws IOException {
+      if (parser.getTypeId() instanceof String tag && !tag.matches("|tag:yaml.org,.*")) {
+        context.reportInputMismatch(
+            this, "it has a tag that nobody reads. Put a text that begins with ! in quotes");
+      }
+      return super.deserialize(parser, context);
+    }
+  }
+
+  private static Float single(String text) {
+    Float number = Float.valueOf(text.replace("_", ""));
+    if (number.isInfinite() && !text.endsWith("Infinity")) {
+      throw new ArithmeticException();
+    }
+    return number;
+  }
+
+  private static <T> void add(
+      SimpleModule module, Class<T> type, String wanted, Function<String, T> parse) {
+    module.addDeserializer(
+        type,
+        new JsonDeserializer<T>() {
+          @Override
+          public T deserialize(JsonParser parser, DeserializationContext context)
+              throws IOException {
+            Object value = parser.isExpectedNumberIntToken() ? parser.getNumberValue() : null;
+            String text = value == null ? parser.getText().strip() : value.toString();
+            try {
+              return text.isEmpty() ? getNullValue(context) : parse.apply(text);
+            } catch (IllegalArgumentException | ArithmeticException | DateTimeException error) {
+              return context.reportInputMismatch(type, "it needs " + wanted);
+            }
+          }
+
+          @Override
+          public T getNullValue(DeserializationContext context) throws JsonMappingException {
+            return type.isPrimitive() ? context.reportInputMismatch(type, "it is missing") : null;
+          }
+        });
+  }
+
+  private static Boolean truth(String text) {
+    return switch (text.toLowerCase(Locale.ROOT)) {
+      case "true", "yes", "on", "y", "1" -> true;
+      case "false", "no", "off", "n", "0" -> false;
+      default -> throw new IllegalArgumentException();
+    };
+  }
+
+  /** Reads what Go writes, such as "1.5h" and "1s500ms", and ISO 8601, such as "PT5S". */
+  private static Duration duration(String text) {
+    String amounts = text.replaceFirst("^[-+]", "");
+    BigDecimal nanos = BigDecimal.ZERO;
+    for (Matcher amount = AMOUNT.matcher(amounts); amount.find(); ) {
+      BigDecimal unit = BigDecimal.valueOf(NANOS.get(amount.group(2)));
+      nanos = nanos.add(new BigDecimal(amount.group(1)).multiply(unit));
+      if (amount.end() == amounts.length()) {
+        BigDecimal[] parts = nanos.divideAndRemainder(BigDecimal.valueOf(NANOS.get("s")));
+        Duration length = Duration.ofSeconds(parts[0].longValueExact(), parts[1].longValue());
+        return text.startsWith("-") ? length.negated() : length;
+      }
+    }
+    return amounts.equals("0")
+        ? Duration.ZERO
+        : Duration.parse(amounts.startsWith("P") ? text : "PT" + text);
+  }
+}
