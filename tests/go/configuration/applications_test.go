@@ -20,14 +20,18 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// The folders of the two projects.
-type projects struct{ golang, java string }
+// The folders of the projects.
+type projects struct{ golang, java, spring string }
 
 func TestApplicationsOutsideTheCheckout(t *testing.T) {
-	made := projects{newProject(t, "go"), newProject(t, "java")}
-	t.Run("tutorial", func(t *testing.T) { t.Parallel(); made.runTutorial(t) })
-	t.Run("faults", func(t *testing.T) { t.Parallel(); made.runFaults(t) })
-	t.Run("values in Java", func(t *testing.T) { t.Parallel(); made.decodeInJava(t) })
+	made := projects{newGoProject(t), newJavaProject(t), newSpringProject(t)}
+	for name, test := range map[string]func(*testing.T){
+		"tutorial": made.runTutorial, "faults": made.runFaults, "values in Java": made.decodeInJava,
+		"values": made.decodeTheTable, "outages": made.runOutages, "cache": made.restartOnABadValue,
+		"rollout": made.runRollout, "spring": made.runSpring,
+	} {
+		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
+	}
 }
 
 func (p projects) decodeInJava(t *testing.T) {
@@ -76,7 +80,7 @@ func awaitAll(programs []*program, text string) {
 func (p projects) runTutorial(t *testing.T) {
 	r := newRig(t, 3)
 	environment := []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "ETCDCTL_COMMAND_TIMEOUT=60s",
-		"ETCDCTL_DIAL_TIMEOUT=30s", "PATH=" + filepath.Dir(os.Getenv("DATUMCTL")) + ":" + os.Getenv("PATH")}
+		"ETCDCTL_DIAL_TIMEOUT=30s", "DATUMCTL_STRICT=1", "PATH=" + filepath.Dir(os.Getenv("DATUMCTL")) + ":" + os.Getenv("PATH")}
 	directory := t.TempDir()
 	var applications []*program
 	var promised []string
@@ -94,6 +98,9 @@ func (p projects) runTutorial(t *testing.T) {
 		case strings.HasPrefix(code, "java "):
 			applications = append(applications, run(t, p.java, code, environment))
 		case block.language == "sh":
+			if strings.Contains(code, "--wait") {
+				r.awaitApplications("/shop/", 2)
+			}
 			output = shell(t, directory, code, environment...)
 		case strings.HasPrefix(code, "host "):
 			promised = append(promised, code)

@@ -86,7 +86,7 @@ func BenchmarkHistory(b *testing.B) {
 }
 
 func BenchmarkChangeReachesApplications(b *testing.B) {
-	project := newProject(b, "go")
+	project := newGoProject(b)
 	r := newRig(b, 3)
 	r.ctl("apply", folder(b, manyFiles(20, 500)), "--prefix=/shop")
 	// The applications share a process, so a garbage collection would delay all of them at once.
@@ -109,4 +109,25 @@ func BenchmarkChangeReachesApplications(b *testing.B) {
 	}
 	b.ReportMetric(percentile(all, 50), "p50-ms")
 	b.ReportMetric(percentile(all, 99), "p99-ms")
+}
+
+// The time is that of the whole command, from its start to its end.
+func BenchmarkApplyWaitsForApplications(b *testing.B) {
+	project := newGoProject(b)
+	build(b, project, "fleet.go")
+	r := newRig(b, 3)
+	r.ctl("apply", folder(b, manyFiles(20, 500)), "--prefix=/shop")
+	r.write("/shop/limits.yaml", "orders: 0")
+	run(b, project, "./fleet", []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "GOGC=off"}).await("ready\n")
+	r.awaitApplications("/shop/", 1000)
+	var all []time.Duration
+	for i := range 50 {
+		source := folder(b, map[string]string{"limits.yaml": fmt.Sprint("orders: ", i+1)})
+		time.Sleep(200 * time.Millisecond)
+		all = append(all, measure(1, func(int) {
+			r.has(r.ctl("apply", source, "--prefix=/shop", "--wait"), "accepted by 1000 applications")
+		})...)
+	}
+	b.ReportMetric(percentile(all, 50), "p50-ms")
+	b.ReportMetric(percentile(all, 100), "slowest-ms")
 }

@@ -52,38 +52,71 @@ func shell(t testing.TB, directory, script string, environment ...string) string
 	return string(output)
 }
 
-// newProject follows the README of a client in an empty folder, and adds the probe of testdata.
-func newProject(t testing.TB, language string) string {
+// followPages does what the pages say in an empty folder, and returns that.
+func followPages(t testing.TB, edits *strings.Replacer, pages ...string) string {
 	repository, project := t.TempDir(), t.TempDir()
 	root, err := filepath.Abs(checkout())
 	must.Succeed(t, err)
-	shell(t, repository, fmt.Sprintf(`mkdir client; cp -RL %[1]q/client/%[2]s client; cp -RL %[1]q/proto .
-		chmod -R u+w .; git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm test`, root, language))
-	for _, block := range blocksOf(t, "client/"+language+"/README.md") {
+	shell(t, repository, fmt.Sprintf(`mkdir client; cp -RL %[1]q/client/{go,java,spring} client; cp -RL %[1]q/proto .
+		chmod -R u+w .; git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm test`, root))
+	var blocks []block
+	for _, page := range pages {
+		blocks = append(blocks, blocksOf(t, page)...)
+	}
+	for _, block := range blocks {
 		if name := regexp.MustCompile("Save this as `(.*)`").FindStringSubmatch(block.text); name != nil {
-			code := strings.Replace(block.code, "</dependencies>", jetcd, 1)
-			must.Succeed(t, os.WriteFile(filepath.Join(project, name[1]), []byte(code), 0o644))
+			must.Succeed(t, os.MkdirAll(filepath.Dir(filepath.Join(project, name[1])), 0o755))
+			must.Succeed(t, os.WriteFile(filepath.Join(project, name[1]), []byte(edits.Replace(block.code)), 0o644))
 			continue
 		}
 		// Maven does not lock its repository, and another test may download the same files.
 		const inTurn = "mvn() { mkdir -p ~/.m2; flock ~/.m2/datum.lock mvn --batch-mode \"$@\"; }\n"
 		shell(t, project, inTurn+block.code, "DATUM_URL=file://"+repository, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 	}
-	name, build := "Probe.java", "javac -J-XX:TieredStopAtLevel=1 -cp 'lib/*' Probe.java"
-	if language == "go" {
-		name, build = "probe.go", "mkdir cmd; mv probe.go cmd; go mod tidy; go build -o probe ./cmd"
+	return project
+}
+
+// build adds programs of testdata to a project.
+func build(t testing.TB, project string, names ...string) {
+	for _, name := range names {
+		// The suffix hides them from the tools of this module, which lacks their imports.
+		source, err := probes.ReadFile("testdata/" + name + ".txt")
+		must.Succeed(t, err)
+		must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
+		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*' -d . " + name
+		if stem, isGo := strings.CutSuffix(name, ".go"); isGo {
+			script = fmt.Sprintf("mkdir -p cmd/%[1]s; mv %[1]s.go cmd/%[1]s; go mod tidy; go build -o . ./cmd/%[1]s", stem)
+		}
+		shell(t, project, script)
 	}
-	// The suffix hides the probe from the tools of this module, which lacks its imports.
-	source, err := probes.ReadFile("testdata/" + name + ".txt")
-	must.Succeed(t, err)
-	must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
-	shell(t, project, build)
-	if language == "java" {
-		// Applications of the first releases name the version 0.1.0, and must get the same jars.
-		shell(t, project, `sed '/datum-client/{n;s/>.*</>0.1.0</}' pom.xml >first.xml; grep -q '>0.1.0<' first.xml
+}
+
+// The two probes were written for the libraries of release 0.2. They must work without a change.
+func newGoProject(t testing.TB) string {
+	project := followPages(t, strings.NewReplacer(), "client/go/README.md", "client/go/koanfprovider/README.md")
+	build(t, project, "probe.go", "app.go")
+	return project
+}
+
+func newJavaProject(t testing.TB) string {
+	project := followPages(t, strings.NewReplacer("</dependencies>", jetcd), "client/java/README.md")
+	build(t, project, "Probe.java", "App.java")
+	// Applications of the first releases name the version 0.1.0, and must get the same jars.
+	shell(t, project, `sed '/datum-client/{n;s/>.*</>0.1.0</}' pom.xml >first.xml; grep -q '>0.1.0<' first.xml
 			flock ~/.m2/datum.lock mvn --batch-mode -q -f first.xml -DoutputDirectory=first \
 				org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
 			diff -r lib first`, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
-	}
+	return project
+}
+
+// The folder lib has the Spring Boot of the README, and lib3 has version 3.
+func newSpringProject(t testing.TB) string {
+	project := followPages(t, strings.NewReplacer(), "client/spring/README.md")
+	build(t, project, "Pool.java")
+	shell(t, project, `mv shop/* classes/shop
+		sed '/starter-parent/{n;s/>.*</>3.5.16</}' pom.xml >three.xml; grep -q '>3.5.16<' three.xml
+		flock ~/.m2/datum.lock mvn --batch-mode -q -f three.xml -DoutputDirectory=lib3 \
+			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies`,
+		"MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 	return project
 }

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +27,9 @@ const patience = 90 * time.Second
 
 // With less, a busy machine causes elections.
 const electionTimeout = "--election-timeout=2000"
+
+// Contents by name.
+type files = map[string]string
 
 type rig struct {
 	testing.TB
@@ -71,6 +75,30 @@ func (r *rig) refused(text string, arguments ...string) {
 	if err == nil || !strings.Contains(string(output), text) {
 		r.Fatalf("datumctl %.200q: %v: %.2000s\nwant a failure with %q", arguments, err, output, text)
 	}
+}
+
+// says runs datumctl, which must end with this code, and returns both of its outputs.
+func (r *rig) says(code int, arguments ...string) string {
+	r.Helper()
+	command := r.command(arguments...)
+	output, err := command.CombinedOutput()
+	if command.ProcessState.ExitCode() != code {
+		r.Fatalf("datumctl %.200q: %v, want code %d: %.2000s", arguments, err, code, output)
+	}
+	return string(output)
+}
+
+// holds checks all keys of a prefix.
+func (r *rig) holds(prefix string, want files) {
+	r.Helper()
+	if got, _ := r.state(prefix); !maps.Equal(got, want) {
+		r.Fatalf("%s has %q, want %q", prefix, got, want)
+	}
+}
+
+func (r *rig) awaitApplications(prefix string, count int) {
+	r.Helper()
+	must.Happen(r, "the applications report", func() bool { return strings.Count(r.ctl("applications", prefix), "\n") == count })
 }
 
 func (r *rig) has(output string, texts ...string) {

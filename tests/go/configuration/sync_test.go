@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+func (r *rig) folderHolds(link string, want files) {
+	r.Helper()
+	if got := filesIn(r, must.Return[string](r)(filepath.EvalSymlinks(link))); !maps.Equal(got, want) {
+		r.Fatalf("%s has %q, want %q", link, got, want)
+	}
+}
+
+func TestSyncKeepsTheLastGoodFiles(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	link := home + "/conf"
+	must.Succeed(t, os.Mkdir(link, 0o700))
+	good := files{"a": "good", "$(touch run)/;b": "`touch run`"}
+	r.ctl("apply", folder(t, good), "--prefix=/p")
+	r.write("/p/../escape", "")
+	begin := func() *program {
+		command := r.command("sync", link, "--prefix=/p", "--check", `! grep unchecked "$DATUM_DIR/a"`,
+			"--reload", `cat conf/a >>loaded; [ ! -e crash ] || kill -9 $PPID; ! grep unloadable conf/a`)
+		command.Dir = home
+		return start(t, command)
+	}
+	running := begin()
+	running.await("Switched to revision 3")
+	r.awaitApplications("/p/", 1)
+	r.refused("another `datumctl sync`", "sync", link, "--prefix=/p")
+	r.refused("no empty folder", "sync", folder(t, good), "--prefix=/p")
+	r.has(shell(t, home, "stat -c %a conf/.."), "700")
+
+	for value, flag := range map[string]string{"unchecked": "--check", "unloadable": "--reload"} {
+		bad := folder(t, files{"a": value})
+		// The second run writes nothing, and must not seem to succeed.
+		for range 2 {
+			r.refused(flag+" has failed: exit code 1: "+value, "apply", bad, "--prefix=/p", "--wait")
+		}
+		r.folderHolds(link, good)
+	}
+	r.ctl("del", "/p/", "--prefix")
+	running.await(`no key has the prefix "/p/"`)
+	r.killAll()
+	running.await("The files stay")
+	r.folderHolds(link, good)
+
+	// A crash between the switch and the end of the reload must not lose the reload.
+	must.Succeed(t, r.RestartAll())
+	shell(t, home, "touch crash")
+	r.ctl("put", "/p/a", "new")
+	running.command.Wait()
+	shell(t, home, "rm crash")
+	running = begin()
+	running.await("Switched to")
+	r.folderHolds(link, files{"a": "new"})
+	must.Succeed(t, running.command.Process.Signal(syscall.SIGTERM))
+	must.Succeed(t, running.command.Wait())
+	r.ctl("sync", link, "--prefix=/p", "--once", "--reload=false")
+	if got := shell(t, home, "ls; cat loaded"); got != "conf\nloaded\ngoodunloadablegoodnewnew" {
+		t.Fatal(got)
+	}
+	r.refused("no end within 50ms", "sync", home+"/slow", "--prefix=/p", "--once", "--check=sleep 600", "--exec-timeout=50ms")
+}
+
+func TestAReaderOfASyncedFolderSeesWholeRevisions(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	link := t.TempDir() + "/conf"
+	r.write("/p/a", "0", "/p/z", "0")
+	start(t, r.command("sync", link, "--prefix=/p")).await("Switched")
+	for i := range 30 {
+		next := fmt.Sprint(i + 1)
+		r.write("/p/a", next, "/p/z", next)
+		must.Happen(t, "the switch", func() bool {
+			seen := filesIn(t, must.Return[string](t)(filepath.EvalSymlinks(link)))
+			if len(seen) != 2 || seen["a"] != seen["z"] {
+				t.Fatalf("%q", seen)
+			}
+			return seen["a"] == next
+		})
+	}
+	if versions, _ := filepath.Glob(filepath.Dir(link) + "/.conf.datum/*-*"); len(versions) != 2 {
+		t.Fatalf("%q", versions)
+	}
+}
+
+func TestWaitConcernsOnlyTheFollowersOfChangedKeysAndKeepsToRights(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	r.write("/p/eu/a", "1", "/p/us/a", "1", "/p/password", "hidden")
+	for _, line := range []string{"user add root:root", "user grant-role root root", "user add eu:eu", "role add eu",
+		"user grant-role eu eu", "role grant-permission eu readwrite /p/eu/ --prefix", "auth enable"} {
+		r.ctl(strings.Fields(line)...)
+	}
+	const root, eu = "--user=root:root", "--user=eu:eu"
+	r.flags = []string{root}
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--name=wide\x1b", "--check", `cd "$DATUM_DIR"; cat password; ! grep bad eu/a`))
+	frozen := start(t, r.command("sync", t.TempDir(), "--prefix=/p/us", "--name=us"))
+	r.awaitApplications("/p/", 2)
+	signalAll([]*program{frozen}, syscall.SIGSTOP)
+	r.has(r.ctl("apply", folder(t, files{"eu/a": "2", "us/a": "1"}), "--prefix=/p", "--wait"), "accepted by 1 application\n")
+	r.has(r.says(1, "apply", folder(t, files{"a": "2"}), "--prefix=/p/us", "--rollback-on-refusal", "--wait-timeout=100ms"),
+		"No answer from us (root at ", "The change stays")
+
+	r.flags = []string{eu}
+	r.refused("permission denied", "applications", "/p/")
+	r.refused("permission denied", "sync", t.TempDir(), "--prefix=/p")
+	r.has(r.says(1, "apply", folder(t, files{"a": "bad"}), "--prefix=/p/eu", "--wait"), `Refused by wide\x1b`, "may not read all")
+	if listed := r.ctl("applications", "/p/eu/", "--write-out=json"); strings.Contains(listed, "hidden") {
+		t.Fatal(listed)
+	}
+	r.flags = []string{root}
+	r.has(r.ctl("applications", "/p/eu/"), "hiddenbad")
+}
+
+func TestAChangeThatHasNotArrivedIsNotCalledAccepted(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "good")
+	follower := []*program{start(t, r.command("sync", t.TempDir(), "--prefix=/p"))}
+	follower[0].await("Switched")
+	r.awaitApplications("/p/", 1)
+	r.refused("cannot write a/b", "apply", folder(t, files{"a/b": "1"}), "--prefix=/p", "--rollback-on-refusal")
+	signalAll(follower, syscall.SIGSTOP)
+	apply := start(t, r.command("apply", folder(t, files{"a": "never seen"}), "--prefix=/p", "--wait"))
+	apply.await("Written")
+	r.write("/p/a", "later")
+	signalAll(follower, syscall.SIGCONT)
+	apply.await(`Error: somebody has changed 1 key ("/p/a") again`)
+}
+
+func TestAChangeThatKillsItsApplicationIsRolledBack(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "good")
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--check", `grep good "$DATUM_DIR/a" || kill -9 $PPID`))
+	r.awaitApplications("/p/", 1)
+	r.has(r.says(1, "apply", folder(t, files{"a": "deadly", "b": ""}), "--prefix=/p", "--rollback-on-refusal"), "Gone without an answer")
+	r.holds("/p/", files{"a": "good"})
+}
+
+func TestReportsAreBoundedAndStayOutOfTheLog(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.ctl("apply", folder(t, files{"a": "1"}), "--prefix=/p")
+	index := func() uint64 {
+		status, err := r.client.Status(t.Context(), r.Member(0).Endpoint())
+		must.Succeed(t, err)
+		return status.RaftIndex
+	}
+	before := index()
+	report := func(prefixes ...[]byte) string {
+		open, sender := io.Pipe()
+		t.Cleanup(func() { sender.Close() })
+		go json.NewEncoder(sender).Encode(launcher.Object{"prefixes": prefixes, "name": strings.Repeat("é", 5000),
+			"refused_revision": 2, "refusal": strings.Repeat("ü", 5000)})
+		response, err := http.Post("http://"+r.Member(0).Endpoint()+"/datum/v1/applications/report", "", open)
+		must.Succeed(t, err)
+		var first json.RawMessage
+		must.Succeed(t, json.NewDecoder(response.Body).Decode(&first))
+		return string(first)
+	}
+	r.has(report(make([]byte, 4097)), "up to 4096 bytes")
+	r.has(report(slices.Repeat([][]byte{{'a'}}, 17)...), "1 to 16 prefixes")
+	r.has(report([]byte("/p/")), "result")
+	if listed := r.ctl("applications"); strings.Count(listed, "é") != 128 || strings.Count(listed, "ü") != 512 || index() != before {
+		t.Fatalf("the index was %d, and is %d: %s", before, index(), listed)
+	}
+}
