@@ -19,7 +19,8 @@ import { Cluster, type Member, type Options, PATIENCE_MS, eventually } from "./c
 export function launch(): Promise<Browser> {
   const executablePath =
     process.env.CHROMIUM ?? execFileSync("which", ["chromium"]).toString().trim();
-  return chromium.launch({ executablePath, timeout: 3 * PATIENCE_MS });
+  const args = ["--host-resolver-rules=MAP proxy.test 127.0.0.1", "--no-proxy-server"];
+  return chromium.launch({ executablePath, args, timeout: 3 * PATIENCE_MS });
 }
 
 export class Person {

@@ -13,9 +13,10 @@ import {
   toUrl,
 } from "../../server/console/web/src/data/bytes";
 import { readArchive } from "../../server/console/web/src/data/archive";
+import { ignoredBy } from "../../server/console/web/src/data/ignored";
 import { covers, oneKey, prefixOf, withPrefix } from "../../server/console/web/src/data/range";
 import { editorText, merge, valueOf } from "../../server/console/web/src/data/text";
-import { mistakesIn } from "../../server/console/web/src/editor/syntax";
+import { mistakeInFile, mistakesIn } from "../../server/console/web/src/editor/syntax";
 import { CHINESE } from "../../server/console/web/src/language/chinese";
 
 Object.defineProperty(globalThis, "navigator", { value: { language: "en" } });
@@ -150,4 +151,31 @@ void test("a bad archive is refused with the reason", async () => {
     [Buffer.from('{"kvs":[{"key":"YQ=="}]}'), /only keys/],
   ];
   for (const [content, reason] of cases) await assert.rejects(read(content), reason);
+});
+
+void test("an imported file is judged as by apply", () => {
+  const judge = (name: string, value: string) => mistakeInFile(name as Bytes, value as Bytes);
+  for (const value of [
+    "",
+    "\xef\xbb\xbfa: &a {}\r\n<<: *a\r\n<<: *a\r\n---\r\nb: !Ref c",
+    "\xff\xfea\0:\0",
+  ])
+    assert.equal(judge("a.yaml", value), undefined);
+  for (const value of ["a: *b", "a: 1\n'a': 2", "a: \xfc", "a: \0", "a: [b"])
+    assert(judge("a.YML", value), value);
+  assert(judge("a.json", " ") && !judge("a.json", "\xef\xbb\xbf{}") && !judge("a.txt", "{"));
+});
+
+void test("the patterns of an inner folder concern only that, and win there", () => {
+  const files = new Map([
+    ["/p/[a]/.x", "!keep.log\n/top\n"],
+    ["/p/.x", "\xef\xbb\xbf*.log \r\n# c\r\ntmp/\r\n./here"],
+  ]);
+  const isIgnored = ignoredBy(".x", files as Map<Bytes, Bytes>, "/p/" as Bytes);
+  const ignored = ["keep.log", "[a]/b.log", "[a]/top", "b/tmp/c", "here"];
+  const kept = ["[a]/b/keep.log", "top", "[a]/b/top", "tmp", "# c", "A.LOG", "", "../up"];
+  assert.deepEqual(
+    [...ignored, ...kept].filter((name) => isIgnored(`/p/${name}` as Bytes)),
+    ignored,
+  );
 });

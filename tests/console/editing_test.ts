@@ -3,10 +3,11 @@
 // The view Configuration, on a cluster without authentication.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { scenesOn } from "./browser";
-import { type Member, base64, eventually } from "./cluster";
+import { type Member, base64, eventually, program } from "./cluster";
 import { CHECKOUT, addExample } from "./example";
 
 function nacosUrl({ url }: Member): string {
@@ -273,8 +274,8 @@ scene("who has it lists the watches on all members", async ({ cluster, enter }) 
     await cluster.watch(third, { key: base64("/other") }, "other/3.0"),
   ];
   const revision = await cluster.put("/watched/a", "2");
-  await ann.row(new RegExp(`checkout/1.0.*n2/watched/a${revision} Current`)).waitFor();
-  await ann.row(new RegExp(`gateway/2.0.*n3/watched/\\*${revision} Current`)).waitFor();
+  await ann.row(new RegExp(`checkout/1.0.*n2/watched/a${revision} Sent`)).waitFor();
+  await ann.row(new RegExp(`gateway/2.0.*n3/watched/\\*${revision} Sent`)).waitFor();
   assert.equal(await ann.row("other/3.0").count(), 0);
   await ann.checks("watchers");
   ends.forEach((end) => end());
@@ -362,7 +363,7 @@ scene(
       body: new URLSearchParams({ "Listening-Configs": `app.yaml\x02shop\x02${md5}\x02test\x01` }),
     });
     await ann.find("link", "Who has it").click();
-    await ann.row(new RegExp(`shop/1.0Nacos ${md5}.*n2.*Current`)).waitFor();
+    await ann.row(new RegExp(`shop/1.0Nacos ${md5}.*n2.*Sent`)).waitFor();
     await ann.find("tab", "Value").click();
     await ann.append(1, "0");
     await ann.save();
@@ -395,4 +396,27 @@ scene("each view works on a phone, in Chinese and in the dark", async ({ enter }
   await li.find("button", "Dark theme").waitFor();
   assert.equal(await li.page.locator("html").getAttribute("lang"), "en");
   await li.checks("phone-english");
+});
+
+scene("who has it says which application has refused, and why", async ({ cluster, enter }) => {
+  await cluster.put("/judged/a", "good");
+  const sync = spawn(program("DATUMCTL"), [
+    `--endpoints=${cluster.members[1].url}`,
+    "sync",
+    `${cluster.directory}/synced`,
+    "--prefix=/judged/",
+    "--name=edge",
+    '--check=! grep bad "$DATUM_DIR/a"',
+  ]);
+  try {
+    const ann = await enter();
+    await ann.visit("keys?key=/judged/a&tab=watchers");
+    await ann.row(/edge.*n2.*Accepted/).waitFor();
+    const revision = await cluster.put("/judged/a", "<b>bad</b>");
+    await ann.row(new RegExp(`edge.*Refused revision ${revision}.*<b>bad</b>`)).waitFor();
+    assert.equal(await ann.row("Sent").count(), 0);
+    await ann.checks("refusal");
+  } finally {
+    sync.kill("SIGKILL");
+  }
 });

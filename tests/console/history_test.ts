@@ -248,6 +248,8 @@ scene(
     await ann.page.getByLabel("Also delete keys").check();
     await choose(ann, "Folder", folder);
     await ann.sees("2 to add, 0 to change, 1 to delete");
+    await ann.sees("This deletes 1 of 1 keys.");
+    await ann.find("checkbox", "Go on anyway").check();
     await ann.confirm("Import");
     const [app, db] = [
       await cluster.get("/folder/app.json"),
@@ -274,4 +276,76 @@ scene("the preview says that an import is too large", async ({ cluster, enter })
     assert(await ann.dialog.getByRole("button", { name: "Import" }).isDisabled());
     await ann.confirm("Cancel");
   }
+});
+
+scene(
+  "an import checks what apply checks, and is one row of the history",
+  async ({ cluster, enter }) => {
+    const folder = join(cluster.directory, "checked");
+    mkdirSync(folder);
+    const files = {
+      "a.json": '{"orders": 100,,}',
+      "b.yaml": "a: 1\nb: *c\n",
+      "c.yaml": "a: 1",
+      "d.txt": "{",
+      ".env": "secret",
+      "x.swp": "",
+      ".gitignore": "*.swp",
+      ".datumignore": ".env",
+    };
+    for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
+    const ann = await enter();
+    await ann.visit("transfer?prefix=/checked/");
+    await choose(ann, "Folder", folder);
+    await ann.sees("/checked/a.json has a syntax error in line 1");
+    await ann.sees("/checked/b.yaml has a syntax error in line 2");
+    await ann.sees("git ignores /checked/x.swp");
+    await ann.checks("import-with-warnings");
+    await ann.fill("Message", "Six files");
+    await ann.press("Import");
+    await ann.dialog.locator("input:invalid:focus").check();
+    assert.equal(await cluster.get("/checked/a.json"), undefined);
+    await ann.confirm("Import");
+    assert.equal(await cluster.get("/checked/.env"), undefined);
+    await ann.visit("history?prefix=/checked/");
+    await ann.row("Six files").getByText("6 keys").click();
+    await ann.sees("/checked/c.yaml");
+    await ann.checks("history-by-revision");
+  },
+);
+
+scene("a folder is copied, compared, renamed and deleted", async ({ cluster, enter }) => {
+  for (const key of ["/stage/a", "/stage/db/b", "/stage-eu/a"]) await cluster.put(key, "1");
+  await cluster.put("/live/a", "2");
+  const ann = await enter();
+  await ann.visit("keys");
+  await ann.choose("stage/");
+  await ann.find("link", "Compare, copy, rename or delete /stage/").click();
+  await ann.fill("Other prefix", "/live");
+  await ann.press("Compare");
+  await ann.sees("Different: 2. Equal: 0.");
+  await ann.sees("Only in /stage/");
+  await ann.checks("two-prefixes");
+  await ann.confirm("Close");
+  await ann.checks("folders");
+  await ann.press("Copy");
+  await ann.sees("/live/a exists, and is replaced.");
+  await ann.find("checkbox", "Go on anyway").check();
+  await ann.confirm("Copy");
+  await ann.fill("Other prefix", "/stage/inner");
+  await ann.press("Rename");
+  await ann.sees("One of the prefixes contains the other.");
+  await ann.confirm("Cancel");
+  await ann.fill("Other prefix", "/next");
+  await ann.press("Rename");
+  await ann.confirm("Rename");
+  const state = () =>
+    Promise.all(
+      ["/stage/a", "/stage-eu/a", "/live/a", "/next/db/b"].map((key) => cluster.text(key)),
+    );
+  assert.deepEqual(await state(), [undefined, "1", "1", "1"]);
+  await ann.fill("Prefix", "/next");
+  await ann.press("Delete");
+  await ann.confirm("Delete");
+  assert.deepEqual(await state(), [undefined, "1", "1", undefined]);
 });

@@ -9,6 +9,8 @@ modules=$(dirname "$(readlink -f "$CONSOLE_LOCK_FILE")")/node_modules
 DATUM_SERVER=$(readlink -f "${DATUM_SERVER:-.}")
 DATUMCTL=$(readlink -f "${DATUMCTL:-.}")
 export DATUM_SERVER DATUMCTL
+# shellcheck source=tests/find_nginx.sh
+[ "$file" != proxy_test.ts ] || source tests/find_nginx.sh
 
 # Not in TEST_TMPDIR: Chromium puts a socket there, and its path must be short.
 work=$(mktemp -d /tmp/console.XXXXXX)

@@ -14,6 +14,7 @@ import { Toast } from "./components/toast";
 import { shown } from "./data/bytes";
 import { useStore } from "./data/store";
 import { chosenLanguage, locale, t } from "./language/translate";
+import { LABEL } from "./page";
 import { linkTo, useRoute } from "./route";
 import { Shell } from "./shell";
 import { VIEWS } from "./views/all";
@@ -23,7 +24,7 @@ import { LogIn } from "./views/log_in";
 function CurrentView({ session }: { session: Session }): ReactNode {
   const route = useRoute();
   const view = VIEWS.find(({ id }) => id === route.view);
-  const title = [route.key && shown(route.key), view && t(view.name), "Datum"]
+  const title = [LABEL, route.key && shown(route.key), view && t(view.name), "Datum"]
     .filter(Boolean)
     .join(" · ");
   useEffect(() => {

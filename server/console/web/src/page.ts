@@ -2,13 +2,21 @@
 //
 // What the server has written into the page.
 
-export const IS_READ_ONLY =
-  document.querySelector<HTMLMetaElement>("meta[name=datum-mode]")?.content === "read";
+import { fromBase64, shown } from "./data/bytes";
+
+function setting(name: string): string | undefined {
+  return document.querySelector<HTMLMetaElement>(`meta[name=datum-${name}]`)?.content;
+}
+
+export const IS_READ_ONLY = setting("mode") === "read";
+
+/** Names the cluster. It may be empty. */
+export const LABEL = shown(fromBase64(setting("label")));
+export const LABEL_COLOR = setting("color");
 
 /** The content security policy allows only styles that have it. */
 export const NONCE = document.querySelector<HTMLScriptElement>("script[nonce]")?.nonce ?? "";
 
 export const LICENCES_URL = document.querySelector<HTMLLinkElement>("link[rel=license]")?.href;
 
-export const SERVES_NACOS =
-  document.querySelector<HTMLMetaElement>("meta[name=datum-nacos]")?.content === "on";
+export const SERVES_NACOS = setting("nacos") === "on";

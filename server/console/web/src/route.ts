@@ -6,11 +6,13 @@
 import { useMemo, useSyncExternalStore } from "react";
 import { type Bytes, fromUrl, toUrl } from "./data/bytes";
 
-export type View = "keys" | "history" | "transfer" | "nacos" | "cluster" | "health" | "users";
+export type View =
+  "keys" | "history" | "folders" | "transfer" | "nacos" | "cluster" | "health" | "users";
 
 export interface Place {
   key?: Bytes;
   prefix?: Bytes;
+  other?: Bytes;
   tab?: string;
 }
 
@@ -35,7 +37,13 @@ function routeOf(hash: string): Route {
     const found = query.split("&").find((pair) => pair.startsWith(`${name}=`));
     return found === undefined ? undefined : fromUrl(found.slice(name.length + 1));
   };
-  return { view: view || "keys", key: field("key"), prefix: field("prefix"), tab: field("tab") };
+  return {
+    view: view || "keys",
+    key: field("key"),
+    prefix: field("prefix"),
+    other: field("other"),
+    tab: field("tab"),
+  };
 }
 
 function onHashChange(listener: () => void): () => void {

@@ -7,6 +7,7 @@ import { type ReactNode } from "react";
 import { token } from "./api/call";
 import { useSession } from "./api/session";
 import { Button } from "./components/basics";
+import { ClusterLabel } from "./components/cluster_label";
 import { FormDialog, Opens } from "./components/dialog";
 import { visible } from "./data/bytes";
 import { useStore } from "./data/store";
@@ -22,6 +23,7 @@ export function Brand(): ReactNode {
     <span className="brand">
       <img src={document.querySelector<HTMLLinkElement>("link[rel=icon]")?.href} alt="" />
       Datum
+      <ClusterLabel />
     </span>
   );
 }

@@ -7,11 +7,12 @@ import { fromBase64, toBase64 } from "../data/bytes";
 import { type KeyRange } from "../data/range";
 import { keptStore } from "../data/store";
 
-/** Only this tab has it, and only the header Authorization carries it. */
+/** Only this tab has it, and only a header of its calls carries it. */
 export const token = keptStore("sessionStorage", "token");
 
-/** gRPC's codes, and one for a call without an answer. */
+/** gRPC's codes, and ours for a call without an answer, or with one that is not the gateway's. */
 export const Code = {
+  foreignAnswer: -2,
   noAnswer: -1,
   invalidArgument: 3,
   permissionDenied: 7,
@@ -38,8 +39,11 @@ export function hasCode(error: unknown, code: number): boolean {
 
 /** The path is relative, so the console also works below a path of a proxy. */
 export function post(path: string, body: string, signal: AbortSignal): Promise<Response> {
-  const authorization = token.get();
-  const headers: HeadersInit = authorization ? { authorization } : {};
+  // This header shows the page's origin also behind a proxy that changes Host.
+  const headers: Record<string, string> = { "x-datum-console": "1" };
+  // Authorization stays free for a proxy's own log-in.
+  const own = token.get();
+  if (own) headers["grpc-metadata-token"] = own;
   return fetch(`..${path}`, { method: "POST", headers, body, signal });
 }
 
@@ -56,10 +60,14 @@ export async function call<Answer>(
   } catch (error) {
     throw new ApiError(Code.noAnswer, error instanceof Error ? error.message : String(error));
   }
-  if (response.ok) return JSON.parse(text) as Answer;
-  const error = (text.startsWith("{") ? JSON.parse(text) : {}) as Partial<ApiError>;
-  const message = error.message ?? `HTTP ${response.status}: ${text.slice(0, 200)}`;
-  throw new ApiError(error.code ?? (response.status >= 502 ? Code.noAnswer : 2), message);
+  const answer = (text.startsWith("{") ? JSON.parse(text) : undefined) as
+    Partial<ApiError> | undefined;
+  if (response.ok && answer) return answer as Answer;
+  const message = answer?.message ?? `HTTP ${response.status}: ${text.slice(0, 200)}`;
+  throw new ApiError(
+    answer?.code ?? (response.status >= 502 ? Code.noAnswer : Code.foreignAnswer),
+    message,
+  );
 }
 
 export interface WireRange {

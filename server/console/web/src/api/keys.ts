@@ -152,11 +152,12 @@ export async function readFolder(
 async function fill<Row>(
   first: string,
   read: (page: string) => Promise<Page<Row>>,
+  count = (rows: Row[]): number => rows.length,
 ): Promise<Page<Row>> {
   const filled: Page<Row> = { rows: [], next: first };
   for (
     let calls = 0;
-    calls < CALLS_MAX && filled.next !== undefined && filled.rows.length < ROWS;
+    calls < CALLS_MAX && filled.next !== undefined && count(filled.rows) < ROWS;
     calls++
   ) {
     const { rows, next } = await read(filled.next);
@@ -198,14 +199,19 @@ export interface HistoryPage extends Page<Datum> {
 /** The changes have no values. */
 export async function readHistory(range: KeyRange, first: string): Promise<HistoryPage> {
   let compactedAt: string | undefined;
-  const filled = await fill(first, async (page) => {
-    const answer = await call<{ changes?: WireChange[]; next?: string; compact_revision?: string }>(
-      "/datum/v1/history",
-      { ...toWire(range), limit: ROWS, page },
-    );
-    if (BigInt(answer.compact_revision ?? 0) > 0) compactedAt = answer.compact_revision;
-    return { rows: (answer.changes ?? []).map(datumOf), next: answer.next };
-  });
+  const filled = await fill(
+    first,
+    async (page) => {
+      const answer = await call<{
+        changes?: WireChange[];
+        next?: string;
+        compact_revision?: string;
+      }>("/datum/v1/history", { ...toWire(range), limit: ROWS, page });
+      if (BigInt(answer.compact_revision ?? 0) > 0) compactedAt = answer.compact_revision;
+      return { rows: (answer.changes ?? []).map(datumOf), next: answer.next };
+    },
+    (changes) => new Set(changes.map(({ revision }) => revision)).size,
+  );
   return { ...filled, compactedAt };
 }
 

@@ -11,6 +11,8 @@ import { post, toWire } from "./call";
 import { queries } from "./queries";
 
 const PAUSE_MS = 1000;
+// A proxy may hold back all of a stream. The page then reads again after this time.
+const HELD_BACK_MS = 3000;
 const KEYS = { queryKey: ["keys"] };
 
 async function readAgain(): Promise<void> {
@@ -22,13 +24,20 @@ async function readAgain(): Promise<void> {
 /** Returns at the first change, or when the watch ends. */
 async function watchOnce(ranges: KeyRange[], signal: AbortSignal): Promise<void> {
   const requests = ranges.map((range) => JSON.stringify({ create_request: toWire(range) }));
-  const response = await post("/v3/watch", requests.join("\n"), signal);
+  const heldBack = new AbortController();
+  const timer = setTimeout(() => heldBack.abort(), HELD_BACK_MS);
+  const response = await post(
+    "/v3/watch",
+    requests.join("\n"),
+    AbortSignal.any([signal, heldBack.signal]),
+  );
   if (!response.body) return;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let unread = "";
   let waiting = ranges.length;
   try {
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      clearTimeout(timer);
       unread += piece.value;
       if (/"(canceled|error)"/.test(unread)) {
         return await queries.invalidateQueries({ queryKey: ["session"] });

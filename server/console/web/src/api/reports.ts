@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the members report, as the gateway writes it (proto/console.proto).
+// What the members report, as the gateway writes it (proto/console.proto, applications.proto).
 
 import { type Bytes, toBase64 } from "../data/bytes";
 import { type WireRange, call } from "./call";
@@ -33,6 +33,31 @@ export interface MemberWatchers {
 export async function readWatchers(key: Bytes): Promise<MemberWatchers[]> {
   const request = { key: toBase64(key) };
   return (await call<{ members?: MemberWatchers[] }>("/datum/v1/watchers", request)).members ?? [];
+}
+
+export interface Application {
+  report: {
+    name?: string;
+    accepted_revision?: string;
+    refused_revision?: string;
+    refusal?: string;
+  };
+  client?: string;
+  user?: string;
+  is_partial?: boolean;
+}
+
+export interface MemberApplications extends Source {
+  applications?: Application[];
+  left_out?: string;
+}
+
+export async function readApplications(key: Bytes): Promise<MemberApplications[]> {
+  const request = { key: toBase64(key) };
+  return (
+    (await call<{ members?: MemberApplications[] }>("/datum/v1/applications/list", request))
+      .members ?? []
+  );
 }
 
 export interface RaftState {

@@ -5,6 +5,7 @@
 import { type Bytes } from "../data/bytes";
 import { type Plan, type Wish, planOf } from "../data/plan";
 import { type KeyRange, prefixOf } from "../data/range";
+import { surprisesOfPrefix } from "../data/surprises";
 import { type Moment, readKeys, readLease } from "./keys";
 
 /** With `withoutLease`, a key whose lease has ended comes back without one. */
@@ -24,6 +25,11 @@ export async function planRollback(
   if (!range.end && !wishes.has(range.key)) {
     wishes.set(range.key, old.lacksDeletedKeys ? "notRetained" : "delete");
   }
-  const plan = planOf(wishes, await readKeys(range), range.end ? prefixOf(range) : undefined);
-  return { ...plan, incomplete: Boolean(range.end) && old.lacksDeletedKeys };
+  const present = await readKeys(range);
+  const plan = planOf(wishes, present, range.end ? prefixOf(range) : undefined);
+  return {
+    ...plan,
+    surprises: surprisesOfPrefix(plan, present),
+    incomplete: Boolean(range.end) && old.lacksDeletedKeys,
+  };
 }

@@ -9,6 +9,7 @@ import { type ReactNode, useState } from "react";
 import { t } from "../language/translate";
 import { IS_READ_ONLY } from "../page";
 import { Button } from "./basics";
+import { ClusterLabel } from "./cluster_label";
 import { Failure } from "./failure";
 
 export interface DialogProps {
@@ -82,6 +83,7 @@ export function FormDialog(props: FormDialogProps): ReactNode {
         <div className="dialog-body">{children}</div>
         <Failure error={error} action={error && remedy?.(error, reset)} />
         <footer>
+          <ClusterLabel />
           <Button onClick={dialog.onClose}>{t("Cancel")}</Button>
           <Button
             type="submit"

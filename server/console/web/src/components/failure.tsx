@@ -12,8 +12,33 @@ import { Button, Loading, Notice } from "./basics";
 
 const WRONG_PASSWORD = /invalid user ID or password/;
 
+function explainForeign(message: string): [title: string, advice: string] {
+  if (message.includes("CommonName")) {
+    return [
+      t("This member refuses your browser's certificate"),
+      t(
+        "It has a common name. Give the browser or the proxy a certificate without one, and log in with a password.",
+      ),
+    ];
+  }
+  if (message.startsWith("HTTP 413")) {
+    return [
+      t("This is too large for a proxy"),
+      t("Raise its limit. In nginx, that is client_max_body_size."),
+    ];
+  }
+  return [
+    t("A proxy has answered in place of the member"),
+    t(
+      "Reload the page, in case the proxy wants a new log-in. It must pass on console/, v3/ and datum/v1/.",
+    ),
+  ];
+}
+
 function explain({ code, message }: ApiError): [title: string, advice?: ReactNode] {
   switch (code) {
+    case Code.foreignAnswer:
+      return explainForeign(message);
     case Code.noAnswer:
       return [
         t("This member does not answer"),
@@ -27,6 +52,12 @@ function explain({ code, message }: ApiError): [title: string, advice?: ReactNod
         </a>,
       ];
     case Code.permissionDenied:
+      if (message.includes("other origins")) {
+        return [
+          t("The member takes this page for one of another site"),
+          t("A proxy must pass on the header X-Datum-Console."),
+        ];
+      }
       return [
         t("You do not have the right to do this"),
         t("An administrator can give you the right."),

@@ -7,24 +7,16 @@ import { type ReactNode, useId, useState } from "react";
 import { apply } from "../api/keys";
 import { FIXED } from "../api/queries";
 import { useSession } from "../api/session";
-import { shown } from "../data/bytes";
+import { visible } from "../data/bytes";
 import { type Plan, type Step, excessOf, writesOf } from "../data/plan";
-import { Difference } from "../editor/lazy";
-import { type Phrase, t } from "../language/translate";
-import { Badge, Button, Checkbox, Field, Notice, type Tone } from "./basics";
+import { t } from "../language/translate";
+import { Button, Checkbox, Field, Notice } from "./basics";
 import { FormDialog } from "./dialog";
 import { Loaded } from "./failure";
+import { Steps } from "./steps";
 import { toast } from "./toast";
 
-const STEPS_AT_ONCE = 100;
-
-const KINDS: Record<Step["kind"], [Phrase, Tone]> = {
-  add: ["Add", "good"],
-  change: ["Change", "info"],
-  delete: ["Delete", "bad"],
-  leaseEnded: ["Skip: its lease has ended", "warn"],
-  notRetained: ["Skip: its old state is not retained", "warn"],
-};
+const SURPRISES_SHOWN = 10;
 
 export function MessageField({
   initial,
@@ -46,34 +38,23 @@ export function MessageField({
   );
 }
 
-function StepRow({ step, startsOpen }: { step: Step; startsOpen: boolean }): ReactNode {
-  const [isOpen, setOpen] = useState(startsOpen);
-  const [name, tone] = KINDS[step.kind];
-  const title = (
-    <>
-      <Badge tone={tone}>{t(name)}</Badge>
-      <span className="key">{shown(step.key)}</span>
-    </>
-  );
-  if (tone === "warn") return <li className="skipped">{title}</li>;
+function Surprises({ all }: { all: string[] }): ReactNode {
   return (
-    <li>
-      <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary>{title}</summary>
-        {isOpen && (
-          <Difference
-            name={step.key}
-            left={{ title: t("Now"), value: step.before }}
-            right={{ title: t("Afterwards"), value: step.after }}
-          />
-        )}
-      </details>
-    </li>
+    <Notice tone="warn" title={t("Check this first")}>
+      <ul>
+        {all.slice(0, SURPRISES_SHOWN).map((text) => (
+          <li key={text}>{visible(text)}</li>
+        ))}
+      </ul>
+      {all.length > SURPRISES_SHOWN && (
+        <p>{t("{count} more are not listed.", { count: all.length - SURPRISES_SHOWN })}</p>
+      )}
+      <Checkbox label={t("Go on anyway")} required />
+    </Notice>
   );
 }
 
-function Steps({ plan }: { plan: Plan }): ReactNode {
-  const [limit, setLimit] = useState(STEPS_AT_ONCE);
+function Preview({ plan }: { plan: Plan }): ReactNode {
   const of = (kind: Step["kind"]): number => plan.steps.filter((step) => step.kind === kind).length;
   const counts = {
     add: of("add"),
@@ -81,25 +62,16 @@ function Steps({ plan }: { plan: Plan }): ReactNode {
     remove: of("delete"),
     same: plan.unchanged,
   };
+  if (plan.steps.length === 0)
+    return <Notice tone="good" title={t("There is nothing to change.")} />;
+  const { surprises = [] } = plan;
   return (
     <>
-      {plan.steps.length === 0 ? (
-        <Notice tone="good" title={t("There is nothing to change.")} />
-      ) : (
-        <>
-          <p className="muted">
-            {t("{add} to add, {change} to change, {remove} to delete, {same} unchanged", counts)}
-          </p>
-          <ul className="steps">
-            {plan.steps.slice(0, limit).map((step) => (
-              <StepRow key={step.key} step={step} startsOpen={plan.steps.length <= 2} />
-            ))}
-          </ul>
-        </>
-      )}
-      {plan.steps.length > limit && (
-        <Button onClick={() => setLimit(limit + STEPS_AT_ONCE)}>{t("Show more")}</Button>
-      )}
+      {surprises.length > 0 && <Surprises key={surprises.join()} all={surprises} />}
+      <p className="muted">
+        {t("{add} to add, {change} to change, {remove} to delete, {same} unchanged", counts)}
+      </p>
+      <Steps steps={plan.steps} wording={{ before: t("Now"), after: t("Afterwards") }} />
     </>
   );
 }
@@ -145,7 +117,7 @@ export function PlanDialog(props: {
     >
       {props.children}
       {excess && <Notice tone="bad" title={excess} />}
-      <Loaded query={query}>{(loaded) => <Steps plan={loaded} />}</Loaded>
+      <Loaded query={query}>{(loaded) => <Preview plan={loaded} />}</Loaded>
       {(withoutLease || plan?.steps.some((step) => step.kind === "leaseEnded")) && (
         <Checkbox
           label={t("Restore these keys without a lease")}

@@ -28,6 +28,7 @@ export function typedKey(text: string, offered: Bytes): Bytes {
 }
 
 export function PrefixField(props: {
+  label?: string;
   prefix: Bytes;
   onChange: (prefix: Bytes) => void;
 }): ReactNode {
@@ -45,7 +46,7 @@ export function PrefixField(props: {
       }}
     >
       <Field
-        label={t("Prefix")}
+        label={props.label ?? t("Prefix")}
         name="prefix"
         className="mono"
         placeholder={t("All keys")}

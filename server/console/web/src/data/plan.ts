@@ -7,9 +7,12 @@ import { size } from "../language/format";
 import { t } from "../language/translate";
 import { type Bytes, shown } from "./bytes";
 
+/** Why a key stays as it is. */
+type Skip = "leaseEnded" | "notRetained" | "excluded";
+
 export interface Step {
   key: Bytes;
-  kind: "add" | "change" | "delete" | "leaseEnded" | "notRetained";
+  kind: "add" | "change" | "delete" | Skip;
   before?: Bytes;
   after?: Bytes;
 }
@@ -22,10 +25,12 @@ export interface Plan {
   incomplete: boolean;
   edits: Edit[];
   guard?: Guard;
+  /** See surprises.ts. */
+  surprises?: string[];
 }
 
 /** What a key must become. Without a lease, it keeps the one that it has. */
-export type Wish = { value: Bytes; lease?: string } | "delete" | "leaseEnded" | "notRetained";
+export type Wish = { value: Bytes; lease?: string } | "delete" | Skip;
 
 function kindOf(wish: Wish, now: Datum | undefined): Step["kind"] | undefined {
   if (wish === "delete") return now && "delete";
@@ -51,7 +56,7 @@ export function planOf(wishes: Map<Bytes, Wish>, present: Snapshot, ownedPrefix?
     if (put) {
       const lease = put.lease ?? now?.lease;
       plan.edits.push({ key, action: "PUT", revision, value: put.value, lease });
-    } else {
+    } else if (now || kind !== "excluded") {
       plan.edits.push({ key, action: kind === "delete" ? "DELETE" : "CHECK", revision });
     }
     if (kind) plan.steps.push({ key, kind, before: now?.value, after: put?.value });

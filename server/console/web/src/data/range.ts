@@ -22,6 +22,11 @@ export function withPrefix(prefix: Bytes): KeyRange {
   return { key: prefix || ZERO, end: stem ? ((stem.slice(0, -1) + next) as Bytes) : ZERO };
 }
 
+/** As in datumctl, "/app" means the folder "/app/", and so leaves "/apple" alone. */
+export function asFolder(typed: Bytes): Bytes {
+  return /[\p{L}\p{N}]$/u.test(shown(typed)) ? (`${typed}/` as Bytes) : typed;
+}
+
 /** Undefined if the range is not all keys with a prefix. */
 export function prefixOf(range: KeyRange): Bytes | undefined {
   if (range.key <= ZERO && range.end === ZERO) return NO_BYTES;

@@ -3,7 +3,8 @@
 // Finds syntax errors. They never stop a person from saving.
 
 import { jsonLanguage } from "@codemirror/lang-json";
-import { parseAllDocuments } from "yaml";
+import { type Document, isAlias, isMap, isScalar, parseAllDocuments, visit } from "yaml";
+import { type Bytes, shown, toArray } from "../data/bytes";
 import { CONFLICT_START } from "../data/text";
 import { t } from "../language/translate";
 import { type Format } from "./formats";
@@ -29,11 +30,32 @@ function inJson(text: string): Mistake[] {
   }
 }
 
+/** The parser does not look for anchors, and needs quadratic time to find repeated keys. */
+function inNodes(document: Document): Mistake[] {
+  const mistakes: Mistake[] = [];
+  const add = (range: number[] | null | undefined, message: string): void =>
+    void mistakes.push({ from: range?.[0] ?? 0, to: range?.[1] ?? 0, message });
+  const anchors = new Set<string | undefined>();
+  visit(document, {
+    Node(_, node) {
+      if (!isAlias(node)) anchors.add(node.anchor);
+      else if (!anchors.has(node.source)) add(node.range, t("This alias has no anchor."));
+      const keys = new Set<string>();
+      for (const { key } of isMap(node) ? node.items : []) {
+        if (!isScalar(key) || !key.source || key.source === "<<") continue;
+        if (keys.has(key.source)) add(key.range, t("{key} occurs twice.", { key: key.source }));
+        keys.add(key.source);
+      }
+    },
+  });
+  return mistakes;
+}
+
 function inYaml(text: string): Mistake[] {
-  // The check for repeated keys takes quadratic time.
-  const options = { prettyErrors: false, uniqueKeys: text.length < 100_000 };
-  return parseAllDocuments(text, options).flatMap(({ errors }) =>
-    errors.map(({ pos: [from, to], message }) => ({ from, to, message })),
+  return parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false }).flatMap((document) =>
+    document.errors.length === 0
+      ? inNodes(document)
+      : document.errors.map(({ pos: [from, to], message }) => ({ from, to, message })),
   );
 }
 
@@ -86,4 +108,31 @@ export function mistakesIn(text: string, format: Format): Mistake[] {
     to: Math.min(to, text.length),
     message,
   }));
+}
+
+/** Checks a file as `datumctl apply` does. Undefined if it is valid. */
+export function mistakeInFile(key: Bytes, value: Bytes): string | undefined {
+  if (!value || !/\.(json|ya?ml)$/i.test(key)) return undefined;
+  const isJson = /json$/i.test(key);
+  const marked = { "\xff\xfe": "utf-16le", "\xfe\xff": "utf-16be" }[value.slice(0, 2)];
+  let text: string;
+  try {
+    text = new TextDecoder(isJson ? "utf-8" : marked, { fatal: true }).decode(toArray(value));
+  } catch {
+    return t("{key} is not valid UTF-8.", { key: shown(key) });
+  }
+  text = text.replace(/\r\n?/g, "\n");
+  const control = text.search(/[^\t\n -\uffff]/);
+  const [first] =
+    control >= 0
+      ? [{ from: control, message: t("This is a control character.") }]
+      : (isJson ? inJson : inYaml)(text);
+  return (
+    first &&
+    t("{key} has a syntax error in line {line}: {cause}", {
+      key: shown(key),
+      line: text.slice(0, first.from).split("\n").length,
+      cause: first.message,
+    })
+  );
 }

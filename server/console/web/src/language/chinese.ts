@@ -9,12 +9,16 @@ export const CHINESE = {
   "A compaction has removed the version to compare with.": "用于对比的版本已被压缩清除。",
   "A limit keeps one user or prefix from using up the cluster.":
     "限额可防止某个用户或前缀耗尽集群资源。",
+  "A program holds {key} by a lease.": "有程序通过租约持有 {key}。",
+  "A proxy has answered in place of the member": "应答来自代理，而非节点",
+  "A proxy must pass on the header X-Datum-Console.": "代理必须转发请求头 X-Datum-Console。",
   "A role gives its users the right to read or write some keys.":
     "角色授予其用户读写某些键的权限。",
   "A stricter rule drops compacted versions at once and for good.":
     "更严格的规则会立即永久删除已压缩的版本。",
   "A user may do what its roles allow, within its limits.":
     "用户可在限额之内执行其角色允许的操作。",
+  Accepted: "已接受",
   Actions: "操作",
   Add: "新增",
   "Add a limit": "添加限额",
@@ -36,8 +40,11 @@ export const CHINESE = {
     ".yaml、.json、.properties 等后缀决定使用哪种语法检查。",
   "An import can have {keys} keys and {size}. This one is larger.":
     "一次导入最多 {keys} 个键、{size}，所选内容超出了上限。",
+  Applications: "应用",
+  "Applications: {all}. Refusing: {refusing}.": "应用：{all}。拒绝：{refusing}。",
   Applied: "已应用",
   "Applies to": "适用范围",
+  "At least {count} keys": "至少 {count} 个键",
   "Authentication is off": "认证未开启",
   Before: "变更前",
   Behind: "落后",
@@ -55,6 +62,7 @@ export const CHINESE = {
     "请检查密码后重试。失去法定人数几秒之后，即可登录查看集群状态。",
   "Check the process, the log, and the network to the peer URL.":
     "请检查进程、日志以及到对等地址的网络。",
+  "Check this first": "请先确认",
   "Check your network, or open the console of another member.":
     "请检查网络，或打开其他节点的控制台。",
   "Choose a key": "请选择一个键",
@@ -73,18 +81,24 @@ export const CHINESE = {
     "请压缩历史、删除键，或调大 --quota-backend-bytes。",
   Compare: "对比",
   "Compare both edits": "对比两处修改",
+  "Compare {prefix} with {other}": "对比 {prefix} 与 {other}",
+  "Compare, copy, rename or delete {prefix}": "对比、复制、重命名或删除 {prefix}",
   Configuration: "配置",
   Continue: "继续",
+  Copy: "复制",
+  "Copy {prefix} to {other}": "将 {prefix} 复制到 {other}",
   "Could not be read. Try again": "读取失败，点击重试",
   "Create a key, or import a folder of files.": "新建一个键，或导入一个文件夹。",
   "Create it": "创建此键",
   Created: "创建",
-  Current: "最新",
   "Dark theme": "深色主题",
   Delete: "删除",
   "Delete the key": "删除此键",
+  "Delete {prefix}": "删除 {prefix}",
   Deleted: "删除",
   "Deleted keys": "已删除的键",
+  Different: "不同",
+  "Different: {different}. Equal: {equal}.": "不同：{different}。相同：{equal}。",
   Discard: "放弃修改",
   "Discard your edit?": "放弃你的修改？",
   "Download JSON": "下载 JSON",
@@ -106,6 +120,7 @@ export const CHINESE = {
   Files: "文件",
   "Filter by name": "按名称筛选",
   Folder: "文件夹",
+  Folders: "文件夹",
   Follower: "跟随者",
   "For all keys, leave the key empty.": "若适用于所有键，请将键留空。",
   Format: "格式",
@@ -113,6 +128,7 @@ export const CHINESE = {
   "Give a key or a prefix.": "请输入键或前缀。",
   "Give either a time or a revision.": "请输入时间或修订版本，二者选一。",
   "Give {name} a permission": "为 {name} 授予权限",
+  "Go on anyway": "仍然继续",
   "Go on editing {key}": "继续编辑 {key}",
   "Go on with mine": "继续使用我的修改",
   "Go to the configuration": "前往配置",
@@ -130,6 +146,8 @@ export const CHINESE = {
     "在联系上多数节点之前，它无法确定谁可以登录。请启动其他节点或修复网络，本页面会自动继续。",
   "It gets a copy from the leader by itself. Check its disk.":
     "它会自动从领导者获取副本。请检查其磁盘。",
+  "It has a common name. Give the browser or the proxy a certificate without one, and log in with a password.":
+    "该证书带有通用名称（CN）。请为浏览器或代理配置不带通用名称的证书，并使用密码登录。",
   "It has lost entries, and votes again when a leader has sent them.":
     "它丢失了日志条目，待领导者补齐后才会再次投票。",
   "It stops applying at once.": "该限额将立即失效。",
@@ -179,6 +197,7 @@ export const CHINESE = {
   "NOSPACE on {name}: the cluster refuses puts": "{name} 出现 NOSPACE：集群拒绝写入",
   Nacos: "Nacos",
   Name: "名称",
+  "Name a folder. An empty prefix would mean all keys.": "请指定文件夹。空前缀表示所有键。",
   Namespace: "命名空间",
   "New key": "新建键",
   "New password for {name}": "为 {name} 设置新密码",
@@ -211,10 +230,13 @@ export const CHINESE = {
   "Nothing was written.": "没有写入任何内容。",
   Now: "当前",
   "Older release": "旧版本",
+  "One of the prefixes contains the other.": "一个前缀包含了另一个前缀。",
   "Only administrators can see this page": "只有管理员可以查看此页面",
+  "Only in {prefix}": "仅在 {prefix} 中",
   "Only the line ends or the byte order mark differ.": "仅换行符或字节顺序标记不同。",
   "Only this key": "仅此键",
   "Open the console of {name}": "打开 {name} 的控制台",
+  "Other prefix": "另一个前缀",
   Password: "密码",
   "Peer URL": "对等地址",
   Permissions: "权限",
@@ -228,6 +250,8 @@ export const CHINESE = {
     "请用客户端发布配置，或运行“datumctl nacos import”。",
   Published: "已发布",
   Quota: "配额",
+  "Raise its limit. In nginx, that is client_max_body_size.":
+    "请提高代理的限制。在 nginx 中为 client_max_body_size。",
   Read: "读",
   "Read and write": "读写",
   "Read that member's log, and see “Repair” in the manual. Then run “datumctl alarm disarm”.":
@@ -235,15 +259,20 @@ export const CHINESE = {
   "Read-only": "只读",
   "Read-only console": "只读控制台",
   Reads: "读",
+  "Refused revision {revision}": "已拒绝修订版本 {revision}",
   Release: "软件版本",
   Releases: "发布",
   Reload: "重新加载",
+  "Reload the page, in case the proxy wants a new log-in. It must pass on console/, v3/ and datum/v1/.":
+    "代理可能要求重新登录，请刷新页面。代理必须转发 console/、v3/ 和 datum/v1/。",
   Remove: "移除",
   "Remove the limit {name}": "移除限额 {name}",
   "Remove the permission for {name}": "移除对 {name} 的权限",
   "Remove the role {name}": "移除角色 {name}",
   "Remove the rule for {name}": "移除 {name} 的规则",
   "Remove the user {name}": "移除用户 {name}",
+  Rename: "重命名",
+  "Rename {prefix} to {other}": "将 {prefix} 重命名为 {other}",
   "Repeat it": "再次输入",
   "Replace its files. The member reads them again without a restart.":
     "请替换证书文件。节点会自动重新加载，无需重启。",
@@ -272,6 +301,7 @@ export const CHINESE = {
   "See its value, its history and who has it. Changes by others appear at once.":
     "查看它的值、历史和监听者。他人的修改会实时显示。",
   "See what is wrong": "查看原因",
+  Sent: "已发送",
   "Sent up to revision": "已发送至修订版本",
   Separator: "分隔符",
   "Show more": "显示更多",
@@ -279,6 +309,7 @@ export const CHINESE = {
   "Show this change": "查看此变更",
   Size: "大小",
   "Skip to the content": "跳到主要内容",
+  "Skip: .datumignore": "跳过：.datumignore",
   "Skip: its lease has ended": "跳过：租约已结束",
   "Skip: its old state is not retained": "跳过：旧状态未保留",
   Somebody: "有人",
@@ -288,6 +319,7 @@ export const CHINESE = {
     "其他人已保存面向 {ips} 的 Beta 发布。保存将替换它。",
   "Somebody else was faster": "他人已抢先修改",
   "Start a beta": "发布 Beta",
+  State: "状态",
   "Stop the beta": "停止 Beta",
   "Tag {tag}": "标签 {tag}",
   Term: "任期",
@@ -309,12 +341,16 @@ export const CHINESE = {
     "仅由此规则保留的历史将被立即永久删除。",
   "The key had a lease. It comes back without one, so nothing will delete it.":
     "此键原有租约。恢复后不带租约，因此不会被自动删除。",
+  "The member takes this page for one of another site": "节点认为此页面来自其他站点",
   "The new value has a syntax error": "新值存在语法错误",
   "The other edit": "对方的修改",
   "The other edit is saved, and stays in the history. Yours is not saved yet.":
     "对方的修改已保存，并会留在历史中。你的修改尚未保存。",
+  "The prefix has no slash at its end, so it includes {key}.":
+    "前缀末尾没有斜杠，因此也包含 {key}。",
   "The quota or the disk is full. Remove history with “datumctl compaction REVISION”, delete keys, or free the disk. Then run “datumctl alarm disarm”.":
     "配额或磁盘已满。请用“datumctl compaction REVISION”压缩历史、删除键或释放磁盘空间，然后运行“datumctl alarm disarm”。",
+  "The reason may quote keys that you may not read.": "拒绝原因可能包含你无权读取的键。",
   "The retained history takes {size} of the quota.": "保留的历史占用配额 {size}。",
   "The server has refused this": "服务器拒绝了此请求",
   "The state of {name} is damaged": "{name} 的状态数据已损坏",
@@ -328,10 +364,12 @@ export const CHINESE = {
   "There is no beta release.": "没有 Beta 发布。",
   "There is no such page": "页面不存在",
   "There is nothing to change.": "没有需要变更的内容。",
+  "This alias has no anchor.": "此别名没有对应的锚点。",
   "This change is too large. One revision can write {size}.":
     "此次变更太大。一个修订版本最多写入 {size}。",
   "This connection has no TLS, so the network can read your password.":
     "此连接未使用 TLS，密码可能在网络中被窃取。",
+  "This deletes {count} of {all} keys.": "将删除 {all} 个键中的 {count} 个。",
   "This ends the user's sessions and watches.": "这会结束该用户的会话和监听。",
   "This export has only keys, so it would empty every value.":
     "此导出文件只有键名，导入会清空所有值。",
@@ -340,7 +378,9 @@ export const CHINESE = {
   "This file is neither a ZIP archive nor an export in JSON. To import it as one key, choose “Files”.":
     "此文件既不是 ZIP 压缩包，也不是 JSON 导出文件。若要将其作为单个键导入，请选择“文件”。",
   "This file is too large for a value.": "此文件太大，不能作为值。",
+  "This is a control character.": "这是控制字符。",
   "This is the report of {time}": "以下是 {time} 的报告",
+  "This is too large for a proxy": "请求超出了代理的大小限制",
   "This key does not exist": "此键不存在",
   "This key exists already.": "此键已存在。",
   "This key was deleted while you were editing": "在你编辑期间，此键已被删除",
@@ -349,6 +389,7 @@ export const CHINESE = {
   "This member does not answer": "此节点没有响应",
   "This member has no quorum": "此节点未达到法定人数",
   "This member has not learned the members yet": "此节点尚未获知集群成员",
+  "This member refuses your browser's certificate": "此节点拒绝了浏览器的证书",
   "This part of the console could not be shown": "无法显示控制台的这一部分",
   "This prefix has more than {keys} keys or {size}. Choose a longer one.":
     "此前缀下的内容超过 {keys} 个键或 {size}。请选择更长的前缀。",
@@ -387,6 +428,8 @@ export const CHINESE = {
   "Who changed what, and the way back.": "查看谁改了什么，并可随时回退。",
   "Who has it": "监听者",
   "Why this change?": "为什么修改？",
+  "Work on all keys of a prefix. You see each change before it is written as one revision.":
+    "操作某个前缀下的所有键。所有变更先预览，再作为一个修订版本写入。",
   Write: "写",
   Writes: "写",
   "Writes and reads wait. Start {names} again, or mend the network. If they run, their console may show a working cluster. If they are lost for good, see “Emergencies” in the manual.":
@@ -414,6 +457,8 @@ export const CHINESE = {
   "does not exist": "不存在",
   estimated: "估算值",
   "failed: {count}": "失败 {count} 次",
+  "git ignores {key}. A file .datumignore can leave it out.":
+    "{key} 被 git 忽略。可用 .datumignore 文件将其排除。",
   hours: "小时",
   "interval: {time}": "间隔 {time}",
   "keys: {count}": "{count} 个键",
@@ -428,14 +473,20 @@ export const CHINESE = {
   "this page": "提供本页面",
   "{add} to add, {change} to change, {remove} to delete, {same} unchanged":
     "新增 {add} 个，修改 {change} 个，删除 {remove} 个，未变 {same} 个",
+  "{count} keys": "{count} 个键",
   "{count} min": "{count} 分钟",
   "{count} more are not listed.": "另有 {count} 个未列出。",
+  "{key} becomes empty.": "{key} 将被清空。",
   "{key} cannot be a file name, so only JSON can hold these keys.":
     "{key} 不能用作文件名，因此只能导出为 JSON。",
+  "{key} exists, and is replaced.": "{key} 已存在，将被覆盖。",
+  "{key} has a syntax error in line {line}: {cause}": "{key} 第 {line} 行有语法错误：{cause}",
+  "{key} is not valid UTF-8.": "{key} 不是有效的 UTF-8。",
   "{key} is outside of the prefix. An export in JSON has whole keys, so choose their prefix.":
     "{key} 不在此前缀下。JSON 导出文件包含完整的键名，请选择它们的前缀。",
   "{key} is too large. A key with its value can have {size} (--max-request-bytes).":
     "{key} 太大。一个键连同它的值最多 {size}（--max-request-bytes）。",
+  "{key} must be UTF-8, of up to 64 KiB.": "{key} 必须是 UTF-8，且不超过 64 KiB。",
   "{key} occurs twice.": "{key} 重复出现。",
   "{left} of {granted} left": "剩余 {left}，共 {granted}",
   "{name} abstains": "{name} 暂不投票",

@@ -7,6 +7,7 @@ import {
   ArrowDownUp,
   Boxes,
   FolderTree,
+  Folders,
   History,
   type LucideIcon,
   Network,
@@ -17,6 +18,7 @@ import { type Phrase } from "../language/translate";
 import { SERVES_NACOS } from "../page";
 import { type View } from "../route";
 import { ClusterView } from "./cluster/cluster_view";
+import { FoldersView } from "./folders_view";
 import { HistoryView } from "./history/history_view";
 import { KeysView } from "./keys/keys_view";
 import { NacosView } from "./nacos/nacos_view";
@@ -35,6 +37,7 @@ export const VIEWS: {
 }[] = [
   { id: "keys", name: "Configuration", icon: FolderTree, Component: KeysView },
   { id: "history", name: "History", icon: History, Component: HistoryView },
+  { id: "folders", name: "Folders", icon: Folders, Component: FoldersView },
   { id: "transfer", name: "Import & export", icon: ArrowDownUp, Component: TransferView },
   ...(SERVES_NACOS
     ? [{ id: "nacos", name: "Nacos", icon: Boxes, Component: NacosView } as const]

@@ -31,8 +31,10 @@ import {
   zipOf,
 } from "../data/archive";
 import { type Bytes, join, shown, slice } from "../data/bytes";
-import { type Plan, planOf } from "../data/plan";
-import { withPrefix } from "../data/range";
+import { ignoredBy } from "../data/ignored";
+import { type Plan, type Wish, planOf } from "../data/plan";
+import { asFolder, withPrefix } from "../data/range";
+import { surprisesOfFiles, surprisesOfPrefix } from "../data/surprises";
 import { size } from "../language/format";
 import { t } from "../language/translate";
 import { IS_READ_ONLY } from "../page";
@@ -60,6 +62,27 @@ async function readValues({ files, isArchive }: Chosen, prefix: Bytes): Promise<
   return values;
 }
 
+async function planImport(files: Values, prefix: Bytes, prunes: boolean): Promise<Plan> {
+  const present = await readKeys(withPrefix(prefix));
+  const wishes = new Map<Bytes, Wish>([...files].map(([key, value]) => [key, { value }]));
+  const isExcluded = ignoredBy(".datumignore", files, prefix);
+  for (const key of [...files.keys(), ...(prunes ? present.datums.keys() : [])]) {
+    if (isExcluded(key) || /(^|\/)\.datumignore$/.test(slice(key, prefix.length)))
+      wishes.set(key, "excluded");
+  }
+  const plan = planOf(wishes, present, prunes ? prefix : undefined);
+  const isIgnored = ignoredBy(".gitignore", files, prefix);
+  const ignored = plan.steps
+    .filter(({ key, after }) => after !== undefined && isIgnored(key))
+    .map(({ key }) =>
+      t("git ignores {key}. A file .datumignore can leave it out.", { key: shown(key) }),
+    );
+  return {
+    ...plan,
+    surprises: [...(await surprisesOfFiles(plan)), ...ignored, ...surprisesOfPrefix(plan, present)],
+  };
+}
+
 function ImportDialog(props: {
   chosen: Chosen;
   prefix: Bytes;
@@ -77,10 +100,10 @@ function ImportDialog(props: {
     setFolder(enclosing);
     setFromNacos([...values.keys()].some((key) => /(^|\/)\.meta(data)?\.yml$/.test(key)));
     const start = prefix.length + (dropsFolder && enclosing ? enclosing.length : 0);
-    const wishes = new Map(
-      [...values].map(([key, value]) => [join(prefix, slice(key, start)), { value }]),
+    const files = new Map(
+      [...values].map(([key, value]) => [join(prefix, slice(key, start)), value]),
     );
-    return planOf(wishes, await readKeys(withPrefix(prefix)), prunes ? prefix : undefined);
+    return planImport(files, prefix, prunes);
   };
   return (
     <PlanDialog
@@ -233,8 +256,7 @@ function ExportDialog({ prefix, onClose }: { prefix: Bytes; onClose: () => void 
 export default function TransferView(): ReactNode {
   const session = useSession();
   const { prefix: typed = usualPrefix(session) } = useRoute();
-  // As in datumctl, "/app" means the folder "/app/", and so leaves "/apple" alone.
-  const prefix = /[\p{L}\p{N}]$/u.test(shown(typed)) ? join(typed, "/" as Bytes) : typed;
+  const prefix = asFolder(typed);
   const disabled = !mayRead(session, withPrefix(prefix));
   return (
     <Page title={t("Import & export")} about={t("Move the keys of a prefix in and out as files.")}>

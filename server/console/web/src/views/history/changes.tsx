@@ -17,6 +17,8 @@ import { linkTo } from "../../route";
 import { Comparison, revisionBefore } from "./comparison";
 import { Rollback } from "./rollback";
 
+const UNFOLDED_MAX = 5;
+
 /** Gives its child the changes that are read so far, newest first. */
 function WithHistory(props: {
   range: KeyRange;
@@ -87,6 +89,33 @@ function isSame(left: Datum, right: Datum): boolean {
   return left.key === right.key && left.revision === right.revision;
 }
 
+type Revision = [Datum, ...Datum[]];
+
+function byRevision(changes: Datum[]): Revision[] {
+  const revisions: Revision[] = [];
+  for (const change of changes) {
+    const last = revisions.at(-1);
+    if (last?.[0].revision === change.revision) last.push(change);
+    else revisions.push([change]);
+  }
+  return revisions;
+}
+
+/** A large revision is folded, so that it does not push the others out of sight. */
+function RevisionKeys(props: { items: ReactNode[]; mayHaveMore: boolean }): ReactNode {
+  const count = props.items.length;
+  const list = <ul className="revision-keys">{props.items}</ul>;
+  if (count <= UNFOLDED_MAX) return list;
+  return (
+    <details>
+      <summary>
+        {t(props.mayHaveMore ? "At least {count} keys" : "{count} keys", { count })}
+      </summary>
+      {list}
+    </details>
+  );
+}
+
 export function Changes({ range }: { range: KeyRange }): ReactNode {
   const session = useSession();
   const [picked, setPicked] = useState<Datum[]>([]);
@@ -94,8 +123,7 @@ export function Changes({ range }: { range: KeyRange }): ReactNode {
   const [dialog, setDialog] = useState<ReactNode>();
   const close = (): void => setDialog(undefined);
   // Among all keys, one click must not roll back the whole store.
-  const scopeOf = (change: Datum): KeyRange =>
-    range.end && !prefixOf(range) ? oneKey(change.key) : range;
+  const isWholeStore = Boolean(range.end) && !prefixOf(range);
   const pick = (change: Datum, isPicked: boolean): void =>
     setPicked(
       isPicked ? [...picked.slice(-1), change] : picked.filter((one) => !isSame(one, change)),
@@ -104,56 +132,74 @@ export function Changes({ range }: { range: KeyRange }): ReactNode {
     Number(BigInt(a.revision) - BigInt(b.revision)),
   );
 
-  const rowOf = (change: Datum, index: number): ReactNode => {
-    const undoesDeletion = change.deleted && !scopeOf(change).end;
+  const boxOf = (change: Datum, label: ReactNode): ReactNode => (
+    <label className="checkbox">
+      <input
+        type="checkbox"
+        checked={picked.some((one) => isSame(one, change))}
+        onChange={({ target }) => pick(change, target.checked)}
+      />
+      {label}
+    </label>
+  );
+  const differenceOf = (change: Datum): ReactNode => (
+    <Button
+      kind="quiet"
+      icon={GitCompareArrows}
+      label={t("Show this change")}
+      onClick={() => setDialog(<Comparison newer={change} onClose={close} />)}
+    />
+  );
+  const rollbackOf = (change: Datum, scope: KeyRange, isNewest: boolean): ReactNode => {
+    const undoesDeletion = change.deleted && !scope.end;
     const revision = undoesDeletion ? revisionBefore(change) : change.revision;
-    const isPresent = index === 0 && !undoesDeletion;
     return (
-      <tr key={`${change.revision} ${change.key}`}>
-        <td className="tight">
-          <label className="checkbox mono">
-            <input
-              type="checkbox"
-              checked={picked.some((one) => isSame(one, change))}
-              onChange={({ target }) => pick(change, target.checked)}
-            />
-            {change.revision}
-          </label>
-        </td>
-        <td className="tight">
-          <Kind change={change} />
-        </td>
-        {range.end && (
+      mayEdit(session, scope) && (
+        <Button
+          kind="quiet"
+          icon={Undo2}
+          disabled={isNewest && !undoesDeletion}
+          label={undoesDeletion ? t("Undo the deletion") : t("Roll back to this revision")}
+          onClick={() =>
+            setDialog(
+              <Rollback
+                range={scope}
+                to={{ revision }}
+                undoesDeletion={undoesDeletion}
+                onClose={close}
+              />,
+            )
+          }
+        />
+      )
+    );
+  };
+  const rowOf = (changes: Revision, isNewest: boolean, mayHaveMore: boolean): ReactNode => {
+    const [first] = changes;
+    const itemOf = (change: Datum): ReactNode => (
+      <li key={change.key}>
+        {boxOf(change, <Kind change={change} />)}
+        <KeyLink name={change.key} />
+        {differenceOf(change)}
+        {isWholeStore && rollbackOf(change, oneKey(change.key), isNewest)}
+      </li>
+    );
+    return (
+      <tr key={first.revision}>
+        <td className="tight mono">{range.end ? first.revision : boxOf(first, first.revision)}</td>
+        {range.end ? (
           <td>
-            <KeyLink name={change.key} />
+            <RevisionKeys items={changes.map(itemOf)} mayHaveMore={mayHaveMore} />
+          </td>
+        ) : (
+          <td className="tight">
+            <Kind change={first} />
           </td>
         )}
-        <WhoAndWhy change={change} />
+        <WhoAndWhy change={first} />
         <td className="actions">
-          <Button
-            kind="quiet"
-            icon={GitCompareArrows}
-            label={t("Show this change")}
-            onClick={() => setDialog(<Comparison newer={change} onClose={close} />)}
-          />
-          {mayEdit(session, scopeOf(change)) && (
-            <Button
-              kind="quiet"
-              icon={Undo2}
-              disabled={isPresent}
-              label={undoesDeletion ? t("Undo the deletion") : t("Roll back to this revision")}
-              onClick={() =>
-                setDialog(
-                  <Rollback
-                    range={scopeOf(change)}
-                    to={{ revision }}
-                    undoesDeletion={undoesDeletion}
-                    onClose={close}
-                  />,
-                )
-              }
-            />
-          )}
+          {!range.end && differenceOf(first)}
+          {!isWholeStore && rollbackOf(first, range, isNewest)}
         </td>
       </tr>
     );
@@ -161,8 +207,7 @@ export function Changes({ range }: { range: KeyRange }): ReactNode {
 
   const columns = [
     t("Revision"),
-    t("Event"),
-    ...(range.end ? [t("Key")] : []),
+    range.end ? t("Keys") : t("Event"),
     t("Time"),
     t("User"),
     t("Message"),
@@ -193,7 +238,9 @@ export function Changes({ range }: { range: KeyRange }): ReactNode {
                 </Button>
               </div>
               <Table label={t("Changes")} columns={columns}>
-                {changes.map(rowOf)}
+                {byRevision(changes).map((revision, index, { length }) =>
+                  rowOf(revision, index === 0, !isAll && index === length - 1),
+                )}
               </Table>
             </>
           )

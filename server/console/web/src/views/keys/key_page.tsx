@@ -15,6 +15,7 @@ import { Tabs } from "../../components/tabs";
 import { type Bytes, fromArray, shown, toArray, visible } from "../../data/bytes";
 import { type Plan, type Wish, planOf } from "../../data/plan";
 import { oneKey } from "../../data/range";
+import { surprisesOfFiles } from "../../data/surprises";
 import { useEditorParts } from "../../editor/lazy";
 import { dateAndTime, hexId, size } from "../../language/format";
 import { t } from "../../language/translate";
@@ -29,7 +30,8 @@ async function planFor(key: Bytes, wish: Wish): Promise<Plan> {
 
 async function planUpload(key: Bytes, file: File): Promise<Plan> {
   if (file.size > READ_BYTES_MAX) throw new Error(t("This file is too large for a value."));
-  return planFor(key, { value: fromArray(new Uint8Array(await file.arrayBuffer())) });
+  const plan = await planFor(key, { value: fromArray(new Uint8Array(await file.arrayBuffer())) });
+  return { ...plan, surprises: await surprisesOfFiles(plan) };
 }
 
 function Facts({ datum }: { datum: Datum }): ReactNode {

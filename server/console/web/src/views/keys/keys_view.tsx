@@ -76,6 +76,7 @@ export function KeysView(): ReactNode {
   const { key, tab } = useRoute();
   const separator = useStore(chosenSeparator) ?? "/";
   const [typed, setTyped] = useState("");
+  const [clicked, setClicked] = useState<Bytes>();
   const [wanted, setWanted] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setWanted(typed), TYPING_PAUSE_MS);
@@ -110,8 +111,13 @@ export function KeysView(): ReactNode {
         </div>
         {typed && wanted && <SearchResults text={wanted} separator={separator} selected={key} />}
         <div className="listing" hidden={Boolean(typed && wanted)}>
-          <Tree key={separator} separator={separator} selected={key} />
+          <Tree key={separator} separator={separator} selected={key} onFolder={setClicked} />
         </div>
+        {clicked && (
+          <a className="folder-link" href={linkTo("folders", { prefix: clicked })}>
+            {t("Compare, copy, rename or delete {prefix}", { prefix: shown(clicked) })}
+          </a>
+        )}
         <label className="separator">
           {t("Separator")}
           <input

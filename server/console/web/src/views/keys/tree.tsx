@@ -27,6 +27,7 @@ interface TreeProps {
   selected?: Bytes;
   /** Shows only what begins with it. */
   root?: Bytes;
+  onFolder?: (prefix: Bytes) => void;
 }
 
 // Folders open by themselves only down to here, because each level is one more call.
@@ -37,6 +38,7 @@ const ITEM = "[role=treeitem]";
 const Context = createContext({
   separator: "",
   selected: undefined as Bytes | undefined,
+  onFolder: undefined as TreeProps["onFolder"],
   treeId: "",
   activeId: "",
 });
@@ -92,7 +94,7 @@ function FolderItem(props: {
   depth: number;
 }): ReactNode {
   const { entry, label, isAlone, depth } = props;
-  const { selected, separator } = useContext(Context);
+  const { selected, separator, onFolder } = useContext(Context);
   const isRoot = entry.key === fromText(separator);
   const opensItself =
     depth < SELF_OPENING_DEPTH && (isAlone || isRoot || selected?.startsWith(entry.key));
@@ -107,7 +109,10 @@ function FolderItem(props: {
       name={`folder-${toUrl(entry.key)}`}
       label={label}
       isOpen={isOpen}
-      onActivate={() => setOpen(!isOpen)}
+      onActivate={() => {
+        setOpen(!isOpen);
+        onFolder?.(entry.key);
+      }}
       row={
         <>
           <ChevronRight className="chevron" />
@@ -213,7 +218,7 @@ function press(key: string, items: HTMLElement[], active: HTMLElement): HTMLElem
   }
 }
 
-export function Tree({ separator, selected, root = NO_BYTES }: TreeProps): ReactNode {
+export function Tree({ separator, selected, root = NO_BYTES, onFolder }: TreeProps): ReactNode {
   const hasRights = useSession().readable.length > 0;
   const treeId = useId();
   const [activeId, setActiveId] = useState("");
@@ -251,7 +256,7 @@ export function Tree({ separator, selected, root = NO_BYTES }: TreeProps): React
             }
           />
         ) : (
-          <Context value={{ separator, selected, treeId, activeId }}>
+          <Context value={{ separator, selected, onFolder, treeId, activeId }}>
             <ul
               className="tree"
               role="tree"

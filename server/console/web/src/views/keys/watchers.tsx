@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who has it: the watches of a key on all members.
+// Who has it: the applications and other watches of a key on all members.
 
 import { useQuery } from "@tanstack/react-query";
 import { RadioTower } from "lucide-react";
 import { type ReactNode } from "react";
 import { fromWire } from "../../api/call";
 import { type Datum } from "../../api/keys";
-import { type MemberWatchers, type Watcher, readWatchers } from "../../api/reports";
+import {
+  type MemberApplications,
+  type MemberWatchers,
+  type Watcher,
+  readApplications,
+  readWatchers,
+} from "../../api/reports";
 import { Badge, Empty, Table } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { Silent, nameOf } from "../../components/members";
 import { type Bytes, visible } from "../../data/bytes";
 import { shownRange } from "../../data/range";
 import { t } from "../../language/translate";
+import { Applications } from "./applications";
 
 const POLL_MS = 2000;
 
@@ -24,15 +31,26 @@ function isBrowser(watcher: Watcher): boolean {
 
 function Listing({
   members,
+  reports,
   revision,
 }: {
   members: MemberWatchers[];
+  reports: MemberApplications[];
   revision?: string;
 }): ReactNode {
   const all = members.flatMap(({ source, watchers = [] }) =>
     watchers.map((watcher) => ({ source, watcher })),
   );
-  const rows = all.filter(({ watcher }) => !isBrowser(watcher));
+  // An application watches and reports on one connection.
+  const reporting = new Set(
+    reports.flatMap(({ id, applications = [] }) =>
+      applications.map(({ client }) => `${id} ${client}`),
+    ),
+  );
+  const rows = all.filter(
+    ({ source, watcher }) =>
+      !isBrowser(watcher) && !reporting.has(`${source.id} ${watcher.client}`),
+  );
   const isBehind = ({ sent_revision = "0" }: Watcher): boolean =>
     BigInt(sent_revision) < BigInt(revision ?? 0);
   const behind = rows.filter(({ watcher }) => isBehind(watcher)).length;
@@ -40,12 +58,15 @@ function Listing({
   return (
     <>
       <Silent members={members} />
+      <Applications members={reports} revision={revision} />
       {rows.length === 0 ? (
-        <Empty
-          icon={RadioTower}
-          title={t("No client watches this key")}
-          text={t("Clients that only read it do not appear here, nor do browsers.")}
-        />
+        reporting.size === 0 && (
+          <Empty
+            icon={RadioTower}
+            title={t("No client watches this key")}
+            text={t("Clients that only read it do not appear here, nor do browsers.")}
+          />
+        )
       ) : (
         <>
           <p className="muted">
@@ -79,7 +100,7 @@ function Listing({
                     (isBehind(watcher) ? (
                       <Badge tone="warn">{t("Behind")}</Badge>
                     ) : (
-                      <Badge tone="good">{t("Current")}</Badge>
+                      <Badge>{t("Sent")}</Badge>
                     ))}
                 </td>
               </tr>
@@ -94,13 +115,15 @@ function Listing({
 export function Watchers({ name, datum }: { name: Bytes; datum: Datum | null }): ReactNode {
   const query = useQuery({
     queryKey: ["keys", "watchers", name],
-    queryFn: () => readWatchers(name),
+    queryFn: () => Promise.all([readWatchers(name), readApplications(name)]),
     refetchInterval: POLL_MS,
     gcTime: 0,
   });
   return (
     <Loaded query={query}>
-      {(members) => <Listing members={members} revision={datum?.revision} />}
+      {([members, reports]) => (
+        <Listing reports={reports} members={members} revision={datum?.revision} />
+      )}
     </Loaded>
   );
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A list of keys, each of which opens to its difference.
+
+import { type ReactNode, useState } from "react";
+import { shown } from "../data/bytes";
+import { type Step } from "../data/plan";
+import { Difference } from "../editor/lazy";
+import { type Phrase, t } from "../language/translate";
+import { Badge, Button, type Tone } from "./basics";
+
+const STEPS_AT_ONCE = 100;
+
+const KINDS: Record<Step["kind"], [Phrase, Tone]> = {
+  add: ["Add", "good"],
+  change: ["Change", "info"],
+  delete: ["Delete", "bad"],
+  leaseEnded: ["Skip: its lease has ended", "warn"],
+  notRetained: ["Skip: its old state is not retained", "warn"],
+  excluded: ["Skip: .datumignore", "warn"],
+};
+
+/** The titles of the two sides, and other names for some kinds. */
+type Wording = { before: string; after: string } & Partial<Record<Step["kind"], string>>;
+
+function StepRow(props: { step: Step; wording: Wording; startsOpen: boolean }): ReactNode {
+  const { step, wording } = props;
+  const [isOpen, setOpen] = useState(props.startsOpen);
+  const [name, tone] = KINDS[step.kind];
+  const title = (
+    <>
+      <Badge tone={tone}>{wording[step.kind] ?? t(name)}</Badge>
+      <span className="key">{shown(step.key)}</span>
+    </>
+  );
+  if (tone === "warn") return <li className="skipped">{title}</li>;
+  return (
+    <li>
+      <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+        <summary>{title}</summary>
+        {isOpen && (
+          <Difference
+            name={step.key}
+            left={{ title: wording.before, value: step.before }}
+            right={{ title: wording.after, value: step.after }}
+          />
+        )}
+      </details>
+    </li>
+  );
+}
+
+export function Steps({ steps, wording }: { steps: Step[]; wording: Wording }): ReactNode {
+  const [limit, setLimit] = useState(STEPS_AT_ONCE);
+  return (
+    <>
+      <ul className="steps">
+        {steps.slice(0, limit).map((step) => (
+          <StepRow key={step.key} step={step} wording={wording} startsOpen={steps.length <= 2} />
+        ))}
+      </ul>
+      {steps.length > limit && (
+        <Button onClick={() => setLimit(limit + STEPS_AT_ONCE)}>{t("Show more")}</Button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a person must tick before a plan is written. `datumctl` warns of the same.
+
+import { type Snapshot } from "../api/keys";
+import { t } from "../language/translate";
+import { shown } from "./bytes";
+import { type Plan } from "./plan";
+import { asFolder } from "./range";
+
+export async function surprisesOfFiles({ steps }: Plan): Promise<string[]> {
+  // The parsers are large, so they load when they are needed.
+  const { mistakeInFile } = await import("../editor/syntax");
+  return steps.flatMap(({ key, before, after }) => {
+    if (before && after === "") return t("{key} becomes empty.", { key: shown(key) });
+    return (after && mistakeInFile(key, after)) || [];
+  });
+}
+
+export function surprisesOfLeases({ steps }: Plan, present: Snapshot): string[] {
+  return steps
+    .filter(({ key, kind }) => kind === "delete" && present.datums.get(key)?.lease !== "0")
+    .map(({ key }) => t("A program holds {key} by a lease.", { key: shown(key) }));
+}
+
+/** For a plan that makes a prefix like some files, or like its past. */
+export function surprisesOfPrefix(plan: Plan, present: Snapshot): string[] {
+  if (!plan.guard) return [];
+  const { prefix } = plan.guard;
+  const surprises = surprisesOfLeases(plan, present);
+  const [count, all] = [
+    plan.steps.filter(({ kind }) => kind === "delete").length,
+    present.datums.size,
+  ];
+  if (2 * count > all) surprises.push(t("This deletes {count} of {all} keys.", { count, all }));
+  const sibling = plan.steps.find(({ key }) => !`${key}/`.startsWith(`${prefix}/`));
+  if (sibling && asFolder(prefix) !== prefix) {
+    surprises.push(
+      t("The prefix has no slash at its end, so it includes {key}.", { key: shown(sibling.key) }),
+    );
+  }
+  return surprises;
+}
