@@ -22,14 +22,15 @@ import (
 	"datum.dev/tests/must"
 )
 
-// The clock of one member is ten minutes ahead, and that of another one ten minutes behind.
+// The clock of one member is a day ahead, and that of another one a day behind.
 func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 	t.Parallel()
 	const ttl = 3 * time.Second
-	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "0", "600", "-600"),
+	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "86400", "-86400", "0"),
 		Flags: []string{"--auth-token-ttl=3", "--bcrypt-cost=4"}})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	awaitRightTimes(t, cluster)
 	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	var members []*grpc.ClientConn
 	for _, member := range cluster.Members {
@@ -83,6 +84,10 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 func TestChangesGetTheRightTimeOnMembersWithWrongClocks(t *testing.T) {
 	t.Parallel()
 	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "0", "86400", "-86400")})
+	awaitRightTimes(t, cluster)
+}
+
+func awaitRightTimes(t *testing.T, cluster *launcher.Cluster) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, member := range cluster.Members {
