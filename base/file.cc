@@ -45,6 +45,12 @@ class PosixFile final : public File {
     return fdatasync(descriptor_) == 0 ? absl::OkStatus() : ErrnoStatus("fdatasync", path_);
   }
 
+  void StartSync(uint64_t offset, uint64_t bytes) override {
+    // Without a flag that waits, this leaves a write error for Sync to report.
+    sync_file_range(descriptor_, static_cast<off_t>(offset), static_cast<off_t>(bytes),
+                    SYNC_FILE_RANGE_WRITE);
+  }
+
   void Reserve(uint64_t bytes) override {
     struct statvfs disk = {};
     if (fstatvfs(descriptor_, &disk) != 0) return;

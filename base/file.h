@@ -31,6 +31,10 @@ class File {
   // sync may succeed although the data is lost.
   virtual absl::Status Sync() = 0;
 
+  // Begins to write these bytes to the disk, and promises nothing. One large write in a later Sync
+  // would delay the syncs of other files.
+  virtual void StartSync(uint64_t offset, uint64_t bytes) {}
+
   // Tries to set disk space aside, so that the file can grow to `bytes` even if the disk fills up.
   // Takes at most half of the free space. The file's size does not change.
   virtual void Reserve(uint64_t bytes) {}

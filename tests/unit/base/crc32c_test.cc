@@ -60,5 +60,12 @@ TEST(Crc32c, DetectsEachFlippedBit) {
   }
 }
 
+TEST(Crc32cTest, ThatOfAWholeFollowsFromThoseOfItsParts) {
+  for (size_t bytes = 0; bytes < 20'000'000; bytes = 3 * bytes + 1) {
+    const std::string second(bytes, 'b');
+    EXPECT_EQ(Crc32cBefore(Crc32c("first"), bytes) ^ Crc32c(second), Crc32c("first" + second));
+  }
+}
+
 }  // namespace
 }  // namespace base
