@@ -70,7 +70,7 @@ std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
                  .keep = config.backup.keep,
                  .min_free_bytes = config.min_free_bytes},
       .interval = config.backup.interval,
-      .spool_directory = member->storage->directory->path()};
+      .pace = member->metrics.node().pace()};
   return std::make_unique<ScheduledBackups>(std::move(options), &member->replica, &member->state,
                                             &member->clock);
 }
@@ -103,7 +103,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       maintenance_(&calls->gate, &member->state, &member->transfers, hashes_.Poster(),
                    member->config.quota_backend_bytes),
       backups_(&calls->gate, &member->state, backup_threads_.Poster(),
-               member->storage->directory->path()),
+               member->metrics.node().pace()),
       leases_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
               &member->leases, base::EntropySeed),
       session_queue_(&calls->gate, &calls->space_gate, &member->state, &leases_, &waiters_,

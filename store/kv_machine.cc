@@ -126,7 +126,7 @@ struct KvMachine::Workbench {
 
   void SetFormat(base::Format to, const KvMachineOptions& options) {
     format = to;
-    if (to >= kFormatOfValuesApart) requests.writer()->set_apart_bytes_min(options.apart_bytes_min);
+    requests.writer()->set_value_layout(ValueLayout::Of(to, options.apart_bytes_min));
     if (to >= kFormatOfHistory) requests.writer()->RecordOrigins();
     if (to >= kFormatOfCountedHistory) requests.retention()->CountHistory();
   }
@@ -209,7 +209,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   ASSIGN_OR_RETURN(const int64_t dropped_to, LoadDroppedTo(*engine));
   ASSIGN_OR_RETURN(std::unique_ptr<LateIndex> index,
                    LateIndex::Open(std::move(engine), numbers.revision, options_.index));
-  auto backing = std::make_shared<Backing>(std::move(index), dropped_to);
+  auto backing = std::make_shared<Backing>(std::move(index), dropped_to, options_.spool_path);
   auto bench = std::make_unique<Workbench>(backing, options_, numbers, &cluster_, &auth_, &limits_);
   bench->SetFormat(format, options_);
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
@@ -516,7 +516,8 @@ absl::StatusOr<bool> KvMachine::ReclaimStep(const ReclaimLimits& limits) {
   absl::StatusOr<bool> more = backing->reclaim.Step(*backing->compaction.dropped_to(), limits);
   if (more.ok() && !*more) more = backing->engine->TidyStep(limits.room_bytes);
   if (more.ok() && !*more && format >= kFormatOfValuesApart) {
-    more = backing->migration.Step(options_.apart_bytes_min, limits.room_bytes);
+    more = backing->migration.Step(ValueLayout::Of(format, options_.apart_bytes_min),
+                                   limits.room_bytes);
   }
   RETURN_IF_ERROR(Checked(more.status(), *backing));
   RETURN_IF_ERROR(Checked(backing->engine->damage(), *backing));
@@ -594,12 +595,12 @@ absl::Status KvMachine::Checkpoint(const std::string& directory) {
 }
 
 absl::StatusOr<std::unique_ptr<EtcdSnapshot>> KvMachine::PlanEtcdSnapshot(
-    const std::string& version, base::FileSystem* files, const std::string& spool_path) const {
+    const std::string& version, const base::OnProgress& on_progress) const {
   RETURN_IF_ERROR(CheckNotLost());
   std::shared_ptr<const View> view = this->view();
   const std::shared_ptr<Backing> backing = view->backing;
   EtcdSnapshot::Cluster cluster{cluster_.membership(), alarms(), version};
-  auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), files, spool_path);
+  auto snapshot = EtcdSnapshot::Plan(std::move(view), std::move(cluster), on_progress);
   RETURN_IF_ERROR(Checked(snapshot.status(), *backing));
   (*snapshot)->set_on_damage(
       [this, backing](const absl::Status& why) { DeclareLostIn(backing.get(), why); });

@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/metrics.h"
+#include "base/progress.h"
 #include "base/time.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "proto/etcd/rpc.pb.h"
@@ -46,6 +47,8 @@ struct KvMachineOptions {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   LateIndexOptions index;
+  // For the temporary files of backups, hashes and migrations (SortedSpool).
+  std::string spool_path;
   // A flush is due after this many bytes of applied commands, or this long after the first of them.
   uint64_t flush_bytes = 256 << 20;
   base::Duration flush_interval = std::chrono::minutes(5);
@@ -122,7 +125,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // example "3.7.0". Errors: Unavailable if the state is lost; those of EtcdSnapshot. If
   // its Write finds damage, the state counts as lost. So it must not outlive this.
   absl::StatusOr<std::unique_ptr<EtcdSnapshot>> PlanEtcdSnapshot(
-      const std::string& version, base::FileSystem* files, const std::string& spool_path) const;
+      const std::string& version, const base::OnProgress& on_progress = base::IgnoreProgress) const;
 
   // See LimitTable::all, refusals and of_requests.
   const LimitTable& limits() const { return limits_; }

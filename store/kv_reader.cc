@@ -269,8 +269,10 @@ absl::StatusOr<KvReader::Hash> KvReader::HashKv(int64_t revision) const {
   const AppliedRecord& numbers = view->numbers;
   RETURN_IF_ERROR(CheckReadRevision(revision, numbers.revision, numbers.compact_revision));
   const int64_t at = revision > 0 ? revision : numbers.revision;
-  // Read the data on disk, not the cache, because the hash is meant to check it.
-  const absl::StatusOr<uint32_t> hash = HashKeySpace(view->keys(), at);
+  // Read the datums on disk, not the cache, because the hash is meant to check them.
+  const absl::StatusOr<uint32_t> hash =
+      HashKeySpace(view->keys(), *view->reader, at == numbers.revision ? kNewest : at,
+                   view->backing->spool_path);
   RETURN_IF_ERROR(Checked(hash.status(), *view->backing));
   return Hash{*hash, at, numbers.compact_revision, numbers.revision};
 }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
+#include "base/progress.h"
 
 namespace client {
 namespace {
@@ -38,7 +39,7 @@ void ProgressBar::Update(uint64_t done) {
   const double part = total_ == 0 ? 0 : static_cast<double>(done) / static_cast<double>(total_);
   const int64_t step = total_ == 0 ? static_cast<int64_t>(done / kCounts)
                                    : static_cast<int64_t>(part * static_cast<double>(steps));
-  if (step == step_) return;
+  if (step <= step_) return;
   step_ = step;
   Draw();
 }
@@ -56,6 +57,11 @@ void ProgressBar::Draw() {
     }
     absl::StrAppend(&line, absl::StrFormat(" %3d%% ", static_cast<int>(part * 100)), show_(done_),
                     " of ", show_(total_));
+    const absl::Duration elapsed = absl::Now() - began_;
+    if (elapsed >= absl::Seconds(1) && part > 0 && part < 1) {
+      const int64_t left = base::SecondsLeft(absl::ToChronoNanoseconds(elapsed), part);
+      absl::StrAppend(&line, ", ", absl::FormatDuration(absl::Seconds(left)), " left");
+    }
   }
   if (terminal_) {
     // ESC [K deletes the rest of a longer line.

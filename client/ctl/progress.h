@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // progress.h: shows the progress of a long command on stderr. A terminal shows a bar. Elsewhere, a
-// line is printed for each tenth.
+// line is printed for each tenth. After a second, both have the time left.
 //
 // Threads: one.
 
@@ -12,6 +12,7 @@
 #include <ostream>
 #include <string>
 
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 
 namespace client {
@@ -36,6 +37,7 @@ class ProgressBar {
   const bool terminal_;
   std::ostream& out_;
   const std::function<std::string(uint64_t)> show_;
+  const absl::Time began_ = absl::Now();
   uint64_t done_ = 0;
   // The step that was drawn last. -1 before the first one.
   int64_t step_ = -1;

@@ -2,13 +2,16 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <iostream>
-#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "base/status.h"
+#include "base/version.h"
 #include "client/ctl/command.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
@@ -19,10 +22,38 @@
 namespace client {
 namespace {
 
+// Work on a smaller file is over before anybody reads its progress.
+constexpr uint64_t kShownBytesMin = 8 << 20;
+
 bool OnTerminal() { return isatty(STDERR_FILENO) == 1; }
 
+// A bar that appears when the size of the file is known.
+class FileProgress {
+ public:
+  explicit FileProgress(std::string label) : label_(std::move(label)) {}
+
+  void Update(uint64_t bytes, uint64_t all_bytes) {
+    if (!bar_.has_value()) bar_.emplace(label_, all_bytes, OnTerminal(), &std::cerr, HumanBytes);
+    bar_->Update(bytes);
+  }
+
+  void Finish() {
+    if (bar_.has_value()) bar_->Finish();
+  }
+
+ private:
+  const std::string label_;
+  std::optional<ProgressBar> bar_;
+};
+
 int SaveDirectory(const SnapshotArguments& wanted) {
-  const auto saved = server::SaveStoppedMember(wanted.data_dir, wanted.file);
+  FileProgress progress("snapshot save");
+  const auto saved = server::SaveStoppedMember(wanted.data_dir, wanted.file,
+                                               [&](uint64_t bytes, uint64_t all_bytes) {
+                                                 if (all_bytes >= kShownBytesMin)
+                                                   progress.Update(bytes, all_bytes);
+                                               });
+  progress.Finish();
   if (!saved.ok()) return Fail(saved.status(), kFailed);
   std::cout << "Snapshot saved at " << wanted.file << "\nTerm " << saved->term << ", index "
             << saved->index << ", revision " << saved->revision << "\n";
@@ -46,7 +77,7 @@ int Save(Command* command) {
   const auto created = server::BackupFile::Create(path);
   if (!created.ok()) return Fail(created.status(), kFailed);
   server::BackupFile& file = **created;
-  std::unique_ptr<ProgressBar> bar;
+  FileProgress progress("snapshot save");
   std::string version;
   // Backups may be large, so there is no time limit without --command-timeout.
   const absl::Duration timeout = command->arguments.has_call_timeout
@@ -55,17 +86,12 @@ int Save(Command* command) {
   absl::Status status = command->client->Snapshot(
       command->client->endpoints().front(), timeout,
       [&](const etcdserverpb::SnapshotResponse& piece) -> absl::Status {
-        if (bar == nullptr) {
-          version = piece.version();
-          bar = std::make_unique<ProgressBar>("snapshot save",
-                                              piece.remaining_bytes() + piece.blob().size(),
-                                              OnTerminal(), &std::cerr, HumanBytes);
-        }
+        if (file.size() == 0) version = piece.version();
         RETURN_IF_ERROR(file.Add(piece.blob()));
-        bar->Update(file.size());
+        progress.Update(file.size(), file.size() + piece.remaining_bytes());
         return absl::OkStatus();
       });
-  if (bar != nullptr) bar->Finish();
+  progress.Finish();
   if (status.ok()) status = file.Complete();
   if (!status.ok()) return Fail(status, kFailed);
   std::cout << "Snapshot saved at " << path << "\n";
@@ -109,12 +135,22 @@ int Restore(Command* command) {
   options.bump_revision = wanted.bump_revision;
   options.mark_compacted = wanted.mark_compacted;
   options.accept_auth_off = wanted.accept_auth_off;
-  ProgressBar bar("snapshot restore", 0, OnTerminal(), &std::cerr,
-                  [](uint64_t changes) { return absl::StrCat(changes, " changes"); });
-  options.on_progress = [&bar](uint64_t changes) { bar.Update(changes); };
+  FileProgress progress("snapshot restore");
+  std::error_code missing;
+  const uint64_t bytes = std::filesystem::file_size(wanted.file, missing);
+  options.on_progress = [&](double done) {
+    if (bytes >= kShownBytesMin)
+      progress.Update(static_cast<uint64_t>(done * static_cast<double>(bytes)), bytes);
+    return absl::OkStatus();
+  };
   const auto restored = server::RestoreSnapshot(options);
-  bar.Finish();
+  if (restored.ok()) options.on_progress(1).IgnoreError();
+  progress.Finish();
   if (!restored.ok()) return Fail(restored.status(), kFailed);
+  if (restored->imported.is_raised) {
+    std::cerr << "The directory has format " << restored->imported.format << ", and needs Datum "
+              << base::kDatumVersion << " or later. Restore all members with this datumctl.\n";
+  }
   const int64_t compacted = restored->imported.compact_revision;
   std::cout << "Restored " << restored->data_dir << ": revision " << restored->imported.revision
             << ", "

@@ -2,12 +2,11 @@
 
 #include "server/api/backup_service.h"
 
-#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "base/long_job.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "proto/etcd/rpc.pb.h"
@@ -18,8 +17,8 @@
 namespace server {
 namespace {
 
-// The size that etcd uses.
-constexpr size_t kBlobBytes = 32 << 10;
+// etcd sends 32 KiB. Its clients write each blob to their file by itself.
+constexpr size_t kBlobBytes = 256 << 10;
 // The writer waits while more than this is unread.
 constexpr size_t kQueuedBytesMax = 1 << 20;
 
@@ -45,6 +44,11 @@ class BackupService::Flow {
     lock.lock();
     queued_ = queued;
     return absl::OkStatus();
+  }
+
+  absl::Status CheckOpen() {
+    std::lock_guard lock(mutex_);
+    return gone_ ? absl::CancelledError("the client has disconnected") : absl::OkStatus();
   }
 
   void Drained() {
@@ -106,22 +110,28 @@ void BackupService::Register(MethodRegistry* registry) {
 }
 
 absl::Status BackupService::Write(Flow* flow) {
-  static std::atomic<uint64_t> number{0};
   if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
   if (gate_->StateIsUnconfirmed()) return ErrorStatus(WireError::kNoLeader);
   const base::TimePoint began = gate_->Now();
-  const auto snapshot = state_->PlanBackup(BackupVersion(), &files_,
-                                           absl::StrCat(spool_directory_, "/spool-", ++number));
+  base::LongJob planning("backup progress part=plan", pace_);
+  const auto snapshot = state_->PlanBackup(BackupVersion(), [&](double done) {
+    planning.Advance(done);
+    return gate_->stopping() ? absl::CancelledError() : flow->CheckOpen();
+  });
+  if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
+  RETURN_IF_ERROR(flow->CheckOpen());
   RETURN_IF_ERROR(FromStore(snapshot.status()));
   LOG(INFO) << "snapshot for client started revision=" << (*snapshot)->revision()
             << " bytes=" << (*snapshot)->bytes();
   etcdserverpb::SnapshotResponse response;
   response.set_version(BackupVersion());
   absl::Status sent;
+  base::LongJob writing("backup progress part=write", pace_);
   const absl::Status written =
       StreamBackup(snapshot->get(), kBlobBytes, [&](std::string_view blob, uint64_t left) {
         response.set_remaining_bytes(left);
-        response.set_blob(blob.data(), blob.size());
+        response.mutable_blob()->assign(blob);
+        writing.Advance(1 - base::ShareOf(left, (*snapshot)->bytes()));
         sent = gate_->stopping() ? ErrorStatus(WireError::kStopped) : flow->Send(response);
         return sent;
       });

@@ -11,9 +11,8 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
-#include "base/file.h"
+#include "base/job_pace.h"
 #include "base/time.h"
 #include "rpc/handler.h"
 #include "server/methods/method_registry.h"
@@ -39,12 +38,8 @@ class BackupService {
   // Runs a long job on another thread. Returns false if there are too many jobs.
   using RunLong = std::function<bool(std::function<void()>)>;
 
-  // `spool_directory` is for the temporary file in which the keys of a snapshot are sorted.
-  BackupService(const Gate* gate, const State* state, RunLong run_long, std::string spool_directory)
-      : gate_(gate),
-        state_(state),
-        run_long_(std::move(run_long)),
-        spool_directory_(std::move(spool_directory)) {}
+  BackupService(const Gate* gate, const State* state, RunLong run_long, base::JobPace* pace)
+      : gate_(gate), state_(state), run_long_(std::move(run_long)), pace_(pace) {}
 
   void Register(MethodRegistry* registry);
 
@@ -58,8 +53,7 @@ class BackupService {
   const Gate* const gate_;
   const State* const state_;
   const RunLong run_long_;
-  const std::string spool_directory_;
-  base::PosixFileSystem files_;
+  base::JobPace* const pace_;
 };
 
 }  // namespace server

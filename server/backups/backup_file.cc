@@ -48,6 +48,7 @@ BackupFile::~BackupFile() {
 
 absl::Status BackupFile::Add(std::string_view bytes) {
   RETURN_IF_ERROR(file_->WriteAt(size_, bytes));
+  file_->StartSync(size_, bytes.size());
   size_ += bytes.size();
   if (size_ - synced_ < kUnsyncedBytesMax) return absl::OkStatus();
   synced_ = size_;

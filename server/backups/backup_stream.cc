@@ -24,13 +24,20 @@ absl::Status StreamBackup(store::EtcdSnapshot* snapshot, size_t piece_bytes, Tak
   std::string waiting;
   absl::Status taken;
   const absl::Status written = snapshot->Write([&](std::string_view bytes) {
-    hash.Add(bytes);
-    waiting.append(bytes);
-    if (waiting.size() >= piece_bytes) taken = pass(std::exchange(waiting, {}));
+    while (taken.ok() && !bytes.empty()) {
+      const std::string_view part = bytes.substr(0, piece_bytes - waiting.size());
+      waiting.append(part);
+      bytes.remove_prefix(part.size());
+      if (waiting.size() < piece_bytes) break;
+      hash.Add(waiting);
+      taken = pass(waiting);
+      waiting.clear();
+    }
     return taken.ok();
   });
   RETURN_IF_ERROR(taken);
   RETURN_IF_ERROR(written);
+  hash.Add(waiting);
   if (!waiting.empty()) RETURN_IF_ERROR(pass(waiting));
   return pass(hash.Finish());
 }

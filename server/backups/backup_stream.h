@@ -23,7 +23,7 @@ std::string BackupVersion();
 // `left`: the bytes of the database that follow this piece.
 using TakePiece = absl::FunctionRef<absl::Status(std::string_view piece, uint64_t left)>;
 
-// Passes the database to `take` in pieces of about `piece_bytes`. The hash is the last piece.
+// Passes the database to `take` in pieces of at most `piece_bytes`. The hash is the last piece.
 // Errors: the first one of `take`; those of EtcdSnapshot::Write.
 absl::Status StreamBackup(store::EtcdSnapshot* snapshot, size_t piece_bytes, TakePiece take);
 

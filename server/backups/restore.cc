@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -14,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
+#include "base/named_thread.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "server/backups/hash_check.h"
@@ -44,11 +46,10 @@ absl::StatusOr<uint64_t> FileBytes(const std::string& path) {
   return static_cast<uint64_t>(found.st_size);
 }
 
-// Returns the size of the database in the file. Checks its hash, unless `skip` is set.
-absl::StatusOr<uint64_t> CheckHash(const std::string& path, bool skip, bool* checked) {
+// Returns the size of the database in the file. It needs a hash behind it, unless `skip` is set.
+absl::StatusOr<uint64_t> DatabaseBytes(const std::string& path, bool skip) {
   ASSIGN_OR_RETURN(const uint64_t bytes, FileBytes(path));
   const bool has_hash = bytes % kBlockBytes == base::kSha256Bytes;
-  *checked = false;
   if (!has_hash) {
     if (skip && bytes % kBlockBytes == 0) return bytes;
     return absl::DataLossError(absl::StrCat(
@@ -56,15 +57,14 @@ absl::StatusOr<uint64_t> CheckHash(const std::string& path, bool skip, bool* che
         " has no SHA-256 at its end: the file is truncated, or it is not a snapshot. For a copy of "
         "a member's own database, which has none, use --skip-hash-check"));
   }
-  const uint64_t database_bytes = bytes - base::kSha256Bytes;
-  if (skip) return database_bytes;
+  return bytes - base::kSha256Bytes;
+}
+
+absl::Status CheckHash(const std::string& path, uint64_t database_bytes) {
   ASSIGN_OR_RETURN(const bool right, HashIsRight(path, database_bytes));
-  if (!right) {
-    return absl::DataLossError(
-        absl::StrCat(path, " is damaged: its content does not match its SHA-256"));
-  }
-  *checked = true;
-  return database_bytes;
+  if (right) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat(path, " is damaged: its content does not match its SHA-256"));
 }
 
 Config ConfigOf(const RestoreOptions& options) {
@@ -92,11 +92,6 @@ store::ImportOptions ImportOptionsOf(const RestoreOptions& options, const Initia
   import.bump_revision = options.bump_revision;
   import.mark_compacted = options.mark_compacted;
   import.accept_auth_off = options.accept_auth_off;
-  const auto proceed = [&options](uint64_t changes, uint64_t) {
-    if (options.on_progress) options.on_progress(changes);
-    return absl::OkStatus();
-  };
-  import.proceed = proceed;
   return import;
 }
 
@@ -130,9 +125,19 @@ absl::Status CheckTargetDirectory(const std::string& data_dir, const std::string
       absl::StrCat("data directory ", data_dir, " is not empty; nothing was changed"));
 }
 
+absl::StatusOr<store::Imported> Import(const std::string& snapshot, uint64_t database_bytes,
+                                       const store::ImportOptions& import,
+                                       const std::string& state) {
+  ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(snapshot, database_bytes));
+  // A restore runs where its member will, so it must fit into 256 MiB too.
+  ASSIGN_OR_RETURN(const auto engine, store::RocksEngine::Open({.directory = state,
+                                                                .block_cache_bytes = 16 << 20,
+                                                                .write_buffers_bytes = 64 << 20}));
+  return store::ImportSnapshot(*file, import, engine.get());
+}
+
 absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Config& config,
-                                      const InitialCluster& cluster,
-                                      const store::bolt::FileReader& file) {
+                                      const InitialCluster& cluster, uint64_t database_bytes) {
   ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
   base::PosixFileSystem files;
   const std::string mark = absl::StrCat(directory->path(), "/", kUnfinishedRestore);
@@ -140,14 +145,21 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   store::ImportOptions import = ImportOptionsOf(options, cluster);
   import.spool_path = directory->state(1) + "/spool";
-  store::Imported imported;
-  {
-    store::RocksOptions rocks;
-    rocks.directory = directory->state(1);
-    ASSIGN_OR_RETURN(const auto engine, store::RocksEngine::Open(rocks));
-    ASSIGN_OR_RETURN(imported, store::ImportSnapshot(file, import, engine.get()));
-  }
-  RETURN_IF_ERROR(directory->RaiseFormat(imported.format));
+  // Both read the file at the same time, so the disk reads it once.
+  absl::Status checked;
+  std::atomic<bool> is_damaged = false;
+  import.on_progress = [&](double done) {
+    return is_damaged ? checked : options.on_progress(done);
+  };
+  base::NamedThread check("hash", [&] {
+    if (!options.skip_hash_check) checked = CheckHash(options.snapshot, database_bytes);
+    is_damaged = !checked.ok();
+  });
+  auto imported = Import(options.snapshot, database_bytes, import, directory->state(1));
+  check.Join();
+  RETURN_IF_ERROR(checked);
+  RETURN_IF_ERROR(imported.status());
+  RETURN_IF_ERROR(directory->RaiseFormat(imported->format));
   RETURN_IF_ERROR(WriteFirstFiles(*directory, config,
                                   {cluster.cluster_id,
                                    cluster.self,
@@ -168,16 +180,13 @@ absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
   const Config config = ConfigOf(options);
   RETURN_IF_ERROR(config.Validate());
   ASSIGN_OR_RETURN(const InitialCluster cluster, ComputeInitialCluster(config));
-  bool checked = false;
-  ASSIGN_OR_RETURN(const uint64_t bytes,
-                   CheckHash(options.snapshot, options.skip_hash_check, &checked));
-  ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(options.snapshot, bytes));
+  ASSIGN_OR_RETURN(const uint64_t bytes, DatabaseBytes(options.snapshot, options.skip_hash_check));
   RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
   RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
   std::error_code ignored;
   const bool existed = std::filesystem::exists(config.data_dir, ignored);
   const std::vector<std::string> names_before = NamesIn(config.data_dir);
-  auto imported = Build(options, config, cluster, *file);
+  auto imported = Build(options, config, cluster, bytes);
   if (!imported.ok()) {
     for (const std::string& name : NamesIn(config.data_dir)) {
       if (std::binary_search(names_before.begin(), names_before.end(), name)) continue;
@@ -194,7 +203,9 @@ absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(const std::string& path) {
   ASSIGN_OR_RETURN(status.bytes, FileBytes(path));
   // A copy of a member's own database has no hash.
   const bool skip = status.bytes % kBlockBytes == 0;
-  ASSIGN_OR_RETURN(const uint64_t bytes, CheckHash(path, skip, &status.hash_checked));
+  ASSIGN_OR_RETURN(const uint64_t bytes, DatabaseBytes(path, skip));
+  status.hash_checked = !skip;
+  if (!skip) RETURN_IF_ERROR(CheckHash(path, bytes));
   ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(path, bytes));
   ASSIGN_OR_RETURN(status.summary, store::SummarizeSnapshot(*file));
   return status;

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/progress.h"
 #include "store/backup/snapshot_import.h"
 
 namespace server {
@@ -37,7 +38,7 @@ struct RestoreOptions {
   int64_t bump_revision = 0;
   bool mark_compacted = false;
   bool accept_auth_off = false;
-  std::function<void(uint64_t changes)> on_progress;
+  base::OnProgress on_progress = base::IgnoreProgress;
 };
 
 struct Restored {

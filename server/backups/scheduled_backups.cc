@@ -9,6 +9,7 @@
 
 #include "base/calendar.h"
 #include "base/log_values.h"
+#include "base/long_job.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/backups/backup_stream.h"
@@ -122,18 +123,23 @@ absl::Status ScheduledBackups::WaitForCurrentState() {
 }
 
 absl::Status ScheduledBackups::Write(int64_t unix_seconds) {
-  ASSIGN_OR_RETURN(const auto snapshot, state_->PlanBackup(BackupVersion(), &files_,
-                                                           options_.spool_directory + "/spool-0"));
+  base::LongJob planning("backup progress part=plan", options_.pace);
+  ASSIGN_OR_RETURN(const auto snapshot, state_->PlanBackup(BackupVersion(), [&](double done) {
+    planning.Advance(done);
+    return worker_.StopsWithin(base::Duration::zero()) ? absl::CancelledError("the server stops")
+                                                       : absl::OkStatus();
+  }));
   RETURN_IF_ERROR(
       disk_.Run(kDiskPatience, [folder = folder_, unix_seconds, bytes = snapshot->bytes()] {
         return folder->Begin(unix_seconds, bytes);
       }));
-  return StreamBackup(
-      snapshot.get(), kFilePieceBytes, [this](std::string_view piece, uint64_t left) {
-        return disk_.Run(kDiskPatience, [folder = folder_, bytes = std::string(piece), left] {
-          return folder->Add(bytes, left);
-        });
-      });
+  base::LongJob writing("backup progress part=write", options_.pace);
+  return StreamBackup(snapshot.get(), kFilePieceBytes, [&](std::string_view piece, uint64_t left) {
+    writing.Advance(1 - base::ShareOf(left, snapshot->bytes()));
+    return disk_.Run(kDiskPatience, [folder = folder_, bytes = std::string(piece), left] {
+      return folder->Add(bytes, left);
+    });
+  });
 }
 
 }  // namespace server

@@ -15,10 +15,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
 
 #include "absl/status/status.h"
-#include "base/file.h"
+#include "base/job_pace.h"
 #include "base/time.h"
 #include "base/worker.h"
 #include "server/backups/backup_folder.h"
@@ -30,8 +29,8 @@ namespace server {
 struct ScheduledBackupsOptions {
   BackupFolderOptions folder;
   base::Duration interval = std::chrono::hours(1);
-  // For the temporary file in which the keys are sorted.
-  std::string spool_directory;
+  // Must outlive the backups.
+  base::JobPace* pace = nullptr;
 };
 
 class ScheduledBackups {
@@ -65,7 +64,6 @@ class ScheduledBackups {
   Replica* const replica_;
   const State* const state_;
   const base::Clock* const clock_;
-  base::PosixFileSystem files_;
   // Used only by jobs of disk_, which may outlive this object.
   const std::shared_ptr<BackupFolder> folder_;
   DiskThread disk_;

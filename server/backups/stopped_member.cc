@@ -91,7 +91,7 @@ absl::StatusOr<Machine> OpenState(const std::string& directory) {
   rocks.block_cache_bytes = kCacheBytes;
   rocks.write_buffers_bytes = kCacheBytes;
   ASSIGN_OR_RETURN(auto engine, store::RocksEngine::Open(rocks));
-  return store::KvMachine::Open(std::move(engine), {});
+  return store::KvMachine::Open(std::move(engine), {.spool_path = directory + "/spool"});
 }
 
 // A member that ended while it installed a snapshot has two states. Each has only committed
@@ -150,7 +150,7 @@ absl::StatusOr<std::string> ApplyLog(const std::string& directory, store::KvMach
 }
 
 absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std::string& work,
-                                         const std::string& path) {
+                                         const std::string& path, const OnSaved& on_saved) {
   std::string state_damage;
   ASSIGN_OR_RETURN(const Machine machine, OpenNewestState(data_dir, work, &state_damage));
   RETURN_IF_ERROR(CopyFiles(data_dir + "/log", work + "/log"));
@@ -161,13 +161,13 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
         absl::StrCat("data directory ", data_dir, " has no data that can be read: ",
                      saved.damage.empty() ? "its log is empty" : saved.damage, state_damage));
   }
-  base::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const auto snapshot,
-                   machine->PlanEtcdSnapshot(BackupVersion(), &files, work + "/spool"));
+  ASSIGN_OR_RETURN(const auto snapshot, machine->PlanEtcdSnapshot(BackupVersion()));
   ASSIGN_OR_RETURN(const auto file, BackupFile::Create(path));
-  RETURN_IF_ERROR(StreamBackup(
-      snapshot.get(), kFilePieceBytes,
-      [&file](std::string_view piece, uint64_t /*left*/) { return file->Add(piece); }));
+  RETURN_IF_ERROR(
+      StreamBackup(snapshot.get(), kFilePieceBytes, [&](std::string_view piece, uint64_t left) {
+        on_saved(snapshot->bytes() - left, snapshot->bytes());
+        return file->Add(piece);
+      }));
   RETURN_IF_ERROR(file->Complete());
   saved.revision = snapshot->revision();
   saved.term = machine->applied().term.value();
@@ -177,8 +177,8 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
 
 }  // namespace
 
-absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
-                                              const std::string& path) {
+absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path,
+                                              const OnSaved& on_saved) {
   RETURN_IF_ERROR(CheckPaths(data_dir, path));
   // The lock also keeps a member from starting meanwhile. A copy of a directory may lack the file.
   const std::string lock_path = LockPathIn(data_dir);
@@ -198,7 +198,7 @@ absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
     return absl::ErrnoToStatus(errno, "make a directory beside " + path);
   }
   const absl::Cleanup remove_work = [&work] { DataDir::RemoveAll(work); };
-  return SaveFromCopy(data_dir, work, path);
+  return SaveFromCopy(data_dir, work, path, on_saved);
 }
 
 }  // namespace server

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -26,8 +27,11 @@ struct SavedMember {
   std::string damage;
 };
 
+using OnSaved = std::function<void(uint64_t bytes, uint64_t all_bytes)>;
+
 // Errors: Unavailable if a member runs there; FailedPrecondition if the directory has no data of
 // Datum, or newer data; DataLoss if no state can be read; those of the disks.
-absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path);
+absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path,
+                                              const OnSaved& on_saved);
 
 }  // namespace server

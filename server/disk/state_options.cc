@@ -20,6 +20,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> OpenStateEngine(const Config& con
 
 store::KvMachineOptions MachineOptionsOf(const Config& config) {
   store::KvMachineOptions options;
+  options.spool_path = config.data_dir + "/spool";
   options.index.cache_bytes = config.datum_cache_bytes;
   options.index.value_cache_bytes = config.value_cache_bytes;
   options.index.recent_bytes = config.queue_bytes;

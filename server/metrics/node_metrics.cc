@@ -161,6 +161,7 @@ class NodeMetrics::Requests final : public Replica {
           const base::TimePoint now = metrics.clock_->Now();
           const base::Duration duration = now - began;
           metrics.read_duration_.Add(duration);
+          metrics.pace_.NoteCall(duration);
           if (duration > kSlowRead) metrics.reads_slow_.Add();
           if (outcome != raft::ReadOutcome::kReady) metrics.reads_failed_.Add();
           const SlowCalls::Delivery delivery(began, now);
@@ -181,7 +182,9 @@ class NodeMetrics::Requests final : public Replica {
         metrics.writes_failed_.Add();
         return done(std::move(outcome));
       }
-      metrics.SampleStages(outcome.index, began, metrics.clock_->Now());
+      const base::TimePoint now = metrics.clock_->Now();
+      metrics.pace_.NoteCall(now - began);
+      metrics.SampleStages(outcome.index, began, now);
       const SlowCalls::Delivery delivery(outcome.index, began);
       done(std::move(outcome));
     };

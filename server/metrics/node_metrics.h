@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "base/job_pace.h"
 #include "base/metrics.h"
 #include "base/time.h"
 #include "raft/node/node.h"
@@ -46,6 +47,8 @@ class NodeMetrics final : public raft::NodeObserver {
   void OnStatus(const raft::NodeStatus& status);
 
   const WriteStages& write_stages() const { return write_stages_; }
+  // It knows how long the writes and linearizable reads of clients take.
+  base::JobPace* pace() { return &pace_; }
 
   void WriteTo(MetricsPage* page) const;
 
@@ -84,6 +87,7 @@ class NodeMetrics final : public raft::NodeObserver {
   std::unique_ptr<Requests> requests_;
 
   // Requests of clients.
+  base::JobPace pace_;
   base::Counter writes_begun_;
   base::Counter writes_ended_;
   base::Counter writes_failed_;

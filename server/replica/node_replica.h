@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/progress.h"
 #include "raft/node/node.h"
 #include "server/replica/replica.h"
 #include "store/kv_machine.h"
@@ -67,9 +68,8 @@ class MachineState : public State {
     return machine_->EncodeTxn(request, raft_term, grows, pieces, caller);
   }
   absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
-      const std::string& version, base::FileSystem* files,
-      const std::string& spool_path) const override {
-    return machine_->PlanEtcdSnapshot(version, files, spool_path);
+      const std::string& version, const base::OnProgress& on_progress) const override {
+    return machine_->PlanEtcdSnapshot(version, on_progress);
   }
   absl::Status WithView(ReadView read) const override { return machine_->WithView(read); }
   absl::Status HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const override;

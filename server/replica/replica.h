@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/file.h"
+#include "base/progress.h"
 #include "base/time.h"
 #include "proto/etcd/rpc.pb.h"
 #include "raft/node/node.h"
@@ -75,7 +76,7 @@ class State {
   virtual absl::Status WithView(ReadView read) const = 0;
   // The whole state as an etcd snapshot file (store/backup/etcd_snapshot.h).
   virtual absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
-      const std::string& version, base::FileSystem* files, const std::string& spool_path) const = 0;
+      const std::string& version, const base::OnProgress& on_progress) const = 0;
   // The hash of all datums at `revision`. Reads the whole store. Does not fill the header.
   virtual absl::Status HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const = 0;
   // See store/format/state_hash.h.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/progress.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "server/api/lease_service.h"
@@ -123,8 +124,9 @@ class Replay {
     machine_.SettleIfDue();
     batch_.clear();
     batch_bytes_ = 0;
-    return proceed_(absl::StrCat("applies the log, entry ", last_.index.value(), " of ",
-                                 std::max(etcd_.log.last().index, last_.index.value())));
+    log_.Note(base::ShareOf(last_.index.value() - first_,
+                            std::max(etcd_.log.last().index, first_) - first_));
+    return proceed_();
   }
 
   const EtcdData& etcd_;
@@ -134,6 +136,8 @@ class Replay {
   store::AuthView auth_;
   // That of the last entry in batch_, or of the state.
   raft::LogPosition last_;
+  const uint64_t first_ = last_.index.value();
+  base::ProgressLog log_{"takeover converts part=log"};
   std::vector<raft::ApplyItem> batch_;
   size_t batch_bytes_ = 0;
   // Those of the last batch.
@@ -160,8 +164,11 @@ absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& co
   options.first_state = etcd.backup_hash != 0
                             ? etcd.backup_hash
                             : std::max(base::EntropySeed(), store::kEmptyFirstState + 1);
-  options.proceed = [&](uint64_t changes, uint64_t keys) {
-    return proceed(absl::StrCat(changes, " versions read, ", keys, " keys written"));
+  options.format = kFormatOfTakeover;
+  base::ProgressLog log("takeover converts part=database");
+  options.on_progress = [&](double done) {
+    log.Note(done);
+    return proceed();
   };
   ASSIGN_OR_RETURN(auto engine, OpenStateEngine(config, directory));
   RETURN_IF_ERROR(store::ImportSnapshot(*etcd.database, options, engine.get()).status());

@@ -34,8 +34,8 @@ struct Converted {
   raft::Configuration configuration;
 };
 
-// Called after each few megabytes, with a text that says how far the work is. An error ends it.
-using Proceed = std::function<absl::Status(const std::string& progress)>;
+// Called after each few megabytes. An error ends the work.
+using Proceed = std::function<absl::Status()>;
 
 // Creates the state in `directory`, which must not exist. It is durable when this returns.
 absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& config,

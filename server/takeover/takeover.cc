@@ -187,9 +187,8 @@ class Takeover {
 
   absl::Status Convert() {
     DataDir::RemoveAll(state_path_);
-    const Proceed proceed = [this](const std::string& progress) -> absl::Status {
+    const Proceed proceed = [this]() -> absl::Status {
       if (context_.stop_asked()) return absl::CancelledError("ended during the takeover");
-      if (IsReportDue()) LOG(INFO) << "takeover converts progress=" << base::Quoted(progress);
       ASSIGN_OR_RETURN(const DiskSpace space, ReadDiskSpace(directory_.path()));
       if (space.free_bytes >= config_.write_buffer_bytes) return absl::OkStatus();
       return absl::ResourceExhaustedError(

@@ -2,14 +2,8 @@
 //
 // etcd_snapshot.h: writes the store at one revision as a snapshot file that etcd's tools can read.
 //
-// The bucket `key` is sorted by revision: first the versions that were live at the compact
-// revision, then every change from it on. The live versions are sorted on disk, without values;
-// their values are read when they are written. So the memory use does not depend on the size of the
-// store. The store can be used meanwhile. Compactions keep the data of the snapshot until this
-// object is destroyed.
-//
-// A backup that lacks data is worse than none. So its number of keys must equal that of the family
-// `presence`, from which it takes nothing, and its changes must add up to AppliedRecord's size.
+// The memory use does not depend on the size of the store (version_export.h). The store can be used
+// meanwhile. Compactions keep the data of the snapshot until this object is destroyed.
 //
 // Threads: one at a time; any.
 // Errors:  those of the engine's reads, and those of the disk with the temporary file; DataLoss if
@@ -26,8 +20,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/file.h"
-#include "store/backup/sorted_spool.h"
+#include "base/progress.h"
+#include "store/backup/version_export.h"
 #include "store/bolt/bolt_writer.h"
 #include "store/kv/view.h"
 #include "store/members/cluster_record.h"
@@ -44,11 +38,10 @@ class EtcdSnapshot {
     std::string version;
   };
 
-  // Computes the layout of the file. `spool_path` is the path of a temporary file for sorting.
+  // Computes the layout of the file. Errors: also the first one of `on_progress`.
   static absl::StatusOr<std::unique_ptr<EtcdSnapshot>> Plan(std::shared_ptr<const View> view,
                                                             Cluster cluster,
-                                                            base::FileSystem* files,
-                                                            const std::string& spool_path);
+                                                            const base::OnProgress& on_progress);
 
   // The size of the whole file.
   uint64_t bytes() const { return bytes_; }
@@ -61,21 +54,13 @@ class EtcdSnapshot {
   }
 
  private:
-  EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster, base::FileSystem* files,
-               const std::string& spool_path);
+  EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster,
+               const base::OnProgress& on_progress);
 
   bool has_rules() const { return !view_->retention->rules().empty(); }
-  absl::Status SortLive();
   void AddBuckets();
   // For the result of a function that fills a bucket. Keeps its error.
   bool Filled(const absl::Status& status);
-  // Visits the versions that were live at the compact revision.
-  absl::Status ForEachLive(absl::FunctionRef<absl::Status(const SortedSpool::Item&)> visit) const;
-  absl::Status FillOrigins(bolt::TreeWriter* tree) const;
-  bool FillKeys(bolt::TreeWriter* tree, bool planning);
-  // Both add the keys that they create to `keys`, and subtract those that they delete.
-  absl::Status FillLive(bolt::TreeWriter* tree, bool planning, int64_t* keys);
-  absl::Status FillChanges(bolt::TreeWriter* tree, bool planning, int64_t* keys);
   bool FillLeases(bolt::TreeWriter* tree);
   bool FillAuth(bolt::TreeWriter* tree, const std::string& prefix);
   // What only Datum reads.
@@ -84,12 +69,9 @@ class EtcdSnapshot {
 
   const std::shared_ptr<const View> view_;
   const Cluster cluster_;
-  const KeySpace keys_;
-  SortedSpool live_;
+  VersionExport versions_;
   bolt::FileWriter file_;
   uint64_t bytes_ = 0;
-  // The number of keys in the family `presence`.
-  int64_t present_keys_ = 0;
   absl::Status failed_;
   std::function<void(const absl::Status&)> on_damage_;
 };

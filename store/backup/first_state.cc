@@ -10,6 +10,7 @@
 
 #include "base/status.h"
 #include "store/auth/auth_record.h"
+#include "store/backup/origin_bucket.h"
 #include "store/format/state_hash.h"
 #include "store/retention/rules.h"
 #include "store/versions/key_space.h"
@@ -24,7 +25,8 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
   StateHash hash(0);
   hash.Fold(static_cast<uint64_t>(numbers.revision));
   hash.Fold(static_cast<uint64_t>(numbers.compact_revision));
-  ASSIGN_OR_RETURN(const uint32_t datums, HashKeySpace(KeySpace(&state, history), kNewest));
+  ASSIGN_OR_RETURN(const uint32_t datums,
+                   HashKeySpace(KeySpace(&state, history), state, kNewest, backing.spool_path));
   hash.Fold(datums);
   const auto fold_change = [&](int64_t revision, const Change& change) {
     hash.Fold(static_cast<uint64_t>(revision));
@@ -54,16 +56,16 @@ std::string EncodeFirstState(uint64_t hash) {
   return bytes;
 }
 
-absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, const AppliedRecord& numbers,
-                                    bool auth_off) {
-  StateHash hash(0);
+absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, uint64_t versions_hash,
+                                    const AppliedRecord& numbers, bool auth_off) {
+  StateHash hash(versions_hash);
   hash.Fold(static_cast<uint64_t>(numbers.revision));
   hash.Fold(static_cast<uint64_t>(numbers.compact_revision));
   ASSIGN_OR_RETURN(const std::vector<std::string> buckets, file.Buckets());
   for (const std::string& bucket : buckets) {
-    const bool is_restored = bucket == "key" || bucket == "lease" || bucket.starts_with("auth") ||
-                             bucket.starts_with("datum");
-    if (!is_restored) continue;
+    const bool is_restored =
+        bucket == "lease" || bucket.starts_with("auth") || bucket.starts_with("datum");
+    if (!is_restored || bucket == kOriginBucket) continue;
     RETURN_IF_ERROR(file.ForEach(bucket, [&](std::string_view key, std::string_view value) {
       hash.Fold(key);
       if (!auth_off || bucket != "auth" || key != kAuthEnabledName) hash.Fold(value);

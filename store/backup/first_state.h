@@ -29,11 +29,12 @@ std::string EncodeFirstState(uint64_t hash);
 // Stands for the empty state of a cluster that was not restored. No backup has this hash.
 inline constexpr uint64_t kEmptyFirstState = 1;
 
-// The hash for a backup with Datum's own buckets. An older datumctl ignores them, and its restore
-// gets another hash from LoadFirstState. `numbers` and `auth_off` are those of the new state.
+// The hash for a restore that an older datumctl makes in another way, and which then gets another
+// hash from LoadFirstState. `versions_hash` stands for the buckets that ImportVersions has read.
+// `numbers` and `auth_off` are those of the new state.
 // Errors: those of the file's reads.
-absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, const AppliedRecord& numbers,
-                                    bool auth_off);
+absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, uint64_t versions_hash,
+                                    const AppliedRecord& numbers, bool auth_off);
 
 // True if the state was restored from a backup, and no entry has been applied to it.
 bool IsJustRestored(const AppliedRecord& numbers);

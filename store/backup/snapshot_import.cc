@@ -17,44 +17,28 @@
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
 #include "store/backup/first_state.h"
-#include "store/backup/import_target.h"
-#include "store/backup/origin_bucket.h"
+#include "store/backup/key_bucket.h"
 #include "store/backup/retained_buckets.h"
 #include "store/backup/state_bucket.h"
+#include "store/backup/version_import.h"
 #include "store/format/applied_record.h"
 #include "store/format/state_format.h"
-#include "store/kv/change_writer.h"
 #include "store/kv/lease.h"
+#include "store/retention/retention_writer.h"
 #include "store/versions/pending_writes.h"
+#include "store/versions/value_migration.h"
 
 namespace store {
 namespace {
 
-constexpr size_t kBucketKeyBytes = 17;
+// Older releases restore a file that states no format to format 1, and members that they have
+// restored must fit. But a larger file would then be written twice, and read again at the start.
+constexpr uint64_t kFormat1BytesMax = 32 << 20;
 // The size of one write.
 constexpr size_t kBatchOperations = 20'000;
 constexpr size_t kBatchBytes = 8 << 20;
 // Leaves room for all later writes.
 constexpr int64_t kBumpedRevisionMax = 9'000'000'000'000'000'000;
-
-struct BucketKey {
-  Revision revision;
-  bool tombstone = false;
-};
-
-absl::StatusOr<BucketKey> DecodeBucketKey(std::string_view key) {
-  const bool tombstone = key.size() == kBucketKeyBytes + 1 && key.back() == 't';
-  if (key.size() < kBucketKeyBytes || key[8] != '_' ||
-      (key.size() != kBucketKeyBytes && !tombstone)) {
-    return absl::DataLossError("the snapshot has a key that is not a revision");
-  }
-  const auto main = static_cast<int64_t>(DecodeFixed64(key.data()));
-  const uint64_t sub = DecodeFixed64(key.data() + 9);
-  if (main <= 0 || sub > INT32_MAX) {
-    return absl::DataLossError("the snapshot has an invalid revision");
-  }
-  return BucketKey{{main, static_cast<int32_t>(sub)}, tombstone};
-}
 
 // The compact revision in the bucket `meta`. kNeverCompacted if there is none.
 absl::StatusOr<int64_t> ReadCompactRevision(const bolt::FileReader& file) {
@@ -88,31 +72,16 @@ absl::Status CheckFormat(const bolt::FileReader& file) {
 
 class Importer {
  public:
-  Importer(const bolt::FileReader& file, const ImportOptions& options, Engine* engine,
-           uint64_t versions)
-      : file_(file),
-        options_(options),
-        engine_(engine),
-        target_(engine, versions, options.spool_path),
-        pending_(&target_),
-        writer_(&pending_, &numbers_, &limits_),
-        origins_(&file) {}
+  Importer(const bolt::FileReader& file, const ImportOptions& options, Engine* engine)
+      : file_(file), options_(options), engine_(engine), pending_(engine) {}
 
   absl::StatusOr<Imported> Run() {
     ASSIGN_OR_RETURN(numbers_.compact_revision, ReadCompactRevision(file_));
     numbers_.compacted_at = std::max<int64_t>(numbers_.compact_revision, 0);
     RETURN_IF_ERROR(TakeState());
-    RETURN_IF_ERROR(ExpectKeys());
     RETURN_IF_ERROR(TakeAuth());
     RETURN_IF_ERROR(TakeLeases());
-    RETURN_IF_ERROR(file_.ForEach("key", [this](std::string_view key, std::string_view value) {
-      return TakeChange(key, value);
-    }));
-    EndRevision();
-    EndBase();
-    Write();
-    RETURN_IF_ERROR(written_);
-    RETURN_IF_ERROR(target_.Finish([this](uint64_t keys) { return Proceed(keys); }));
+    RETURN_IF_ERROR(TakeVersions());
     RETURN_IF_ERROR(TakeRetained());
     RETURN_IF_ERROR(FinishRevisions());
     RETURN_IF_ERROR(TakeFirstState());
@@ -128,13 +97,13 @@ class Importer {
  private:
   absl::Status TakeState() {
     ASSIGN_OR_RETURN(saved_, ReadStateBucket(file_));
+    imported_.is_raised = !saved_.has_value() && file_.file_bytes() > kFormat1BytesMax;
+    imported_.format = imported_.is_raised ? base::kNewestFormat : options_.format;
+    is_as_in_older_releases_ = !saved_.has_value() && imported_.format == base::kUnstatedFormat;
     if (!saved_.has_value()) return absl::OkStatus();
     // CheckFormat has refused a file whose content needs a newer format.
     imported_.format = static_cast<base::Format>(
-        std::clamp<int64_t>(saved_->format, base::kUnstatedFormat, base::kNewestFormat));
-    if (imported_.format >= kFormatOfValuesApart) apart_bytes_min_ = options_.apart_bytes_min;
-    writer_.set_apart_bytes_min(apart_bytes_min_);
-    if (imported_.format >= kFormatOfHistory) writer_.RecordOrigins();
+        std::clamp<int64_t>(saved_->format, options_.format, base::kNewestFormat));
     numbers_.compact_revision = std::max(numbers_.compact_revision, saved_->compact_revision);
     // Their uses are counted again, because etcd may have changed the keys.
     for (const LimitState& state : saved_->limits) {
@@ -143,18 +112,15 @@ class Importer {
     return absl::OkStatus();
   }
 
-  absl::Status ExpectKeys() {
-    mvccpb::KeyValue kv;
-    return file_.ForEach("key", [&](std::string_view, std::string_view value) {
-      // TakeChange reports a version that cannot be read.
-      if (kv.ParseFromArray(value.data(), static_cast<int>(value.size()))) target_.Expect(kv.key());
-      return absl::OkStatus();
-    });
-  }
-
-  absl::Status Proceed(uint64_t keys_written) const {
-    RETURN_IF_ERROR(written_);
-    return options_.proceed ? options_.proceed(imported_.changes, keys_written) : absl::OkStatus();
+  absl::Status TakeVersions() {
+    ASSIGN_OR_RETURN(
+        versions_,
+        ImportVersions(file_, {engine_, &numbers_, &limits_,
+                               ValueLayout::Of(imported_.format, options_.apart_bytes_min),
+                               options_.spool_path, options_.on_progress}));
+    imported_.changes = versions_.versions;
+    if (imported_.format >= kFormatOfValuesApart) Put(Family::kApplied, kValuesApartName, {});
+    return absl::OkStatus();
   }
 
   absl::Status TakeAuth() {
@@ -195,130 +161,12 @@ class Importer {
     });
   }
 
-  absl::Status TakeChange(std::string_view bucket_key, std::string_view value) {
-    ASSIGN_OR_RETURN(const BucketKey at, DecodeBucketKey(bucket_key));
-    // `etcdutl snapshot restore --bump-revision` records the new revision in this way.
-    if (value.empty() && at.revision.main <= numbers_.compact_revision) {
-      bumped_to_ = at.revision.main;
-      return absl::OkStatus();
-    }
-    mvccpb::KeyValue kv;
-    if (!kv.ParseFromArray(value.data(), static_cast<int>(value.size())) || kv.key().empty()) {
-      return absl::DataLossError(
-          absl::StrCat("the snapshot's change at revision ", at.revision.main, " cannot be read"));
-    }
-    ++imported_.changes;
-    last_changed_at_ = at.revision.main;
-    if (open_revision_ != at.revision.main) EndRevision();
-    if (WriteIfLarge()) RETURN_IF_ERROR(Proceed(0));
-    ASSIGN_OR_RETURN(const OriginReader::Record note, origins_.Of(at.revision));
-    Prior prior;
-    RETURN_IF_ERROR(writer_.ReadPrior(kv.key(), /*want_value=*/false, &prior));
-    keys_ += (at.tombstone ? 0 : 1) - (prior.exists ? 1 : 0);
-    if (at.revision.main <= numbers_.compact_revision) return TakeBase(at, kv, note, prior);
-    EndBase();
-    return TakeLater(at, kv, note, prior);
-  }
-
-  // Handles a version at or below the compact revision. The last version of each key there was live
-  // when the store was compacted.
-  absl::Status TakeBase(const BucketKey& at, const mvccpb::KeyValue& kv,
-                        const OriginReader::Record& note, const Prior& prior) {
-    numbers_.revision = at.revision.main;
-    if (prior.datum.apart_bytes != 0) {
-      Put(Family::kReplaced, RevisionKey(prior.datum.mod_revision),
-          EncodeReplaced({at.revision.main, prior.datum.apart_bytes}));
-    }
-    if (prior.exists) {
-      limits_.Count({kv.key(), prior.datum.origin.user, prior.value_bytes}, -1);
-      numbers_.live_bytes -= static_cast<int64_t>(kv.key().size() + prior.value_bytes);
-      if (prior.datum.lease != 0) {
-        Delete(Family::kLeaseKey, LeaseUserKey(prior.datum.lease, kv.key()));
-      }
-    }
-    Change change;
-    change.kind = at.tombstone ? ChangeKind::kDelete : ChangeKind::kPut;
-    change.written = 0;
-    change.key = kv.key();
-    change.datum = {kv.create_revision(), at.revision, kv.version(), kv.lease(), kv.value()};
-    change.datum.origin = note.origin;
-    if (at.revision.sub == 0) {
-      if (at.tombstone) change.delete_origin = note.origin;
-      change.message = note.message;
-    }
-    if (kv.value().size() >= apart_bytes_min_) {
-      change.datum.apart_bytes = static_cast<uint32_t>(kv.value().size());
-      Put(Family::kValue, RevisionKey(at.revision), kv.value());
-    }
-    std::string encoded(EncodedChangeBytes(change), '\0');
-    EncodeChange(encoded.data(), change);
-    // The changes at the compact revision are kept, because watchers may start there.
-    if (at.revision.main == numbers_.compact_revision) {
-      Put(Family::kRevision, RevisionKey(at.revision), encoded);
-    }
-    if (at.tombstone) {
-      Delete(Family::kDatum, kv.key());
-      Delete(Family::kPresence, kv.key());
-      return absl::OkStatus();
-    }
-    Put(Family::kDatum, kv.key(), DatumBytesOf(change, encoded));
-    Put(Family::kPresence, kv.key(), {});
-    if (kv.lease() != 0) Put(Family::kLeaseKey, LeaseUserKey(kv.lease(), kv.key()), {});
-    numbers_.live_bytes += static_cast<int64_t>(kv.key().size() + kv.value().size());
-    limits_.Count({kv.key(), note.origin.user, kv.value().size()}, 1);
-    return absl::OkStatus();
-  }
-
-  absl::Status TakeLater(const BucketKey& at, const mvccpb::KeyValue& kv,
-                         const OriginReader::Record& note, const Prior& prior) {
-    const auto wrong = [&](std::string_view why) {
-      return absl::DataLossError(absl::StrCat("the snapshot's change of revision ",
-                                              at.revision.main, ".", at.revision.sub, ": ",
-                                              std::string(why)));
-    };
-    if (open_revision_ != at.revision.main) {
-      numbers_.revision = at.revision.main - 1;
-      writer_.Begin();
-      open_revision_ = at.revision.main;
-      next_sub_ = 0;
-    }
-    if (at.revision.sub != next_sub_++) return wrong("changes before it are missing");
-    writer_.SetOrigin(note.origin, note.message);
-    if (at.tombstone) {
-      if (!prior.exists) return wrong("it deletes a key that does not exist");
-      return writer_.Delete(kv.key(), prior);
-    }
-    const int64_t version = prior.exists ? prior.datum.timestamp + 1 : 1;
-    const int64_t created = prior.exists ? prior.datum.create_revision : at.revision.main;
-    if (kv.version() != version || kv.create_revision() != created ||
-        kv.mod_revision() != at.revision.main) {
-      return wrong("its revisions or its version do not match the key's earlier changes");
-    }
-    return writer_.Put(kv.key(), kv.value(), kv.lease(), prior);
-  }
-
-  void EndRevision() {
-    if (open_revision_ != 0) writer_.End();
-    open_revision_ = 0;
-  }
-
-  // Ends the part up to the compact revision. Later changes count towards the size of the store.
-  void EndBase() {
-    if (std::exchange(base_ended_, true)) return;
-    if (numbers_.compact_revision > 0) {
-      // The revision is at least the compact revision, even if the newest changes were deletes that
-      // the compaction removed.
-      numbers_.revision = std::max(numbers_.revision, numbers_.compact_revision);
-      numbers_.size_offset = numbers_.live_bytes;
-    }
-  }
-
   // False if etcd has changed a key since Datum has saved the file at `revision`. A compaction may
   // have removed every trace of a delete.
   bool IsAsSaved(int64_t revision) const {
-    if (last_changed_at_ > revision) return false;
-    if (saved_.has_value()) return keys_ == saved_->keys;
-    return numbers_.compact_revision <= std::max(revision, bumped_to_);
+    if (versions_.last_changed_at > revision) return false;
+    if (saved_.has_value()) return versions_.keys == saved_->keys;
+    return numbers_.compact_revision <= std::max(revision, versions_.bumped_to);
   }
 
   absl::Status TakeRetained() {
@@ -364,8 +212,9 @@ class Importer {
 
   absl::Status TakeFirstState() {
     uint64_t hash = options_.first_state;
-    if (hash == 0 && saved_.has_value()) {
-      ASSIGN_OR_RETURN(hash, HashBackup(file_, numbers_, options_.accept_auth_off));
+    if (hash == 0 && !is_as_in_older_releases_) {
+      ASSIGN_OR_RETURN(hash, HashBackup(file_, versions_.hash + imported_.format, numbers_,
+                                        options_.accept_auth_off));
     }
     if (hash != 0) Put(Family::kApplied, kFirstStateName, EncodeFirstState(hash));
     return absl::OkStatus();
@@ -393,44 +242,27 @@ class Importer {
   void Put(Family family, std::string_view key, std::string_view value) {
     pending_.Put(family, pending_.Copy(key), pending_.Copy(value));
   }
-  void Delete(Family family, std::string_view key) { pending_.Delete(family, pending_.Copy(key)); }
-
-  // True if it has written.
-  bool WriteIfLarge() {
-    if (pending_.bytes() < kBatchBytes && pending_.operations().size() < kBatchOperations)
-      return false;
-    Write();
-    return true;
+  void WriteIfLarge() {
+    if (pending_.bytes() >= kBatchBytes || pending_.operations().size() >= kBatchOperations)
+      Write();
   }
 
   void Write() {
-    written_.Update(target_.Write(pending_.operations()));
+    engine_->Write(pending_.operations());
     pending_.Clear();
   }
 
   const bolt::FileReader& file_;
   const ImportOptions& options_;
   Engine* const engine_;
-  ImportTarget target_;
-  // The first error of a write.
-  absl::Status written_;
   AppliedRecord numbers_;
   PendingWrites pending_;
   LimitTable limits_;
-  ChangeWriter writer_;
-  OriginReader origins_;
   std::optional<SavedState> saved_;
   LeaseTable leases_;
   Imported imported_;
-  // The revision above the compact revision whose changes are being written. 0 for none.
-  int64_t open_revision_ = 0;
-  int32_t next_sub_ = 0;
-  bool base_ended_ = false;
-  size_t apart_bytes_min_ = SIZE_MAX;
-  int64_t keys_ = 0;
-  // The revisions of the newest change, and of etcdutl's newest bump.
-  int64_t last_changed_at_ = 0;
-  int64_t bumped_to_ = 0;
+  ImportedVersions versions_;
+  bool is_as_in_older_releases_ = false;
 };
 
 }  // namespace
@@ -438,12 +270,7 @@ class Importer {
 absl::StatusOr<Imported> ImportSnapshot(const bolt::FileReader& file, const ImportOptions& options,
                                         Engine* engine) {
   RETURN_IF_ERROR(CheckFormat(file));
-  uint64_t versions = 0;
-  RETURN_IF_ERROR(file.ForEach("key", [&](std::string_view, std::string_view) {
-    ++versions;
-    return absl::OkStatus();
-  }));
-  return Importer(file, options, engine, versions).Run();
+  return Importer(file, options, engine).Run();
 }
 
 absl::StatusOr<SnapshotSummary> SummarizeSnapshot(const bolt::FileReader& file) {

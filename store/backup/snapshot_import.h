@@ -2,9 +2,6 @@
 //
 // snapshot_import.h: converts an etcd snapshot file into a state of this store.
 //
-// The file has only versions; the state also has links to the versions that they replaced. So the
-// changes above the compact revision are written as if they were applied. The result is compared
-// with the file.
 // Threads: one.
 // Errors:  DataLoss for an invalid file; FailedPrecondition for one that must not be served.
 
@@ -18,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/progress.h"
 #include "base/version.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/engine/engine.h"
@@ -44,13 +42,13 @@ struct ImportOptions {
   bool accept_auth_off = false;
   // That of KvMachineOptions.
   size_t apart_bytes_min = kApartBytesMin;
-  // The path of a temporary file. It is needed for more than a few megabytes.
+  // The state gets at least this format, and that of the cluster which has saved the file.
+  base::Format format = base::kUnstatedFormat;
+  // That of SortedSpool.
   std::string spool_path;
   // See first_state.h. 0: the hash of the content.
   uint64_t first_state = 0;
-  // Called after each few megabytes. First all changes are read, and then most keys are written. An
-  // error ends the import.
-  std::function<absl::Status(uint64_t changes_read, uint64_t keys_written)> proceed;
+  base::OnProgress on_progress = base::IgnoreProgress;
 };
 
 struct Imported {
@@ -62,6 +60,8 @@ struct Imported {
   uint64_t roles = 0;
   // That of the new state.
   base::Format format = base::kUnstatedFormat;
+  // The file states no format, and has got the newest one because of its size.
+  bool is_raised = false;
 };
 
 // Writes the state into `engine`, which must be empty, and flushes it.

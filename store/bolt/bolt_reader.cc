@@ -116,9 +116,9 @@ absl::StatusOr<FileReader::Page> FileReader::PageOf(std::string_view bytes, uint
 absl::Status FileReader::Walk(const Page& page, int depth, std::string* last_key, bool buckets,
                               Visit visit, std::string_view from) const {
   // The kernel could drop the pages that were read, but until then they count as this process's.
-  if ((read_bytes_ += page.bytes.size()) >= kResidentBytes) {
+  if ((read_bytes_ += page.bytes.size()) >= released_at_ + kResidentBytes) {
     madvise(const_cast<char*>(bytes_), file_bytes_, MADV_DONTNEED);
-    read_bytes_ = 0;
+    released_at_ = read_bytes_;
   }
   if (page.flags == kLeafPage) return WalkLeaf(page, last_key, buckets, visit);
   if (depth == kDepthMax) return Bad(page.number, "its tree is too deep");

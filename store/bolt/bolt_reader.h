@@ -42,6 +42,10 @@ class FileReader {
   // The same, beginning at the key `from`.
   absl::Status ForEachFrom(std::string_view bucket, std::string_view from, Visit visit) const;
 
+  // For progress: the size of the file, and of the pages that were visited so far.
+  uint64_t file_bytes() const { return file_bytes_; }
+  uint64_t read_bytes() const { return read_bytes_; }
+
  private:
   struct Page;
 
@@ -62,8 +66,9 @@ class FileReader {
   const uint64_t file_bytes_;
   uint64_t page_bytes_ = 0;
   uint64_t root_ = 0;
-  // Since the pages were last released.
   mutable uint64_t read_bytes_ = 0;
+  // read_bytes_ when the pages were last released.
+  mutable uint64_t released_at_ = 0;
 };
 
 }  // namespace store::bolt

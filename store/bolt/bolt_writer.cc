@@ -13,6 +13,9 @@ namespace {
 // Pages 0 and 1 are the meta pages.
 constexpr uint64_t kFirstPage = 2;
 constexpr size_t kElementsMax = 65'535;
+// A page goes on in overflow pages until at most this part of it is padding. Otherwise each value
+// of 4 KiB would take 8.
+constexpr size_t kBytesPerPadding = 16;
 
 uint64_t PagesFor(size_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; }
 
@@ -29,47 +32,44 @@ std::string PageHead(uint64_t page, uint16_t flags, size_t count, uint64_t pages
 
 bool TreeWriter::Add(std::string_view key, size_t value_bytes, std::string_view value,
                      uint32_t flags) {
-  Element element;
-  element.key = key;
-  element.flags = flags;
-  element.value_bytes = value_bytes;
-  if (sink_ != nullptr) {
-    CHECK_EQ(value.size(), value_bytes);
-    element.value = value;
-  }
-  Append(0, std::move(element));
+  if (sink_ != nullptr) CHECK_EQ(value.size(), value_bytes);
+  Append(0, {flags, 0, key.size(), value_bytes}, key, sink_ != nullptr ? value : "");
   return wanted_;
 }
 
-void TreeWriter::Append(size_t level, Element element) {
+void TreeWriter::Append(size_t level, const Element& element, std::string_view key,
+                        std::string_view value) {
   if (levels_.size() == level) levels_.emplace_back();
-  const size_t bytes = kElementBytes + element.key.size() + element.value_bytes;
+  const size_t bytes = kElementBytes + element.key_bytes + element.value_bytes;
   // A branch page has two children even if their keys are long. Otherwise the tree would have no
   // top.
   const size_t elements_min = level == 0 ? 1 : 2;
   // Use indexes, not references: Close may add a level.
-  if (levels_[level].elements.size() >= elements_min &&
-      (levels_[level].bytes + bytes > kPageBytes ||
-       levels_[level].elements.size() == kElementsMax)) {
-    Close(level);
-  }
+  const size_t count = levels_[level].elements.size();
+  const size_t padding = PagesFor(levels_[level].bytes) * kPageBytes - levels_[level].bytes;
+  const bool is_full = bytes > padding && padding * kBytesPerPadding <= levels_[level].bytes;
+  if (count >= elements_min && (is_full || count == kElementsMax)) Close(level);
   levels_[level].bytes += bytes;
-  levels_[level].elements.push_back(std::move(element));
+  levels_[level].elements.push_back(element);
+  levels_[level].data.append(key).append(value);
 }
 
 void TreeWriter::Close(size_t level) {
-  Level closing = std::exchange(levels_[level], Level{.pages = levels_[level].pages + 1});
+  Level& closing = levels_[level];
   const uint64_t page = *next_page_;
   const uint64_t pages = PagesFor(closing.bytes);
   *next_page_ += pages;
   if (sink_ != nullptr) Emit(closing, level == 0, page, pages);
-  Element above;
-  if (!closing.elements.empty()) above.key = std::move(closing.elements.front().key);
-  above.child = page;
-  Append(level + 1, std::move(above));
+  const std::string first_key =
+      closing.data.substr(0, closing.elements.empty() ? 0 : closing.elements.front().key_bytes);
+  closing.elements.clear();
+  closing.data.clear();
+  closing.bytes = kFirstBytes;
+  ++closing.pages;
+  Append(level + 1, {.child = page, .key_bytes = first_key.size()}, first_key, {});
 }
 
-void TreeWriter::Emit(const Level& level, bool leaf, uint64_t page, uint64_t pages) const {
+void TreeWriter::Emit(const Level& level, bool leaf, uint64_t page, uint64_t pages) {
   if (!wanted_) return;
   const size_t count = level.elements.size();
   std::string bytes = PageHead(page, leaf ? kLeafPage : kBranchPage, count, pages);
@@ -79,21 +79,18 @@ void TreeWriter::Emit(const Level& level, bool leaf, uint64_t page, uint64_t pag
     const size_t own_at = kPageHeadBytes + i * kElementBytes;
     if (leaf) bolt::Append<uint32_t>(&bytes, element.flags);
     bolt::Append<uint32_t>(&bytes, static_cast<uint32_t>(data_at - own_at));
-    bolt::Append<uint32_t>(&bytes, static_cast<uint32_t>(element.key.size()));
+    bolt::Append<uint32_t>(&bytes, static_cast<uint32_t>(element.key_bytes));
     if (leaf) {
       bolt::Append<uint32_t>(&bytes, static_cast<uint32_t>(element.value_bytes));
     } else {
       bolt::Append<uint64_t>(&bytes, element.child);
     }
-    data_at += element.key.size() + element.value_bytes;
+    data_at += element.key_bytes + element.value_bytes;
   }
-  for (const Element& element : level.elements) {
-    bytes.append(element.key);
-    bytes.append(element.value);
-  }
-  CHECK_EQ(bytes.size(), level.bytes);
-  bytes.resize(pages * kPageBytes);
-  wanted_ = (*sink_)(bytes);
+  CHECK_EQ(bytes.size() + level.data.size(), level.bytes);
+  static constexpr char kZeros[kPageBytes] = {};
+  wanted_ = (*sink_)(bytes) && (*sink_)(level.data) &&
+            (*sink_)({kZeros, pages * kPageBytes - level.bytes});
 }
 
 uint64_t TreeWriter::Finish() {
@@ -111,13 +108,29 @@ uint64_t TreeWriter::Finish() {
   }
 }
 
+void FileWriter::AddBucket(std::string name, Fill fill) {
+  AddBuckets({std::move(name)},
+             [fill = std::move(fill)](std::span<TreeWriter> trees, bool planning) {
+               return fill(trees.data(), planning);
+             });
+}
+
+bool FileWriter::WriteBuckets(const Sink* sink, uint64_t* next_page) {
+  for (const auto& [names, fill] : groups_) {
+    std::vector<TreeWriter> trees(names.size(), TreeWriter(next_page, sink));
+    if (!fill(trees, /*planning=*/sink == nullptr)) return false;
+    for (size_t i = 0; i < names.size(); ++i) {
+      const uint64_t root = trees[i].Finish();
+      CHECK_EQ(roots_.try_emplace(names[i], root).first->second, root)
+          << "bucket " << names[i] << " differs from its plan";
+    }
+  }
+  return true;
+}
+
 uint64_t FileWriter::Plan() {
   uint64_t next_page = kFirstPage;
-  for (auto& [name, bucket] : buckets_) {
-    TreeWriter tree(&next_page, nullptr);
-    bucket.fill(&tree, /*planning=*/true);
-    bucket.root = tree.Finish();
-  }
+  WriteBuckets(nullptr, &next_page);
   root_ = WriteRoot(nullptr, &next_page);
   pages_ = next_page;
   return pages_ * kPageBytes;
@@ -126,22 +139,18 @@ uint64_t FileWriter::Plan() {
 bool FileWriter::Write(const Sink& sink) {
   if (!sink(Meta(0)) || !sink(Meta(1))) return false;
   uint64_t next_page = kFirstPage;
-  for (auto& [name, bucket] : buckets_) {
-    TreeWriter tree(&next_page, &sink);
-    if (!bucket.fill(&tree, /*planning=*/false)) return false;
-    CHECK_EQ(tree.Finish(), bucket.root) << "bucket " << name << " differs from its plan";
-  }
   bool wanted = true;
-  const Sink last = [&](std::string_view bytes) { return wanted = sink(bytes); };
-  CHECK_EQ(WriteRoot(&last, &next_page), root_);
+  const Sink until_stopped = [&](std::string_view bytes) { return wanted = wanted && sink(bytes); };
+  if (!WriteBuckets(&until_stopped, &next_page)) return false;
+  CHECK_EQ(WriteRoot(&until_stopped, &next_page), root_);
   return wanted;
 }
 
 uint64_t FileWriter::WriteRoot(const Sink* sink, uint64_t* next_page) const {
   TreeWriter tree(next_page, sink);
-  for (const auto& [name, bucket] : buckets_) {
+  for (const auto& [name, root] : roots_) {
     std::string value;
-    bolt::Append<uint64_t>(&value, bucket.root);
+    bolt::Append<uint64_t>(&value, root);
     bolt::Append<uint64_t>(&value, 0);
     tree.Add(name, value.size(), value, kIsBucket);
   }

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,29 +39,30 @@ class TreeWriter {
 
  private:
   struct Element {
-    std::string key;
     uint32_t flags = 0;
     // The root page of the subtree. Used only in branches.
     uint64_t child = 0;
+    size_t key_bytes = 0;
     size_t value_bytes = 0;
-    std::string value;
   };
   struct Level {
     std::vector<Element> elements;
+    // Their keys and values.
+    std::string data;
     // The size of the page with these elements.
     size_t bytes = kFirstBytes;
     uint64_t pages = 0;
   };
   static constexpr size_t kFirstBytes = 16;
 
-  void Append(size_t level, Element element);
+  void Append(size_t level, const Element& element, std::string_view key, std::string_view value);
   // Writes the unfinished page of that level and adds it to the level above.
   void Close(size_t level);
-  void Emit(const Level& level, bool leaf, uint64_t page, uint64_t pages) const;
+  void Emit(const Level& level, bool leaf, uint64_t page, uint64_t pages);
 
   uint64_t* const next_page_;
   const Sink* const sink_;
-  mutable bool wanted_ = true;
+  bool wanted_ = true;
   std::vector<Level> levels_{1};
 };
 
@@ -70,8 +72,14 @@ class FileWriter {
   // stop.
   using Fill = std::function<bool(TreeWriter*, bool planning)>;
 
-  // Requires: Plan was not called yet, and `name` is new.
-  void AddBucket(std::string name, Fill fill) { buckets_[std::move(name)].fill = std::move(fill); }
+  // Fills several buckets in one pass over their data. Their pages alternate in the file.
+  using FillAll = std::function<bool(std::span<TreeWriter> trees, bool planning)>;
+
+  // Requires: Plan was not called yet, and the names are new.
+  void AddBucket(std::string name, Fill fill);
+  void AddBuckets(std::vector<std::string> names, FillAll fill) {
+    groups_.push_back({std::move(names), std::move(fill)});
+  }
 
   // The first round. Returns the size of the file.
   uint64_t Plan();
@@ -79,16 +87,19 @@ class FileWriter {
   bool Write(const Sink& sink);
 
  private:
-  struct Bucket {
-    Fill fill;
-    uint64_t root = 0;
+  struct Group {
+    std::vector<std::string> names;
+    FillAll fill;
   };
 
+  // False if a Fill has returned false.
+  bool WriteBuckets(const Sink* sink, uint64_t* next_page);
   uint64_t WriteRoot(const Sink* sink, uint64_t* next_page) const;
   std::string Meta(uint64_t page) const;
 
-  // Sorted by name, as in the root's leaf.
-  std::map<std::string, Bucket> buckets_;
+  std::vector<Group> groups_;
+  // The root page of each bucket. Sorted by name, as in the root's leaf.
+  std::map<std::string, uint64_t> roots_;
   uint64_t root_ = 0;
   uint64_t pages_ = 0;
 };

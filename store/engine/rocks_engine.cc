@@ -114,6 +114,10 @@ class RocksCursor final : public Cursor {
     // Scans to the end of a family (backups, checks) happen once. Their blocks would evict those
     // that are read often.
     read_options.fill_cache = !upper_bound_.empty();
+    // Values are only scanned as a whole. Each of their small blocks would cost a system call.
+    if (handle != nullptr && handle->GetName() == FamilyName(Family::kValue)) {
+      read_options.readahead_size = 256 << 10;
+    }
     // Otherwise a scan that cannot read the first block of a file skips the rest of that level,
     // without an error (facebook/rocksdb#11782). Datum never calls DeleteRange.
     read_options.ignore_range_deletions = !base::Planted("scan-swallows-damage");

@@ -128,6 +128,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
   result.enable_write_thread_adaptive_yield = false;
   result.allow_ingest_behind = !DATUM_ROCKSDB_DELAYS_LAST_LEVEL;
   result.max_open_files = -1;
+  // The kernel then reads ahead for a scan, while the scan works. It does not for single reads.
+  result.advise_random_on_open = false;
   result.max_background_jobs = options.background_jobs;
   // The compactions of Erase and TidyStep do not wait for one of RocksDB's own.
   result.env->IncBackgroundThreadsIfNeeded(options.background_jobs, rocksdb::Env::LOW);

@@ -28,6 +28,7 @@ constexpr uint8_t kHasOrigin = 0x80;
 // Another one: the value is stored apart.
 constexpr uint8_t kIsApart = 0x40;
 constexpr size_t kApartBytes = 4;
+constexpr size_t kCheckedApartBytes = 8;
 constexpr int kTimestampBits = 56;
 constexpr uint64_t kTimestampMask = (uint64_t{1} << kTimestampBits) - 1;
 // The time and the length of the user's name share one number.
@@ -75,7 +76,8 @@ bool TakeNote(std::string_view* bytes, Change* change) {
 
 size_t EncodedDatumBytes(const Datum& datum) {
   const size_t origin = IsKnown(datum.origin) ? kOriginHeadBytes + datum.origin.user.size() : 0;
-  const size_t value = datum.apart_bytes != 0 ? kApartBytes : datum.value.size();
+  const size_t apart = datum.apart_checksum.has_value() ? kCheckedApartBytes : kApartBytes;
+  const size_t value = datum.apart_bytes != 0 ? apart : datum.value.size();
   return kDatumHeadBytes + datum.links.size() + origin + value;
 }
 
@@ -125,7 +127,10 @@ void EncodeDatum(char* out, const Datum& datum) {
     if (!user.empty()) std::memcpy(out, user.data(), user.size());
     out += user.size();
   }
-  if (datum.apart_bytes != 0) return EncodeFixed32(out, datum.apart_bytes);
+  if (datum.apart_bytes != 0) {
+    if (datum.apart_checksum.has_value()) EncodeFixed32(out + kApartBytes, *datum.apart_checksum);
+    return EncodeFixed32(out, datum.apart_bytes);
+  }
   if (!datum.value.empty()) std::memcpy(out, datum.value.data(), datum.value.size());
 }
 
@@ -164,7 +169,12 @@ absl::Status DecodeDatum(std::string_view bytes, Datum* decoded) {
   }
   datum.value = bytes;
   datum.apart_bytes = 0;
+  datum.apart_checksum.reset();
   if ((links_and_flags & kIsApart) == 0) return absl::OkStatus();
+  if (bytes.size() == kCheckedApartBytes) {
+    datum.apart_checksum = DecodeFixed32(bytes.data() + kApartBytes);
+    bytes = bytes.substr(0, kApartBytes);
+  }
   if (bytes.size() == kApartBytes) datum.apart_bytes = DecodeFixed32(bytes.data());
   if (datum.apart_bytes == 0) return absl::DataLossError("a datum's record lacks its value's size");
   datum.value = {};

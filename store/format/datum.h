@@ -5,7 +5,8 @@
 //   datum    | create 8 | mod main 8 | mod sub 4 | links 1 | timestamp 7 | lease 8 |
 //            | a revision of 12 bytes for each link | time 6 | user length 2 | user | value ... |
 //            (time to user are only there if the highest bit of "links" is set)
-//            (if its second highest bit is set, 4 bytes with the value's size replace the value)
+//            (if its second highest bit is set, the value's size 4 and perhaps its
+//            checksum 4 replace the value)
 //   change   | kind 1 | written 8 | previous main 8 | previous sub 4 | key length 4 |
 //            | time 6 | user length 2 | message length 2 | user | message | key | datum |
 //            (time to message are only there if bit 2 of "kind" is set)
@@ -18,6 +19,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -53,6 +55,8 @@ struct Datum {
   // If not 0: the value has this size, and is stored apart, in the family `value` under
   // `mod_revision`. Decoding leaves `value` empty then (store/versions/values.h).
   uint32_t apart_bytes = 0;
+  // The CRC-32C of that value. Datums from before format 6 have none.
+  std::optional<uint32_t> apart_checksum;
 
   size_t value_bytes() const { return apart_bytes != 0 ? apart_bytes : value.size(); }
 };

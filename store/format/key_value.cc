@@ -7,12 +7,13 @@
 namespace store {
 
 void FillKeyValue(std::string_view key, const Datum& datum, mvccpb::KeyValue* kv) {
-  kv->set_key(key.data(), key.size());
+  // These keep the memory of a message that is used again.
+  kv->mutable_key()->assign(key);
+  kv->mutable_value()->assign(datum.value);
   kv->set_create_revision(datum.create_revision);
   kv->set_mod_revision(datum.mod_revision.main);
   kv->set_version(datum.timestamp);
   kv->set_lease(datum.lease);
-  kv->set_value(datum.value.data(), datum.value.size());
 }
 
 void FillOrigin(const Origin& origin, mvccpb::KeyValue* kv) {

@@ -26,6 +26,8 @@ inline constexpr base::Format kFormatOfHistory = 4;
 inline constexpr base::Format kFormatOfCountedHistory = 5;
 // From this format on, a state may have a batch that is written in parts.
 inline constexpr base::Format kFormatOfParts = 5;
+// From this format on, a new datum has the checksum of a value that is stored apart.
+inline constexpr base::Format kFormatOfValueChecksums = 6;
 
 std::string EncodeFormat(base::Format format);
 

@@ -30,14 +30,10 @@ absl::Status ChangeWriter::LoadTime() {
   return decoded;
 }
 
-void ChangeWriter::SetOrigin(const Origin& origin, std::string_view message) {
-  origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
-  message_ = message.substr(0, kMessageBytesMax);
-}
-
 void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
   changes_ = 0;
-  SetOrigin(origin, message);
+  origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
+  message_ = message.substr(0, kMessageBytesMax);
   if (records_origins_ && (origin.time_ms == 0 || time_ms_ - origin.time_ms <= kClockSkewMaxMs)) {
     origin_.time_ms = std::max(origin.time_ms, time_ms_);
   }
@@ -88,8 +84,7 @@ absl::Status ChangeWriter::Put(std::string_view key, std::string_view value, int
   change.datum.lease = lease;
   change.datum.value = value;
   change.datum.origin = origin_;
-  if (value.size() >= apart_bytes_min_)
-    change.datum.apart_bytes = static_cast<uint32_t>(value.size());
+  layout_.Place(&change.datum);
   std::string links;
   if (prior.exists) links = LinksAfter(prior.datum);
   change.datum.links = links;
@@ -170,7 +165,7 @@ std::string_view ChangeWriter::Record(Revision revision, Change& change, const P
     pending_->Put(Family::kValue, own_revision, pending_->Copy(change.datum.value));
   }
   // Also if the value is not apart yet, because the migration may be moving it at this moment.
-  if (prior.value_bytes >= apart_bytes_min_) {
+  if (prior.value_bytes >= layout_.apart_bytes_min) {
     const ReplacedValue replaced{revision.main, static_cast<uint32_t>(prior.value_bytes)};
     pending_->Put(Family::kReplaced, pending_->Copy(RevisionKey(prior.datum.mod_revision)),
                   pending_->Copy(EncodeReplaced(replaced)));

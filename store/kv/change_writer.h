@@ -20,6 +20,7 @@
 #include "store/kv/limit_table.h"
 #include "store/retention/retention_writer.h"
 #include "store/versions/pending_writes.h"
+#include "store/versions/values.h"
 
 namespace store {
 
@@ -47,8 +48,7 @@ class ChangeWriter {
   ChangeWriter(PendingWrites* pending, AppliedRecord* numbers, LimitTable* limits = nullptr)
       : pending_(pending), numbers_(numbers), limits_(limits) {}
 
-  // From now on, values of at least this size are stored apart (store/versions/values.h).
-  void set_apart_bytes_min(size_t bytes) { apart_bytes_min_ = bytes; }
+  void set_value_layout(const ValueLayout& layout) { layout_ = layout; }
   // If the pending writes are large, copies for `kept` go to `engine` at once. That is safe: a
   // replay of the log makes the same copies, and nothing reads them before their change is written.
   void set_overflow(Engine* engine) { overflow_ = engine; }
@@ -68,8 +68,6 @@ class ChangeWriter {
   // Begins a write. All its changes get the revision after numbers->revision, this origin and this
   // message. The texts must be valid until End. They are cut at kUserBytesMax and kMessageBytesMax.
   void Begin(const Origin& origin = {}, std::string_view message = {});
-  // For the import of a backup: the next changes get exactly these.
-  void SetOrigin(const Origin& origin, std::string_view message);
   // Ends the write. The store's revision increases by one if there was a change, as in etcd.
   void End();
 
@@ -105,7 +103,7 @@ class ChangeWriter {
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
   LimitTable* const limits_;
-  size_t apart_bytes_min_ = SIZE_MAX;
+  ValueLayout layout_;
   Engine* overflow_ = nullptr;
   RetentionWriter* retention_ = nullptr;
   std::function<absl::Status()> on_change_;

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "store/index/late_index.h"
@@ -21,14 +22,17 @@ namespace store {
 
 // Threads: see the members.
 struct Backing {
-  Backing(std::unique_ptr<LateIndex> state, int64_t dropped_to)
+  Backing(std::unique_ptr<LateIndex> state, int64_t dropped_to, const std::string& spool)
       : engine(std::move(state)),
+        spool_path(spool),
         compaction(engine.get(), dropped_to),
         reclaim(engine.get()),
-        migration(engine.get()),
+        migration(engine.get(), spool),
         sweep(engine.get()) {}
 
   const std::unique_ptr<LateIndex> engine;
+  // For each SortedSpool of this state.
+  const std::string spool_path;
   Compaction compaction;
   ValueReclaim reclaim;
   ValueMigration migration;

@@ -12,40 +12,60 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/progress.h"
+#include "store/engine/sorted_spool.h"
 #include "store/format/keys.h"
 #include "store/index/late_index.h"
+#include "store/versions/values.h"
 
 namespace store {
+
+// A record in the family `applied`: no datum has a large value any more.
+inline constexpr std::string_view kValuesApartName = "values_apart";
 
 class ValueMigration {
  public:
   // `index` must outlive this.
-  explicit ValueMigration(LateIndex* index) : index_(index) {}
+  ValueMigration(LateIndex* index, std::string spool_path)
+      : index_(index), spool_path_(std::move(spool_path)) {}
 
   // Does nothing with little free disk space (`room_bytes`). True if there is more to do.
-  // Requires: apply stores values of `apart_bytes_min` apart.
-  absl::StatusOr<bool> Step(size_t apart_bytes_min, uint64_t room_bytes);
+  // Requires: apply stores values in this layout.
+  absl::StatusOr<bool> Step(const ValueLayout& layout, uint64_t room_bytes);
 
  private:
-  enum class Stage { kUnknown, kFinding, kMoving, kEnding, kDone };
+  enum class Stage { kUnknown, kPassing, kEnding, kDone };
+
+  // One scan of all datums, and then the move of the values that it has found.
+  struct Pass {
+    explicit Pass(const std::string& spool_path) : found(spool_path) {}
+
+    // Where Find continues.
+    std::string next_key;
+    // The keys by the revision of their values. In this order, the new files do not overlap.
+    SortedSpool found;
+    // Both are null until the scan has ended.
+    std::unique_ptr<SortedSpool::Reader> moving;
+    std::unique_ptr<base::ProgressLog> log;
+    uint64_t moved = 0;
+  };
 
   absl::Status Begin();
-  absl::Status Find(Engine* settled, size_t apart_bytes_min);
-  absl::Status Move(Engine* settled);
+  absl::Status Find(Engine* settled, const ValueLayout& layout);
+  absl::Status Move(Engine* settled, const ValueLayout& layout);
   void End(uint64_t room_bytes);
 
   LateIndex* const index_;
+  const std::string spool_path_;
   Stage stage_ = Stage::kUnknown;
-  // Where Find continues.
-  std::string next_key_;
-  // The keys of the oldest values that were found. In this order, the new files do not overlap.
-  std::map<Revision, std::string> found_;
-  size_t found_bytes_ = 0;
+  std::unique_ptr<Pass> pass_;
 };
 
 }  // namespace store

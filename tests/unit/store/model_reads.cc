@@ -237,8 +237,7 @@ absl::Status ModelReads::CheckBackup(const std::string& path) const {
   std::vector<mvccpb::KeyValue> live = model.Range(kZero, kZero, compacted);
   std::erase_if(live, [&](const auto& kv) { return kv.mod_revision() >= compacted; });
   const std::string expected = Lines(live) + Changes(compacted, model.revision());
-  base::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const auto backup, machine.PlanEtcdSnapshot("3.7.0", &files, path + ".spool"));
+  ASSIGN_OR_RETURN(const auto backup, machine.PlanEtcdSnapshot("3.7.0"));
   meanwhile();
   std::ofstream file(path, std::ios::binary);
   RETURN_IF_ERROR(backup->Write([&](std::string_view bytes) { return (file << bytes).good(); }));

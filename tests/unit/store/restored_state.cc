@@ -84,12 +84,10 @@ absl::Status Describe(const View& view, std::ostream& out) {
 
 absl::Status RestoreInto(const KvMachine& machine, const std::string& path, ImportOptions options,
                          Engine* engine) {
-  base::PosixFileSystem files;
   options.spool_path = path + ".spool";
   options.position = machine.applied();
   options.configuration = raft::Configuration({raft::NodeId(1)}, {});
-  ASSIGN_OR_RETURN(const auto backup,
-                   machine.PlanEtcdSnapshot("3.7.0", &files, options.spool_path));
+  ASSIGN_OR_RETURN(const auto backup, machine.PlanEtcdSnapshot("3.7.0"));
   std::ofstream out(path, std::ios::binary);
   RETURN_IF_ERROR(backup->Write([&](std::string_view bytes) { return (out << bytes).good(); }));
   out.close();

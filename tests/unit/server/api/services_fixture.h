@@ -118,7 +118,7 @@ class FakeState : public State {
     return true;
   }
   absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
-      const std::string&, base::FileSystem*, const std::string&) const override {
+      const std::string&, const base::OnProgress&) const override {
     return absl::UnimplementedError("not here");
   }
   absl::Status WithView(ReadView) const override { return absl::UnimplementedError("not here"); }

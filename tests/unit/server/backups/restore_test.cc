@@ -31,9 +31,7 @@ class RestoreTest : public testing::Test {
   void SaveDatabase(const std::string& key = "a") {
     store::MachineDriver driver;
     ASSERT_TRUE(driver.Put(key, "1").ok());
-    base::PosixFileSystem files;
-    const auto snapshot =
-        driver->PlanEtcdSnapshot("3.7.0", &files, testing::TempDir() + "/restore_spool");
+    const auto snapshot = driver->PlanEtcdSnapshot("3.7.0");
     ASSERT_TRUE(snapshot.ok()) << snapshot.status();
     std::ofstream file(options_.snapshot, std::ios::binary);
     ASSERT_TRUE((*snapshot)

@@ -25,7 +25,7 @@ class EtcdSnapshotTest : public testing::Test {
   }
 
   absl::StatusOr<std::unique_ptr<EtcdSnapshot>> Plan() {
-    return driver_->PlanEtcdSnapshot("3.7.0", &files_, testing::TempDir() + "/spool");
+    return driver_->PlanEtcdSnapshot("3.7.0");
   }
 
   // The error of a backup after the record has vanished without a trace.
@@ -39,7 +39,6 @@ class EtcdSnapshotTest : public testing::Test {
     return planned.ToString();
   }
 
-  base::PosixFileSystem files_;
   MachineDriver driver_;
 };
 

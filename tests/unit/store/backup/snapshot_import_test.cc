@@ -65,8 +65,7 @@ class Exchange {
   }
 
   std::string Save() {
-    const auto snapshot =
-        driver_->PlanEtcdSnapshot("3.7.0", &files_, testing::TempDir() + "/import_spool");
+    const auto snapshot = driver_->PlanEtcdSnapshot("3.7.0");
     EXPECT_TRUE(snapshot.ok()) << snapshot.status();
     std::string bytes;
     const absl::Status written = (*snapshot)->Write([&](std::string_view part) {
@@ -120,7 +119,6 @@ class Exchange {
 
  private:
   MachineDriver driver_;
-  base::PosixFileSystem files_;
 };
 
 TEST(SnapshotImportTest, AnImportEqualsTheExportAtEveryRevision) {

@@ -114,11 +114,9 @@ class OlderFormatTest : public testing::Test {
 
   void MoveToBackup(int64_t bump_revision) {
     const std::string path = testing::TempDir() + "/history.db";
-    base::PosixFileSystem files;
     std::ofstream file(path, std::ios::binary);
     const auto sink = [&](std::string_view bytes) { return (file << bytes).good(); };
-    ASSERT_TRUE(
-        driver_->PlanEtcdSnapshot("3.7.0", &files, path + ".spool").value()->Write(sink).ok());
+    ASSERT_TRUE(driver_->PlanEtcdSnapshot("3.7.0").value()->Write(sink).ok());
     file.close();
     auto engine = std::make_unique<MemoryEngine>(std::make_shared<MemoryDisk>());
     const ImportOptions options = {.position = driver_->applied(), .bump_revision = bump_revision};
