@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
+#include "server/disk/snapshot_room.h"
 #include "server/replica/errors.h"
 
 namespace server {
@@ -41,10 +42,16 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
           [this](const rpc::Call& call) { return peers.CheckSender(call); },
           [this](base::Format format) { return AcceptSnapshot(format); },
           [this](const std::string& directory) { return storage->Inspect(directory); },
-          [this](raft::SnapshotArrived arrived) { node.Report(arrived); }),
+          [this](raft::SnapshotArrived arrived) { node.Report(arrived); },
+          {[this] { return storage->state_path(); },
+           [this](uint64_t bytes, raft::Term term) {
+             return MakeRoomForSnapshot(storage.get(), bytes, config.min_free_bytes,
+                                        term >= node.status().term);
+           }}),
       snapshots_out(
-          {storage->directory->path(), config.snapshot_rate_bytes}, &dialer,
-          [this](const std::string& directory) { return storage->Checkpoint(directory); },
+          {storage->directory->path(), config.snapshot_rate_bytes, metrics.node().pace(),
+           [this](const absl::Status& damage) { storage->machine->DeclareLost(damage); }},
+          &dialer, [this](const std::string& directory) { return storage->Checkpoint(directory); },
           [this](raft::NodeId peer) { return FindPeer(peer); },
           [this](uint64_t staged) { snapshots_in.Discard(staged); }),
       watch_hub(WatchHubOptionsOf(config, *storage), storage->machine.get(),
@@ -149,9 +156,9 @@ absl::Status LocalMember::AcceptSnapshot(base::Format format) {
 absl::StatusOr<PeerAddress> LocalMember::FindPeer(raft::NodeId peer) const {
   const std::string address = peers.AddressOf(peer.value());
   if (address.empty()) return absl::NotFoundError("that member's address is not known");
-  // A checkpoint reads the whole state, so it is not made for a member that is down.
+  // A checkpoint needs a flush, so it is not made for a member that is down.
   if (!peers.Reaches(peer)) return absl::UnavailableError("that member is not connected");
-  return PeerAddress{address, peers.MetadataFor(peer.value())};
+  return PeerAddress{address, peers.MetadataFor(peer.value()), state.StaysLearner(peer.value())};
 }
 
 PeerTransport::Hooks LocalMember::TransportHooks() {

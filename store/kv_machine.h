@@ -120,6 +120,12 @@ class KvMachine final : public raft::StateMachine, public KvReader {
     write_duration_ = duration;
   }
   void DeclareLost(const absl::Status& why) const override { DeclareLostIn(nullptr, why); }
+  // Makes the state count as lost, and ends its background work. Its files may then be destroyed.
+  void Abandon(const absl::Status& why) {
+    const std::shared_ptr<Backing> backing = view()->backing;
+    DeclareLostIn(backing.get(), why);
+    backing->engine->Retire();
+  }
 
   // A snapshot of the store in etcd's file format (etcd_snapshot.h). `version` is etcd's, for
   // example "3.7.0". Errors: Unavailable if the state is lost; those of EtcdSnapshot. If
@@ -164,6 +170,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   bool no_space() const { return cluster_.Raised(AlarmKind::kNoSpace); }
   // The members after the last applied change.
   Membership membership() const { return cluster_.membership(); }
+  std::optional<Member> member(uint64_t id) const { return cluster_.member(id); }
 
   // Does background work of compactions, for up to `records_max` changes. True if there is more to
   // do. Errors: those of the engine's reads, DataLoss.

@@ -127,7 +127,7 @@ struct Config {
   uint64_t snapshot_catchup_entries = 0;
   // The maximum rate at which a snapshot is sent to another member, in bytes per second. 0: no
   // limit.
-  uint64_t snapshot_rate_bytes = 128 << 20;
+  uint64_t snapshot_rate_bytes = 0;
   // The rate of the scrub in bytes per second (0: off), and its pause between two passes.
   uint64_t scrub_rate_bytes = 4 << 20;
   base::Duration scrub_pause = std::chrono::hours(1);

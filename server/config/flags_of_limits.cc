@@ -106,9 +106,9 @@ std::vector<Flag> MemoryFlags() {
        "The Raft log keeps at least this many entries, even if they need more than "
        "--log-reserve-bytes.",
        SetNumber(&Config::snapshot_catchup_entries)},
-      {"snapshot-rate-bytes", kGroup, "bytes", "134217728",
-       "The maximum rate, in bytes per second, at which a snapshot is sent to another member. 0 "
-       "means no limit.",
+      {"snapshot-rate-bytes", kGroup, "bytes", "0",
+       "The maximum rate, in bytes per second, at which this member sends snapshots. 0 means no "
+       "limit. A transfer also slows down while it delays clients.",
        SetNumber(&Config::snapshot_rate_bytes)},
       {"scrub-rate-bytes", kGroup, "bytes", "4194304",
        "The rate, in bytes per second, at which the state's files are read in the background and "

@@ -49,7 +49,7 @@ SpaceWatch::SpaceWatch(SpaceWatchOptions options, ReadSpace read_space)
 
 absl::Status SpaceWatch::Check() {
   ASSIGN_OR_RETURN(const DiskSpace space, read_space_());
-  const uint64_t soft = std::min(options_.min_free_bytes, space.all_bytes / 20);
+  const uint64_t soft = AlarmBytesOf(space, options_.min_free_bytes);
   const uint64_t reserve_bytes = std::min(options_.reserve_bytes, space.all_bytes / 50);
   const uint64_t to_take = reserve_ == Reserve::kGivenUp ? reserve_bytes : 0;
   if (!low_ && space.free_bytes < soft) BecomeLow(space.free_bytes);

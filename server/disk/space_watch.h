@@ -16,6 +16,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -59,6 +60,11 @@ class SpaceWatch {
  private:
   // The reserve file: `reserve`, `reserve.low` or none.
   enum class Reserve { kHeld, kHeldLow, kGivenUp };
+
+  // With less free space than this, the NOSPACE alarm is raised.
+  inline uint64_t AlarmBytesOf(const DiskSpace& space, uint64_t min_free_bytes) {
+    return std::min(min_free_bytes, space.all_bytes / 20);
+  }
 
   void BecomeLow(uint64_t free_bytes);
   void BecomeWell(uint64_t free_bytes);

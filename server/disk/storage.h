@@ -83,6 +83,7 @@ struct Storage {
   // ResourceExhausted if the disk would probably fill up before the delete frees space. Threads:
   // any.
   absl::Status CheckRoomToDelete(const etcdserverpb::DeleteRangeRequest& request) const;
+  std::string state_path() const { return directory->state(promises->state_number()); }
   // Deletes the states that are no longer used.
   void RemoveOtherStates() const { directory->RemoveOtherStates(promises->state_number()); }
   // Returns the applied position of the state in `state_directory`. Fails if it cannot be read.

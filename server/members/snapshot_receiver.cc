@@ -23,6 +23,8 @@ namespace wire = ::datum::snapshot;
 
 constexpr size_t kJobsMax = 64;
 constexpr size_t kFilesMax = 100'000;
+// For a restart of the leader, or a repair of the network.
+constexpr base::Duration kKeptForResume = std::chrono::minutes(15);
 // How long a transfer must be silent before a leader of `term` may replace it. A leader sends one
 // snapshot at a time, so it may replace its own at once. The snapshot of another leader is still
 // useful, so it gets more time.
@@ -35,24 +37,39 @@ base::Duration SilenceFor(uint64_t senders_term, uint64_t term) {
 
 SnapshotReceiver::SnapshotReceiver(std::string directory, const base::Clock* clock,
                                    CheckSender check, AcceptFormat accept, Inspect inspect,
-                                   Arrived arrived)
+                                   Arrived arrived, OldState old_state)
     : directory_(std::move(directory)),
       taken_(absl::StrCat(directory_, ".taken")),
       check_(std::move(check)),
       accept_(std::move(accept)),
       inspect_(std::move(inspect)),
       arrived_(std::move(arrived)),
+      old_state_(std::move(old_state)),
       clock_(clock),
       jobs_(kJobsMax),
+      last_heard_(clock->Now()),
       next_number_(base::EntropySeed()) {
   std::error_code ignored;
-  std::filesystem::remove_all(directory_, ignored);
   std::filesystem::remove_all(taken_, ignored);
+}
+
+void SnapshotReceiver::Start() {
+  thread_.Start("state in", [this] { jobs_.Run(); });
+  expiry_.Start("state expiry", [this] {
+    while (!expiry_.StopsWithin(std::chrono::minutes(1))) Expire();
+  });
+}
+
+void SnapshotReceiver::Expire() {
+  std::lock_guard lock(transfer_mutex_);
+  if (!(transfer_ && transfer_->complete) && clock_->Now() >= last_heard_ + kKeptForResume)
+    Abandon();
 }
 
 void SnapshotReceiver::Register(rpc::Registry* registry) {
   Handle(registry, "/datum.Peer/SnapshotBegin", &SnapshotReceiver::Begin);
   Handle(registry, "/datum.Peer/SnapshotBeginWithFormat", &SnapshotReceiver::Begin);
+  Handle(registry, "/datum.Peer/SnapshotResume", &SnapshotReceiver::Resume);
   Handle(registry, "/datum.Peer/SnapshotPiece", &SnapshotReceiver::Piece);
   Handle(registry, "/datum.Peer/SnapshotEnd", &SnapshotReceiver::End);
 }
@@ -80,11 +97,11 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
   std::lock_guard lock(transfer_mutex_);
   if (transfer_) {
     const base::Duration silence = SilenceFor(transfer_->leader_term, begin.leader_term());
-    if (transfer_->complete || clock_->Now() < transfer_->last_heard + silence) {
+    if (transfer_->complete || clock_->Now() < last_heard_ + silence) {
       return absl::UnavailableError("another snapshot is being received");
     }
   }
-  Abandon();
+  transfer_.reset();
   if (static_cast<size_t>(begin.files_size()) > kFilesMax) {
     return absl::InvalidArgumentError("the snapshot has too many files");
   }
@@ -94,9 +111,18 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
   }
   ASSIGN_OR_RETURN(auto staging,
                    store::SnapshotStaging::Begin(&files_, directory_, std::move(manifest)));
-  transfer_ = Transfer{++next_number_, begin.leader_term(), std::move(staging), clock_->Now()};
-  LOG(INFO) << "snapshot transfer started files=" << begin.files_size();
+  staging->LinkFrom(old_state_.directory());
   wire::BeginResponse response;
+  uint64_t missing_bytes = staging->all_bytes();
+  for (const auto& [file, bytes] : staging->begun()) {
+    response.add_begun(static_cast<uint32_t>(file));
+    missing_bytes -= bytes;
+  }
+  RETURN_IF_ERROR(old_state_.make_room(missing_bytes, raft::Term(begin.leader_term())));
+  transfer_.emplace(Transfer{++next_number_, begin.leader_term(), std::move(staging)});
+  last_heard_ = clock_->Now();
+  LOG(INFO) << "snapshot transfer started files=" << begin.files_size()
+            << " missing_mib=" << base::MebiBytes(missing_bytes);
   response.set_transfer(transfer_->number);
   return response.SerializeAsString();
 }
@@ -106,8 +132,21 @@ absl::StatusOr<SnapshotReceiver::Transfer*> SnapshotReceiver::Find(uint64_t numb
   if (!transfer_ || transfer_->number != number || transfer_->complete) {
     return absl::FailedPreconditionError("this snapshot is not being received");
   }
-  transfer_->last_heard = clock_->Now();
+  last_heard_ = clock_->Now();
+  transfer_->progress.Note(
+      base::ShareOf(transfer_->staging->done_bytes(), transfer_->staging->all_bytes()));
   return &*transfer_;
+}
+
+absl::StatusOr<std::string> SnapshotReceiver::Resume(const std::string& request) {
+  ASSIGN_OR_RETURN(const auto resume, rpc::Decode<wire::ResumeRequest>(request));
+  std::lock_guard lock(transfer_mutex_);
+  ASSIGN_OR_RETURN(Transfer* const transfer, Find(resume.transfer()));
+  ASSIGN_OR_RETURN(const store::SnapshotFile present, transfer->staging->Resume(resume.file()));
+  wire::ResumeResponse response;
+  response.set_length(present.length);
+  response.set_crc(present.crc);
+  return response.SerializeAsString();
 }
 
 absl::StatusOr<std::string> SnapshotReceiver::Piece(const std::string& request) {
@@ -119,7 +158,9 @@ absl::StatusOr<std::string> SnapshotReceiver::Piece(const std::string& request) 
     written = transfer->staging->Write(piece.file(), piece.offset(), piece.bytes());
   }
   if (!written.ok()) {
-    Abandon();
+    // The log must not find the disk full.
+    if (absl::IsResourceExhausted(written)) Abandon();
+    transfer_.reset();
     return written;
   }
   return wire::PieceResponse().SerializeAsString();
@@ -160,7 +201,6 @@ absl::StatusOr<std::string> SnapshotReceiver::Take(uint64_t staged) {
     Abandon();
     return absl::InternalError(absl::StrCat(directory_, ": ", error.message()));
   }
-  transfer_->staging->Release();
   transfer_.reset();
   return taken_;
 }
@@ -175,7 +215,11 @@ void SnapshotReceiver::Discard(uint64_t staged) {
   });
 }
 
-// Requires: transfer_mutex_ is held. The destructor of the transfer removes its directory.
-void SnapshotReceiver::Abandon() { transfer_.reset(); }
+// Requires: transfer_mutex_ is held.
+void SnapshotReceiver::Abandon() {
+  transfer_.reset();
+  std::error_code ignored;
+  std::filesystem::remove_all(directory_, ignored);
+}
 
 }  // namespace server

@@ -8,7 +8,7 @@
 // is silent.
 //
 // Threads: the handlers run on its own thread, one at a time. Discard and Take from any thread.
-// Errors:  the sender gets the error, and the files of the transfer are removed.
+// Errors:  the sender gets the error. The files stay for its next attempt, also across a restart.
 
 #pragma once
 
@@ -23,8 +23,10 @@
 #include "base/file.h"
 #include "base/job_queue.h"
 #include "base/named_thread.h"
+#include "base/progress.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "base/worker.h"
 #include "raft/core/event.h"
 #include "rpc/handler.h"
 #include "store/engine/snapshot_files.h"
@@ -41,20 +43,26 @@ class SnapshotReceiver {
   // Called before a snapshot of this format is written. Returns an error to refuse it.
   using AcceptFormat = std::function<absl::Status(base::Format format)>;
 
-  // Removes the files that an earlier boot has left in `directory`.
+  // The state that a snapshot will replace.
+  struct OldState {
+    std::function<std::string()> directory;
+    // Called with the size of what is still to come. Returns an error to refuse the snapshot.
+    std::function<absl::Status(uint64_t bytes, raft::Term leader_term)> make_room;
+  };
+
   SnapshotReceiver(std::string directory, const base::Clock* clock, CheckSender check,
-                   AcceptFormat accept, Inspect inspect, Arrived arrived);
+                   AcceptFormat accept, Inspect inspect, Arrived arrived, OldState old_state);
 
   void Register(rpc::Registry* registry);
 
   // Starts the thread that runs the handlers.
-  void Start() {
-    thread_.Start("state in", [this] { jobs_.Run(); });
-  }
+  void Start();
   // Returns when all calls that have begun are answered.
   void Stop() {
     jobs_.Stop();
     thread_.Join();
+    expiry_.Stop();
+    expiry_.Join();
   }
 
   // Returns the directory of a received state that will be installed. The caller must move it.
@@ -62,19 +70,22 @@ class SnapshotReceiver {
   absl::StatusOr<std::string> Take(uint64_t staged);
   // Deletes a received state that is not needed. Does not block.
   void Discard(uint64_t staged);
+  // Deletes the files of a transfer that nobody has continued for long. Start repeats this.
+  void Expire();
 
  private:
   struct Transfer {
     uint64_t number = 0;
     uint64_t leader_term = 0;
     std::unique_ptr<store::SnapshotStaging> staging;
-    base::TimePoint last_heard;
+    base::ProgressLog progress{"snapshot receiving"};
     bool complete = false;
   };
 
   void Handle(rpc::Registry* registry, const std::string& method,
               absl::StatusOr<std::string> (SnapshotReceiver::*handler)(const std::string&));
   absl::StatusOr<std::string> Begin(const std::string& request);
+  absl::StatusOr<std::string> Resume(const std::string& request);
   absl::StatusOr<std::string> Piece(const std::string& request);
   absl::StatusOr<std::string> End(const std::string& request);
   absl::StatusOr<Transfer*> Find(uint64_t number);
@@ -86,14 +97,17 @@ class SnapshotReceiver {
   const AcceptFormat accept_;
   const Inspect inspect_;
   const Arrived arrived_;
+  const OldState old_state_;
   const base::Clock* const clock_;
   base::PosixFileSystem files_;
 
   base::JobQueue jobs_;
   std::mutex transfer_mutex_;
   std::optional<Transfer> transfer_;
+  base::TimePoint last_heard_;
   uint64_t next_number_;
   base::NamedThread thread_;
+  base::Worker expiry_;
 };
 
 }  // namespace server

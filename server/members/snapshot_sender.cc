@@ -2,25 +2,18 @@
 
 #include "server/members/snapshot_sender.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "base/crc32c.h"
-#include "base/log_values.h"
+#include "base/file.h"
 #include "base/status.h"
-#include "glog/logging.h"
-#include "proto/snapshot_transfer.pb.h"
-#include "store/engine/snapshot_files.h"
 
 namespace server {
 namespace {
 
-namespace wire = ::datum::snapshot;
-
-constexpr size_t kPieceBytes = 1 << 20;
-constexpr base::Duration kPatience = std::chrono::seconds(30);
-constexpr base::Duration kProgressInterval = std::chrono::seconds(10);
 constexpr char kCheckpointName[] = "outgoing";
 
 }  // namespace
@@ -33,22 +26,39 @@ SnapshotSender::SnapshotSender(SnapshotSenderOptions options, rpc::Dialer* diale
       make_checkpoint_(std::move(make_checkpoint)),
       find_peer_(std::move(find_peer)),
       discard_(std::move(discard)) {
-  // Removes a checkpoint that a crash has left. It would keep files on the disk that are no longer
+  // Removes checkpoints that a crash has left. They would keep files on the disk that are no longer
   // needed.
-  std::error_code ignored;
-  std::filesystem::remove_all(absl::StrCat(options_.directory, "/", kCheckpointName), ignored);
+  for (const std::string& name :
+       base::PosixFileSystem().List(options_.directory).value_or(std::vector<std::string>())) {
+    std::error_code ignored;
+    if (name.starts_with(kCheckpointName))
+      std::filesystem::remove_all(absl::StrCat(options_.directory, "/", name), ignored);
+  }
+}
+
+void SnapshotSender::Start() {
+  for (base::JobQueue* jobs : {&to_voters_, &to_voters_, &to_learners_, &to_learners_}) {
+    threads_.emplace_back("state out", [jobs] { jobs->Run(); });
+  }
+}
+
+void SnapshotSender::Join() {
+  for (base::NamedThread& thread : threads_) thread.Join();
 }
 
 void SnapshotSender::SendSnapshot(raft::NodeId peer, raft::Term term, Done done) {
+  const absl::StatusOr<PeerAddress> address = find_peer_(peer);
+  if (!address.ok()) return done(address.status());
   {
     std::lock_guard lock(mutex_);
-    if (!stopped_ && busy_.insert(peer).second) {
-      return jobs_.PostAlways([this, peer, term, done = std::move(done)] {
+    if (!stopped_ && busy_.try_emplace(peer).second) {
+      base::JobQueue& jobs = address->is_learner ? to_learners_ : to_voters_;
+      return jobs.PostAlways([this, peer, term, done = std::move(done)] {
         absl::StatusOr<raft::LogPosition> outcome = Send(peer, term);
-        {
-          std::lock_guard busy_lock(mutex_);
-          busy_.erase(peer);
-        }
+        std::unique_lock busy_lock(mutex_);
+        // The client's destructor waits for the raft thread, so it must run without the lock.
+        const auto client = busy_.extract(peer);
+        busy_lock.unlock();
         done(std::move(outcome));
       });
     }
@@ -60,117 +70,43 @@ void SnapshotSender::Stop() {
   std::unique_lock lock(mutex_);
   stopped_ = true;
   changed_.notify_all();
-  jobs_.Stop();
-  const std::shared_ptr<rpc::UnaryClient> client = client_;
+  to_voters_.Stop();
+  to_learners_.Stop();
+  const auto busy = busy_;
   // Cancel waits for the raft thread, which may need the lock in SendSnapshot.
   lock.unlock();
-  if (client != nullptr) client->Cancel();
+  for (const auto& [peer, client] : busy) {
+    if (client != nullptr) client->Cancel();
+  }
 }
 
 absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::Term term) {
   ASSIGN_OR_RETURN(const PeerAddress address, find_peer_(peer));
-  // Its destructor waits for the raft thread, so it must run without the lock.
   const auto client = std::make_shared<rpc::UnaryClient>(&dialer_, address.address);
   {
     std::lock_guard lock(mutex_);
     if (stopped_) return absl::CancelledError("the server stops");
-    client_ = client;
+    busy_[peer] = client;
   }
-  const std::string directory = absl::StrCat(options_.directory, "/", kCheckpointName);
-  // Removes what is left of an earlier checkpoint.
-  std::error_code ignored;
-  std::filesystem::remove_all(directory, ignored);
-  const absl::StatusOr<base::Format> format = make_checkpoint_(directory);
-  const absl::StatusOr<raft::LogPosition> outcome =
-      format.ok() ? SendFiles(directory, *format, term, address) : format.status();
-  std::filesystem::remove_all(directory, ignored);
-  std::lock_guard lock(mutex_);
-  client_ = nullptr;
-  return outcome;
+  const std::string directory =
+      absl::StrCat(options_.directory, "/", kCheckpointName, "-", absl::Hex(peer.value()));
+  const absl::Cleanup remove = [&] {
+    std::error_code ignored;
+    std::filesystem::remove_all(directory, ignored);
+  };
+  ASSIGN_OR_RETURN(const base::Format format, make_checkpoint_(directory));
+  return SendCheckpoint({directory, format, term, address, client.get(), options_.pace,
+                         [this](uint64_t bytes) { WaitForRate(bytes); }, options_.on_damage});
 }
 
-absl::StatusOr<raft::LogPosition> SnapshotSender::SendFiles(const std::string& directory,
-                                                            base::Format format, raft::Term term,
-                                                            const PeerAddress& address) {
-  metadata_ = address.metadata;
-  sent_bytes_ = 0;
-  began_ = clock_.Now();
-  ASSIGN_OR_RETURN(const auto files, store::ListSnapshotFiles(&files_, directory));
-  wire::BeginRequest begin;
-  begin.set_leader_term(term.value());
-  begin.set_format(format);
-  uint64_t all_bytes = 0;
-  for (const store::SnapshotFile& file : files) {
-    wire::File* to = begin.add_files();
-    to->set_name(file.name);
-    to->set_length(file.length);
-    to->set_crc(file.crc);
-    all_bytes += file.length;
-  }
-  LOG(INFO) << "snapshot sending peer=" << address.address << " files=" << files.size()
-            << " size_mib=" << base::MebiBytes(all_bytes);
-  const char* const method = format == base::kUnstatedFormat
-                                 ? "/datum.Peer/SnapshotBegin"
-                                 : "/datum.Peer/SnapshotBeginWithFormat";
-  ASSIGN_OR_RETURN(const std::string began, Call(method, begin.SerializeAsString()));
-  wire::BeginResponse transfer;
-  if (!transfer.ParseFromString(began)) return absl::InternalError("invalid response to Begin");
-  for (size_t i = 0; i < files.size(); ++i) {
-    RETURN_IF_ERROR(SendFile(absl::StrCat(directory, "/", files[i].name), transfer.transfer(),
-                             static_cast<uint32_t>(i), files[i].length));
-  }
-  wire::EndRequest end;
-  end.set_transfer(transfer.transfer());
-  ASSIGN_OR_RETURN(const std::string ended,
-                   Call("/datum.Peer/SnapshotEnd", end.SerializeAsString()));
-  wire::EndResponse position;
-  if (!position.ParseFromString(ended)) return absl::InternalError("invalid response to End");
-  LOG(INFO) << "snapshot sent peer=" << address.address << " index=" << position.index();
-  return raft::LogPosition{raft::Term(position.term()), raft::Index(position.index())};
-}
-
-absl::Status SnapshotSender::SendFile(const std::string& path, uint64_t transfer, uint32_t file,
-                                      uint64_t length) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<base::File> source, files_.Open(path, false));
-  base::TimePoint told = clock_.Now();
-  for (uint64_t offset = 0; offset < length;) {
-    wire::PieceRequest piece;
-    ASSIGN_OR_RETURN(*piece.mutable_bytes(), source->ReadAt(offset, kPieceBytes));
-    if (piece.bytes().empty()) return absl::DataLossError(path + " became shorter");
-    piece.set_transfer(transfer);
-    piece.set_file(file);
-    piece.set_offset(offset);
-    piece.set_crc(base::Crc32c(piece.bytes()));
-    offset += piece.bytes().size();
-    if (!WaitForRate(piece.bytes().size())) return absl::CancelledError("the server stops");
-    RETURN_IF_ERROR(Call("/datum.Peer/SnapshotPiece", piece.SerializeAsString()).status());
-    if (clock_.Now() < told + kProgressInterval) continue;
-    told = clock_.Now();
-    LOG(INFO) << "snapshot sending sent_mib=" << base::MebiBytes(sent_bytes_);
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<std::string> SnapshotSender::Call(const std::string& method, std::string request) {
-  std::shared_ptr<rpc::UnaryClient> client;
-  {
-    std::lock_guard lock(mutex_);
-    client = client_;
-  }
-  return client->CallAndWait(method, metadata_, std::move(request), kPatience);
-}
-
-bool SnapshotSender::WaitForRate(uint64_t bytes) {
+void SnapshotSender::WaitForRate(uint64_t bytes) {
+  if (options_.bytes_per_second == 0) return;
+  const auto takes = std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(
+      static_cast<double>(bytes) / static_cast<double>(options_.bytes_per_second)));
   std::unique_lock lock(mutex_);
-  sent_bytes_ += bytes;
-  if (options_.bytes_per_second == 0) return !stopped_;
-  const auto due =
-      began_ +
-      std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(
-          static_cast<double>(sent_bytes_) / static_cast<double>(options_.bytes_per_second)));
   const base::TimePoint now = clock_.Now();
-  if (due > now) changed_.wait_for(lock, due - now, [this] { return stopped_; });
-  return !stopped_;
+  sent_until_ = std::max(sent_until_ + takes, now);
+  changed_.wait_for(lock, sent_until_ - now, [this] { return stopped_; });
 }
 
 }  // namespace server

@@ -2,6 +2,8 @@
 
 #include "server/replica/node_replica.h"
 
+#include <optional>
+
 #include "base/status.h"
 
 namespace server {
@@ -9,11 +11,9 @@ namespace server {
 raft::NodeStatus NodeReplica::status() const {
   raft::NodeStatus status = node_->status();
   if (!status.is_learner) return status;
-  const Membership membership = state_->membership();
-  const Member* self = membership.Find(status.self.value());
   // Until this member has applied the entry that added it, it serves requests like a voter. Its
   // reads wait until that entry is applied.
-  status.is_learner = self != nullptr && !self->is_catching_up();
+  status.is_learner = state_->StaysLearner(status.self.value());
   return status;
 }
 
@@ -25,6 +25,11 @@ absl::Status MachineState::HashKv(int64_t revision, etcdserverpb::HashKVResponse
   // As in etcd, a negative revision is returned unchanged.
   response->set_hash_revision(revision < 0 ? revision : hash.revision);
   return absl::OkStatus();
+}
+
+bool MachineState::StaysLearner(uint64_t id) const {
+  const std::optional<store::Member> member = machine_->member(id);
+  return member.has_value() && member->is_learner() && !member->votes_when_ready();
 }
 
 Membership MachineState::membership() const {

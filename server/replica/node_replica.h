@@ -15,9 +15,11 @@
 
 namespace server {
 
+class MachineState;
+
 class NodeReplica final : public Replica {
  public:
-  NodeReplica(raft::Node* node, const State* state) : node_(node), state_(state) {}
+  NodeReplica(raft::Node* node, const MachineState* state) : node_(node), state_(state) {}
   void Publish(std::string command, base::TimePoint deadline, raft::PublishDone done) override {
     node_->Publish(std::move(command), deadline, std::move(done));
   }
@@ -34,7 +36,7 @@ class NodeReplica final : public Replica {
 
  private:
   raft::Node* const node_;
-  const State* const state_;
+  const MachineState* const state_;
 };
 
 class MachineState : public State {
@@ -82,6 +84,8 @@ class MachineState : public State {
   raft::Term applied_term() const override { return machine_->applied().term; }
   raft::Index applied_index() const override { return machine_->applied().index; }
   Membership membership() const override;
+  // False for a new voter that catches up, and for a member that is not applied here yet.
+  bool StaysLearner(uint64_t id) const;
   std::shared_ptr<const store::AuthView> auth() const override { return machine_->auth(); }
   bool auth_enabled() const override { return machine_->auth_enabled(); }
   uint64_t auth_version() const override { return machine_->auth_version(); }

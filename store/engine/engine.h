@@ -167,8 +167,8 @@ class Engine : public Reader {
   // `room_bytes` of free disk space. True if it has done something.
   virtual bool TidyStep(uint64_t room_bytes) { return false; }
 
-  // Flushes, and copies the state to `directory`, which must not exist. Reads the whole copy, and
-  // returns DataLoss if it is damaged.
+  // Flushes, and copies the state to `directory`, which must not exist. Damage in the copy is
+  // DataLoss, here or when SnapshotSource reads it.
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
   // The size of the state on disk and in write buffers.

@@ -144,8 +144,13 @@ absl::Status CheckCheckpoint(const std::string& directory) {
   std::set<std::string> listed;
   for (const TableFile& file : files) {
     uint32_t checksum = 0;
-    RETURN_IF_ERROR(AddBytes(file, From::kPageCache, 0, file.size, &checksum));
-    RETURN_IF_ERROR(Compare(file, checksum));
+    if (file.file_checksum_func_name == kFileChecksumName) {
+      for (const char byte : file.file_checksum)
+        checksum = checksum << 8 | static_cast<uint8_t>(byte);
+    } else {
+      RETURN_IF_ERROR(AddBytes(file, From::kPageCache, 0, file.size, &checksum));
+      RETURN_IF_ERROR(Compare(file, checksum));
+    }
     checked.push_back({file.relative_filename, file.size, checksum});
     listed.insert(file.relative_filename);
   }

@@ -27,8 +27,8 @@ bool IsFlushing(rocksdb::DB* db, uint64_t sequence);
 // Checks only the sizes, so it is quick.
 absl::Status CheckFileSizes(rocksdb::DB* db);
 
-// Reads the MANIFEST and all table files of a checkpoint. Then it records their checksums for the
-// sender (RecordSnapshotFiles).
+// Checks the MANIFEST of a checkpoint, and records its checksums for the sender
+// (RecordSnapshotFiles). Reads only the tables that have none.
 absl::Status CheckCheckpoint(const std::string& directory);
 
 // Reads all table files of a database that is in use, a part at a time.

@@ -2,6 +2,8 @@
 
 #include "store/engine/snapshot_files.h"
 
+#include <algorithm>
+#include <filesystem>
 #include <map>
 #include <utility>
 
@@ -55,14 +57,6 @@ absl::Status ReadRecord(base::FileSystem* files, const std::string& directory,
   return absl::OkStatus();
 }
 
-absl::Status RemoveFiles(base::FileSystem* files, const std::string& directory) {
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(directory));
-  for (const std::string& name : names) {
-    RETURN_IF_ERROR(files->Remove(absl::StrCat(directory, "/", name)));
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 absl::Status RecordSnapshotFiles(base::FileSystem* files, const std::string& directory,
@@ -90,6 +84,39 @@ absl::StatusOr<std::vector<SnapshotFile>> ListSnapshotFiles(base::FileSystem* fi
   return described;
 }
 
+absl::StatusOr<SnapshotSource> SnapshotSource::Open(base::FileSystem* files,
+                                                    const std::string& directory,
+                                                    const SnapshotFile& file) {
+  SnapshotSource source;
+  ASSIGN_OR_RETURN(source.file_, files->Open(absl::StrCat(directory, "/", file.name), false));
+  source.whole_ = file;
+  return source;
+}
+
+absl::Status SnapshotSource::Skip(const SnapshotFile& received) {
+  if (received.length >= whole_.length) {
+    if (received.length == whole_.length && received.crc == whole_.crc) read_ = whole_;
+    return absl::OkStatus();
+  }
+  while (read_.length < received.length) {
+    RETURN_IF_ERROR(Read(std::min<uint64_t>(kReadBytes, received.length - read_.length)).status());
+  }
+  if (read_.crc != received.crc) read_ = {};
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> SnapshotSource::Read(size_t bytes_max) {
+  const size_t wanted = std::min<uint64_t>(bytes_max, whole_.length - read_.length);
+  absl::StatusOr<std::string> bytes = file_->ReadAt(read_.length, wanted);
+  if (!bytes.ok()) return absl::DataLossError(bytes.status().message());
+  read_.length += wanted;
+  read_.crc = base::Crc32c(*bytes, read_.crc);
+  if (bytes->size() < wanted || (read_.length == whole_.length && read_.crc != whole_.crc)) {
+    return absl::DataLossError(absl::StrCat("the checksum of ", whole_.name, " is wrong"));
+  }
+  return bytes;
+}
+
 absl::StatusOr<std::unique_ptr<SnapshotStaging>> SnapshotStaging::Begin(
     base::FileSystem* files, const std::string& directory, std::vector<SnapshotFile> manifest) {
   if (manifest.empty()) return absl::InvalidArgumentError("the snapshot has no files");
@@ -102,53 +129,106 @@ absl::StatusOr<std::unique_ptr<SnapshotStaging>> SnapshotStaging::Begin(
     }
   }
   RETURN_IF_ERROR(files->MakeDirectory(directory));
-  RETURN_IF_ERROR(RemoveFiles(files, directory));
   auto staging =
       std::unique_ptr<SnapshotStaging>(new SnapshotStaging(files, directory, std::move(manifest)));
-  RETURN_IF_ERROR(staging->OpenNext());
+  for (const SnapshotFile& file : staging->manifest_) staging->all_bytes_ += file.length;
+  RETURN_IF_ERROR(staging->KeepBegun());
+  RETURN_IF_ERROR(staging->CreateEmptyFiles());
   return staging;
 }
 
-SnapshotStaging::~SnapshotStaging() {
-  file_.reset();
-  // If this fails, the next Begin deletes the files.
-  if (!released_) RemoveFiles(files_, directory_).IgnoreError();
+absl::Status SnapshotStaging::KeepBegun() {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files_->List(directory_));
+  for (const std::string& name : names) {
+    const std::string path = absl::StrCat(directory_, "/", name);
+    const auto wanted = std::ranges::lower_bound(manifest_, name, {}, &SnapshotFile::name);
+    const auto file = files_->Open(path, false);
+    const uint64_t bytes = file.ok() ? (*file)->Size().value_or(0) : 0;
+    if (wanted != manifest_.end() && wanted->name == name && bytes > 0 && bytes <= wanted->length) {
+      begun_[wanted - manifest_.begin()] = bytes;
+    } else {
+      RETURN_IF_ERROR(files_->Remove(path));
+    }
+  }
+  return absl::OkStatus();
 }
 
-absl::Status SnapshotStaging::OpenNext() {
-  while (current_ < manifest_.size()) {
-    const std::string path = absl::StrCat(directory_, "/", manifest_[current_].name);
-    ASSIGN_OR_RETURN(file_, files_->Open(path, true));
-    written_ = 0;
-    crc_ = 0;
-    if (manifest_[current_].length > 0) return absl::OkStatus();
+void SnapshotStaging::LinkFrom(const std::string& state) {
+  for (size_t i = 0; i < manifest_.size(); ++i) {
+    const auto& [name, length, crc] = manifest_[i];
+    const std::string own = absl::StrCat(state, "/", name);
+    std::error_code error;
+    if (!name.ends_with(".sst") || length == 0 || std::filesystem::file_size(own, error) != length)
+      continue;
+    std::filesystem::create_hard_link(own, PathOf(i), error);
+    if (!error) begun_[i] = length;
+  }
+}
+
+absl::StatusOr<SnapshotFile> SnapshotStaging::Resume(size_t file) {
+  if (file != current_ || !begun_.contains(file)) {
+    return absl::InvalidArgumentError("the file of the snapshot is not the next one");
+  }
+  // What cannot be read is sent again.
+  const SnapshotFile found =
+      Describe(files_, directory_, manifest_[file].name).value_or(SnapshotFile());
+  const bool is_whole = found.length == manifest_[file].length && found.crc == manifest_[file].crc;
+  if (!is_whole && found.length >= manifest_[file].length) return SnapshotFile();
+  ASSIGN_OR_RETURN(file_, files_->Open(PathOf(file), false));
+  present_ = found;
+  if (is_whole) RETURN_IF_ERROR(CloseCurrent());
+  RETURN_IF_ERROR(CreateEmptyFiles());
+  return found;
+}
+
+absl::Status SnapshotStaging::CreateCurrent() {
+  // It may be a link to a file of the state.
+  const absl::Status removed = files_->Remove(PathOf(current_));
+  if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
+  present_ = {};
+  ASSIGN_OR_RETURN(file_, files_->Open(PathOf(current_), true));
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotStaging::CreateEmptyFiles() {
+  while (current_ < manifest_.size() && manifest_[current_].length == 0) {
+    RETURN_IF_ERROR(CreateCurrent());
     RETURN_IF_ERROR(CloseCurrent());
   }
   return absl::OkStatus();
 }
 
 absl::Status SnapshotStaging::CloseCurrent() {
-  if (crc_ != manifest_[current_].crc) {
-    return absl::DataLossError(
-        absl::StrCat("snapshot: the checksum of ", manifest_[current_].name, " is wrong"));
-  }
-  RETURN_IF_ERROR(file_->Sync());
+  absl::Status closed =
+      present_.crc == manifest_[current_].crc
+          ? file_->Sync()
+          : absl::DataLossError(
+                absl::StrCat("snapshot: the checksum of ", manifest_[current_].name, " is wrong"));
   file_.reset();
-  ++current_;
-  return absl::OkStatus();
+  const uint64_t bytes = std::exchange(present_, {}).length;
+  if (closed.ok()) {
+    closed_bytes_ += bytes;
+    ++current_;
+  } else {
+    // After a failed sync, the page cache could show bytes that the disk lacks.
+    files_->Remove(PathOf(current_)).IgnoreError();
+  }
+  return closed;
 }
 
 absl::Status SnapshotStaging::Write(size_t file, uint64_t offset, std::string_view bytes) {
-  if (file != current_ || file >= manifest_.size() || offset != written_ ||
-      bytes.size() > manifest_[current_].length - written_) {
+  if (file != current_ || file >= manifest_.size() || (offset != 0 && offset != present_.length) ||
+      bytes.size() > manifest_[current_].length - offset) {
     return absl::InvalidArgumentError("the piece of the snapshot is not the next one");
   }
+  if (offset == 0) RETURN_IF_ERROR(CreateCurrent());
   RETURN_IF_ERROR(file_->WriteAt(offset, bytes));
-  written_ += bytes.size();
-  crc_ = base::Crc32c(bytes, crc_);
-  if (written_ < manifest_[current_].length) return absl::OkStatus();
+  file_->StartSync(offset, bytes.size());
+  present_.length += bytes.size();
+  present_.crc = base::Crc32c(bytes, present_.crc);
+  if (present_.length < manifest_[current_].length) return absl::OkStatus();
   RETURN_IF_ERROR(CloseCurrent());
-  return OpenNext();
+  return CreateEmptyFiles();
 }
 
 absl::Status SnapshotStaging::Finish() {

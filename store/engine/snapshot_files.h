@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -27,8 +28,8 @@ struct SnapshotFile {
   uint32_t crc = 0;  // CRC-32C of the whole file
 };
 
-// Records, in the checkpoint, the checksums of files that were found to be whole. A file that is
-// damaged later then does not match the manifest, and the receiver refuses it.
+// Records, in the checkpoint, the checksums that files had when they were written. A damaged file
+// then does not match the manifest.
 absl::Status RecordSnapshotFiles(base::FileSystem* files, const std::string& directory,
                                  const std::vector<SnapshotFile>& checked);
 
@@ -36,46 +37,76 @@ absl::Status RecordSnapshotFiles(base::FileSystem* files, const std::string& dir
 absl::StatusOr<std::vector<SnapshotFile>> ListSnapshotFiles(base::FileSystem* files,
                                                             const std::string& directory);
 
+// Reads one file for the sender. If the file is damaged, its last bytes are never returned.
+class SnapshotSource {
+ public:
+  static absl::StatusOr<SnapshotSource> Open(base::FileSystem* files, const std::string& directory,
+                                             const SnapshotFile& file);
+
+  // Goes on behind `received` if the file begins with those bytes.
+  absl::Status Skip(const SnapshotFile& received);
+  absl::StatusOr<std::string> Read(size_t bytes_max);
+
+  uint64_t offset() const { return read_.length; }
+
+ private:
+  std::unique_ptr<base::File> file_;
+  SnapshotFile whole_;
+  SnapshotFile read_;
+};
+
 // A directory that receives the files of a manifest. The files must arrive in the order of the
 // manifest, and the bytes of each file in order. So their checksums can be computed at once.
+// The files stay for the next transfer, which trusts none of their bytes before it has read them.
 class SnapshotStaging {
  public:
-  // Creates `directory`, or empties it.
+  // Creates `directory`, or removes the files in it that the manifest lacks.
   static absl::StatusOr<std::unique_ptr<SnapshotStaging>> Begin(base::FileSystem* files,
                                                                 const std::string& directory,
                                                                 std::vector<SnapshotFile> manifest);
-  // Deletes the directory unless Release was called.
-  ~SnapshotStaging();
-  SnapshotStaging(const SnapshotStaging&) = delete;
-  SnapshotStaging& operator=(const SnapshotStaging&) = delete;
 
-  // Writes the next bytes. Errors: InvalidArgument if they are not the next ones.
+  // Adds hard links to the tables in `state` that have the name and the length of a missing file.
+  // Tables never change.
+  void LinkFrom(const std::string& state);
+
+  // The files of which bytes were there before the first Write, with their number.
+  const std::map<size_t, uint64_t>& begun() const { return begun_; }
+  uint64_t all_bytes() const { return all_bytes_; }
+  // The bytes before the next one.
+  uint64_t done_bytes() const { return closed_bytes_ + present_.length; }
+
+  // Reads what is there of the next file. If that is all, the file after it is next.
+  absl::StatusOr<SnapshotFile> Resume(size_t file);
+
+  // Writes the next bytes, or begins the next file again. Errors: InvalidArgument for other bytes.
   absl::Status Write(size_t file, uint64_t offset, std::string_view bytes);
 
   // Promises: all files of the manifest are complete and durable.
   absl::Status Finish();
-
-  // The destructor will not delete the directory.
-  void Release() { released_ = true; }
 
  private:
   SnapshotStaging(base::FileSystem* files, std::string directory,
                   std::vector<SnapshotFile> manifest)
       : files_(files), directory_(std::move(directory)), manifest_(std::move(manifest)) {}
 
-  // Opens the next file that is not empty. Creates the empty files before it.
-  absl::Status OpenNext();
+  std::string PathOf(size_t file) const { return directory_ + "/" + manifest_[file].name; }
+  absl::Status KeepBegun();
+  absl::Status CreateCurrent();
   absl::Status CloseCurrent();
+  // Empty files get no Write.
+  absl::Status CreateEmptyFiles();
 
   base::FileSystem* const files_;
   const std::string directory_;
   const std::vector<SnapshotFile> manifest_;
-  bool released_ = false;
+  std::map<size_t, uint64_t> begun_;
+  uint64_t all_bytes_ = 0;
+  uint64_t closed_bytes_ = 0;
 
   size_t current_ = 0;  // index in manifest_
   std::unique_ptr<base::File> file_;
-  uint64_t written_ = 0;
-  uint32_t crc_ = 0;
+  // What that file has so far.
+  SnapshotFile present_;
 };
 
 }  // namespace store

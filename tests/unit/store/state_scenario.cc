@@ -35,17 +35,25 @@ RandomRequests::Sizes RandomSizes(base::Random* random) {
           .read_lag = lag / 2};
 }
 
-// As the sender and the receiver of a snapshot do it.
-absl::Status Transfer(const std::string& from, const std::string& to) {
+// As the sender and the receiver of a snapshot do it. The receiver has `old_state`.
+absl::Status Transfer(const std::string& from, const std::string& to, const std::string& old_state,
+                      absl::FunctionRef<bool()> is_cut) {
   base::PosixFileSystem files;
   ASSIGN_OR_RETURN(const std::vector<SnapshotFile> manifest, ListSnapshotFiles(&files, from));
   ASSIGN_OR_RETURN(const auto staging, SnapshotStaging::Begin(&files, to, manifest));
+  staging->LinkFrom(old_state);
   for (size_t i = 0; i < manifest.size(); ++i) {
-    ASSIGN_OR_RETURN(const auto file, files.Open(from + "/" + manifest[i].name, false));
-    ASSIGN_OR_RETURN(const std::string bytes, file->ReadAt(0, manifest[i].length));
-    if (!bytes.empty()) RETURN_IF_ERROR(staging->Write(i, 0, bytes));
+    ASSIGN_OR_RETURN(auto source, SnapshotSource::Open(&files, from, manifest[i]));
+    if (staging->begun().contains(i)) {
+      ASSIGN_OR_RETURN(const SnapshotFile received, staging->Resume(i));
+      RETURN_IF_ERROR(source.Skip(received));
+    }
+    for (uint64_t at = source.offset(); at < manifest[i].length; at = source.offset()) {
+      if (is_cut()) return Transfer(from, to, old_state, is_cut);
+      ASSIGN_OR_RETURN(const std::string bytes, source.Read(manifest[i].length / 2 + 1));
+      RETURN_IF_ERROR(staging->Write(i, at, bytes));
+    }
   }
-  staging->Release();
   return staging->Finish();
 }
 
@@ -469,6 +477,8 @@ absl::Status StateScenario::Restart() {
   KvMachineOptions options;
   options.index.cache_bytes = random_.Chance(0.5) ? 0 : 1 << 20;
   options.index.value_cache_bytes = random_.Chance(0.7) ? 0 : 1 << 20;
+  // A disk without room for the temporary file makes jobs look their values up.
+  options.spool_path = root_ + (log_.size() % 3 == 0 ? "/missing/spool" : "/spool");
   options.apart_bytes_min = sizes_.value_bytes / 2;
   options.index.recent_bytes = random_.Chance(0.3) ? 20 << 10 : 100 << 10;
   options.index.counted_block_keys = static_cast<int64_t>(random_.Between(1, 8));
@@ -494,13 +504,17 @@ absl::Status StateScenario::MoveToSnapshot() {
   const bool rots = flips_bits_ && random_.Chance(0.2);
   const std::vector<std::string> tables = FilesNamed(outgoing, ".sst");
   const std::string incoming = NewStatePath();
+  int pieces = 0;
+  const auto is_cut = [&] { return ++pieces == 6; };
   if (rots && !tables.empty() && FlipBit(tables.back(), 10)) {
     // The file is a hard link to one of the state.
     flipped_ = true;
-    if (absl::IsDataLoss(Transfer(outgoing, incoming))) return absl::OkStatus();
+    if (absl::IsDataLoss(Transfer(outgoing, incoming, state_, is_cut))) return absl::OkStatus();
     return absl::InternalError("a file that was damaged after the checkpoint was accepted");
   }
-  RETURN_IF_ERROR(Transfer(outgoing, incoming));
+  const absl::Status sent = Transfer(outgoing, incoming, root_ + "/last-snapshot", is_cut);
+  if (absl::IsDataLoss(sent)) machine_->DeclareLost(sent);
+  RETURN_IF_ERROR(sent);
   ++happened_["snapshot"];
   return KeepAndInstall(incoming);
 }

@@ -8,6 +8,7 @@
 #include <future>
 
 #include "absl/strings/str_cat.h"
+#include "base/job_pace.h"
 #include "gtest/gtest.h"
 #include "proto/snapshot_transfer.pb.h"
 #include "rpc/client/unary_client.h"
@@ -42,13 +43,20 @@ class SnapshotTransferTest : public testing::Test {
           if (!is_state_) return absl::DataLossError("this is no state");
           return LogPosition{Term(3), Index(77)};
         },
-        [this](raft::SnapshotArrived arrived) { arrived_.push_back(arrived); });
+        [this](raft::SnapshotArrived arrived) { arrived_.push_back(arrived); },
+        SnapshotReceiver::OldState{[this] { return root_ + "/state"; },
+                                   [this](uint64_t bytes, Term) {
+                                     missing_bytes_ = bytes;
+                                     return absl::OkStatus();
+                                   }});
     receiver_->Register(&registry_);
     registry_.Wrap([this](const std::string& path, rpc::Registry::Method method) {
-      if (!path.ends_with("WithFormat")) return method;
       return rpc::Registry::Method(rpc::UnaryHandler(
-          [this, method](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-            if (receiver_is_old_) return done(absl::UnimplementedError("unknown method"), "");
+          [this, path, method](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
+            if (path.ends_with("Piece") && ++pieces_ == cut_at_piece_)
+              return done(absl::UnavailableError("cut"), "");
+            if (receiver_is_old_ && path.ends_with("WithFormat"))
+              return done(absl::UnimplementedError("unknown method"), "");
             std::get<rpc::UnaryHandler>(method)(call, std::move(request), std::move(done));
           }));
     });
@@ -59,7 +67,7 @@ class SnapshotTransferTest : public testing::Test {
     EXPECT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
     sender_ = std::make_unique<SnapshotSender>(
-        SnapshotSenderOptions{root_, 0}, &dialer_,
+        SnapshotSenderOptions{root_, 0, &pace_}, &dialer_,
         [this](const std::string& directory) { return Checkpoint(directory); },
         [this](NodeId peer) -> absl::StatusOr<PeerAddress> {
           if (peer != NodeId(2)) return absl::NotFoundError("no such member");
@@ -114,6 +122,10 @@ class SnapshotTransferTest : public testing::Test {
   Time receivers_time_;
   std::string who_ = "me";
   bool is_state_ = true;
+  base::JobPace pace_;
+  int pieces_ = 0;
+  int cut_at_piece_ = 0;
+  uint64_t missing_bytes_ = 0;
   base::Format format_ = 1;
   base::Format announced_ = 0;
   // Like the release of format 1, the receiver knows only one method that begins a snapshot.
@@ -131,7 +143,7 @@ TEST_F(SnapshotTransferTest, AStateArrivesCompleteAndIsTakenOnce) {
   EXPECT_EQ(sent->index, Index(77));
   ASSERT_EQ(arrived_.size(), 1u);
   EXPECT_EQ(arrived_[0].position, (LogPosition{Term(3), Index(77)}));
-  EXPECT_FALSE(std::filesystem::exists(root_ + "/outgoing"));
+  EXPECT_FALSE(std::filesystem::exists(root_ + "/outgoing-2"));
 
   const auto taken = receiver_->Take(arrived_[0].staged);
   ASSERT_TRUE(taken.ok()) << taken.status();
@@ -190,6 +202,56 @@ TEST_F(SnapshotTransferTest, AReceiverGetsNoFileOfAFormatThatItDoesNotKnow) {
   EXPECT_FALSE(std::filesystem::exists(root_ + "/incoming"));
   format_ = 1;
   EXPECT_TRUE(Send().ok());
+}
+
+TEST_F(SnapshotTransferTest, ACutTransferGoesOnWithinItsFile) {
+  cut_at_piece_ = 3;
+  ASSERT_FALSE(Send().ok());
+  receiver_->Expire();
+  ASSERT_TRUE(Send().ok());
+  EXPECT_EQ(pieces_, 5) << "the third piece again, and CURRENT";
+  EXPECT_LT(missing_bytes_, 500'000u);
+}
+
+TEST_F(SnapshotTransferTest, TheFilesOfACutTransferExpire) {
+  cut_at_piece_ = 3;
+  ASSERT_FALSE(Send().ok());
+  receivers_time_.now += std::chrono::minutes(15);
+  receiver_->Expire();
+  EXPECT_FALSE(std::filesystem::exists(root_ + "/incoming"));
+}
+
+TEST_F(SnapshotTransferTest, ATableOfTheOldStateIsSentOnlyIfItDiffers) {
+  ASSERT_TRUE(Checkpoint(root_ + "/state").ok());
+  ASSERT_TRUE(Send().ok());
+  EXPECT_EQ(std::exchange(pieces_, 0), 1);
+
+  receiver_->Discard(arrived_[0].staged);
+  std::ofstream(root_ + "/state/1.sst", std::ios::in).put('y');
+  ASSERT_TRUE(Send().ok());
+  EXPECT_EQ(pieces_, 4);
+  EXPECT_EQ(std::ifstream(root_ + "/incoming/1.sst").get(), 'x');
+  EXPECT_EQ(std::ifstream(root_ + "/state/1.sst").get(), 'y');
+}
+
+TEST_F(SnapshotTransferTest, AVoterDoesNotWaitForLearners) {
+  std::promise<void> voter_began;
+  const std::shared_future<void> go_on = voter_began.get_future();
+  SnapshotSender sender(
+      {root_ + "/many"}, &dialer_,
+      [&](const std::string& directory) {
+        if (directory.ends_with("-9")) voter_began.set_value();
+        go_on.wait();
+        return absl::InternalError("no checkpoint");
+      },
+      [](NodeId peer) { return PeerAddress{"127.0.0.1:1", {}, peer != NodeId(9)}; },
+      [](uint64_t) {});
+  sender.Start();
+  for (uint64_t peer = 1; peer <= 9; ++peer)
+    sender.SendSnapshot(NodeId(peer), Term(5), [](auto) {});
+  ASSERT_EQ(go_on.wait_for(std::chrono::minutes(1)), std::future_status::ready);
+  sender.Stop();
+  sender.Join();
 }
 
 TEST_F(SnapshotTransferTest, ASecondTransferToTheSamePeerIsRefused) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
@@ -121,10 +122,16 @@ TEST_F(RocksFilesTest, ACompactionOfRocksDbReportsADamagedFirstBlockOfALaterFile
   EXPECT_TRUE(std::filesystem::exists(damaged));
 }
 
-TEST_F(RocksFilesTest, ACheckpointWithADamagedFileIsRefused) {
+TEST_F(RocksFilesTest, ADamagedFileOfACheckpointIsNotSent) {
   Open();
   ASSERT_TRUE(FlipBit(Table(1), 5000));
-  const absl::Status made = engine_->Checkpoint(copy_);
+  ASSERT_TRUE(engine_->Checkpoint(copy_).ok());
+  base::PosixFileSystem files;
+  absl::Status made;
+  const std::vector<SnapshotFile> manifest = ListSnapshotFiles(&files, copy_).value();
+  for (const SnapshotFile& file : manifest) {
+    made.Update(SnapshotSource::Open(&files, copy_, file)->Read(file.length).status());
+  }
   EXPECT_EQ(made.code(), kDataLoss);
   EXPECT_THAT(std::string(made.message()), HasSubstr(std::filesystem::path(Table(1)).filename()));
 }

@@ -2,8 +2,11 @@
 
 #include "store/engine/snapshot_files.h"
 
+#include <cstdint>
+
 #include "base/crc32c.h"
 #include "base/simulated_file.h"
+#include "base/status.h"
 #include "gtest/gtest.h"
 
 namespace store {
@@ -56,7 +59,6 @@ TEST_F(SnapshotFilesTest, AssemblesTheFilesAndMakesThemDurable) {
   ASSERT_TRUE(staging->Write(0, 1'000'000, std::string_view(a).substr(1'000'000)).ok());
   ASSERT_TRUE(staging->Write(2, 0, "short").ok());
   ASSERT_TRUE(staging->Finish().ok());
-  staging->Release();
   staging.reset();
   base::Random random(1);
   ASSERT_TRUE(files_.SyncDirectory(".").ok());
@@ -88,14 +90,40 @@ TEST_F(SnapshotFilesTest, RefusesToFinishAnIncompleteSnapshot) {
   EXPECT_FALSE(staging->Finish().ok());
 }
 
-TEST_F(SnapshotFilesTest, ANewTransferStartsEmpty) {
-  auto staging = Begin();
-  staging->Release();
-  staging.reset();
-  EXPECT_GT(StagedFiles(), 0u);
+TEST_F(SnapshotFilesTest, ANewTransferRemovesOtherFiles) {
+  ASSERT_TRUE(Begin()->Write(0, 0, "aaa").ok());
+  EXPECT_EQ(StagedFiles(), 1u);
   manifest_ = {{"z", 1, 0}};
-  staging = Begin();
-  EXPECT_EQ(*files_.List("to"), (std::vector<std::string>{"z"}));
+  Begin();
+  EXPECT_EQ(StagedFiles(), 0u);
+}
+
+TEST_F(SnapshotFilesTest, ATransferThatLosesPowerAgainAndAgainEndsWithTheRightBytes) {
+  base::Random random(1);
+  base::SimulatedFileSystem disk;
+  int resumed = 0;
+  const auto attempt = [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const auto staging, SnapshotStaging::Begin(&disk, "to", manifest_));
+    RETURN_IF_ERROR(disk.SyncDirectory("."));
+    for (size_t i = 0; i < manifest_.size(); ++i) {
+      ASSIGN_OR_RETURN(auto source, SnapshotSource::Open(&files_, "from", manifest_[i]));
+      if (staging->begun().contains(i)) RETURN_IF_ERROR(source.Skip(staging->Resume(i).value()));
+      resumed += source.offset() > 0;
+      for (uint64_t at = source.offset(); at < manifest_[i].length; at = source.offset()) {
+        if (random.Chance(0.4)) return absl::CancelledError();
+        RETURN_IF_ERROR(staging->Write(i, at, source.Read(300'000).value()));
+        RETURN_IF_ERROR(disk.SyncDirectory("to"));
+      }
+    }
+    return staging->Finish();
+  };
+  for (absl::Status ended; !(ended = attempt()).ok();) {
+    ASSERT_TRUE(absl::IsCancelled(ended)) << ended;
+    if (random.Chance(0.4)) disk.LosePower(&random);
+  }
+  disk.LosePower(&random);
+  EXPECT_GT(resumed, 0);
+  EXPECT_TRUE(disk.Open("to/a", false).value()->ReadAt(0, 4'000'000).value() == Get("from/a"));
 }
 
 TEST_F(SnapshotFilesTest, RefusesNamesOutsideTheDirectory) {

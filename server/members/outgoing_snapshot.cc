@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/members/outgoing_snapshot.h"
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/crc32c.h"
+#include "base/file.h"
+#include "base/log_values.h"
+#include "base/long_job.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "proto/snapshot_transfer.pb.h"
+#include "store/engine/snapshot_files.h"
+
+namespace server {
+namespace {
+
+namespace wire = ::datum::snapshot;
+
+constexpr size_t kPieceBytes = 1 << 20;
+constexpr base::Duration kPiecePatience = std::chrono::seconds(30);
+
+class Sending {
+ public:
+  explicit Sending(const OutgoingSnapshot& snapshot)
+      : snapshot_(snapshot),
+        job_("snapshot progress peer=" + snapshot.peer.address, snapshot.pace) {}
+
+  absl::StatusOr<raft::LogPosition> Run() {
+    ASSIGN_OR_RETURN(const auto files, store::ListSnapshotFiles(&files_, snapshot_.directory));
+    RETURN_IF_ERROR(Begin(files));
+    for (size_t i = 0; i < files.size(); ++i) {
+      RETURN_IF_ERROR(SendFile(static_cast<uint32_t>(i), files[i]));
+      done_bytes_ += files[i].length;
+    }
+    wire::EndRequest end;
+    end.set_transfer(began_.transfer());
+    wire::EndResponse position;
+    RETURN_IF_ERROR(Call("SnapshotEnd", end, &position));
+    LOG(INFO) << "snapshot sent peer=" << snapshot_.peer.address << " index=" << position.index()
+              << " sent_bytes=" << sent_bytes_ << " all_bytes=" << all_bytes_;
+    return raft::LogPosition{raft::Term(position.term()), raft::Index(position.index())};
+  }
+
+ private:
+  using Answer = absl::StatusOr<std::string>;
+
+  absl::Status Begin(const std::vector<store::SnapshotFile>& files) {
+    wire::BeginRequest begin;
+    begin.set_leader_term(snapshot_.term.value());
+    begin.set_format(snapshot_.format);
+    for (const store::SnapshotFile& file : files) {
+      wire::File* to = begin.add_files();
+      to->set_name(file.name);
+      to->set_length(file.length);
+      to->set_crc(file.crc);
+      all_bytes_ += file.length;
+    }
+    LOG(INFO) << "snapshot sending peer=" << snapshot_.peer.address << " files=" << files.size()
+              << " size_mib=" << base::MebiBytes(all_bytes_);
+    const bool states_format = snapshot_.format != base::kUnstatedFormat;
+    return Call(states_format ? "SnapshotBeginWithFormat" : "SnapshotBegin", begin, &began_);
+  }
+
+  absl::Status SendFile(uint32_t number, const store::SnapshotFile& file) {
+    ASSIGN_OR_RETURN(auto source, store::SnapshotSource::Open(&files_, snapshot_.directory, file));
+    if (std::binary_search(began_.begun().begin(), began_.begun().end(), number)) {
+      wire::ResumeRequest resume;
+      resume.set_transfer(began_.transfer());
+      resume.set_file(number);
+      wire::ResumeResponse received;
+      RETURN_IF_ERROR(Call("SnapshotResume", resume, &received));
+      RETURN_IF_ERROR(NoteDamage(source.Skip({file.name, received.length(), received.crc()})));
+    }
+    while (source.offset() < file.length) {
+      wire::PieceRequest piece;
+      piece.set_transfer(began_.transfer());
+      piece.set_file(number);
+      piece.set_offset(source.offset());
+      absl::StatusOr<std::string> bytes = source.Read(kPieceBytes);
+      RETURN_IF_ERROR(NoteDamage(bytes.status()));
+      sent_bytes_ += bytes->size();
+      snapshot_.wait_for_rate(bytes->size());
+      piece.set_crc(base::Crc32c(*bytes));
+      piece.set_bytes(*std::move(bytes));
+      RETURN_IF_ERROR(Start("SnapshotPiece", piece));
+      job_.Advance(base::ShareOf(done_bytes_ + source.offset(), all_bytes_));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status NoteDamage(absl::Status read) const {
+    if (absl::IsDataLoss(read)) snapshot_.on_damage(read);
+    return read;
+  }
+
+  // Calls must arrive in order, so one is under way at a time. The next is prepared meanwhile.
+  absl::Status Start(const std::string& method, const google::protobuf::MessageLite& request) {
+    std::string bytes = request.SerializeAsString();
+    if (answer_.valid()) RETURN_IF_ERROR(answer_.get().status());
+    const auto promise = std::make_shared<std::promise<Answer>>();
+    answer_ = promise->get_future();
+    snapshot_.client->Call("/datum.Peer/" + method, snapshot_.peer.metadata, std::move(bytes),
+                           kPiecePatience,
+                           [promise](Answer answer) { promise->set_value(std::move(answer)); });
+    return absl::OkStatus();
+  }
+
+  absl::Status Call(const std::string& method, const google::protobuf::MessageLite& request,
+                    google::protobuf::MessageLite* response) {
+    RETURN_IF_ERROR(Start(method, request));
+    ASSIGN_OR_RETURN(const std::string answer, answer_.get());
+    if (response->ParseFromString(answer)) return absl::OkStatus();
+    return absl::InternalError("invalid response to " + method);
+  }
+
+  const OutgoingSnapshot& snapshot_;
+  base::LongJob job_;
+  base::PosixFileSystem files_;
+  wire::BeginResponse began_;
+  std::future<Answer> answer_;
+  uint64_t all_bytes_ = 0;
+  // The size of the files before the present one.
+  uint64_t done_bytes_ = 0;
+  uint64_t sent_bytes_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<raft::LogPosition> SendCheckpoint(const OutgoingSnapshot& snapshot) {
+  return Sending(snapshot).Run();
+}
+
+}  // namespace server
