@@ -27,6 +27,7 @@ raft::NodeOptions NodeOptionsOf(const Config& config, const Storage& storage) {
   if (!storage.founders.empty()) options.bootstrap_command = BootstrapCommand(storage.founders);
   options.heartbeat_interval = config.heartbeat_interval;
   options.election_timeout = config.election_timeout;
+  options.avoids_leadership = config.avoid_leadership;
   options.inbox_bytes_max = std::max(config.queue_bytes, kInboxBytesMin);
   options.applying_bytes_max = config.queue_bytes;
   options.log_cache_bytes_max = config.queue_bytes / 2;
@@ -45,7 +46,8 @@ GateOptions GateOptionsOf(const Config& config, const Storage& storage,
           .calendar_ms = std::move(calendar_ms),
           .format = [&storage] { return storage.machine->format(); },
           .new_fields = NewFields(),
-          .just_restored = storage.machine->just_restored()};
+          .just_restored = storage.machine->just_restored(),
+          .learner_serves = config.learner_serves};
 }
 
 store::WatchHubOptions WatchHubOptionsOf(const Config& config, const Storage& storage) {

@@ -26,12 +26,13 @@ raft::ReadDone Ending(HealthSources::ReadDone done) {
 
 }  // namespace
 
-HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock) {
+HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock,
+                       bool learner_serves) {
   HealthSources sources;
   sources.no_space_alarm = [state] { return HasAlarm(*state, etcdserverpb::NOSPACE); };
   sources.corrupt_alarm = [state] { return HasAlarm(*state, etcdserverpb::CORRUPT); };
   sources.has_leader = [replica] { return replica->status().leader != raft::kNobody; };
-  sources.is_learner = [replica] { return replica->status().is_learner; };
+  sources.is_learner = [=] { return !learner_serves && replica->status().is_learner; };
   sources.voting = [replica, state] { return CheckVoting(replica->status(), state->membership()); };
   sources.serializable_read = [replica](base::Duration, HealthSources::ReadDone done) {
     replica->LocalRead(Ending(std::move(done)));

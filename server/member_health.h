@@ -13,6 +13,7 @@ namespace server {
 Versions VersionsOfMember();
 
 // All must outlive the result.
-HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock);
+HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock,
+                       bool learner_serves);
 
 }  // namespace server

@@ -36,6 +36,7 @@ ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
   const uint64_t self = member->storage->identity().member_id();
   ClusterServiceOptions options;
   options.strict_reconfig_check = member->config.strict_reconfig_check;
+  options.max_learners = member->config.max_learners;
   options.connections.self = self;
   options.connections.steady = [member, self](uint64_t id) {
     const auto since = member->peers.ConnectedSince(id);

@@ -54,7 +54,7 @@ void Core::Step(base::TimePoint now, Event event, Effects* effects) {
     void operator()(const SnapshotArrived& event) { core->OnSnapshotArrived(event); }
     void operator()(const SnapshotInstalled& event) { core->OnSnapshotInstalled(event); }
     void operator()(const SnapshotSent& event) { core->OnSnapshotSent(event); }
-    void operator()(const StateFlushed& event) { core->OnStateFlushed(event.index); }
+    void operator()(const StateFlushed& event) { core->OnStateFlushed(event); }
     void operator()(const LogReleased& event) { core->OnLogReleased(event.base); }
     void operator()(const StateLost&) { core->OnStateLost(); }
     void operator()(const StoodStill& event) { core->OnStoodStill(event.length); }

@@ -55,7 +55,10 @@ struct CoreOptions {
   base::Duration heartbeat_interval = std::chrono::milliseconds(100);
   // Followers wait for a leader for a random time between one and two election timeouts.
   base::Duration election_timeout = std::chrono::milliseconds(1000);
+  // This node leads only as long as no other voter can.
+  bool avoids_leadership = false;
   // Limits on one AppendEntries, and on all messages that a peer has not answered.
+  // All learners together get the bytes of one voter.
   size_t append_bytes_max = 1 << 20;
   size_t in_flight_bytes_max = 16 << 20;
   size_t in_flight_messages_max = 512;
@@ -168,7 +171,8 @@ class Core {
 
   // heartbeat.cc
   void HeartbeatTask();
-  void BroadcastHeartbeat();
+  enum class Audience { kVoters, kAll };
+  void BroadcastHeartbeat(Audience audience);
   void CheckQuorum();
   void OnHeartbeat(const Envelope& envelope);
   void OnHeartbeatReply(const Envelope& envelope);
@@ -193,7 +197,7 @@ class Core {
   bool SendEntries(NodeId peer, Progress* progress);
   void SendPosition(NodeId peer, Progress* progress);
   void SendFetched(NodeId peer, Progress* progress, std::vector<EntryRef> entries);
-  bool WindowFull(const Progress& progress) const;
+  bool WindowFull(NodeId peer, const Progress& progress) const;
   Progress* HearPeer(const Envelope& envelope);
   void OnAppendEntriesReply(const Envelope& envelope);
   void OnAccepted(NodeId peer, const AppendEntriesReply& reply, Progress* progress);
@@ -247,6 +251,7 @@ class Core {
   void SendTimeoutNowIfCaughtUp();
   void OnTimeoutNow(const Envelope& envelope);
   void TransferTask();
+  void HandOverIfAvoiding();
   bool DiskStalls() const;
   bool DiskLagsBehindOthers() const;
   void OnPeerLost(NodeId peer);
@@ -256,7 +261,7 @@ class Core {
   void OnSnapshotSent(const SnapshotSent& sent);
   void OnSnapshotArrived(const SnapshotArrived& arrived);
   void OnSnapshotInstalled(const SnapshotInstalled& installed);
-  void OnStateFlushed(Index index);
+  void OnStateFlushed(const StateFlushed& flushed);
   void OnLogReleased(LogPosition base);
 
   // state_check.cc
@@ -324,7 +329,7 @@ class Core {
   // After PeerLost: the lost leader, and how many more elections may start after only a short wait.
   NodeId lost_leader_;
   int quick_tries_ = 0;
-  // While this node has no state: how many elections it has skipped since it last heard a leader.
+  // How many elections this node has skipped since it last heard a leader.
   int elections_left_out_ = 0;
   // Follower: the highest index at which this log is known to equal the leader's of this term.
   Index matched_index_;

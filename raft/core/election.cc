@@ -18,9 +18,12 @@ void Core::ElectionTask() {
   // A leader without a state can only replicate its log and then transfer leadership. So this node
   // first skips some elections, to let the other members win.
   constexpr int kElectionsOfOthers = 3;
-  if (state_lost_ && elections_left_out_ < kElectionsOfOthers) {
+  const bool gives_way = options_.avoids_leadership && configuration().voters().size() > 1;
+  if (elections_left_out_ < (state_lost_ ? kElectionsOfOthers : gives_way ? 1 : 0)) {
     ++elections_left_out_;
-    leader_due_ = now_ + RandomElectionTimeout();
+    // The others may all avoid leadership too, so a crash must not cost a whole election timeout.
+    leader_due_ =
+        now_ + (state_lost_ ? RandomElectionTimeout() : options_.heartbeat_interval + NextTryIn());
     return;
   }
   StartPreVote();
@@ -88,6 +91,12 @@ void Core::OnRequestVote(const Envelope& envelope) {
     const bool granted = !HasLiveLeader() && !hard_state_.abstaining &&
                          request.for_term > current_term() && IsUpToDate(request.last_log);
     Send(envelope.from, RequestVoteReply{true, request.for_term, granted});
+    // This node may be the only one with all committed entries, so it must not wait for the others.
+    if (options_.avoids_leadership && role_ == Role::kFollower && !state_lost_ &&
+        !HasLiveLeader() && !hard_state_.abstaining && !IsUpToDate(request.last_log)) {
+      elections_left_out_ = 1;
+      leader_due_ = std::min(leader_due_, now_ + options_.heartbeat_interval);
+    }
     return;
   }
   // Paper, figure 2: if votedFor is null or candidateId, and the candidate's log is at least as

@@ -88,6 +88,8 @@ struct SnapshotSent {
 // The state up to `index` is durable. After a crash, the log entries up to `index` are not needed.
 struct StateFlushed {
   Index index;
+  // The disk can spare no more log for learners that receive a snapshot.
+  bool log_is_long = false;
 };
 
 // The log on disk now begins after `base`.

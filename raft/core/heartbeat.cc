@@ -13,13 +13,17 @@ void Core::HeartbeatTask() {
   RecordDigestIfIdle();
   if (now_ >= leading_->quorum_due) CheckQuorum();
   if (is_leader()) TransferTask();
-  if (is_leader() && now_ >= leading_->heartbeat_due) BroadcastHeartbeat();
+  if (is_leader() && !base::Planted("avoider-keeps-leading")) HandOverIfAvoiding();
+  if (is_leader() && now_ >= leading_->heartbeat_due) BroadcastHeartbeat(Audience::kAll);
 }
 
-// Sends a heartbeat to every peer. It also asks them to confirm the current read round.
-void Core::BroadcastHeartbeat() {
-  leading_->heartbeat_due = now_ + options_.heartbeat_interval;
+// A heartbeat also asks the peer to confirm the current read round, which only voters can.
+void Core::BroadcastHeartbeat(Audience audience) {
+  if (audience == Audience::kAll || configuration().learners().empty()) {
+    leading_->heartbeat_due = now_ + options_.heartbeat_interval;
+  }
   for (const auto& [peer, progress] : leading_->progress) {
+    if (audience == Audience::kVoters && configuration().IsLearner(peer)) continue;
     Send(peer, Heartbeat{commit_index_, leading_->reads.round(), leading_->agreed_digest,
                          progress.boot, progress.acknowledged, progress.acknowledged_in});
   }
@@ -60,7 +64,8 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   RecordDigestIfIdle();
   CompareWithAgreed(heartbeat.agreed);
   const StateDigest digest = digests_.empty() ? StateDigest{} : digests_.back();
-  Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_});
+  Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_,
+                                     options_.avoids_leadership || hard_state_.abstaining});
 }
 
 void Core::OnHeartbeatReply(const Envelope& envelope) {
@@ -70,6 +75,7 @@ void Core::OnHeartbeatReply(const Envelope& envelope) {
   Progress& progress = *heard;
   progress.confirmed_round = std::max(progress.confirmed_round, reply.round);
   progress.has_state = !reply.needs_snapshot;
+  progress.avoids_leadership = reply.avoids_leadership;
   if (base::Planted("any-answer-confirms")) progress.confirmed_round = leading_->reads.round();
   FinishReadRoundIfConfirmed();
   if (reply.digest.index != Index{}) NoteDigest(envelope.from, reply.digest);

@@ -47,6 +47,8 @@ struct Leadership {
     bool sent = false;
   };
   std::optional<Transfer> transfer;
+  // A leader that avoids leadership tries no transfer before this time.
+  base::TimePoint hand_over_due = base::TimePoint::min();
 
   // The digests that members have reported, by index, and the newest one on which a quorum agrees.
   std::map<Index, std::map<NodeId, uint64_t>> member_digests;

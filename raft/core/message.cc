@@ -38,6 +38,7 @@ struct Describer {
   void operator()(const HeartbeatReply& m) {
     out << "{round=" << m.round;
     if (m.digest.index != Index{}) out << " digest=" << m.digest.hash << "@" << m.digest.index;
+    if (m.avoids_leadership) out << " avoids leadership";
     out << (m.needs_snapshot ? " needs snapshot}" : "}");
   }
   void operator()(const PublishForward& m) {

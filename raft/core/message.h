@@ -107,6 +107,8 @@ struct HeartbeatReply {
   StateDigest digest;
   // This member has lost its state and needs a snapshot from the leader.
   bool needs_snapshot = false;
+  // This member should get leadership only if no other can.
+  bool avoids_leadership = false;
 };
 
 // Publishes of a follower's clients, for the leader of the envelope's term. No other leader may

@@ -67,6 +67,7 @@ struct Progress {
   ReadRound confirmed_round;
   // True if the peer has a state. Empty until it has answered a heartbeat.
   std::optional<bool> has_state;
+  bool avoids_leadership = false;
   // The last publish that was accepted from this peer in this term. With it, the leader recognises
   // messages that the network delivers twice or late.
   PublishId last_publish;

@@ -55,7 +55,7 @@ void Core::StartReadRoundIfDue() {
   if (base::Planted("read-before-own-term")) may_start = true;
   if (leading_->reads.in_flight() || !leading_->reads.has_waiting() || !may_start) return;
   leading_->reads.StartRound(commit_index_);
-  if (!leading_->progress.empty()) BroadcastHeartbeat();
+  if (!leading_->progress.empty()) BroadcastHeartbeat(Audience::kVoters);
   FinishReadRoundIfConfirmed();
 }
 

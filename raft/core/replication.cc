@@ -14,9 +14,10 @@ void Core::SendAppends() {
   for (auto& [peer, progress] : leading_->progress) SendAppends(peer, &progress);
 }
 
-bool Core::WindowFull(const Progress& progress) const {
+bool Core::WindowFull(NodeId peer, const Progress& progress) const {
+  const size_t sharing = configuration().IsLearner(peer) ? configuration().learners().size() : 1;
   return progress.in_flight.size() >= options_.in_flight_messages_max ||
-         progress.in_flight_bytes >= options_.in_flight_bytes_max;
+         progress.in_flight_bytes * sharing >= options_.in_flight_bytes_max;
 }
 
 // Sends all entries that the peer's window allows.
@@ -32,7 +33,7 @@ void Core::SendAppends(NodeId peer, Progress* progress) {
     if (!progress->probe_sent) SendPosition(peer, progress);
     return;
   }
-  while (progress->next_index <= log_.last().index && !WindowFull(*progress)) {
+  while (progress->next_index <= log_.last().index && !WindowFull(peer, *progress)) {
     if (!SendEntries(peer, progress)) return;
   }
   // If no message with entries has carried the new commit index, send it alone.

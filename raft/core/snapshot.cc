@@ -114,9 +114,11 @@ void Core::OnSnapshotInstalled(const SnapshotInstalled& installed) {
 
 // The log is released only up to the index that the flushed state contains. While a peer receives a
 // snapshot or catches up after one, the entries after that snapshot are kept for it.
-void Core::OnStateFlushed(Index index) {
-  Index through = std::min(index, last_applied_);
+void Core::OnStateFlushed(const StateFlushed& flushed) {
+  Index through = std::min(flushed.index, last_applied_);
   for (const auto& [peer, progress] : this->progress()) {
+    // Its next snapshot has only the files that are new by then.
+    if (flushed.log_is_long && configuration().IsLearner(peer)) continue;
     const bool catches_up =
         progress.match_index < progress.keep_until &&
         progress.last_heard > now_ - kCatchUpPatience * options_.election_timeout;

@@ -4,26 +4,36 @@
 // connection to the leader broke.
 
 #include <algorithm>
+#include <utility>
 
 #include "glog/logging.h"
 #include "raft/core/core.h"
 
 namespace raft {
+namespace {
+
+bool IsWillingAndReady(const Progress& peer, Index commit_index) {
+  return !peer.avoids_leadership && peer.state == Progress::State::kReplicate &&
+         peer.next_index > commit_index;
+}
+
+}  // namespace
 
 // The voter with the longest log, among those heard within the last election timeout (`heard`) or
-// among the others (not `heard`).
+// among the others (not `heard`). One that avoids leadership comes after the others that are ready.
 NodeId Core::BestSuccessor(bool heard) const {
   NodeId best = kNobody;
-  Index best_match;
+  std::pair<bool, Index> best_rank;
   for (const auto& [peer, progress] : leading_->progress) {
     if (!configuration().IsVoter(peer)) continue;
     if ((progress.last_heard > now_ - options_.election_timeout) != heard) continue;
     // A leader without a state needs a successor that is known to have one.
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
     if (!fits) continue;
-    if (best != kNobody && progress.match_index <= best_match) continue;
+    const std::pair rank(IsWillingAndReady(progress, commit_index_), progress.match_index);
+    if (best != kNobody && rank <= best_rank) continue;
     best = peer;
-    best_match = progress.match_index;
+    best_rank = rank;
   }
   return best;
 }
@@ -94,6 +104,19 @@ void Core::TransferTask() {
     if (unfit && BestSuccessor(true) != kNobody) return BecomeFollower(current_term(), kNobody);
   }
   if (unfit && !leading_->transfer) OnTransferLeadership(kNobody);
+}
+
+// Publishes wait during a transfer. So this tries one only with a successor that was sent all
+// committed entries, and pauses after a failure.
+void Core::HandOverIfAvoiding() {
+  constexpr int kPauseTimeouts = 4;
+  if (!options_.avoids_leadership || leading_->transfer || now_ < leading_->hand_over_due) return;
+  const NodeId successor = BestSuccessor(true);
+  if (successor == kNobody || !CommittedInOwnTerm()) return;
+  const Progress& progress = leading_->progress.at(successor);
+  if (progress.has_state != true || !IsWillingAndReady(progress, commit_index_)) return;
+  leading_->hand_over_due = now_ + kPauseTimeouts * options_.election_timeout;
+  OnTransferLeadership(successor);
 }
 
 // The connection to the leader, or to the candidate that got this node's vote, broke or was

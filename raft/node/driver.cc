@@ -36,6 +36,7 @@ CoreOptions ToCoreOptions(const NodeOptions& options, const NodeStart& start) {
   core.bootstrap_command = options.bootstrap_command;
   core.heartbeat_interval = options.heartbeat_interval;
   core.election_timeout = options.election_timeout;
+  core.avoids_leadership = options.avoids_leadership;
   core.apply_gap_max = options.apply_gap_max;
   core.append_bytes_max = options.append_bytes_max;
   core.in_flight_messages_max = options.in_flight_messages_max;
@@ -361,7 +362,7 @@ void Driver::UpdateStatus() {
 }
 
 void Driver::LogHandOver() const {
-  std::string why = "requested";
+  std::string why = options_.avoids_leadership ? "it avoids leadership" : "requested";
   if (core_.state_lost()) {
     why = "its state is lost";
   } else if (core_.commit_wait() == CommitWait::kOwnDisk) {

@@ -104,6 +104,8 @@ struct NodeOptions {
   base::Duration heartbeat_interval = std::chrono::milliseconds(100);
   // Followers wait for a leader for a random time between one and two election timeouts.
   base::Duration election_timeout = std::chrono::milliseconds(1000);
+  // This node leads only as long as no other voter can.
+  bool avoids_leadership = false;
   // Limits on pending publishes and reads. Requests beyond them are refused.
   size_t inbox_publishes_max = 20'000;
   size_t inbox_bytes_max = 64 << 20;

@@ -79,6 +79,7 @@ struct Encoder {
     to->set_round(m.round.value());
     Put(m.digest, to->mutable_digest());
     to->set_needs_snapshot(m.needs_snapshot);
+    to->set_avoids_leadership(m.avoids_leadership);
   }
   void operator()(const PublishForward& m) {
     auto* forward = out->mutable_publish_forward();
@@ -252,7 +253,8 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
     }
     case wire::Envelope::kHeartbeatReply: {
       const auto& m = in->heartbeat_reply();
-      return HeartbeatReply{ReadRound(m.round()), Digest(m.digest()), m.needs_snapshot()};
+      return HeartbeatReply{ReadRound(m.round()), Digest(m.digest()), m.needs_snapshot(),
+                            m.avoids_leadership()};
     }
     case wire::Envelope::kPublishForward:
       return DecodeForward(in->mutable_publish_forward());

@@ -132,7 +132,7 @@ void ClusterService::Add(const rpc::Call& call, const etcdserverpb::MemberAddReq
       call,
       [this, member](const Membership& now) -> absl::StatusOr<PlannedChange> {
         // Checked in etcd's order: first the URLs, then the health of the members, then the rest.
-        const auto planned = PlanAdd(now, member);
+        const auto planned = PlanAdd(now, member, options_.max_learners);
         if (planned.status() == ErrorStatus(WireError::kMemberBadUrls)) return planned;
         if (options_.strict_reconfig_check) {
           RETURN_IF_ERROR(CheckAdd(now, !member.votes_when_ready, options_.connections));

@@ -24,6 +24,7 @@ struct ClusterServiceOptions {
   Connections connections;
   // Returns a random number. The id of an added member depends on it.
   std::function<uint64_t()> salt;
+  size_t max_learners = 1;
 };
 
 class ClusterService {

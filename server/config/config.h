@@ -96,6 +96,9 @@ struct Config {
   bool strict_reconfig_check = true;
   // A member that has lost its data directory joins again, as a new member.
   bool replace_wiped_members = true;
+  uint64_t max_learners = 1;
+  bool learner_serves = false;
+  bool avoid_leadership = false;
 
   base::Duration heartbeat_interval = std::chrono::milliseconds(50);
   base::Duration election_timeout = std::chrono::milliseconds(400);

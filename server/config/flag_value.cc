@@ -142,6 +142,14 @@ FlagValue SetNumber(Field<uint64_t> field) {
           }};
 }
 
+FlagValue SetNumberFromOne(Field<uint64_t> field) {
+  return {FlagKind::kNumber, [field](const std::string& value, Config* config) -> absl::Status {
+            ASSIGN_OR_RETURN(const WholeNumber number, ParseWholeNumber(value));
+            *field.In(config) = number.negative ? 1 : std::max<uint64_t>(number.size, 1);
+            return absl::OkStatus();
+          }};
+}
+
 FlagValue SetMilliseconds(Field<base::Duration> field) {
   return {FlagKind::kNumber, [field](const std::string& value, Config* config) -> absl::Status {
             uint64_t count = 0;

@@ -42,6 +42,8 @@ FlagValue SetUrls(Field<std::vector<std::string>> field);
 FlagValue SetBool(Field<bool> field);
 // A larger number than kNumberMax counts as kNumberMax.
 FlagValue SetNumber(Field<uint64_t> field);
+// A smaller number than 1 counts as 1.
+FlagValue SetNumberFromOne(Field<uint64_t> field);
 FlagValue SetMilliseconds(Field<base::Duration> field);
 // A Go duration, such as 1m30s. A negative one counts as 0, and the maximum is ten years.
 FlagValue SetDuration(Field<base::Duration> field);

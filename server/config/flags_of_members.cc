@@ -88,6 +88,15 @@ std::vector<Flag> ClusterFlags() {
        "cluster replaces it by a new member. The new member is a learner until it has caught up; "
        "then it votes.",
        SetBool(&Config::replace_wiped_members)},
+      {"max-learners", kGroup, "number", "1",
+       "This member refuses to add a learner if the cluster has so many. Less than 1 means 1.",
+       SetNumberFromOne(&Config::max_learners)},
+      {"learner-serves", kGroup, "bool", "false",
+       "While this member is a learner, it serves all requests as a follower does.",
+       SetBool(&Config::learner_serves)},
+      {"avoid-leadership", kGroup, "bool", "false",
+       "This member votes, but leads only as long as no other voter can.",
+       SetBool(&Config::avoid_leadership)},
       {"force-new-cluster", kGroup, "bool", "false",
        "Makes a new cluster of this member alone, with its data. Only for a cluster that has lost "
        "its quorum for good. It acts at one start; remove it afterwards.",

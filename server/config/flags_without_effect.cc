@@ -77,7 +77,6 @@ void AddNumbers(std::vector<Flag>* flags) {
       {{"snapshot-count", ""},
        {"max-snapshots", ""},
        {"max-wals", ""},
-       {"max-learners", ""},
        {"backend-batch-limit", "0"},
        {"compaction-batch-limit", ""},
        {"distributed-tracing-sampling-rate", "0"},

@@ -26,9 +26,14 @@ void NoSpaceAlarm::Update(base::TimePoint now) {
     transfer_due_ = now + kTransferPause;
     replica_->TransferLeadership(raft::kNobody);
   }
-  if (space_.low() && !raised) {
+  // The disk of a learner must not stop the voters.
+  const bool needs_alarm = space_.low() && !replica_->status().is_learner;
+  if (space_.low() && !needs_alarm) {
+    LOG_EVERY_N(WARNING, 1200) << "disk nearly full effect=\"this learner ends when it is full\"";
+  }
+  if (needs_alarm && !raised) {
     Publish(true, now);
-  } else if (!space_.low() && raised && QuotaHasSpace(now) &&
+  } else if (!needs_alarm && raised && QuotaHasSpace(now) &&
              (space_.alarm_is_ours() || quota_->alarm_is_ours())) {
     Publish(false, now);
   } else if (!space_.low() && !raised) {

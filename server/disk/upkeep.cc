@@ -36,6 +36,14 @@ void PrepareSegment(Storage* storage) {
                                << base::Quoted(spare.message());
 }
 
+// True if the log costs more than a new snapshot, or takes space that the voters may need.
+bool IsLogLong(const Storage& storage, uint64_t min_free_bytes) {
+  constexpr uint64_t kShortLogBytes = 1 << 30;
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage.directory->path());
+  return storage.log->bytes() > kShortLogBytes + storage.machine->physical_bytes() ||
+         (space.ok() && space->free_bytes < 2 * AlarmBytesOf(*space, min_free_bytes));
+}
+
 }  // namespace
 
 Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpaceAlarm* alarm,
@@ -127,7 +135,8 @@ std::vector<store::PrefixSize> Upkeep::prefixes() const {
 void Upkeep::ReleaseLog() {
   const auto flushed = storage_->machine->persisted_applied();
   // Repeated, because entries that were kept for a slow peer can be released when it has caught up.
-  if (flushed.ok()) node_->Report(raft::StateFlushed{flushed->index});
+  if (flushed.ok())
+    node_->Report(raft::StateFlushed{flushed->index, IsLogLong(*storage_, min_free_bytes_)});
 }
 
 void Upkeep::CompactIfDue(base::TimePoint now) {

@@ -73,10 +73,10 @@ void ClusterFormat::Register(MethodRegistry* registry) const {
       kStatus,
       rpc::TypedUnary<FormatStatusRequest>([this](const rpc::Call& call, const FormatStatusRequest&,
                                                   const rpc::UnaryDone& done) {
-        // A learner serves only reads of its own state.
-        const bool is_learner = parts_.gate->replica().status().is_learner;
+        // A learner may serve only reads of its own state.
+        const bool is_limited = !parts_.gate->CheckServed().ok();
         parts_.gate->Read(
-            call, /*serializable=*/is_learner,
+            call, /*serializable=*/is_limited,
             [this, done](const absl::Status& read) { rpc::Reply(done, read, CurrentStatus()); });
       }));
   registry->AddUnary(

@@ -110,9 +110,10 @@ bool Gate::LeaderIsGone(const raft::NodeStatus& status) const {
 
 absl::Status Gate::CheckServed() const { return CheckServed(replica_->status(), false); }
 
-absl::Status Gate::CheckServed(const raft::NodeStatus& status, bool is_local) {
+absl::Status Gate::CheckServed(const raft::NodeStatus& status, bool is_local) const {
   if (status.state_lost) return ErrorStatus(WireError::kStateLost);
-  if (status.is_learner && !is_local) return ErrorStatus(WireError::kNotSupportedForLearner);
+  if (status.is_learner && !is_local && !options_.learner_serves)
+    return ErrorStatus(WireError::kNotSupportedForLearner);
   return absl::OkStatus();
 }
 

@@ -34,6 +34,7 @@ struct GateOptions {
   std::span<const NewField> new_fields;
   // The state was restored from a backup, and had no entry applied at the start.
   bool just_restored = false;
+  bool learner_serves = false;
 };
 
 class Gate {
@@ -68,7 +69,7 @@ class Gate {
   void FillHeader(etcdserverpb::ResponseHeader* header) const;
 
   // Returns an error if this member cannot serve writes and linearizable reads, because it is a
-  // learner or has lost its state.
+  // learner that does not serve, or has lost its state.
   absl::Status CheckServed() const;
   // True until a restored member has applied an entry. Before that, no quorum has shown that it was
   // restored from the same backup. So even a serializable read must wait for the leader.
@@ -94,7 +95,7 @@ class Gate {
   // no leader.
   absl::Status Check(const rpc::Call& call, bool is_local) const;
   absl::Status CheckLeaderWanted(const rpc::Call& call, const raft::NodeStatus& status) const;
-  static absl::Status CheckServed(const raft::NodeStatus& status, bool is_local);
+  absl::Status CheckServed(const raft::NodeStatus& status, bool is_local) const;
   bool LeaderIsGone(const raft::NodeStatus& status) const;
   bool LacksName(const store::Caller& caller) const;
   // Refuses the write of a client without a name, before it takes space in the log. It first

@@ -16,9 +16,6 @@
 namespace server {
 namespace {
 
-// etcd's default for --max-learners.
-constexpr size_t kLearnersMax = 1;
-
 PlannedChange Planned(const Membership& membership, const raft::Configuration& next,
                       const datum::membership::MembershipChange& change) {
   return {raft::EncodeConfigurationCommand(next, change.SerializeAsString()), membership.index};
@@ -128,7 +125,8 @@ absl::Status CheckPromote(const Membership& membership, uint64_t id) {
   return started < voters / 2 + 1 ? NotEnoughStarted() : absl::OkStatus();
 }
 
-absl::StatusOr<PlannedChange> PlanAdd(const Membership& membership, const Member& member) {
+absl::StatusOr<PlannedChange> PlanAdd(const Membership& membership, const Member& member,
+                                      size_t learners_max) {
   RETURN_IF_ERROR(CheckUrls(member.peer_urls));
   if (membership.Find(member.id) != nullptr || membership.removed.count(member.id) > 0) {
     return ErrorStatus(WireError::kMemberExists);
@@ -143,7 +141,7 @@ absl::StatusOr<PlannedChange> PlanAdd(const Membership& membership, const Member
   };
   if (stays_learner(*next.members.find(member.id)) &&
       static_cast<size_t>(std::count_if(next.members.begin(), next.members.end(), stays_learner)) >
-          kLearnersMax) {
+          learners_max) {
     return ErrorStatus(WireError::kTooManyLearners);
   }
   datum::membership::MembershipChange change;

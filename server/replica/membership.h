@@ -78,7 +78,8 @@ absl::Status CheckAdd(const Membership& membership, bool is_learner,
 absl::Status CheckRemove(const Membership& membership, uint64_t id, const Connections& connections);
 absl::Status CheckPromote(const Membership& membership, uint64_t id);
 
-absl::StatusOr<PlannedChange> PlanAdd(const Membership& membership, const Member& member);
+absl::StatusOr<PlannedChange> PlanAdd(const Membership& membership, const Member& member,
+                                      size_t learners_max = 1);
 absl::StatusOr<PlannedChange> PlanRemove(const Membership& membership, uint64_t id);
 absl::StatusOr<PlannedChange> PlanUpdate(const Membership& membership, uint64_t id,
                                          const std::vector<std::string>& peer_urls);

@@ -134,9 +134,15 @@ void RaftLog::Sync() {
   unsynced_ = false;
 }
 
-LogPosition RaftLog::Release(Index through) {
+uint64_t RaftLog::bytes() const {
+  std::lock_guard lock(mutex_);
   uint64_t bytes = 0;
   for (const auto& segment : map_.segments()) bytes += segment->end;
+  return bytes;
+}
+
+LogPosition RaftLog::Release(Index through) {
+  uint64_t bytes = this->bytes();
   while (map_.segments().size() > 1) {
     const std::shared_ptr<RaftLogSegment> first = map_.segments().front();
     bytes -= first->end;

@@ -95,6 +95,9 @@ class RaftLog final : public raft::LogStore {
   // log_reserve_bytes and log_reserve_entries remain.
   raft::LogPosition Release(raft::Index through) override;
 
+  // The size of all batches. Threads: any.
+  uint64_t bytes() const;
+
   // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows
   // while it is written. So an error here (for example a full disk) is harmless, and the next
   // attempt is made only after the next segment has begun. Does nothing while batches and their

@@ -88,6 +88,7 @@ constexpr Canary kCanaries[] = {
      "a leader changes the members before the previous change is committed"},
     {"cut-configuration-kept", "D2",
      "a configuration stays in force after it was truncated from the log"},
+    {"avoider-keeps-leading", "-", "a member that avoids leadership does not hand it over"},
     {"removed-leader-stays", "D4", "a removed leader continues to lead"},
     {"new-member-abstains", "D6", "a new member abstains, although it has lost nothing"},
     {"wiped-member-is-its-old-self", "D6",

@@ -50,6 +50,8 @@ class Operator {
 
   // Adds a member on this empty host. The member becomes a learner first, and then a voter.
   void Add(size_t host);
+  // This one stays a learner. Clients use it like any member.
+  void AddLearner(size_t host) { Push(Goal::kIn, host, NewId()); }
   void Remove(raft::NodeId id);
   // The host has lost the data of this member. Removes the member and adds a new one.
   void Replace(size_t host, raft::NodeId old_id);

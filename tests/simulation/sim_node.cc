@@ -141,6 +141,7 @@ raft::NodeOptions SimNode::Options() const {
     options.voters = settings_.founders;
     options.bootstrap_command = settings_.bootstrap_command;
   }
+  options.avoids_leadership = settings_.avoids_leadership;
   options.heartbeat_interval = settings_.heartbeat_interval;
   options.election_timeout = settings_.election_timeout;
   options.log_cache_bytes_max = settings_.log_cache_bytes_max;
@@ -581,7 +582,7 @@ void SimNode::EndLogTurn() {
 void SimNode::ApplyTurn() {
   if (!running_->applier->RunOnce()) return;
   if (const auto flushed = running_->machine->DoBackgroundWork(world_->now())) {
-    Report(raft::StateFlushed{*flushed});
+    Report(raft::StateFlushed{*flushed, /*log_is_long=*/flushed->value() % 8 == 0});
   }
   RunAnswers();
   PlanRaft();

@@ -43,6 +43,7 @@ class SimNode {
     base::Duration heartbeat_interval = std::chrono::milliseconds(100);
     base::Duration election_timeout = std::chrono::milliseconds(1000);
     double drift = 0;
+    bool avoids_leadership = false;
     uint64_t segment_bytes = 32 << 10;
     size_t log_cache_bytes_max = 64 << 10;
     size_t applying_bytes_max = 64 << 20;

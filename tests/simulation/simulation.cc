@@ -52,8 +52,16 @@ NetworkSettings DrawNetwork(base::Random* random) {
   return settings;
 }
 
+// The learners that are never promoted.
+size_t LearnersOf(uint64_t seed) { return seed % 13 == 5 ? 1 + seed % 6 : 0; }
+
+// In some runs, every other member avoids leadership.
+bool AvoidsLeadership(uint64_t seed, size_t host) {
+  return seed % 7 == 3 && (seed + host) % 2 == 0;
+}
+
 // Some hosts are empty. Members are added there.
-size_t HostsOf(uint64_t seed) { return MembersOf(seed) + seed % 3; }
+size_t HostsOf(uint64_t seed) { return MembersOf(seed) + LearnersOf(seed) + seed % 3; }
 
 SnapshotRoadSettings DrawRoad(base::Random* random) {
   SnapshotRoadSettings settings;
@@ -204,6 +212,7 @@ void Simulation::BuildNodes(size_t members, size_t hosts) {
   const bool reserves_differ = random->Chance(0.3);
   for (size_t host = 1; host <= hosts; ++host) {
     SimNode::Settings settings = common;
+    settings.avoids_leadership = AvoidsLeadership(options_.seed, host);
     if (clocks_drift) settings.drift = (static_cast<double>(random->Below(201)) - 100) / 1000;
     // The cache of a member must not change its answers.
     settings.index.cache_bytes = random->Chance(0.5) ? 0 : 64 << 10;
@@ -317,6 +326,11 @@ void Simulation::CheckLiveness() {
     if (node->core()->hard_state().abstaining) {
       return checker_.Fail("liveness: a member still abstains after healing:" + StateText());
     }
+    if (AvoidsLeadership(options_.seed, leader->host()) &&
+        !AvoidsLeadership(options_.seed, node->host()) &&
+        leader->core()->configuration().IsVoter(node->id())) {
+      checker_.Fail("liveness: a member that avoids leadership leads after healing:" + StateText());
+    }
     if (node->kv()->applied() != leader->kv()->applied() || node->kv()->lost() ||
         node->kv()->state_hash() != leader->kv()->state_hash()) {
       checker_.Fail("liveness: members differ after healing:" + StateText());
@@ -337,6 +351,7 @@ RunResult Simulation::Run() {
   for (size_t host = 1; host <= members_; ++host) {
     nodes_[host - 1]->Found(raft::NodeId(host));
   }
+  for (size_t i = 1; i <= LearnersOf(options_.seed); ++i) operator_->AddLearner(members_ + i);
   operator_->Start();
   faults_->Plan(options_.faults ? *options_.faults : FaultsOf(options_));
   clients_->Start();
