@@ -3,6 +3,7 @@
 #include "server/local_member.h"
 
 #include <future>
+#include <string_view>
 #include <utility>
 
 #include "base/calendar.h"
@@ -76,7 +77,7 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
   book.Append(storage->start.tail);
   starts_abstaining_ = storage->start.hard_state.abstaining;
   FollowState();
-  peers.Register(&peer_registry, [this](std::string bytes) { node.Receive(std::move(bytes)); });
+  peers.Register(&peer_registry, [this](std::string_view bytes) { node.Receive(bytes); });
   introductions.Register(&peer_registry);
   leases.Register(&peer_registry);
   snapshots_in.Register(&peer_registry);

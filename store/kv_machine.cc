@@ -356,6 +356,8 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, uint64_t answer_
   if (request->has_cluster_member_attr_set()) {
     return bench_->memberships.Publish(request->cluster_member_attr_set());
   }
+  const bool is_large = entry.command.size() >= options_.apart_bytes_min;
+  bench_->pending.set_command(is_large ? SharedBytes(item.entry, &entry.command) : nullptr);
   return bench_->requests.Apply(*request, entry.term, answer_bytes_max, response);
 }
 
@@ -447,7 +449,8 @@ void KvMachine::TellObserver(const View& before) const {
   if (bench_->parts.has_value()) return observer_->OnInstall(revision_before, revision);
   ChangeBatch changes(revision_before);
   for (const WriteOperation& operation : bench_->pending.operations()) {
-    if (operation.family == Family::kValue) changes.AddValue(operation.value);
+    if (operation.family == Family::kValue)
+      changes.AddValue(operation.value, operation.value_owner);
     if (operation.family != Family::kRevision) continue;
     changes.Add(DecodeRevision(operation.key.data()), operation.value);
   }

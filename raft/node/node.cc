@@ -113,7 +113,7 @@ class Node::Impl {
     if (!reads_.Push({[done] { done(ReadOutcome::kReady); }})) done(ReadOutcome::kStopped);
   }
 
-  void Receive(const std::string& bytes) {
+  void Receive(std::string_view bytes) {
     absl::StatusOr<Envelope> envelope = DecodeEnvelope(bytes);
     if (!envelope.ok()) {
       LOG_EVERY_N(WARNING, 1000) << "invalid messages from peers count=" << google::COUNTER
@@ -193,7 +193,7 @@ void Node::ReadIndex(base::TimePoint deadline, ReadDone done) {
   impl_->ReadIndex(deadline, std::move(done));
 }
 void Node::LocalRead(ReadDone done) { impl_->LocalRead(std::move(done)); }
-void Node::Receive(std::string bytes) { impl_->Receive(bytes); }
+void Node::Receive(std::string_view bytes) { impl_->Receive(bytes); }
 NodeStatus Node::status() const { return impl_->status(); }
 NodeDetails Node::details() const { return impl_->details(); }
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -188,7 +189,7 @@ class Node {
   void LocalRead(ReadDone done);
 
   // Handles an encoded message from a peer. An invalid one is logged and dropped. Threads: any.
-  void Receive(std::string bytes);
+  void Receive(std::string_view bytes);
 
   // Threads: any.
   NodeStatus status() const;

@@ -10,7 +10,6 @@
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "google/protobuf/io/coded_stream.h"
-#include "google/protobuf/io/zero_copy_stream_impl_lite.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "proto/raft_wire.pb.h"
 #include "raft/core/configuration.h"
@@ -81,19 +80,7 @@ struct Encoder {
     to->set_needs_snapshot(m.needs_snapshot);
     to->set_avoids_leadership(m.avoids_leadership);
   }
-  void operator()(const PublishForward& m) {
-    auto* forward = out->mutable_publish_forward();
-    for (const Proposal& proposal : m.proposals) {
-      auto* to = forward->add_proposals();
-      to->set_id(proposal.id.value());
-      to->set_command(proposal.command);
-      to->set_kind(static_cast<uint32_t>(proposal.kind));
-      to->set_based_on(proposal.based_on.value());
-      if (proposal.deadline != base::kForever) {
-        to->set_deadline_ns(proposal.deadline.time_since_epoch().count());
-      }
-    }
-  }
+  void operator()(const PublishForward&) { out->mutable_publish_forward(); }
   void operator()(const PublishRefusal& m) {
     auto* to = out->mutable_publish_refusal();
     to->set_reason(static_cast<uint32_t>(m.reason));
@@ -114,51 +101,59 @@ using google::protobuf::io::CodedOutputStream;
 
 size_t Tagged(size_t length) { return 1 + CodedOutputStream::VarintSize64(length) + length; }
 
-// The fields of an Entry without its command. The command is written after them, without a copy.
-wire::Entry EntryHead(const Entry& entry) {
+// The fields of an item without its command.
+wire::Entry HeadOf(const EntryRef& entry) {
   wire::Entry head;
-  head.set_term(entry.term.value());
-  head.set_kind(static_cast<uint32_t>(entry.kind));
-  head.set_origin(entry.origin.value());
-  head.set_publish_id(entry.publish_id.value());
+  head.set_term(entry->term.value());
+  head.set_kind(static_cast<uint32_t>(entry->kind));
+  head.set_origin(entry->origin.value());
+  head.set_publish_id(entry->publish_id.value());
   return head;
 }
 
-void WriteTag(int field, size_t length, CodedOutputStream* out) {
-  out->WriteTag(WireFormatLite::MakeTag(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED));
-  out->WriteVarint64(length);
+wire::Proposal HeadOf(const Proposal& proposal) {
+  wire::Proposal head;
+  head.set_id(proposal.id.value());
+  head.set_kind(static_cast<uint32_t>(proposal.kind));
+  head.set_based_on(proposal.based_on.value());
+  if (proposal.deadline != base::kForever) {
+    head.set_deadline_ns(proposal.deadline.time_since_epoch().count());
+  }
+  return head;
 }
 
-// Encodes an Envelope with AppendEntries in protobuf's wire format. This avoids a copy of every
-// command into a protobuf message.
-void AppendWithEntries(const wire::Envelope& envelope, const std::vector<EntryRef>& entries,
-                       std::string* bytes) {
-  std::vector<wire::Entry> heads;
-  std::vector<size_t> lengths;
-  heads.reserve(entries.size());
-  lengths.reserve(entries.size());
-  size_t entries_bytes = 0;
-  for (const EntryRef& entry : entries) {
-    heads.push_back(EntryHead(*entry));
-    lengths.push_back(heads.back().ByteSizeLong() + Tagged(entry->command.size()));
-    entries_bytes += Tagged(lengths.back());
-  }
-  wire::Envelope outer = envelope;
-  const wire::AppendEntries append = std::move(*outer.mutable_append_entries());
-  outer.clear_append_entries();
-  const size_t append_bytes = append.ByteSizeLong() + entries_bytes;
-  bytes->reserve(bytes->size() + outer.ByteSizeLong() + Tagged(append_bytes));
+const std::string& CommandOf(const EntryRef& entry) { return entry->command; }
+const std::string& CommandOf(const Proposal& proposal) { return proposal.command; }
 
-  google::protobuf::io::StringOutputStream stream(bytes);
-  CodedOutputStream out(&stream);
-  outer.SerializeToCodedStream(&out);
-  WriteTag(wire::Envelope::kAppendEntriesFieldNumber, append_bytes, &out);
-  append.SerializeToCodedStream(&out);
-  for (size_t i = 0; i < entries.size(); ++i) {
-    WriteTag(wire::AppendEntries::kEntriesFieldNumber, lengths[i], &out);
-    heads[i].SerializeWithCachedSizes(&out);
-    WriteTag(wire::Entry::kCommandFieldNumber, entries[i]->command.size(), &out);
-    out.WriteString(entries[i]->command);
+uint8_t* WriteTag(int field, size_t length, uint8_t* out) {
+  out = WireFormatLite::WriteTagToArray(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED, out);
+  return CodedOutputStream::WriteVarint64ToArray(length, out);
+}
+
+// Adds the items to the message of an encoded Envelope, with one copy of each command. A parser
+// merges a message that occurs twice.
+template <typename Item>
+void AppendItems(int message_field, int item_field, const std::vector<Item>& items,
+                 std::string* bytes) {
+  if (items.empty()) return;
+  size_t all_bytes = 0;
+  for (const Item& item : items) {
+    all_bytes += Tagged(HeadOf(item).ByteSizeLong() + Tagged(CommandOf(item).size()));
+  }
+  bytes->reserve(bytes->size() + Tagged(all_bytes));
+  // Six fields with at most 11 bytes each.
+  uint8_t front[66];
+  const auto append_front = [&](const uint8_t* end) {
+    bytes->append(reinterpret_cast<const char*>(front), static_cast<size_t>(end - front));
+  };
+  append_front(WriteTag(message_field, all_bytes, front));
+  for (const Item& item : items) {
+    const auto head = HeadOf(item);
+    const std::string& command = CommandOf(item);
+    uint8_t* at = WriteTag(item_field, head.ByteSizeLong() + Tagged(command.size()), front);
+    at = head.SerializeWithCachedSizesToArray(at);
+    append_front(WriteTag(decltype(head)::kCommandFieldNumber, command.size(), at));
+    bytes->append(command);
   }
 }
 
@@ -284,11 +279,13 @@ std::string EncodeEnvelope(const Envelope& envelope) {
   out.set_sent_at_ns(envelope.sent_at.time_since_epoch().count());
   std::visit(Encoder{&out}, envelope.message);
   std::string bytes(kChecksumBytes, '\0');
-  const auto* append = std::get_if<AppendEntries>(&envelope.message);
-  if (append != nullptr && !append->entries.empty()) {
-    AppendWithEntries(out, append->entries, &bytes);
-  } else {
-    out.AppendToString(&bytes);
+  out.AppendToString(&bytes);
+  if (const auto* append = std::get_if<AppendEntries>(&envelope.message)) {
+    AppendItems(wire::Envelope::kAppendEntriesFieldNumber, wire::AppendEntries::kEntriesFieldNumber,
+                append->entries, &bytes);
+  } else if (const auto* forward = std::get_if<PublishForward>(&envelope.message)) {
+    AppendItems(wire::Envelope::kPublishForwardFieldNumber,
+                wire::PublishForward::kProposalsFieldNumber, forward->proposals, &bytes);
   }
   const uint32_t crc = base::Crc32c(std::string_view(bytes).substr(kChecksumBytes));
   std::memcpy(bytes.data(), &crc, kChecksumBytes);

@@ -127,6 +127,8 @@ struct Config {
   base::Duration unread_timeout = std::chrono::minutes(1);
 
   uint64_t log_reserve_bytes = 256 << 20;
+  // Unless that flag is given, a small store keeps less: its snapshot is cheaper than the entries.
+  bool log_reserve_follows_store = false;
   uint64_t snapshot_catchup_entries = 0;
   // The maximum rate at which a snapshot is sent to another member, in bytes per second. 0: no
   // limit.

@@ -129,6 +129,8 @@ std::vector<std::string> FitToMachine(const Machine& machine, const std::set<std
   limit("datum-cache-bytes", &config->datum_cache_bytes);
   limit("value-cache-bytes", &config->value_cache_bytes);
 
+  config->log_reserve_follows_store = !given.contains("log-reserve-bytes");
+
   const auto threads = [&](uint64_t* count, uint64_t cores_each, uint64_t least, uint64_t most) {
     if (*count == 0) *count = std::clamp(machine.cores / cores_each, least, most);
   };

@@ -3,6 +3,7 @@
 #include "server/disk/upkeep.h"
 #include "base/log_values.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "glog/logging.h"
@@ -50,6 +51,7 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
                CompactionWaiters* compactions)
     : request_timeout_(config.RequestTimeout()),
       min_free_bytes_(config.min_free_bytes),
+      log_reserve_follows_store_(config.log_reserve_follows_store),
       storage_(storage),
       node_(node),
       compactions_(compactions),
@@ -79,6 +81,7 @@ void Upkeep::Join() {
 }
 
 base::Duration Upkeep::Once(base::TimePoint now) {
+  storage_->log->CloseReleased();
   PrepareSegment(storage_);
   // Calls that wait for a compaction must end in time, even if the state is lost.
   compactions_->EndFinished(storage_->machine->dropped_to(), now);
@@ -133,6 +136,10 @@ std::vector<store::PrefixSize> Upkeep::prefixes() const {
 }
 
 void Upkeep::ReleaseLog() {
+  if (log_reserve_follows_store_) {
+    storage_->log->LimitReserve(
+        std::max(storage_->machine->logical_bytes(), store::RaftLogOptions().segment_bytes));
+  }
   const auto flushed = storage_->machine->persisted_applied();
   // Repeated, because entries that were kept for a slow peer can be released when it has caught up.
   if (flushed.ok())

@@ -61,6 +61,7 @@ class Upkeep {
 
   const base::Duration request_timeout_;
   const uint64_t min_free_bytes_;
+  const bool log_reserve_follows_store_;
   Storage* const storage_;
   raft::Node* const node_;
   CompactionWaiters* const compactions_;

@@ -51,7 +51,7 @@ class Refused final : public rpc::StreamHandler {
 class PeerTransport::Receiver final : public rpc::StreamHandler {
  public:
   Receiver(PeerTransport* transport, uint64_t from, std::shared_ptr<rpc::Stream> stream,
-           std::shared_ptr<const std::function<void(std::string)>> receive)
+           std::shared_ptr<const std::function<void(std::string_view)>> receive)
       : transport_(transport),
         from_(from),
         traffic_(transport->TrafficWith(from)),
@@ -60,8 +60,7 @@ class PeerTransport::Receiver final : public rpc::StreamHandler {
 
   void OnMessage(std::string message) override {
     traffic_->received_bytes.Add(message.size());
-    const absl::Status status = rpc::ForEachFrame(
-        message, [this](std::string_view frame) { (*receive_)(std::string(frame)); });
+    const absl::Status status = rpc::ForEachFrame(message, *receive_);
     if (status.ok()) return;
     traffic_->received_failures.Add();
     stream_->Finish(status);
@@ -77,7 +76,7 @@ class PeerTransport::Receiver final : public rpc::StreamHandler {
   const uint64_t from_;
   const std::shared_ptr<PeerTraffic> traffic_;
   const std::shared_ptr<rpc::Stream> stream_;
-  const std::shared_ptr<const std::function<void(std::string)>> receive_;
+  const std::shared_ptr<const std::function<void(std::string_view)>> receive_;
 };
 
 PeerTransport::PeerTransport(PeerIdentity identity, const base::Clock* clock, rpc::Dialer* dialer,
@@ -163,8 +162,9 @@ std::map<std::string, std::string> PeerTransport::MetadataFor(uint64_t peer) con
   return metadata;
 }
 
-void PeerTransport::Register(rpc::Registry* registry, std::function<void(std::string)> receive) {
-  auto shared = std::make_shared<const std::function<void(std::string)>>(std::move(receive));
+void PeerTransport::Register(rpc::Registry* registry,
+                             std::function<void(std::string_view)> receive) {
+  auto shared = std::make_shared<const std::function<void(std::string_view)>>(std::move(receive));
   registry->AddStream(
       kMethod,
       [this, shared](std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {

@@ -21,6 +21,7 @@
 #include <optional>
 #include <shared_mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/metrics.h"
@@ -86,7 +87,7 @@ class PeerTransport final : public raft::Transport {
 
   // Accepts the streams of other members, and calls `receive` for each message. This object must
   // outlive the transport of the registry.
-  void Register(rpc::Registry* registry, std::function<void(std::string)> receive);
+  void Register(rpc::Registry* registry, std::function<void(std::string_view)> receive);
 
   // Connects to these peers, and ends the streams to all other members. Also ends the streams from
   // members that are not accepted any more (Hooks::check). Must not run on the dialer's

@@ -86,12 +86,17 @@ class Reader {
   virtual std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const = 0;
 };
 
+// Bytes that several parts of a member keep without a copy.
+using SharedBytes = std::shared_ptr<const std::string>;
+
 // One write of a batch. The views must be valid until Write returns.
 struct WriteOperation {
   Family family = Family::kDatum;
   bool is_delete = false;
   std::string_view key;
   std::string_view value;
+  // If not null, `value` is most of these bytes.
+  const SharedBytes* value_owner = nullptr;
 };
 
 // The result of Engine::ScrubStep.

@@ -91,6 +91,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
     result.table_properties_collector_factories = {NewKeyChecksums()};
     result.level0_file_num_compaction_trigger = 1;
   }
+  // These records live only until the next compaction of the history.
+  if (family == Family::kKept) result.compression = rocksdb::kNoCompression;
   if (family == Family::kRetained) {
     // A file of deletes overlaps all others. With a small first level and small files, it reaches
     // them in steps that fit on a nearly full disk.

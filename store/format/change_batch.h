@@ -15,6 +15,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "store/engine/engine.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
 
@@ -31,14 +32,23 @@ class ChangeBatch {
     places_.push_back({revision, bytes_.size(), encoded_change.size()});
     bytes_.append(encoded_change);
   }
-  // Adds the value of the last change, if that is stored apart.
-  void AddValue(std::string_view value) { bytes_.append(value); }
+  // Adds the value of the last change, if that is stored apart. With an `owner`, it is not copied.
+  void AddValue(std::string_view value, const SharedBytes* owner = nullptr) {
+    if (owner == nullptr) {
+      bytes_.append(value);
+      return;
+    }
+    places_.back().shared_value = value.data();
+    shared_bytes_ += owners_.emplace_back(*owner)->capacity();
+  }
   void set_through(int64_t through) { through_ = through; }
   int64_t after() const { return after_; }
   int64_t through() const { return through_; }
   size_t size() const { return places_.size(); }
   // Approximate memory use.
-  size_t bytes() const { return bytes_.size() + places_.size() * sizeof(Place) + sizeof(*this); }
+  size_t bytes() const {
+    return bytes_.size() + shared_bytes_ + places_.size() * sizeof(Place) + sizeof(*this);
+  }
 
   Revision revision(size_t i) const { return places_[i].revision; }
   // The result points into the batch. Errors: DataLoss.
@@ -46,7 +56,10 @@ class ChangeBatch {
     const std::string_view rest = std::string_view(bytes_).substr(places_[i].begin);
     absl::StatusOr<Change> change = DecodeChange(rest.substr(0, places_[i].bytes));
     if (change.ok() && change->datum.apart_bytes != 0) {
-      change->datum.value = rest.substr(places_[i].bytes, change->datum.apart_bytes);
+      const char* const shared = places_[i].shared_value;
+      change->datum.value = shared != nullptr
+                                ? std::string_view(shared, change->datum.apart_bytes)
+                                : rest.substr(places_[i].bytes, change->datum.apart_bytes);
     }
     return change;
   }
@@ -56,12 +69,15 @@ class ChangeBatch {
     Revision revision;
     size_t begin = 0;
     size_t bytes = 0;
+    const char* shared_value = nullptr;
   };
 
   int64_t after_ = 0;
   int64_t through_ = 0;
   std::string bytes_;
   std::vector<Place> places_;
+  std::vector<SharedBytes> owners_;
+  size_t shared_bytes_ = 0;
 };
 
 // Reads older changes, for watchers that are behind. Threads: any.

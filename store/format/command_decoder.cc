@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/version.h"
 #include "google/protobuf/io/coded_stream.h"
+#include "google/protobuf/wire_format_lite.h"
 #include "store/format/command.h"
 
 namespace store {
@@ -49,23 +50,42 @@ bool Parse(std::string_view bytes, google::protobuf::MessageLite* message) {
 
 const InternalRaftRequest* CommandDecoder::Decode(std::string_view command) {
   if (command.size() > kCommandBytesMax) return nullptr;
-  if (DecodePut(command)) return &request_;
-  after_put_.reset();
+  if (DecodeWrite(command)) return &request_;
+  after_write_.reset();
   CodedInputStream stream = StreamOf(command);
   stream.SetRecursionLimit(kCommandNestingMax);
   const bool valid = request_.ParseFromCodedStream(&stream) && stream.ConsumedEntireMessage();
   return valid ? &request_ : nullptr;
 }
 
-bool CommandDecoder::DecodePut(std::string_view command) {
+bool CommandDecoder::DecodeWrite(std::string_view command) {
   const auto put = TakeField(InternalRaftRequest::kPutFieldNumber, &command);
-  if (!put.has_value()) return false;
-  if (after_put_ != command) {
-    // A second put would have to be merged with the first one.
-    if (!Parse(command, &request_) || request_.has_put()) return false;
-    after_put_ = command;
+  const auto write = put ? put : TakeField(InternalRaftRequest::kTxnFieldNumber, &command);
+  if (!write.has_value()) return false;
+  if (after_write_ != command || request_.has_put() != put.has_value()) {
+    // A second write would have to be merged with the first one.
+    if (!Parse(command, &request_) || request_.has_put() || request_.has_txn()) return false;
+    after_write_ = command;
   }
-  return Parse(*put, request_.mutable_put());
+  return put ? Parse(*write, request_.mutable_put()) : Parse(*write, request_.mutable_txn());
+}
+
+std::optional<std::string_view> FindMainValue(std::string_view command, std::string_view value) {
+  using google::protobuf::internal::WireFormatLite;
+  if (value.size() < command.size() / 8 * 7) return std::nullopt;
+  // Only one field of each message can be large enough.
+  CodedInputStream fields = StreamOf(command);
+  for (uint32_t tag = fields.ReadTag(); tag != 0; tag = fields.ReadTag()) {
+    uint32_t length = 0;
+    const bool is_read = (tag & 7) == kLengthDelimited ? fields.ReadVarint32(&length)
+                                                       : WireFormatLite::SkipField(&fields, tag);
+    if (!is_read || (length < value.size() && !fields.Skip(static_cast<int>(length)))) break;
+    if (length != value.size()) continue;
+    const std::string_view found =
+        command.substr(static_cast<size_t>(fields.CurrentPosition()), length);
+    return found == value ? std::optional(found) : std::nullopt;
+  }
+  return std::nullopt;
 }
 
 absl::Status CheckFieldsKnown(const google::protobuf::Message& command) {

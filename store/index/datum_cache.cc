@@ -35,26 +35,49 @@ struct HashedKey {
   const uint64_t hash;
 };
 
-// The head of one allocation. The key and the encoded datum follow it.
+// Rounds up as jemalloc does, which has four sizes between two powers of two.
+size_t AllocatedBytes(size_t bytes) {
+  const size_t step = std::max<size_t>(std::bit_floor(bytes) / 4, 16);
+  return (bytes + step - 1) & ~(step - 1);
+}
+
+struct Reference {
+  SharedBytes owner;
+  const char* datum = nullptr;
+};
+
+// The head of one allocation. The key and the encoded datum follow it, or a Reference and the key.
 struct Item {
   // The datum's revision, or the revision since which the key is known not to exist.
   int64_t revision = 0;
-  uint32_t key_bytes = 0;
+  uint32_t key_bytes : 31 = 0;
+  uint32_t is_shared : 1 = 0;
   uint32_t datum_bytes = 0;
 
-  // Rounds up as jemalloc does, which has four sizes between two powers of two.
-  static size_t BytesFor(std::string_view key, std::string_view datum) {
-    const size_t bytes = sizeof(Item) + key.size() + datum.size();
-    const size_t step = std::max<size_t>(std::bit_floor(bytes) / 4, 16);
-    return (bytes + step - 1) & ~(step - 1);
+  static size_t OwnBytes(std::string_view key, std::string_view datum, const SharedBytes* owner) {
+    return AllocatedBytes(sizeof(Item) + key.size() +
+                          (owner != nullptr ? sizeof(Reference) : datum.size()));
   }
-  size_t bytes() { return BytesFor(key(), datum()); }
-  char* content() { return reinterpret_cast<char*>(this + 1); }
+  static size_t BytesFor(std::string_view key, std::string_view datum, const SharedBytes* owner) {
+    // The rest of the log's entry stays too.
+    constexpr size_t kOwnerBytes = 96;
+    const size_t shared =
+        owner != nullptr ? kOwnerBytes + AllocatedBytes((*owner)->capacity() + 1) : 0;
+    return OwnBytes(key, datum, owner) + shared;
+  }
+  size_t bytes() { return BytesFor(key(), datum(), is_shared ? &reference()->owner : nullptr); }
+  Reference* reference() { return reinterpret_cast<Reference*>(this + 1); }
+  char* content() { return reinterpret_cast<char*>(reference() + is_shared); }
   std::string_view key() { return {content(), key_bytes}; }
-  std::string_view datum() { return {content() + key_bytes, datum_bytes}; }
+  std::string_view datum() {
+    return {is_shared ? reference()->datum : content() + key_bytes, datum_bytes};
+  }
 
   struct Free {
-    void operator()(Item* item) const { ::operator delete(item); }
+    void operator()(Item* item) const {
+      if (item->is_shared) std::destroy_at(item->reference());
+      ::operator delete(item);
+    }
   };
 };
 
@@ -101,23 +124,29 @@ class DatumCache::Shard {
     return bucket.items[*slot].get();
   }
 
-  void Store(const HashedKey& key, std::string_view datum, int64_t revision) {
-    const size_t bytes = Item::BytesFor(key.text, datum);
+  void Store(const HashedKey& key, std::string_view datum, int64_t revision,
+             const SharedBytes* owner) {
+    const size_t bytes = Item::BytesFor(key.text, datum, owner);
     if (bytes > std::min(kItemBytesMax, bytes_max_ / 4)) return Erase(key);
     Bucket& bucket = BucketOf(key);
     const std::optional<size_t> found = bucket.SlotOf(key);
     const size_t slot = found ? *found : bucket.SlotForNew(key);
     auto& item = bucket.items[slot];
-    if (item == nullptr || item->bytes() != bytes) {
+    if (item == nullptr || item->is_shared || owner != nullptr || item->bytes() != bytes) {
       Evict(&bucket, slot);
       while (bytes_ + bytes > bytes_max_) AdvanceHand();
-      item.reset(new (::operator new(bytes)) Item);
+      item.reset(new (::operator new(Item::OwnBytes(key.text, datum, owner))) Item);
       bytes_ += bytes;
     }
     bucket.tags[slot] = key.tag();
-    *item = {revision, static_cast<uint32_t>(key.text.size()), static_cast<uint32_t>(datum.size())};
-    std::copy(datum.begin(), datum.end(),
-              std::copy(key.text.begin(), key.text.end(), item->content()));
+    *item = {revision, static_cast<uint32_t>(key.text.size()), owner != nullptr,
+             static_cast<uint32_t>(datum.size())};
+    char* const after_key = std::copy(key.text.begin(), key.text.end(), item->content());
+    if (owner != nullptr) {
+      new (item->reference()) Reference{*owner, datum.data()};
+    } else {
+      std::copy(datum.begin(), datum.end(), after_key);
+    }
   }
 
   void Erase(const HashedKey& key) {
@@ -183,21 +212,24 @@ std::optional<bool> DatumCache::Find(std::string_view key, int64_t revision, OnV
   }
   ++shard.uses.hits;
   if (item->datum_bytes == 0) return false;
-  // `on_value` may wait for the disk, so it gets a copy and runs without the lock.
-  const std::string datum(item->datum());
+  // `on_value` may wait for the disk, so it runs without the lock.
+  const SharedBytes owner = item->is_shared ? item->reference()->owner : nullptr;
+  const std::string copy(item->is_shared ? "" : item->datum());
+  const std::string_view datum = item->is_shared ? item->datum() : copy;
   lock.unlock();
   on_value(datum);
   return true;
 }
 
-void DatumCache::Update(std::string_view key, std::string_view datum_bytes, int64_t revision) {
+void DatumCache::Update(std::string_view key, std::string_view datum_bytes, int64_t revision,
+                        const SharedBytes* owner) {
   const HashedKey hashed(key);
   Shard& shard = *shards_[hashed.shard()];
   std::lock_guard lock(shard.mutex);
   shard.updated_at = revision;
   // Most deleted keys are never read again.
   if (datum_bytes.empty()) return shard.Erase(hashed);
-  shard.Store(hashed, datum_bytes, revision);
+  shard.Store(hashed, datum_bytes, revision, owner);
 }
 
 void DatumCache::Offer(std::string_view key, std::string_view datum_bytes, int64_t revision) {
@@ -211,7 +243,7 @@ void DatumCache::Offer(std::string_view key, std::string_view datum_bytes, int64
   Shard& shard = *shards_[hashed.shard()];
   std::lock_guard lock(shard.mutex);
   // The shard does not record which of its keys has changed. It may be this one.
-  if (shard.updated_at <= revision) shard.Store(hashed, datum_bytes, known_from);
+  if (shard.updated_at <= revision) shard.Store(hashed, datum_bytes, known_from, nullptr);
 }
 
 void DatumCache::Prefetch(std::span<const std::string_view> keys) {

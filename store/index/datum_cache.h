@@ -41,7 +41,9 @@ class DatumCache {
 
   // `key` got this datum at `revision`. An empty string means that the key was deleted.
   // Requires: each change is reported, in order, before a reader has its revision.
-  void Update(std::string_view key, std::string_view datum_bytes, int64_t revision);
+  // With an `owner`, the bytes are not copied.
+  void Update(std::string_view key, std::string_view datum_bytes, int64_t revision,
+              const SharedBytes* owner = nullptr);
 
   // A reader at `revision` read this datum (an empty string: the key does not exist). It is ignored
   // if a key in the same shard has changed since.

@@ -184,7 +184,8 @@ void LateIndex::UpdateCache(std::span<const WriteOperation> operations) {
     if (operation.family == Family::kRevision) {
       cached_revision_ = DecodeRevision(operation.key.data()).main;
     }
-    if (operation.family == Family::kValue) value_cache_.Update(operation.key, operation.value, 0);
+    if (operation.family == Family::kValue)
+      value_cache_.Update(operation.key, operation.value, 0, operation.value_owner);
     if (operation.family == Family::kReplaced) value_cache_.Update(operation.key, {}, 0);
     if (operation.family != Family::kDatum) continue;
     if (operation.is_delete && base::Planted("deleted-key-stays-cached")) continue;

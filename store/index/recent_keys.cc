@@ -20,7 +20,7 @@ constexpr size_t kPartMax = 1024;
 // Most buckets stay empty, so a new key is rarely compared with another one.
 constexpr size_t kBytesPerBucket = 128;
 
-size_t SharedBytes(std::string_view a, std::string_view b) {
+size_t CommonBytes(std::string_view a, std::string_view b) {
   const size_t bytes = std::min(a.size(), b.size());
   // Usually all of it is shared.
   if (std::memcmp(a.data(), b.data(), bytes) == 0) return bytes;
@@ -119,7 +119,7 @@ std::vector<const RecentKeys::Key*> RecentKeys::CreatedAfter(const Key* until) c
   size_t shared_bytes = last == nullptr ? 0 : last->text.size();
   size_t count = 0;
   for (const Key* key = last; key != until; key = key->created_before, ++count) {
-    shared_bytes = SharedBytes(last->text.substr(0, shared_bytes), key->text);
+    shared_bytes = CommonBytes(last->text.substr(0, shared_bytes), key->text);
   }
   // Most keys differ within the 8 bytes after their common prefix. Comparing these bytes as numbers
   // takes a third of the time.

@@ -162,7 +162,7 @@ std::string_view ChangeWriter::Record(Revision revision, Change& change, const P
   numbers_->written_bytes += static_cast<int64_t>(WrittenBytes(change, bytes));
   pending_->Put(Family::kRevision, own_revision, {encoded, bytes});
   if (change.datum.apart_bytes != 0) {
-    pending_->Put(Family::kValue, own_revision, pending_->Copy(change.datum.value));
+    pending_->PutValue(own_revision, change.datum.value);
   }
   // Also if the value is not apart yet, because the migration may be moving it at this moment.
   if (prior.value_bytes >= layout_.apart_bytes_min) {

@@ -36,11 +36,12 @@ constexpr uint64_t kLargeEntryBytes = 1 << 10;
 constexpr size_t kZeroChunkBytes = 1 << 20;
 // Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
 // of a part of it.
-constexpr size_t kZeroWriteBytes = 16 << 10;
+constexpr size_t kSmallZeroWriteBytes = 4 << 10;
+constexpr size_t kZeroWriteBytes = 32 << 10;
 
 // Syncs each chunk, so that a sync of the log at the same time waits only for one chunk.
-absl::Status FillWithZeros(base::File* file, uint64_t to) {
-  const std::string zeros(kZeroWriteBytes, '\0');
+absl::Status FillWithZeros(base::File* file, uint64_t to, size_t write_bytes) {
+  const std::string zeros(write_bytes, '\0');
   for (uint64_t at = 0; at < to; at += zeros.size()) {
     const uint64_t length = std::min<uint64_t>(zeros.size(), to - at);
     RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, length)));
@@ -141,19 +142,29 @@ uint64_t RaftLog::bytes() const {
   return bytes;
 }
 
+void RaftLog::CloseReleased() {
+  // Destroyed after the lock.
+  std::vector<std::shared_ptr<RaftLogSegment>> closing;
+  std::lock_guard lock(mutex_);
+  closing.swap(released_);
+}
+
 LogPosition RaftLog::Release(Index through) {
+  CloseReleased();
   uint64_t bytes = this->bytes();
   while (map_.segments().size() > 1) {
     const std::shared_ptr<RaftLogSegment> first = map_.segments().front();
     bytes -= first->end;
     const Index base = map_.segments()[1]->base.index;
-    if (base > through || bytes < options_.log_reserve_bytes) break;
+    if (base > through || bytes < reserve_bytes_) break;
     if (map_.last().index.value() - base.value() < options_.log_reserve_entries) break;
     {
       std::lock_guard lock(mutex_);
       map_.DropFirstSegment();
     }
     RemoveSegment(*first);
+    std::lock_guard lock(mutex_);
+    released_.push_back(first);
   }
   return map_.base();
 }
@@ -197,7 +208,9 @@ absl::Status RaftLog::PrepareSegment() {
 absl::Status RaftLog::MakeSpare() {
   const std::string path = absl::StrCat(options_.directory, "/", kSpareName);
   ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
-  const absl::Status status = FillWithZeros(file.get(), options_.segment_bytes);
+  const absl::Status status =
+      FillWithZeros(file.get(), options_.segment_bytes,
+                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes);
   // Delete the partial file, which only uses space on a disk that is probably full.
   if (!status.ok()) files_->Remove(path).IgnoreError();
   return status;
@@ -215,6 +228,7 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
     }
     spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes ||
                     written_.bytes <= written_.entries * kLargeEntryBytes;
+    batches_are_small_ = written_.bytes <= written_.batches * kZeroWriteBytes / 2;
     written_ = {};
   }
   auto file = files_->Open(segment->path, true);

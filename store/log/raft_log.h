@@ -11,6 +11,8 @@
 
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -95,6 +97,15 @@ class RaftLog final : public raft::LogStore {
   // log_reserve_bytes and log_reserve_entries remain.
   raft::LogPosition Release(raft::Index through) override;
 
+  // Lowers log_reserve_bytes, or raises it again. Threads: any.
+  void LimitReserve(uint64_t bytes) {
+    reserve_bytes_ = std::min(bytes, options_.log_reserve_bytes);
+  }
+
+  // Closes the segments that Release has deleted, which frees their space. That can take a tenth of
+  // a second, so Release does it only for those of its last call. Threads: any.
+  void CloseReleased();
+
   // The size of all batches. Threads: any.
   uint64_t bytes() const;
 
@@ -125,9 +136,12 @@ class RaftLog final : public raft::LogStore {
   const RaftLogOptions options_;
   base::Random random_;
 
-  // Protects map_, which Read shares with the log thread. Only the log thread changes map_.
+  // Protects released_, and map_, which Read shares with the log thread. Only the log thread
+  // changes map_.
   mutable std::mutex mutex_;
   RaftLogMap map_;
+  std::vector<std::shared_ptr<RaftLogSegment>> released_;
+  std::atomic<uint64_t> reserve_bytes_ = options_.log_reserve_bytes;
 
   // Owned by the log thread.
   uint64_t next_batch_ = 1;  // number of the next batch
@@ -143,6 +157,7 @@ class RaftLog final : public raft::LogStore {
   std::mutex spare_mutex_;
   bool spare_ready_ = false;
   bool spare_wanted_ = true;
+  std::atomic<bool> batches_are_small_ = true;
 };
 
 }  // namespace store

@@ -3,9 +3,11 @@
 #include "store/versions/pending_writes.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "store/engine/overlay_cursor.h"
+#include "store/format/command_decoder.h"
 
 namespace store {
 
@@ -47,6 +49,13 @@ void PendingWrites::Put(Family family, std::string_view key, std::string_view va
   operations_.push_back({family, false, key, value});
 }
 
+void PendingWrites::PutValue(std::string_view key, std::string_view value) {
+  const auto place = command_ == nullptr ? std::nullopt : FindMainValue(*command_, value);
+  if (!place.has_value()) return Put(Family::kValue, key, Copy(value));
+  operations_.push_back({Family::kValue, false, key, *place, &shared_.emplace_back(command_)});
+  shared_bytes_ += value.size();
+}
+
 void PendingWrites::Delete(Family family, std::string_view key) {
   operations_.push_back({family, true, key, {}});
 }
@@ -81,6 +90,9 @@ void PendingWrites::Clear() {
   }
   in_order_ = {};
   arena_.Clear();
+  command_.reset();
+  shared_.clear();
+  shared_bytes_ = 0;
 }
 
 }  // namespace store

@@ -8,9 +8,11 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -33,13 +35,21 @@ class PendingWrites final : public Reader {
   void Put(Family family, std::string_view key, std::string_view value);
   void Delete(Family family, std::string_view key);
 
+  // The command that is being applied. It may be null.
+  void set_command(SharedBytes command) { command_ = std::move(command); }
+  // A Put into the family `value`, whose `value` need not stay valid. If the command has little
+  // else, the value is not copied: the cache and the watchers share the bytes of the log's entry.
+  void PutValue(std::string_view key, std::string_view value);
+
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override;
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override;
 
   // All writes, in order.
   std::span<const WriteOperation> operations() const { return operations_; }
   // Approximate memory use.
-  size_t bytes() const { return arena_.bytes() + operations_.size() * sizeof(WriteOperation); }
+  size_t bytes() const {
+    return arena_.bytes() + shared_bytes_ + operations_.size() * sizeof(WriteOperation);
+  }
   // Removes the writes and frees their memory.
   void Clear();
 
@@ -67,6 +77,10 @@ class PendingWrites final : public Reader {
   mutable std::array<Index<absl::flat_hash_map<std::string_view, Newest>>, kFamilyCount> by_key_;
   mutable std::array<Index<Ordered>, kFamilyCount> in_order_;
   Arena arena_;
+  SharedBytes command_;
+  // The owners of values, and the size of these.
+  std::deque<SharedBytes> shared_;
+  size_t shared_bytes_ = 0;
 };
 
 }  // namespace store

@@ -32,7 +32,8 @@ class PeerTransportTest : public testing::Test {
             .learn = [this](uint64_t from, const PeerPlace& place) { learned_[from] = place; },
             .format = [this] { return format_.load(); },
             .first_state = [] { return 5; }});
-    receiver_->Register(&registry_, [this](std::string bytes) {
+    receiver_->Register(&registry_, [this](std::string_view received) {
+      std::string bytes(received);
       received_.push_back(std::move(bytes));
       if (received_.back() == "last" && !there_.exchange(true)) done_.set_value();
     });
