@@ -109,6 +109,9 @@ func (r *Rig) End() {
 	}
 }
 
+// UnusedPlace is for a fourth member.
+func (r *Rig) UnusedPlace() launcher.Place { return r.places[rigPlaces-1] }
+
 // LeaderNumber returns the index of the leader.
 func (r *Rig) LeaderNumber(ctx context.Context) (int, error) {
 	leader, err := r.Leader(ctx)

@@ -55,7 +55,7 @@ type session struct {
 
 func startCluster(options Options) (*cluster, error) {
 	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
-		Prepare: launcher.ServeNacos, Flags: []string{
+		Prepare: prepareMember, Flags: []string{
 			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
 			"--backup-dir=" + backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),
 			// A slow server must not spend all its time on backups, and a token must last for a round.

@@ -30,13 +30,14 @@ type Options struct {
 const (
 	restoreFault = "restore"
 	quorumFault  = "no-quorum"
+	learnerFault = "learner"
 )
 
 var (
 	// Even the shortest run has these.
-	firstFaults = []string{"kill", restoreFault, quorumFault}
+	firstFaults = []string{learnerFault, restoreFault, quorumFault}
 	endsAll     = []string{"kill-all", restoreFault}
-	endsOne     = []string{"kill", "restart", "wipe"}
+	endsOne     = []string{"kill", "restart", "wipe", learnerFault}
 	endsNone    = []string{"pause", "transfer", quorumFault}
 	partitions  = []string{"isolate", "one-way", "deaf"}
 )
@@ -133,6 +134,9 @@ func (s *soak) nextFault() string {
 }
 
 func (s *soak) round(name string) error {
+	if name == learnerFault {
+		return s.roundWithLearner()
+	}
 	if name == restoreFault {
 		// Writes after the backup would be lost by design, so this has no load.
 		s.options.Print("restore all from a scheduled backup")

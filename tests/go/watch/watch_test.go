@@ -132,15 +132,20 @@ func (r *run) compact(ctx context.Context) {
 	}
 }
 
-// kill kills and restarts a random member, repeatedly.
+// kill kills and restarts a random member, or in a large cluster every other time the leader.
 func (r *run) kill(ctx context.Context) {
-	for ctx.Err() == nil {
+	for round := 0; ctx.Err() == nil; round++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(3 * time.Second):
 		}
 		member := r.cluster.Members[rand.IntN(len(r.cluster.Members))]
+		if len(r.cluster.Members) > 3 && round%2 == 0 {
+			if leader, err := r.cluster.Leader(ctx); err == nil {
+				member = leader
+			}
+		}
 		if err := member.Kill9(); err != nil {
 			r.t.Error(err)
 		}
