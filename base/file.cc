@@ -25,7 +25,17 @@ absl::Status ErrnoStatus(const char* operation, const std::string& path) {
 class PosixFile final : public File {
  public:
   PosixFile(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
-  ~PosixFile() override { close(descriptor_); }
+  // The close of a deleted file frees its blocks. On a disk that is told so (discard), all syncs
+  // wait for that. So a large file shrinks in steps first.
+  ~PosixFile() override {
+    constexpr off_t kStepBytes = 4 << 20;
+    struct stat file = {};
+    if (fstat(descriptor_, &file) == 0 && file.st_nlink == 0) {
+      for (off_t size = file.st_size - kStepBytes; size > 0 && ftruncate(descriptor_, size) == 0;)
+        size -= kStepBytes;
+    }
+    close(descriptor_);
+  }
 
   absl::Status WriteAt(uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {

@@ -9,6 +9,7 @@
 #include "rocksdb/env.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/slice_transform.h"
+#include "rocksdb/sst_file_manager.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/table_properties_collectors.h"
 #include "rocksdb/version.h"
@@ -138,6 +139,13 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
   result.write_buffer_manager =
       std::make_shared<rocksdb::WriteBufferManager>(options.write_buffers_bytes);
   result.bytes_per_sync = 1 << 20;
+  // A sync of the log then waits for that much of a flush, and not for all of it.
+  result.strict_bytes_per_sync = true;
+  // The same holds for the removal of a file, if the file system discards its blocks.
+  result.sst_file_manager.reset(rocksdb::NewSstFileManager(
+      result.env, /*info_log=*/nullptr, /*trash_dir=*/"", /*rate_bytes_per_sec=*/1 << 30,
+      /*delete_existing_trash=*/true, /*status=*/nullptr, /*max_trash_db_ratio=*/100,
+      /*bytes_max_delete_chunk=*/4 << 20));
   result.stats_dump_period_sec = 0;
   result.stats_persist_period_sec = 0;
   result.keep_log_file_num = 3;
