@@ -2,12 +2,14 @@
 
 #include "server/local_member.h"
 
+#include <filesystem>
 #include <future>
 #include <string_view>
 #include <utility>
 
 #include "base/calendar.h"
 #include "base/end_process.h"
+#include "base/job_pace.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
@@ -21,6 +23,27 @@ namespace {
 constexpr char kOlderCopy[] =
     "the data directory is an older copy: this member has acknowledged entries that are not in it. "
     "Start the member again. It abstains from voting until it has these entries";
+
+SnapshotReceiver::OldState OldStateOf(Storage* storage) {
+  return {.directory = [storage] { return storage->state_path(); },
+          .make_room = std::bind_front(MakeRoomForSnapshot, storage),
+          .applied = [storage] { return storage->machine->applied().index; }};
+}
+
+SnapshotOrigin OriginOf(Storage* storage, const Config& config, base::JobPace* pace) {
+  const auto on_damage = [storage](const std::filesystem::path& file, const absl::Status& damage) {
+    // The state may have been repaired since the checkpoint.
+    std::error_code gone;
+    if (std::filesystem::equivalent(file, storage->state_path() / file.filename(), gone)) {
+      storage->machine->DeclareLost(damage);
+    }
+  };
+  return {.pace = pace,
+          .on_damage = on_damage,
+          .first_in_log = [storage] { return storage->log->first_index(); },
+          .is_short_of_space =
+              std::bind_front(IsShortOfSpace, storage->directory->path(), config.min_free_bytes)};
+}
 
 }  // namespace
 
@@ -44,14 +67,10 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
           [this](base::Format format) { return AcceptSnapshot(format); },
           [this](const std::string& directory) { return storage->Inspect(directory); },
           [this](raft::SnapshotArrived arrived) { node.Report(arrived); },
-          {[this] { return storage->state_path(); },
-           [this](uint64_t bytes, raft::Term term) {
-             return MakeRoomForSnapshot(storage.get(), bytes, config.min_free_bytes,
-                                        term >= node.status().term);
-           }}),
+          OldStateOf(storage.get())),
       snapshots_out(
-          {storage->directory->path(), config.snapshot_rate_bytes, metrics.node().pace(),
-           [this](const absl::Status& damage) { storage->machine->DeclareLost(damage); }},
+          {storage->directory->path(), config.snapshot_rate_bytes,
+           OriginOf(storage.get(), config, metrics.node().pace())},
           &dialer, [this](const std::string& directory) { return storage->Checkpoint(directory); },
           [this](raft::NodeId peer) { return FindPeer(peer); },
           [this](uint64_t staged) { snapshots_in.Discard(staged); }),

@@ -2,6 +2,7 @@
 
 #include "server/disk/snapshot_room.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <string>
@@ -9,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "server/disk/etcd_directory.h"
 #include "server/disk/space_watch.h"
 
 namespace server {
@@ -29,22 +31,30 @@ std::map<std::string, uint64_t> UnsharedTables(const std::string& state) {
 
 }  // namespace
 
-absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, uint64_t min_free_bytes,
-                                 bool may_drop) {
+absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, raft::Index first_in_log) {
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage->directory->path());
   if (!space.ok()) return absl::OkStatus();
-  // The NOSPACE alarm would stop the puts of the whole cluster.
-  if (space->free_bytes >= bytes + AlarmBytesOf(*space, min_free_bytes)) return absl::OkStatus();
+  // For the next segment of the log.
+  bytes += std::min(store::RaftLogOptions().segment_bytes, space->all_bytes / 50);
+  if (space->free_bytes >= bytes) return absl::OkStatus();
+  if (Exists(storage->directory->incoming() + ".taken") ||
+      storage->directory->StateNumbers().size() > 1) {
+    return absl::UnavailableError("another snapshot is being installed");
+  }
 
   const std::string state = storage->state_path();
   uint64_t freed = 0;
-  for (const auto& [path, size] : UnsharedTables(state)) freed += may_drop ? size : 0;
+  for (const auto& [path, size] : UnsharedTables(state)) freed += size;
   if (space->free_bytes + freed < bytes) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "the snapshot needs ", base::MebiBytes(bytes), " MiB, but the disk of ",
         storage->directory->path(), " has room for ", base::MebiBytes(space->free_bytes + freed)));
   }
-  if (freed == 0) return absl::OkStatus();
+  if (first_in_log == raft::Index{})
+    return absl::AbortedError("the disk has no room for two states");
+  if (!storage->machine->lost() && storage->machine->applied().index + 1 >= first_in_log) {
+    return absl::FailedPreconditionError("this member needs no snapshot any more");
+  }
   storage->machine->Abandon(absl::ResourceExhaustedError(
       "it is outdated, and the leader's snapshot needs its disk space"));
   // The engine keeps its files open, so their removal would free nothing.

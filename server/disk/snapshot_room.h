@@ -16,9 +16,9 @@
 
 namespace server {
 
-// `may_drop`: the present leader sends the snapshot, so the old state is outdated.
-// Errors: ResourceExhausted if `bytes` do not fit. Nothing has changed then.
-absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, uint64_t min_free_bytes,
-                                 bool may_drop);
+// `first_in_log` is that of snapshot_transfer.proto.
+// Errors: ResourceExhausted if `bytes` do not fit; Aborted if they would with `first_in_log`.
+// Nothing has changed then.
+absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, raft::Index first_in_log);
 
 }  // namespace server

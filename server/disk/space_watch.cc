@@ -27,7 +27,16 @@ constexpr uint64_t kHardPart = 4;
 // The alarm is cleared at 5/4 of the soft limit. Otherwise it would be raised and cleared in turns.
 constexpr uint64_t kBackQuarters = 5;
 
+uint64_t SoftLimitOf(const DiskSpace& space, uint64_t min_free_bytes) {
+  return std::min(min_free_bytes, space.all_bytes / 20);
+}
+
 }  // namespace
+
+bool IsShortOfSpace(const std::string& directory, uint64_t min_free_bytes) {
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(directory);
+  return space.ok() && space->free_bytes < 2 * SoftLimitOf(*space, min_free_bytes);
+}
 
 absl::StatusOr<DiskSpace> ReadDiskSpace(const std::string& directory) {
   struct statvfs found = {};
@@ -49,7 +58,7 @@ SpaceWatch::SpaceWatch(SpaceWatchOptions options, ReadSpace read_space)
 
 absl::Status SpaceWatch::Check() {
   ASSIGN_OR_RETURN(const DiskSpace space, read_space_());
-  const uint64_t soft = AlarmBytesOf(space, options_.min_free_bytes);
+  const uint64_t soft = SoftLimitOf(space, options_.min_free_bytes);
   const uint64_t reserve_bytes = std::min(options_.reserve_bytes, space.all_bytes / 50);
   const uint64_t to_take = reserve_ == Reserve::kGivenUp ? reserve_bytes : 0;
   if (!low_ && space.free_bytes < soft) BecomeLow(space.free_bytes);

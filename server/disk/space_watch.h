@@ -16,7 +16,6 @@
 
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -39,7 +38,11 @@ struct DiskSpace {
   uint64_t free_bytes = 0;
   uint64_t all_bytes = 0;
 };
+
 absl::StatusOr<DiskSpace> ReadDiskSpace(const std::string& directory);
+
+// True with less than twice the free space of the soft limit.
+bool IsShortOfSpace(const std::string& directory, uint64_t min_free_bytes);
 
 class SpaceWatch {
  public:

@@ -40,9 +40,8 @@ void PrepareSegment(Storage* storage) {
 // True if the log costs more than a new snapshot, or takes space that the voters may need.
 bool IsLogLong(const Storage& storage, uint64_t min_free_bytes) {
   constexpr uint64_t kShortLogBytes = 1 << 30;
-  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage.directory->path());
   return storage.log->bytes() > kShortLogBytes + storage.machine->physical_bytes() ||
-         (space.ok() && space->free_bytes < 2 * AlarmBytesOf(*space, min_free_bytes));
+         IsShortOfSpace(storage.directory->path(), min_free_bytes);
 }
 
 }  // namespace

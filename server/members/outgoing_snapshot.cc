@@ -29,7 +29,7 @@ class Sending {
  public:
   explicit Sending(const OutgoingSnapshot& snapshot)
       : snapshot_(snapshot),
-        job_("snapshot progress peer=" + snapshot.peer.address, snapshot.pace) {}
+        job_("snapshot progress peer=" + snapshot.peer.address, snapshot.origin.pace) {}
 
   absl::StatusOr<raft::LogPosition> Run() {
     ASSIGN_OR_RETURN(const auto files, store::ListSnapshotFiles(&files_, snapshot_.directory));
@@ -59,12 +59,37 @@ class Sending {
       to->set_name(file.name);
       to->set_length(file.length);
       to->set_crc(file.crc);
+      to->set_tail_crc(file.tail_crc);
       all_bytes_ += file.length;
     }
     LOG(INFO) << "snapshot sending peer=" << snapshot_.peer.address << " files=" << files.size()
               << " size_mib=" << base::MebiBytes(all_bytes_);
-    const bool states_format = snapshot_.format != base::kUnstatedFormat;
-    return Call(states_format ? "SnapshotBeginWithFormat" : "SnapshotBegin", begin, &began_);
+    const char* const method =
+        snapshot_.format == base::kUnstatedFormat ? "SnapshotBegin" : "SnapshotBeginWithFormat";
+    absl::Status began = Call(method, begin, &began_);
+    if (!absl::IsAborted(began)) return began;
+    // The peer will give up its state. One damaged file here must not cost two states.
+    for (const store::SnapshotFile& file : files) {
+      ASSIGN_OR_RETURN(auto source,
+                       store::SnapshotSource::Open(&files_, snapshot_.directory, file));
+      while (source.offset() < file.length) {
+        RETURN_IF_ERROR(NoteDamage(file, source.Read(kPieceBytes).status()));
+        job_.Advance(0);
+      }
+    }
+    begin.set_first_in_log(snapshot_.origin.first_in_log().value());
+    return Call(method, begin, &began_);
+  }
+
+  // A checkpoint keeps the files that the state has deleted since. The next transfer goes on with a
+  // new one.
+  absl::Status CheckSpace() {
+    if (sent_bytes_ == 0) sends_since_ = clock_.Now();
+    if (!snapshot_.peer.is_learner || clock_.Now() < sends_since_ + kPiecePatience ||
+        !snapshot_.origin.is_short_of_space()) {
+      return absl::OkStatus();
+    }
+    return absl::ResourceExhaustedError("the disk has no room to keep old files for a learner");
   }
 
   absl::Status SendFile(uint32_t number, const store::SnapshotFile& file) {
@@ -75,15 +100,17 @@ class Sending {
       resume.set_file(number);
       wire::ResumeResponse received;
       RETURN_IF_ERROR(Call("SnapshotResume", resume, &received));
-      RETURN_IF_ERROR(NoteDamage(source.Skip({file.name, received.length(), received.crc()})));
+      RETURN_IF_ERROR(
+          NoteDamage(file, source.Skip({file.name, received.length(), received.crc()})));
     }
     while (source.offset() < file.length) {
+      RETURN_IF_ERROR(CheckSpace());
       wire::PieceRequest piece;
       piece.set_transfer(began_.transfer());
       piece.set_file(number);
       piece.set_offset(source.offset());
       absl::StatusOr<std::string> bytes = source.Read(kPieceBytes);
-      RETURN_IF_ERROR(NoteDamage(bytes.status()));
+      RETURN_IF_ERROR(NoteDamage(file, bytes.status()));
       sent_bytes_ += bytes->size();
       snapshot_.wait_for_rate(bytes->size());
       piece.set_crc(base::Crc32c(*bytes));
@@ -94,8 +121,9 @@ class Sending {
     return absl::OkStatus();
   }
 
-  absl::Status NoteDamage(absl::Status read) const {
-    if (absl::IsDataLoss(read)) snapshot_.on_damage(read);
+  absl::Status NoteDamage(const store::SnapshotFile& file, absl::Status read) const {
+    if (absl::IsDataLoss(read))
+      snapshot_.origin.on_damage(snapshot_.directory + "/" + file.name, read);
     return read;
   }
 
@@ -128,6 +156,8 @@ class Sending {
   // The size of the files before the present one.
   uint64_t done_bytes_ = 0;
   uint64_t sent_bytes_ = 0;
+  const base::SystemClock clock_;
+  base::TimePoint sends_since_;
 };
 
 }  // namespace

@@ -29,17 +29,24 @@ struct PeerAddress {
   bool is_learner = false;
 };
 
+// What a transfer needs of the member that sends.
+struct SnapshotOrigin {
+  base::JobPace* pace = nullptr;
+  // Called if this file of the checkpoint is damaged.
+  std::function<void(const std::string& path, const absl::Status&)> on_damage;
+  std::function<raft::Index()> first_in_log;
+  std::function<bool()> is_short_of_space;
+};
+
 struct OutgoingSnapshot {
   std::string directory;
   base::Format format = base::kUnstatedFormat;
   raft::Term term;
   PeerAddress peer;
   rpc::UnaryClient* client = nullptr;
-  base::JobPace* pace = nullptr;
+  SnapshotOrigin origin;
   // Waits until so many more bytes may be sent.
   std::function<void(uint64_t bytes)> wait_for_rate;
-  // Called if a file of the checkpoint is damaged.
-  std::function<void(const absl::Status&)> on_damage;
 };
 
 // Sends the bytes that the peer lacks. Returns the position of the state.

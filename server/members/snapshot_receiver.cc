@@ -25,6 +25,7 @@ constexpr size_t kJobsMax = 64;
 constexpr size_t kFilesMax = 100'000;
 // For a restart of the leader, or a repair of the network.
 constexpr base::Duration kKeptForResume = std::chrono::minutes(15);
+constexpr base::Duration kExpireInterval = std::chrono::seconds(30);
 // How long a transfer must be silent before a leader of `term` may replace it. A leader sends one
 // snapshot at a time, so it may replace its own at once. The snapshot of another leader is still
 // useful, so it gets more time.
@@ -56,14 +57,16 @@ SnapshotReceiver::SnapshotReceiver(std::string directory, const base::Clock* clo
 void SnapshotReceiver::Start() {
   thread_.Start("state in", [this] { jobs_.Run(); });
   expiry_.Start("state expiry", [this] {
-    while (!expiry_.StopsWithin(std::chrono::minutes(1))) Expire();
+    while (!expiry_.StopsWithin(kExpireInterval)) Expire();
   });
 }
 
 void SnapshotReceiver::Expire() {
   std::lock_guard lock(transfer_mutex_);
-  if (!(transfer_ && transfer_->complete) && clock_->Now() >= last_heard_ + kKeptForResume)
-    Abandon();
+  const raft::Index applied = old_state_.applied();
+  const bool follows_log = std::exchange(applied_, applied).value_or(applied) != applied;
+  if (transfer_ && transfer_->complete) return;
+  if (clock_->Now() >= last_heard_ + (follows_log ? kExpireInterval : kKeptForResume)) Abandon();
 }
 
 void SnapshotReceiver::Register(rpc::Registry* registry) {
@@ -107,7 +110,7 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
   }
   std::vector<store::SnapshotFile> manifest;
   for (const wire::File& file : begin.files()) {
-    manifest.push_back({file.name(), file.length(), file.crc()});
+    manifest.push_back({file.name(), file.length(), file.crc(), file.tail_crc()});
   }
   ASSIGN_OR_RETURN(auto staging,
                    store::SnapshotStaging::Begin(&files_, directory_, std::move(manifest)));
@@ -118,7 +121,7 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
     response.add_begun(static_cast<uint32_t>(file));
     missing_bytes -= bytes;
   }
-  RETURN_IF_ERROR(old_state_.make_room(missing_bytes, raft::Term(begin.leader_term())));
+  RETURN_IF_ERROR(old_state_.make_room(missing_bytes, raft::Index(begin.first_in_log())));
   transfer_.emplace(Transfer{++next_number_, begin.leader_term(), std::move(staging)});
   last_heard_ = clock_->Now();
   LOG(INFO) << "snapshot transfer started files=" << begin.files_size()

@@ -47,7 +47,8 @@ class SnapshotReceiver {
   struct OldState {
     std::function<std::string()> directory;
     // Called with the size of what is still to come. Returns an error to refuse the snapshot.
-    std::function<absl::Status(uint64_t bytes, raft::Term leader_term)> make_room;
+    std::function<absl::Status(uint64_t bytes, raft::Index first_in_log)> make_room;
+    std::function<raft::Index()> applied;
   };
 
   SnapshotReceiver(std::string directory, const base::Clock* clock, CheckSender check,
@@ -70,7 +71,8 @@ class SnapshotReceiver {
   absl::StatusOr<std::string> Take(uint64_t staged);
   // Deletes a received state that is not needed. Does not block.
   void Discard(uint64_t staged);
-  // Deletes the files of a transfer that nobody has continued for long. Start repeats this.
+  // Deletes the files of a transfer that nobody has continued for long, or that the log has made
+  // unnecessary. Start repeats this.
   void Expire();
 
  private:
@@ -106,6 +108,8 @@ class SnapshotReceiver {
   std::optional<Transfer> transfer_;
   base::TimePoint last_heard_;
   uint64_t next_number_;
+  // That of the old state at the last Expire.
+  std::optional<raft::Index> applied_;
   base::NamedThread thread_;
   base::Worker expiry_;
 };

@@ -95,8 +95,8 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::
     std::filesystem::remove_all(directory, ignored);
   };
   ASSIGN_OR_RETURN(const base::Format format, make_checkpoint_(directory));
-  return SendCheckpoint({directory, format, term, address, client.get(), options_.pace,
-                         [this](uint64_t bytes) { WaitForRate(bytes); }, options_.on_damage});
+  return SendCheckpoint({directory, format, term, address, client.get(), options_.origin,
+                         [this](uint64_t bytes) { WaitForRate(bytes); }});
 }
 
 void SnapshotSender::WaitForRate(uint64_t bytes) {

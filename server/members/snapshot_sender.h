@@ -21,7 +21,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/job_pace.h"
 #include "base/job_queue.h"
 #include "base/named_thread.h"
 #include "base/time.h"
@@ -37,9 +36,7 @@ struct SnapshotSenderOptions {
   std::string directory;
   // For all transfers together. 0: no limit.
   uint64_t bytes_per_second = 0;
-  // Those of OutgoingSnapshot.
-  base::JobPace* pace = nullptr;
-  std::function<void(const absl::Status&)> on_damage;
+  SnapshotOrigin origin;
 };
 
 class SnapshotSender final : public raft::SnapshotTransport {

@@ -39,6 +39,14 @@ absl::StatusOr<SnapshotFile> Describe(base::FileSystem* files, const std::string
   }
 }
 
+uint32_t TailCrc(base::FileSystem* files, const std::string& directory, const SnapshotFile& file) {
+  constexpr uint64_t kTailBytes = 8 << 10;
+  const auto opened = files->Open(absl::StrCat(directory, "/", file.name), false);
+  if (!opened.ok()) return 0;
+  return base::Crc32c(
+      (*opened)->ReadAt(file.length - std::min(file.length, kTailBytes), kTailBytes).value_or(""));
+}
+
 absl::Status ReadRecord(base::FileSystem* files, const std::string& directory,
                         std::map<std::string, SnapshotFile>* recorded) {
   const std::string path = absl::StrCat(directory, "/", kRecordName);
@@ -79,6 +87,7 @@ absl::StatusOr<std::vector<SnapshotFile>> ListSnapshotFiles(base::FileSystem* fi
     const auto known = recorded.find(name);
     ASSIGN_OR_RETURN(SnapshotFile file,
                      known != recorded.end() ? known->second : Describe(files, directory, name));
+    file.tail_crc = TailCrc(files, directory, file);
     described.push_back(std::move(file));
   }
   return described;
@@ -155,10 +164,12 @@ absl::Status SnapshotStaging::KeepBegun() {
 
 void SnapshotStaging::LinkFrom(const std::string& state) {
   for (size_t i = 0; i < manifest_.size(); ++i) {
-    const auto& [name, length, crc] = manifest_[i];
+    const auto& [name, length, crc, tail_crc] = manifest_[i];
     const std::string own = absl::StrCat(state, "/", name);
     std::error_code error;
-    if (!name.ends_with(".sst") || length == 0 || std::filesystem::file_size(own, error) != length)
+    if (!name.ends_with(".sst") || tail_crc == 0 ||
+        std::filesystem::file_size(own, error) != length ||
+        TailCrc(files_, state, manifest_[i]) != tail_crc)
       continue;
     std::filesystem::create_hard_link(own, PathOf(i), error);
     if (!error) begun_[i] = length;

@@ -26,6 +26,8 @@ struct SnapshotFile {
   std::string name;
   uint64_t length = 0;
   uint32_t crc = 0;  // CRC-32C of the whole file
+  // That of its end, where RocksDB names the process that wrote a table. 0: not known.
+  uint32_t tail_crc = 0;
 };
 
 // Records, in the checkpoint, the checksums that files had when they were written. A damaged file
@@ -65,8 +67,8 @@ class SnapshotStaging {
                                                                 const std::string& directory,
                                                                 std::vector<SnapshotFile> manifest);
 
-  // Adds hard links to the tables in `state` that have the name and the length of a missing file.
-  // Tables never change.
+  // Adds hard links to the tables in `state` that have the name, the length and the end of a
+  // missing file. Tables never change.
   void LinkFrom(const std::string& state);
 
   // The files of which bytes were there before the first Write, with their number.

@@ -29,10 +29,9 @@ using raft_log_format::EncodeHeader;
 using raft_log_format::kSectorBytes;
 
 constexpr char kSpareName[] = "spare";
-// Zeros double the bytes that the log writes. For large batches of large entries, that costs more
+// Zeros double the bytes that the log writes. For large batches, that costs more
 // than it saves.
 constexpr uint64_t kLargeBatchBytes = 32 << 10;
-constexpr uint64_t kLargeEntryBytes = 1 << 10;
 constexpr size_t kZeroChunkBytes = 1 << 20;
 // Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
 // of a part of it.
@@ -142,6 +141,11 @@ uint64_t RaftLog::bytes() const {
   return bytes;
 }
 
+Index RaftLog::first_index() const {
+  std::lock_guard lock(mutex_);
+  return map_.base().index + 1;
+}
+
 void RaftLog::CloseReleased() {
   // Destroyed after the lock.
   std::vector<std::shared_ptr<RaftLogSegment>> closing;
@@ -226,8 +230,7 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
       OrDie(files_->Rename(absl::StrCat(options_.directory, "/", kSpareName), segment->path));
       spare_ready_ = false;
     }
-    spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes ||
-                    written_.bytes <= written_.entries * kLargeEntryBytes;
+    spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes;
     batches_are_small_ = written_.bytes <= written_.batches * kZeroWriteBytes / 2;
     written_ = {};
   }

@@ -108,11 +108,12 @@ class RaftLog final : public raft::LogStore {
 
   // The size of all batches. Threads: any.
   uint64_t bytes() const;
+  // Threads: any.
+  raft::Index first_index() const;
 
   // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows
   // while it is written. So an error here (for example a full disk) is harmless, and the next
-  // attempt is made only after the next segment has begun. Does nothing while batches and their
-  // entries are large.
+  // attempt is made only after the next segment has begun. Does nothing while batches are large.
   absl::Status PrepareSegment();
 
  private:

@@ -45,10 +45,11 @@ class SnapshotTransferTest : public testing::Test {
         },
         [this](raft::SnapshotArrived arrived) { arrived_.push_back(arrived); },
         SnapshotReceiver::OldState{[this] { return root_ + "/state"; },
-                                   [this](uint64_t bytes, Term) {
+                                   [this](uint64_t bytes, Index) {
                                      missing_bytes_ = bytes;
                                      return absl::OkStatus();
-                                   }});
+                                   },
+                                   [] { return Index(1); }});
     receiver_->Register(&registry_);
     registry_.Wrap([this](const std::string& path, rpc::Registry::Method method) {
       return rpc::Registry::Method(rpc::UnaryHandler(
@@ -67,7 +68,7 @@ class SnapshotTransferTest : public testing::Test {
     EXPECT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
     sender_ = std::make_unique<SnapshotSender>(
-        SnapshotSenderOptions{root_, 0, &pace_}, &dialer_,
+        SnapshotSenderOptions{root_, 0, {&pace_}}, &dialer_,
         [this](const std::string& directory) { return Checkpoint(directory); },
         [this](NodeId peer) -> absl::StatusOr<PeerAddress> {
           if (peer != NodeId(2)) return absl::NotFoundError("no such member");
