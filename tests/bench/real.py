@@ -13,7 +13,10 @@ import signal
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import timeline
@@ -88,6 +91,14 @@ def term_of(cluster: Cluster) -> int:
     return max(int(post(member, "maintenance/status")["raftTerm"]) for member in cluster.members)
 
 
+def disk_bytes(directory: Path) -> int:
+    blocks = 0
+    for path in directory.rglob("*"):
+        with suppress(FileNotFoundError):
+            blocks += path.stat().st_blocks
+    return 512 * blocks
+
+
 def measure(program: str, load: Load, options: argparse.Namespace, tls: str) -> Result:
     settings = argparse.Namespace(**vars(options), keys=load.keys, key_size=KEY_BYTES,
                                   value_size=load.value_bytes, random_values=True)
@@ -96,11 +107,16 @@ def measure(program: str, load: Load, options: argparse.Namespace, tls: str) -> 
         cluster.fill()
         cluster.make_first_leader()
         term = term_of(cluster)
-        txn = cluster.measure("txn", load.clients, CONNECTIONS)
+        with ThreadPoolExecutor(1) as pool:
+            running = pool.submit(cluster.measure, "txn", load.clients, CONNECTIONS)
+            disk = 0
+            while not wait([running], timeout=1).done:
+                disk = max(disk, disk_bytes(Path(cluster.directory, "n1")))
+            txn = running.result()
         settings.seconds = options.get_seconds
         get = cluster.measure("range", load.clients, CONNECTIONS)
         elections = term_of(cluster) - term
-    return {"txn": txn, "get": get, "elections": elections,
+    return {"txn": txn, "get": get, "elections": elections, "disk_mib": disk >> 20,
             "failed": txn["failed"] + get["failed"] + get["empty"],
             "longest_ms": max(txn["max_us"], get["max_us"]) / 1000,
             "written_per_byte":
@@ -113,7 +129,7 @@ def show(load: str, server: str, result: Result, profile: bool) -> None:
     print(f"{load:15}{server:6}{txn['throughput']:>9.0f}{get['throughput']:>9.0f}"
           f"{txn['p99_us'] / 1000:>12.1f}{result['longest_ms']:>12.0f}{result['failed']:>8}"
           f"{result['elections']:>11}{result['written_per_byte']:>14.2f}"
-          f"{result['memory_mib']:>10}", flush=True)
+          f"{result['memory_mib']:>10}{result['disk_mib']:>10}", flush=True)
     for kind in ("txn", "get") if profile and server == "datum" else ():
         threads = sorted(result[kind]["thread_cpu_us_per_call"].items(), key=lambda at: -at[1])
         client = 1e6 * result[kind]["client_cpu_seconds"] / result[kind]["calls"]
@@ -128,7 +144,7 @@ def main() -> int:
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(1))
     print(f"{'':21}{'Txn/s':>9}{'get/s':>9}{'Txn p99 ms':>12}{'longest ms':>12}{'failed':>8}"
-          f"{'elections':>11}{'written/byte':>14}{'peak MiB':>10}", flush=True)
+          f"{'elections':>11}{'written/byte':>14}{'peak MiB':>10}{'disk MiB':>10}", flush=True)
     results: dict[str, dict[str, Result]] = {}
     with tempfile.TemporaryDirectory() as tls:
         make_certificates(tls)

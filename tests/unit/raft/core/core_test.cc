@@ -119,6 +119,52 @@ TEST_F(CoreTest, ALeaderWithMuchToWriteGivesItsDiskMoreTime) {
   }
 }
 
+// A leader of two voters and 16 learners, which all have its first entry.
+class CoreWithLearnersTest : public CoreTest {
+ protected:
+  static CoreStart Start() {
+    std::vector<NodeId> learners;
+    for (uint64_t id = 3; id < 19; ++id) learners.emplace_back(id);
+    return {.configurations = {{Index{}, Configuration({kSelf, kPeer}, learners)}}};
+  }
+
+  CoreWithLearnersTest() {
+    Step(&core_, From(kPeer, 1, Heartbeat{}));
+    Step(&core_, Persisted{Step(&core_, From(kPeer, 1, TimeoutNow{})).write});
+    Step(&core_,
+         Persisted{Step(&core_, From(kPeer, 2, RequestVoteReply{false, Term(2), true})).write});
+    for (uint64_t id = 2; id < 19; ++id)
+      Step(&core_, From(NodeId(id), 2, AppendEntriesReply{true, Index(1)}));
+  }
+
+  Core core_ = MakeCore({}, Start());
+};
+
+TEST_F(CoreWithLearnersTest, AReadAsksOnlyVotersAndDelaysNoHeartbeat) {
+  const base::TimePoint due = core_.heartbeat_due();
+  now_ += options_.heartbeat_interval / 2;
+  const Effects effects = Step(&core_, From(kOther, 2, ReadIndexRequest{ReadId(1)}));
+  ASSERT_EQ(effects.send_now.size(), 1u);
+  EXPECT_EQ(effects.send_now[0].to, kPeer);
+  EXPECT_EQ(core_.heartbeat_due(), due);
+}
+
+TEST_F(CoreWithLearnersTest, SilentLearnersTogetherGetTheWindowOfOneVoter) {
+  for (uint64_t id = 1; id < 20; ++id)
+    Step(&core_, Publish{{{PublishId(id), std::string(1 << 20, 'c')}}});
+  EXPECT_EQ(core_.progress().at(kPeer).in_flight.size(), 16u);
+  EXPECT_EQ(core_.progress().at(kOther).in_flight.size(), 1u);
+}
+
+TEST_F(CoreWithLearnersTest, ALongLogIsNotKeptForTheSnapshotOfALearner) {
+  Step(&core_, From(kOther, 2, HeartbeatReply{.needs_snapshot = true}));
+  Step(&core_, Persisted{Step(&core_, Publish{{{PublishId(1), "c"}}}).write});
+  Step(&core_, From(kPeer, 2, AppendEntriesReply{true, Index(2)}));
+  Step(&core_, Applied{Index(2)});
+  EXPECT_EQ(Step(&core_, StateFlushed{Index(2)}).release_log, Index(1));
+  EXPECT_EQ(Step(&core_, StateFlushed{Index(2), /*log_is_long=*/true}).release_log, Index(2));
+}
+
 TEST_F(CoreTest, ASingleVoterLeadsWithoutWaiting) {
   Core core = MakeCore({kSelf});
   EXPECT_EQ(core.next_due(), now_);

@@ -24,6 +24,8 @@ TEST(CommandDecoderTest, TheResultIsProtobufsWhateverCameBefore) {
       Encoded("put {key: 'a' lease: 7 prev_kv: true}"),
       Encoded("put {key: 'b' value: '" + std::string(130, 'v') + "'}"),
       Encoded("put {}"),
+      Encoded("txn {compare {key: 'a'} success {request_put {key: 'a' value: 'v'}}}"),
+      Encoded("txn {failure {request_txn {}}}"),
       Encoded("header {username: 'root'}"),
       Encoded("time_ms: 5"),
       Encoded("delete_range {key: 'a'}"),
@@ -32,7 +34,8 @@ TEST(CommandDecoderTest, TheResultIsProtobufsWhateverCameBefore) {
   CommandDecoder decoder;
   for (int i = 0; i < 200'000; ++i) {
     std::string command;
-    for (uint64_t n = 1 + random.Below(3); n > 0; --n) command += fields[random.Below(6)];
+    for (uint64_t n = 1 + random.Below(3); n > 0; --n)
+      command += fields[random.Below(fields.size())];
     if (random.Chance(0.2)) command[random.Below(command.size())] = random.Below(256);
     if (random.Chance(0.1)) command.resize(random.Below(command.size()));
     etcdserverpb::InternalRaftRequest expected;
@@ -41,6 +44,16 @@ TEST(CommandDecoderTest, TheResultIsProtobufsWhateverCameBefore) {
     if (decoded == nullptr) continue;
     ASSERT_EQ(decoded->SerializeAsString(), expected.SerializeAsString()) << i;
   }
+}
+
+TEST(CommandDecoderTest, OnlyAValueThatIsMostOfItsCommandIsFound) {
+  const std::string value(2000, 'v');
+  const std::string put = "success {request_put {key: 'a' value: '" + value + "'}}";
+  const std::string command =
+      Encoded("txn {compare {target: MOD key: 'a'} " + put + "} time_ms: 5");
+  EXPECT_EQ(FindMainValue(command, value).value().data(), command.data() + command.find(value));
+  EXPECT_EQ(FindMainValue(command, std::string(2000, 'w')), std::nullopt);
+  EXPECT_EQ(FindMainValue(Encoded("txn {" + put + put + "}"), value), std::nullopt);
 }
 
 TEST(CommandDecoderTest, OnlyAPutHasAKeyToPrefetch) {

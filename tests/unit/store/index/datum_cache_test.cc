@@ -3,6 +3,7 @@
 #include "store/index/datum_cache.h"
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -109,6 +110,20 @@ TEST(DatumCacheTest, WithoutABudgetItHoldsNothing) {
   cache.Offer("b", {}, 10);
   EXPECT_EQ(Find(&cache, "a", 10), std::nullopt);
   EXPECT_EQ(Find(&cache, "b", 10), std::nullopt);
+}
+
+TEST(SharedValueCacheTest, KeepsTheOwnerInPlaceOfACopyAndCountsIt) {
+  DatumCache cache(8 << 20);
+  const SharedBytes owner = std::make_shared<const std::string>(10'000, 'v');
+  const std::string_view value = std::string_view(*owner).substr(100);
+  cache.Update("key", value, 0, &owner);
+  EXPECT_EQ(cache.Find("key", 0,
+                       [&](std::string_view found) { EXPECT_EQ(&found.back(), &value.back()); }),
+            true);
+  cache.Update("key", {}, 0);
+  EXPECT_EQ(owner.use_count(), 1);
+  for (int i = 0; i < 5'000; ++i) cache.Update(std::to_string(i), value, 0, &owner);
+  EXPECT_LT(owner.use_count() * 10'000, 8 << 20);
 }
 
 }  // namespace
