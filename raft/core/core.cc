@@ -92,7 +92,7 @@ void Core::OnStoodStill(base::Duration length) {
 
 base::TimePoint Core::next_due() const {
   if (is_leader()) return std::min(leading_->heartbeat_due, leading_->quorum_due);
-  return MayStand() ? leader_due_ : base::kForever;
+  return MayStand() || leader_ != kNobody ? leader_due_ : base::kForever;
 }
 
 void Core::Receive(Envelope envelope) {

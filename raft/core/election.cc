@@ -14,7 +14,11 @@ namespace raft {
 // Leader due has passed: for a random election timeout this node has neither heard a leader nor
 // granted a vote.
 void Core::ElectionTask() {
-  if (!MayStand()) return;
+  if (!MayStand()) {
+    // The clients of a learner must find out that it has no leader.
+    leader_ = kNobody;
+    return;
+  }
   // A leader without a state can only replicate its log and then transfer leadership. So this node
   // first skips some elections, to let the other members win.
   constexpr int kElectionsOfOthers = 3;

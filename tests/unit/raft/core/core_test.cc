@@ -165,6 +165,18 @@ TEST_F(CoreWithLearnersTest, ALongLogIsNotKeptForTheSnapshotOfALearner) {
   EXPECT_EQ(Step(&core_, StateFlushed{Index(2), /*log_is_long=*/true}).release_log, Index(2));
 }
 
+TEST_F(CoreTest, ALearnerForgetsASilentLeader) {
+  Core core = MakeCore({}, {.configurations = {{Index{}, Configuration({kPeer}, {kSelf})}}});
+  Step(&core, From(kPeer, 1, Heartbeat{}));
+  ASSERT_LE(core.next_due(), now_ + 2 * options_.election_timeout);
+  now_ = core.next_due();
+  EXPECT_TRUE(DoesNothing(Step(&core, Tick{})));
+  EXPECT_EQ(core.leader(), kNobody);
+  EXPECT_EQ(core.next_due(), base::kForever);
+  Step(&core, From(kPeer, 1, Heartbeat{}));
+  EXPECT_EQ(core.leader(), kPeer);
+}
+
 TEST_F(CoreTest, ASingleVoterLeadsWithoutWaiting) {
   Core core = MakeCore({kSelf});
   EXPECT_EQ(core.next_due(), now_);
