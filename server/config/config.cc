@@ -89,11 +89,13 @@ uint64_t ClusterId(const std::vector<InitialMember>& members) {
 
 using UrlsByName = std::map<std::string, std::vector<std::string>>;
 
-absl::StatusOr<UrlsByName> ParseInitialCluster(const std::string& text) {
+absl::StatusOr<UrlsByName> ParseInitialCluster(const std::string& text, bool joins) {
   UrlsByName urls_by_name;
   std::map<std::string, std::string> name_by_url;
   for (const std::string& part : SplitList(text)) {
     const size_t equals = part.find('=');
+    // `member add` prints no name for a member that has not started yet.
+    if (equals == 0 && joins) continue;
     if (equals == std::string::npos || equals == 0) {
       return Invalid("initial-cluster",
                      absl::StrCat("'", WithoutUrlPasswords(part), "' is not name=url"));
@@ -191,7 +193,8 @@ absl::StatusOr<InitialCluster> ComputeInitialCluster(const Config& config,
   if (config.initial_cluster.empty()) {
     urls_by_name[config.name] = config.initial_advertise_peer_urls;
   } else {
-    ASSIGN_OR_RETURN(urls_by_name, ParseInitialCluster(config.initial_cluster));
+    ASSIGN_OR_RETURN(urls_by_name, ParseInitialCluster(config.initial_cluster,
+                                                       config.initial_cluster_state == "existing"));
   }
   const auto self = urls_by_name.find(config.name);
   if (self == urls_by_name.end()) {

@@ -71,6 +71,14 @@ TEST(ConfigTest, TheInitialClusterIsCheckedOnlyWhenItIsUsed) {
   EXPECT_EQ(why(config), "--initial-cluster: 'default' is not name=url");
 }
 
+TEST(ConfigTest, OnlyAJoiningMemberAcceptsOthersWithoutAName) {
+  Config config = Three("a", "http://127.0.0.1:1");
+  config.initial_cluster += ",=http://127.0.0.1:4,=http://127.0.0.1:5";
+  EXPECT_FALSE(ComputeInitialCluster(config).ok());
+  config.initial_cluster_state = "existing";
+  EXPECT_TRUE(ComputeInitialCluster(config).ok());
+}
+
 TEST(ConfigTest, DiscoveryNeedsAnInitialCluster) {
   Config config;
   config.discovery_flag = "discovery-srv";
