@@ -37,10 +37,6 @@ absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, raft::Index f
   // For the next segment of the log.
   bytes += std::min(store::RaftLogOptions().segment_bytes, space->all_bytes / 50);
   if (space->free_bytes >= bytes) return absl::OkStatus();
-  if (Exists(storage->directory->incoming() + ".taken") ||
-      storage->directory->StateNumbers().size() > 1) {
-    return absl::UnavailableError("another snapshot is being installed");
-  }
 
   const std::string state = storage->state_path();
   uint64_t freed = 0;

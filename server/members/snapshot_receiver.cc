@@ -25,6 +25,7 @@ constexpr size_t kJobsMax = 64;
 constexpr size_t kFilesMax = 100'000;
 // For a restart of the leader, or a repair of the network.
 constexpr base::Duration kKeptForResume = std::chrono::minutes(15);
+constexpr base::Duration kInstallTime = std::chrono::seconds(30);
 constexpr base::Duration kExpireInterval = std::chrono::seconds(30);
 // How long a transfer must be silent before a leader of `term` may replace it. A leader sends one
 // snapshot at a time, so it may replace its own at once. The snapshot of another leader is still
@@ -98,6 +99,9 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
   ASSIGN_OR_RETURN(const auto begin, rpc::Decode<wire::BeginRequest>(request));
   RETURN_IF_ERROR(accept_(std::max(begin.format(), base::kUnstatedFormat)));
   std::lock_guard lock(transfer_mutex_);
+  if (clock_->Now() < installed_by_ && old_state_.applied() < received_index_) {
+    return absl::UnavailableError("another snapshot is being installed");
+  }
   if (transfer_) {
     const base::Duration silence = SilenceFor(transfer_->leader_term, begin.leader_term());
     if (transfer_->complete || clock_->Now() < last_heard_ + silence) {
@@ -181,6 +185,8 @@ absl::StatusOr<std::string> SnapshotReceiver::End(const std::string& request) {
     return position.status();
   }
   transfer->complete = true;
+  received_index_ = position->index;
+  installed_by_ = base::TimePoint::min();
   const uint64_t number = transfer->number;
   lock.unlock();
   LOG(INFO) << "snapshot received index=" << position->index;
@@ -205,6 +211,7 @@ absl::StatusOr<std::string> SnapshotReceiver::Take(uint64_t staged) {
     return absl::InternalError(absl::StrCat(directory_, ": ", error.message()));
   }
   transfer_.reset();
+  installed_by_ = clock_->Now() + kInstallTime;
   return taken_;
 }
 

@@ -108,6 +108,10 @@ class SnapshotReceiver {
   std::optional<Transfer> transfer_;
   base::TimePoint last_heard_;
   uint64_t next_number_;
+  // Of the last complete snapshot.
+  raft::Index received_index_;
+  // Until then, its installation is taken to go on, unless the state has reached that index.
+  base::TimePoint installed_by_ = base::TimePoint::min();
   // That of the old state at the last Expire.
   std::optional<raft::Index> applied_;
   base::NamedThread thread_;

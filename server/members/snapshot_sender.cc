@@ -15,6 +15,8 @@ namespace server {
 namespace {
 
 constexpr char kCheckpointName[] = "outgoing";
+// What a piece for a learner waits while pieces for a voter are sent.
+constexpr base::Duration kLearnerDelay = std::chrono::milliseconds(200);
 
 }  // namespace
 
@@ -96,14 +98,19 @@ absl::StatusOr<raft::LogPosition> SnapshotSender::Send(raft::NodeId peer, raft::
   };
   ASSIGN_OR_RETURN(const base::Format format, make_checkpoint_(directory));
   return SendCheckpoint({directory, format, term, address, client.get(), options_.origin,
-                         [this](uint64_t bytes) { WaitForRate(bytes); }});
+                         [&](uint64_t bytes) { WaitForRate(bytes, address.is_learner); }});
 }
 
-void SnapshotSender::WaitForRate(uint64_t bytes) {
+void SnapshotSender::WaitForRate(uint64_t bytes, bool to_learner) {
+  std::unique_lock lock(mutex_);
+  if (!to_learner) {
+    sent_to_voter_at_ = clock_.Now();
+  } else if (clock_.Now() < sent_to_voter_at_ + kLearnerDelay) {
+    changed_.wait_for(lock, kLearnerDelay, [this] { return stopped_; });
+  }
   if (options_.bytes_per_second == 0) return;
   const auto takes = std::chrono::duration_cast<base::Duration>(std::chrono::duration<double>(
       static_cast<double>(bytes) / static_cast<double>(options_.bytes_per_second)));
-  std::unique_lock lock(mutex_);
   const base::TimePoint now = clock_.Now();
   sent_until_ = std::max(sent_until_ + takes, now);
   changed_.wait_for(lock, sent_until_ - now, [this] { return stopped_; });

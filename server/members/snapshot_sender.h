@@ -4,7 +4,7 @@
 // longer in the log.
 //
 // It makes a checkpoint (hard links), sends it (outgoing_snapshot.h) and removes it. Two voters and
-// two learners are served at a time, so no voter waits for a slow learner.
+// two learners are served at a time, and the learners slow down while a voter is served.
 //
 // Threads: SendSnapshot and Discard from the raft thread. It sends on its own threads.
 
@@ -62,7 +62,7 @@ class SnapshotSender final : public raft::SnapshotTransport {
  private:
   absl::StatusOr<raft::LogPosition> Send(raft::NodeId peer, raft::Term term);
   // Waits until `bytes` more may be sent, or for Stop.
-  void WaitForRate(uint64_t bytes);
+  void WaitForRate(uint64_t bytes, bool to_learner);
 
   const SnapshotSenderOptions options_;
   rpc::Dialer& dialer_;
@@ -81,6 +81,7 @@ class SnapshotSender final : public raft::SnapshotTransport {
   std::map<raft::NodeId, std::shared_ptr<rpc::UnaryClient>> busy_;
   // Up to here, the rate is used up.
   base::TimePoint sent_until_;
+  base::TimePoint sent_to_voter_at_ = base::TimePoint::min();
 
   std::vector<base::NamedThread> threads_;
 };

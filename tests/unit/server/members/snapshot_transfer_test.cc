@@ -49,7 +49,7 @@ class SnapshotTransferTest : public testing::Test {
                                      missing_bytes_ = bytes;
                                      return absl::OkStatus();
                                    },
-                                   [] { return Index(1); }});
+                                   [this] { return applied_; }});
     receiver_->Register(&registry_);
     registry_.Wrap([this](const std::string& path, rpc::Registry::Method method) {
       return rpc::Registry::Method(rpc::UnaryHandler(
@@ -123,6 +123,7 @@ class SnapshotTransferTest : public testing::Test {
   Time receivers_time_;
   std::string who_ = "me";
   bool is_state_ = true;
+  Index applied_{1};
   base::JobPace pace_;
   int pieces_ = 0;
   int cut_at_piece_ = 0;
@@ -148,6 +149,8 @@ TEST_F(SnapshotTransferTest, AStateArrivesCompleteAndIsTakenOnce) {
 
   const auto taken = receiver_->Take(arrived_[0].staged);
   ASSERT_TRUE(taken.ok()) << taken.status();
+  EXPECT_FALSE(Begin(5).ok()) << "the snapshot is being installed";
+  applied_ = Index(77);
   EXPECT_TRUE(Begin(5).ok()) << "the next transfer uses another directory";
   EXPECT_EQ(std::filesystem::file_size(*taken + "/1.sst"), 2'500'000u);
   EXPECT_EQ(std::filesystem::file_size(*taken + "/empty"), 0u);
