@@ -53,9 +53,9 @@ absl::StatusOr<uint64_t> DatabaseBytes(const std::string& path, bool skip) {
   if (!has_hash) {
     if (skip && bytes % kBlockBytes == 0) return bytes;
     return absl::DataLossError(absl::StrCat(
-        path,
-        " has no SHA-256 at its end: the file is truncated, or it is not a snapshot. For a copy of "
-        "a member's own database, which has none, use --skip-hash-check"));
+        path, " has no SHA-256 at its end: the file is truncated, or it is not a snapshot",
+        skip ? ""
+             : ". For a copy of a member's own database, which has none, use --skip-hash-check"));
   }
   return bytes - base::kSha256Bytes;
 }

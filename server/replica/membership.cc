@@ -244,7 +244,8 @@ etcdserverpb::Member WireMember(const Member& member) {
 absl::Status CheckVoting(const raft::NodeStatus& status, const Membership& membership) {
   if (status.abstaining) return absl::UnavailableError("entries from the leader are missing");
   const Member* self = membership.Find(status.self.value());
-  if (self == nullptr || self->is_catching_up()) {
+  if (self == nullptr) return absl::UnavailableError("entries from the leader are missing");
+  if (self->is_catching_up()) {
     return absl::UnavailableError("the leader has not promoted this member yet");
   }
   return absl::OkStatus();
