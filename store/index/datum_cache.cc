@@ -229,7 +229,10 @@ void DatumCache::Update(std::string_view key, std::string_view datum_bytes, int6
   shard.updated_at = revision;
   // Most deleted keys are never read again.
   if (datum_bytes.empty()) return shard.Erase(hashed);
-  shard.Store(hashed, datum_bytes, revision, owner);
+  // A smaller entry lies in a slab among short-lived ones, and would keep the whole slab in memory.
+  constexpr size_t kSharedBytesMin = 16 << 10;
+  shard.Store(hashed, datum_bytes, revision,
+              datum_bytes.size() < kSharedBytesMin ? nullptr : owner);
 }
 
 void DatumCache::Offer(std::string_view key, std::string_view datum_bytes, int64_t revision) {

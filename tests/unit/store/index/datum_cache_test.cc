@@ -114,7 +114,7 @@ TEST(DatumCacheTest, WithoutABudgetItHoldsNothing) {
 
 TEST(SharedValueCacheTest, KeepsTheOwnerInPlaceOfACopyAndCountsIt) {
   DatumCache cache(8 << 20);
-  const SharedBytes owner = std::make_shared<const std::string>(10'000, 'v');
+  const SharedBytes owner = std::make_shared<const std::string>(20'000, 'v');
   const std::string_view value = std::string_view(*owner).substr(100);
   cache.Update("key", value, 0, &owner);
   EXPECT_EQ(cache.Find("key", 0,
@@ -123,7 +123,7 @@ TEST(SharedValueCacheTest, KeepsTheOwnerInPlaceOfACopyAndCountsIt) {
   cache.Update("key", {}, 0);
   EXPECT_EQ(owner.use_count(), 1);
   for (int i = 0; i < 5'000; ++i) cache.Update(std::to_string(i), value, 0, &owner);
-  EXPECT_LT(owner.use_count() * 10'000, 8 << 20);
+  EXPECT_LT(owner.use_count() * 20'000, 8 << 20);
 }
 
 }  // namespace
