@@ -350,7 +350,10 @@ void Driver::UpdateStatus() {
       leader_changed || next.role != status_.role || next.has_later_boot != status_.has_later_boot;
   if (status_.leader != kNobody && next.leader == kNobody) next.leader_lost_at = now_;
   if (next.transferring && !status_.transferring) LogHandOver();
-  const base::TimePoint leader_due = next.role == Role::kLeader ? base::kForever : core_.next_due();
+  // Reports show it as the time of an election.
+  const bool stands =
+      next.role != Role::kLeader && !next.abstaining && core_.configuration().IsVoter(next.self);
+  const base::TimePoint leader_due = stands ? core_.next_due() : base::kForever;
   {
     std::lock_guard lock(status_mutex_);
     status_ = next;
