@@ -96,7 +96,7 @@ class Core {
   void Step(base::TimePoint now, Event event, Effects* effects);
 
   // The time of the next Tick. Leader: the next heartbeat or quorum check. Others: leader due, or
-  // kForever if this node may not stand for election.
+  // kForever if this node knows no leader and may not stand for election.
   base::TimePoint next_due() const;
   // The time of the leader's next heartbeat. kForever on other nodes.
   base::TimePoint heartbeat_due() const {
