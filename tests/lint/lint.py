@@ -32,9 +32,10 @@ HOMES_OF_LIBRARIES = [
      "grpc++ headers stand in client/; use rpc/handler.h"),
     ("nghttp2", ("nghttp2/", "openssl/"),
      r"^(rpc/|tests/bench/|tests/unit/rpc/|base/(md5|sha1|sha256)\.cc|"
+     r"server/backups/age/primitives\.cc|"
      r"server/auth/jwt_keys\.cc|tests/unit/server/auth/jwt_tokens_test\.cc)",
-     "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc and server/auth/jwt_keys.cc; use "
-     "rpc/handler.h"),
+     "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc, server/auth/jwt_keys.cc and "
+     "server/backups/age/primitives.cc; use rpc/handler.h"),
     ("gflags", ("gflags/",),
      r"^(server/config/flags\.|client/.*main\.cc$|tests/.*(main|_bench)\.cc$)",
      "gflags stand in server/config/flags.* and in mains; pass an options struct"),
