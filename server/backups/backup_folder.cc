@@ -2,9 +2,6 @@
 
 #include "server/backups/backup_folder.h"
 
-#include <algorithm>
-#include <filesystem>
-#include <system_error>
 #include <vector>
 
 #include "absl/strings/escaping.h"
@@ -12,16 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "base/log_values.h"
 #include "base/status.h"
+#include "server/backups/disk_reserve.h"
 
 namespace server {
 namespace {
 
 constexpr char kTimeFormat[] = "%E4Y%m%dT%H%M%SZ";
 constexpr size_t kOwnerBytes = 8;
-// Room for a member on the same disk to write its log and to compact.
-constexpr uint64_t kReserveBytes = 1 << 30;
 
 }  // namespace
 
@@ -68,21 +63,8 @@ absl::StatusOr<int64_t> BackupFolder::Open() {
   return backups.empty() ? 0 : backups.rbegin()->second.unix_seconds;
 }
 
-// Nothing shows reliably whether a member uses the same disk. So each disk keeps a reserve, which
-// is at least twice the free space below which a member refuses writes (disk/space_watch.h).
 absl::Status BackupFolder::CheckRoom(uint64_t bytes) const {
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
-  if (error) return absl::ErrnoToStatus(error.value(), "free space of " + options_.directory);
-  // Some network file systems state no size.
-  if (space.capacity == 0) return absl::OkStatus();
-  const uint64_t reserve =
-      std::min<uint64_t>(space.capacity / 10, std::max(kReserveBytes, 2 * options_.min_free_bytes));
-  if (space.available >= bytes + reserve) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "the disk of ", options_.directory, " is too full: ", base::MebiBytes(space.available),
-      " MiB are free, the backup needs up to ", base::MebiBytes(bytes) + 1, " MiB, and ",
-      base::MebiBytes(reserve), " MiB must stay free"));
+  return CheckReserve(options_.directory, bytes, options_.min_free_bytes);
 }
 
 absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {

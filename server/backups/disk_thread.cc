@@ -85,6 +85,11 @@ absl::Status DiskThread::Run(base::Duration patience, Job job) {
   return absl::DeadlineExceededError(absl::StrCat("the disk of ", disk_, " does not answer"));
 }
 
+bool DiskThread::busy() const {
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->busy;
+}
+
 void DiskThread::Stop(base::Duration patience, std::function<void()> last) {
   std::unique_lock lock(shared_->mutex);
   if (std::exchange(shared_->stopping, true)) return;

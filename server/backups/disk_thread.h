@@ -5,7 +5,7 @@
 // Nobody has to wait for this thread, not even the destructor. So a job must own all that it uses.
 // It must not log, and must open its files itself.
 //
-// Threads: Run from one; Stop from any.
+// Threads: Run from one; the rest from any.
 
 #pragma once
 
@@ -35,6 +35,9 @@ class DiskThread {
   // Ends the wait of Run. The thread runs `last` after its current job, and ends. Waits for that at
   // most for `patience`.
   void Stop(base::Duration patience, std::function<void()> last);
+
+  // True while a job runs, also one that Run has given up.
+  bool busy() const;
 
  private:
   struct Shared;

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// object_name.h: tells the names of objects (object_store.h) from those of other people's files.
+//
+// Threads: any.
+
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+
+namespace server::archive {
+
+// No part of a name is empty or begins with '.', so a name cannot leave the archive.
+bool IsObjectName(std::string_view name);
+
+// Errors: InvalidArgument.
+absl::Status CheckObjectName(const std::string& name);
+// The empty folder is the whole archive.
+absl::Status CheckFolderName(const std::string& folder);
+
+}  // namespace server::archive
