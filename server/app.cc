@@ -4,11 +4,13 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
+#include "server/backups/age/keys.h"
 #include "server/config/flags.h"
 #include "server/console/assets.h"
 #include "server/console/page.h"
@@ -27,6 +29,13 @@ namespace {
 
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
+
+// A wrong file must show now, and not when the first backup is due.
+absl::Status CheckRecipients(const Config& config) {
+  const absl::Status read = age::ReadRecipients(config.backup.recipients_file).status();
+  if (read.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("--backup-recipients-file: ", read.message()));
+}
 
 // Opens the data directory. If it is empty, the other members are asked who this member is.
 absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const TlsContexts& tls,
@@ -112,6 +121,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
   const base::SystemClock clock;
   const base::TimePoint began = clock.Now();
   RETURN_IF_ERROR(CheckNoNewerData(config.data_dir));
+  RETURN_IF_ERROR(CheckRecipients(config));
   ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
   ASSIGN_OR_RETURN(const auto tokens,
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));

@@ -69,7 +69,8 @@ std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
                  .member_name = config.name,
                  .data_dir_uuid = member->storage->identity().data_dir_uuid(),
                  .keep = config.backup.keep,
-                 .min_free_bytes = config.min_free_bytes},
+                 .min_free_bytes = config.min_free_bytes,
+                 .recipients_file = config.backup.recipients_file},
       .interval = config.backup.interval,
       .pace = member->metrics.node().pace()};
   return std::make_unique<ScheduledBackups>(std::move(options), &member->replica, &member->state,

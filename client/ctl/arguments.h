@@ -200,6 +200,8 @@ struct SessionArguments {
 
 struct SnapshotArguments {
   std::string file;
+  std::string recipients_file;
+  std::string identity_file;
   std::string name = "default";
   std::string data_dir;
   std::string initial_cluster;

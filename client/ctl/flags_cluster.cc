@@ -125,26 +125,44 @@ void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments) {
   perf->add_flag("--auto-defrag", wanted->auto_defrag, "defragment the endpoints at the end");
 }
 
+std::string RefuseEmptyPath(const std::string& path) {
+  return path.empty() ? "it must not be empty" : "";
+}
+
+// A variable that is not set must not turn the encryption off.
+void AddRecipientsFile(CLI::App* verb, std::string* path) {
+  verb->add_option("--recipients-file", *path, "encrypts for the public keys of age in this file")
+      ->check(RefuseEmptyPath);
+}
+
+void AddIdentityFile(CLI::App* verb, std::string* path) {
+  verb->add_option("--identity-file", *path, "decrypts with the secret keys of age in this file");
+}
+
 void AddSnapshotVerbs(CLI::App* app, Arguments* arguments) {
   SnapshotArguments* snapshot = &arguments->snapshot;
   CLI::App* group =
       AddGroup(app, "snapshot", "Saves, checks and restores backups, in etcd's format");
   CLI::App* save = AddVerb(group, "save", "Saves a backup of one endpoint to a file",
                            Verb::kSnapshotSave, arguments);
-  save->add_option("file", snapshot->file, "the file to write. It appears when it is complete")
+  save->add_option("file", snapshot->file,
+                   "the file to write. It appears when it is complete. - is standard output")
       ->required();
   save->add_option("--data-dir", snapshot->data_dir,
                    "saves the stopped member in this directory instead of an endpoint. It needs "
                    "no password")
-      ->check([](const std::string& path) { return path.empty() ? "it must not be empty" : ""; });
+      ->check(RefuseEmptyPath);
+  AddRecipientsFile(save, &snapshot->recipients_file);
   CLI::App* status = AddVerb(group, "status", "Checks a backup, and shows its revision and size",
                              Verb::kSnapshotStatus, arguments);
   status->add_option("file", snapshot->file, "the backup")->required();
+  AddIdentityFile(status, &snapshot->identity_file);
 
   CLI::App* restore =
       AddVerb(group, "restore", "Creates the data directory of one member from a backup",
               Verb::kSnapshotRestore, arguments);
   restore->add_option("file", snapshot->file, "a backup from Datum or etcd")->required();
+  AddIdentityFile(restore, &snapshot->identity_file);
   restore->add_option("--data-dir", snapshot->data_dir,
                       "the directory to create (default: NAME.datum)");
   restore->add_option("--name", snapshot->name, "the --name of the member")->capture_default_str();

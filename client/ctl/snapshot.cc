@@ -15,7 +15,8 @@
 #include "client/ctl/command.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
-#include "server/backups/backup_file.h"
+#include "server/backups/age/keys.h"
+#include "server/backups/backup_output.h"
 #include "server/backups/restore.h"
 #include "server/backups/stopped_member.h"
 
@@ -46,61 +47,72 @@ class FileProgress {
   std::optional<ProgressBar> bar_;
 };
 
-int SaveDirectory(const SnapshotArguments& wanted) {
+// Returns the stream for further lines, which must not end up in the backup.
+std::ostream& ReportSaved(const server::BackupTarget& target) {
+  if (target.is_standard_output()) return std::cerr << "Snapshot written to standard output\n";
+  return std::cout << "Snapshot saved at " << target.path << "\n";
+}
+
+int SaveDirectory(const std::string& data_dir, const server::BackupTarget& target) {
   FileProgress progress("snapshot save");
-  const auto saved = server::SaveStoppedMember(wanted.data_dir, wanted.file,
-                                               [&](uint64_t bytes, uint64_t all_bytes) {
-                                                 if (all_bytes >= kShownBytesMin)
-                                                   progress.Update(bytes, all_bytes);
-                                               });
+  const auto saved =
+      server::SaveStoppedMember(data_dir, target, [&](uint64_t bytes, uint64_t all_bytes) {
+        if (all_bytes >= kShownBytesMin) progress.Update(bytes, all_bytes);
+      });
   progress.Finish();
   if (!saved.ok()) return Fail(saved.status(), kFailed);
-  std::cout << "Snapshot saved at " << wanted.file << "\nTerm " << saved->term << ", index "
-            << saved->index << ", revision " << saved->revision << "\n";
+  ReportSaved(target) << "Term " << saved->term << ", index " << saved->index << ", revision "
+                      << saved->revision << "\n";
   if (saved->damage.empty()) return kDone;
-  return Fail(
-      absl::DataLossError(absl::StrCat(
-          wanted.file, " can be restored, but may lack the newest writes: ", saved->damage)),
-      kFailed);
+  return Fail(absl::DataLossError(absl::StrCat(
+                  target.is_standard_output() ? "the backup" : target.path,
+                  " can be restored, but may lack the newest writes: ", saved->damage)),
+              kFailed);
 }
 
 int Save(Command* command) {
-  if (!command->arguments.snapshot.data_dir.empty()) {
-    return SaveDirectory(command->arguments.snapshot);
-  }
-  const std::string& path = command->arguments.snapshot.file;
+  const SnapshotArguments& wanted = command->arguments.snapshot;
+  const auto recipients = server::age::ReadRecipients(wanted.recipients_file);
+  if (!recipients.ok()) return Fail(recipients.status(), kFailed);
+  const server::BackupTarget target = {wanted.file, *recipients};
+  if (!wanted.data_dir.empty()) return SaveDirectory(wanted.data_dir, target);
   if (command->client->endpoints().size() != 1) {
     return Fail(
         absl::InvalidArgumentError("snapshot must be requested to one selected node, not multiple"),
         kBadUsage);
   }
-  const auto created = server::BackupFile::Create(path);
+  const auto created = server::OpenBackupOutput(target);
   if (!created.ok()) return Fail(created.status(), kFailed);
-  server::BackupFile& file = **created;
+  server::BackupOutput& file = **created;
+  uint64_t bytes = 0;
   FileProgress progress("snapshot save");
   std::string version;
   // Backups may be large, so there is no time limit without --command-timeout.
   const absl::Duration timeout = command->arguments.has_call_timeout
                                      ? command->arguments.options.call_timeout
                                      : absl::InfiniteDuration();
-  absl::Status status = command->client->Snapshot(
-      command->client->endpoints().front(), timeout,
-      [&](const etcdserverpb::SnapshotResponse& piece) -> absl::Status {
-        if (file.size() == 0) version = piece.version();
-        RETURN_IF_ERROR(file.Add(piece.blob()));
-        progress.Update(file.size(), file.size() + piece.remaining_bytes());
-        return absl::OkStatus();
-      });
+  absl::Status status =
+      command->client->Snapshot(command->client->endpoints().front(), timeout,
+                                [&](const etcdserverpb::SnapshotResponse& piece) -> absl::Status {
+                                  if (bytes == 0) version = piece.version();
+                                  RETURN_IF_ERROR(file.Add(piece.blob()));
+                                  bytes += piece.blob().size();
+                                  progress.Update(bytes, bytes + piece.remaining_bytes());
+                                  return absl::OkStatus();
+                                });
   progress.Finish();
   if (status.ok()) status = file.Complete();
   if (!status.ok()) return Fail(status, kFailed);
-  std::cout << "Snapshot saved at " << path << "\n";
-  if (!version.empty()) std::cout << "Server version " << version << "\n";
+  std::ostream& report = ReportSaved(target);
+  if (!version.empty()) report << "Server version " << version << "\n";
   return kDone;
 }
 
 int ShowStatus(Command* command) {
-  const auto status = server::ReadSnapshotStatus(command->arguments.snapshot.file);
+  const SnapshotArguments& wanted = command->arguments.snapshot;
+  const auto identities = server::age::ReadIdentities(wanted.identity_file);
+  if (!identities.ok()) return Fail(identities.status(), kFailed);
+  const auto status = server::ReadSnapshotStatus(wanted.file, *identities);
   if (!status.ok()) return Fail(status.status(), kFailed);
   command->printer->Snapshot(
       {.hash = status->summary.hash,
@@ -118,7 +130,10 @@ int Restore(Command* command) {
     return Fail(absl::InvalidArgumentError("--mark-compacted required if --bump-revision > 0"),
                 kBadUsage);
   }
+  const auto identities = server::age::ReadIdentities(wanted.identity_file);
+  if (!identities.ok()) return Fail(identities.status(), kFailed);
   server::RestoreOptions options;
+  options.identities = *identities;
   options.snapshot = wanted.file;
   options.name = wanted.name;
   options.data_dir = wanted.data_dir;

@@ -16,6 +16,7 @@ namespace server {
 namespace {
 
 constexpr char kTimeFormat[] = "%E4Y%m%dT%H%M%SZ";
+constexpr char kEncryptedSuffix[] = ".age";
 constexpr size_t kOwnerBytes = 8;
 
 }  // namespace
@@ -48,7 +49,9 @@ absl::StatusOr<std::multimap<uint64_t, BackupFolder::Backup>> BackupFolder::List
       continue;
     }
     const int64_t unix_seconds = absl::ToUnixSeconds(time);
-    if (name != NameOf(unix_seconds, number) + std::string(suffix)) continue;
+    const std::string plain = NameOf(unix_seconds, number);
+    const std::string end(suffix);
+    if (name != plain + end && name != absl::StrCat(plain, kEncryptedSuffix, end)) continue;
     found.emplace(number, Backup{absl::StrCat(options_.directory, "/", name), unix_seconds});
   }
   return found;
@@ -72,7 +75,9 @@ absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
   ASSIGN_OR_RETURN(const auto backups, List(""));
   const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
   path_ = absl::StrCat(options_.directory, "/", NameOf(unix_seconds, number));
-  ASSIGN_OR_RETURN(file_, BackupFile::Create(path_));
+  ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(options_.recipients_file));
+  if (!recipients.empty()) path_ += kEncryptedSuffix;
+  ASSIGN_OR_RETURN(file_, BackupFile::Create(path_, recipients));
   return absl::OkStatus();
 }
 

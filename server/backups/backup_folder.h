@@ -5,7 +5,7 @@
 // A file is named MEMBER-TIME-OWNER-NUMBER.db. OWNER comes from the uuid of the data directory.
 // Name and ids would not do: a member that begins again with an empty directory has the old ones,
 // and its empty backups would replace the last copies of the data. NUMBER gives the order, because
-// the calendar can be set back. All other files are left alone.
+// the calendar can be set back. An encrypted one ends with .db.age. All other files are left alone.
 //
 // Threads: one at a time. Each function may hang with the disk.
 // Errors:  those of BackupFile; ResourceExhausted if the disk would become too full.
@@ -34,6 +34,8 @@ struct BackupFolderOptions {
   uint64_t keep = 1;
   // --min-free-bytes.
   uint64_t min_free_bytes = 0;
+  // Read for each backup, so that keys rotate. Empty: the backups are not encrypted.
+  std::string recipients_file;
 };
 
 class BackupFolder {
@@ -62,7 +64,7 @@ class BackupFolder {
     std::string path;
     int64_t unix_seconds = 0;
   };
-  // The files of this member whose names end with `suffix` after ".db", by their numbers.
+  // The files of this member whose names end with the further `suffix`, by their numbers.
   absl::StatusOr<std::multimap<uint64_t, Backup>> List(std::string_view suffix);
   std::string NameOf(int64_t unix_seconds, uint64_t number) const;
   absl::Status CheckRoom(uint64_t bytes) const;

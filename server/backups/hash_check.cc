@@ -32,4 +32,13 @@ absl::StatusOr<bool> HashIsRight(const std::string& path, uint64_t database_byte
   return stated == hash.Finish();
 }
 
+void StreamHashCheck::Add(std::string_view bytes) {
+  const size_t all = tail_.size() + bytes.size();
+  const size_t hashed = all - std::min(all, base::kSha256Bytes);
+  const size_t of_tail = std::min(hashed, tail_.size());
+  hash_.Add({tail_.data(), of_tail});
+  hash_.Add(bytes.substr(0, hashed - of_tail));
+  tail_.erase(0, of_tail).append(bytes.substr(hashed - of_tail));
+}
+
 }  // namespace server

@@ -19,6 +19,7 @@
 #include "base/sha256.h"
 #include "base/status.h"
 #include "server/backups/hash_check.h"
+#include "server/backups/plain_backup.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
@@ -171,18 +172,9 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   return imported;
 }
 
-}  // namespace
-
-absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
-  if (options.bump_revision < 0) {
-    return absl::InvalidArgumentError("--bump-revision: it must not be negative");
-  }
-  const Config config = ConfigOf(options);
-  RETURN_IF_ERROR(config.Validate());
-  ASSIGN_OR_RETURN(const InitialCluster cluster, ComputeInitialCluster(config));
+absl::StatusOr<Restored> RestorePlain(const RestoreOptions& options, const Config& config,
+                                      const InitialCluster& cluster) {
   ASSIGN_OR_RETURN(const uint64_t bytes, DatabaseBytes(options.snapshot, options.skip_hash_check));
-  RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
-  RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
   std::error_code ignored;
   const bool existed = std::filesystem::exists(config.data_dir, ignored);
   const std::vector<std::string> names_before = NamesIn(config.data_dir);
@@ -198,7 +190,7 @@ absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
   return Restored{config.data_dir, *imported};
 }
 
-absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(const std::string& path) {
+absl::StatusOr<SnapshotStatus> ReadPlainStatus(const std::string& path) {
   SnapshotStatus status;
   ASSIGN_OR_RETURN(status.bytes, FileBytes(path));
   // A copy of a member's own database has no hash.
@@ -209,6 +201,39 @@ absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(const std::string& path) {
   ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(path, bytes));
   ASSIGN_OR_RETURN(status.summary, store::SummarizeSnapshot(*file));
   return status;
+}
+
+}  // namespace
+
+absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
+  if (options.bump_revision < 0) {
+    return absl::InvalidArgumentError("--bump-revision: it must not be negative");
+  }
+  const Config config = ConfigOf(options);
+  RETURN_IF_ERROR(config.Validate());
+  ASSIGN_OR_RETURN(const InitialCluster cluster, ComputeInitialCluster(config));
+  RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
+  RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
+  absl::StatusOr<Restored> restored;
+  const auto restore = [&](const std::string& plain) {
+    RestoreOptions of_plain = options;
+    of_plain.snapshot = plain;
+    restored = RestorePlain(of_plain, config, cluster);
+    return restored.status();
+  };
+  RETURN_IF_ERROR(WithPlainBackup(options.snapshot, options.identities, config.data_dir, restore));
+  return restored;
+}
+
+absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(const std::string& path,
+                                                  const std::vector<age::Identity>& identities) {
+  absl::StatusOr<SnapshotStatus> found;
+  const auto read = [&](const std::string& plain) {
+    found = ReadPlainStatus(plain);
+    return found.status();
+  };
+  RETURN_IF_ERROR(WithPlainBackup(path, identities, TemporaryDirectory(), read));
+  return found;
 }
 
 }  // namespace server

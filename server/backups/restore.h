@@ -19,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/progress.h"
+#include "server/backups/age/keys.h"
 #include "store/backup/snapshot_import.h"
 
 namespace server {
@@ -39,6 +40,8 @@ struct RestoreOptions {
   bool mark_compacted = false;
   bool accept_auth_off = false;
   base::OnProgress on_progress = base::IgnoreProgress;
+  // For an encrypted file.
+  std::vector<age::Identity> identities;
 };
 
 struct Restored {
@@ -53,6 +56,7 @@ struct SnapshotStatus {
   uint64_t bytes = 0;
   bool hash_checked = false;
 };
-absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(const std::string& path);
+absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(
+    const std::string& path, const std::vector<age::Identity>& identities = {});
 
 }  // namespace server

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string_view>
@@ -21,8 +20,7 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/version.h"
-#include "server/backups/backup_file.h"
-#include "server/backups/backup_stream.h"
+#include "server/backups/plain_backup.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
@@ -40,7 +38,7 @@ constexpr size_t kBatchEntriesMax = 256;
 constexpr size_t kBatchBytesMax = 4 << 20;
 constexpr size_t kCacheBytes = 64 << 20;
 
-absl::Status CheckPaths(const std::string& data_dir, const std::string& path) {
+absl::Status CheckPaths(const std::string& data_dir, const BackupTarget& target) {
   base::PosixFileSystem files;
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(data_dir));
   if (std::ranges::count(names, kUnfinishedRestore) > 0) {
@@ -53,6 +51,7 @@ absl::Status CheckPaths(const std::string& data_dir, const std::string& path) {
     return absl::FailedPreconditionError(
         absl::StrCat(data_dir, " is not the data directory of a Datum member"));
   }
+  const std::string path = target.is_standard_output() ? TemporaryDirectory() : target.path;
   std::error_code error;
   fs::path above = fs::weakly_canonical(fs::absolute(path, error), error);
   for (; above.has_relative_path(); above = above.parent_path()) {
@@ -150,7 +149,7 @@ absl::StatusOr<std::string> ApplyLog(const std::string& directory, store::KvMach
 }
 
 absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std::string& work,
-                                         const std::string& path, const OnSaved& on_saved) {
+                                         const BackupTarget& target, const OnSaved& on_saved) {
   std::string state_damage;
   ASSIGN_OR_RETURN(const Machine machine, OpenNewestState(data_dir, work, &state_damage));
   RETURN_IF_ERROR(CopyFiles(data_dir + "/log", work + "/log"));
@@ -161,15 +160,7 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
         absl::StrCat("data directory ", data_dir, " has no data that can be read: ",
                      saved.damage.empty() ? "its log is empty" : saved.damage, state_damage));
   }
-  ASSIGN_OR_RETURN(const auto snapshot, machine->PlanEtcdSnapshot(BackupVersion()));
-  ASSIGN_OR_RETURN(const auto file, BackupFile::Create(path));
-  RETURN_IF_ERROR(
-      StreamBackup(snapshot.get(), kFilePieceBytes, [&](std::string_view piece, uint64_t left) {
-        on_saved(snapshot->bytes() - left, snapshot->bytes());
-        return file->Add(piece);
-      }));
-  RETURN_IF_ERROR(file->Complete());
-  saved.revision = snapshot->revision();
+  ASSIGN_OR_RETURN(saved.revision, SaveMachine(*machine, target, on_saved));
   saved.term = machine->applied().term.value();
   saved.index = machine->applied().index.value();
   return saved;
@@ -177,9 +168,9 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
 
 }  // namespace
 
-absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path,
-                                              const OnSaved& on_saved) {
-  RETURN_IF_ERROR(CheckPaths(data_dir, path));
+absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
+                                              const BackupTarget& target, const OnSaved& on_saved) {
+  RETURN_IF_ERROR(CheckPaths(data_dir, target));
   // The lock also keeps a member from starting meanwhile. A copy of a directory may lack the file.
   const std::string lock_path = LockPathIn(data_dir);
   const int lock = open(lock_path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -193,12 +184,9 @@ absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const
         absl::StrCat("data directory ", data_dir,
                      " is in use by a running member; stop it, or use --endpoints instead"));
   }
-  std::string work = path + ".work-XXXXXX";
-  if (mkdtemp(work.data()) == nullptr) {
-    return absl::ErrnoToStatus(errno, "make a directory beside " + path);
-  }
+  ASSIGN_OR_RETURN(const std::string work, MakeWorkDirectory(target));
   const absl::Cleanup remove_work = [&work] { DataDir::RemoveAll(work); };
-  return SaveFromCopy(data_dir, work, path, on_saved);
+  return SaveFromCopy(data_dir, work, target, on_saved);
 }
 
 }  // namespace server

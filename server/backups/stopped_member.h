@@ -4,17 +4,17 @@
 //
 // After a crash, the newest writes are only in the log. The log does not say which of its entries
 // are committed, so all of them are applied. Opening a state writes to it. So this works on a copy
-// beside the backup, and only reads the data directory.
+// in a work directory, and only reads the data directory.
 //
 // Threads: one.
 
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/backups/machine_backup.h"
 
 namespace server {
 
@@ -27,11 +27,9 @@ struct SavedMember {
   std::string damage;
 };
 
-using OnSaved = std::function<void(uint64_t bytes, uint64_t all_bytes)>;
-
 // Errors: Unavailable if a member runs there; FailedPrecondition if the directory has no data of
 // Datum, or newer data; DataLoss if no state can be read; those of the disks.
-absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir, const std::string& path,
-                                              const OnSaved& on_saved);
+absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
+                                              const BackupTarget& target, const OnSaved& on_saved);
 
 }  // namespace server

@@ -55,6 +55,8 @@ struct BackupConfig {
   std::string directory;
   base::Duration interval = std::chrono::hours(1);
   uint64_t keep = 24;
+  // Public keys of age. Empty: nothing is encrypted.
+  std::string recipients_file;
 };
 
 inline constexpr int kNacosGrpcOffset = 1000;

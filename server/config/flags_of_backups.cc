@@ -18,6 +18,10 @@ std::vector<Flag> BackupFlags() {
        "How many of its backups the member keeps. It deletes the oldest one after it has written "
        "and verified a new one.",
        SetNumber({&Config::backup, &BackupConfig::keep})},
+      {"backup-recipients-file", group, "path", "none",
+       "A file with public keys of age, one on each line. The member encrypts its backups for "
+       "them. It reads the file again for each backup.",
+       SetText({&Config::backup, &BackupConfig::recipients_file})},
   };
 }
 

@@ -174,6 +174,7 @@ void AddLimitRows(std::map<std::string, Row>* rows) {
       {"backup-dir", Text(FIELD(backup.directory))},
       {"backup-interval", Time(FIELD(backup.interval), kRefused)},
       {"backup-keep", Number(FIELD(backup.keep), kRefused)},
+      {"backup-recipients-file", Text(FIELD(backup.recipients_file))},
       {"max-watchers", Number(FIELD(max_watchers), kRefused)},
       {"watch-stream-bytes", Number(FIELD(watch_stream_bytes), kRefused)},
       {"watch-memory-bytes", Number(FIELD(watch_memory_bytes), "0")},

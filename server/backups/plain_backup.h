@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// plain_backup.h: makes a backup readable that may be encrypted.
+//
+// Its readers jump between pages, so they need a decrypted copy. The copy has no name, and is gone
+// with the process, also after a kill.
+//
+// Threads: any.
+
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "server/backups/age/keys.h"
+
+namespace server {
+
+// $TMPDIR, or else the system's directory for large temporary files.
+std::string TemporaryDirectory();
+
+// Calls `read` with `path`, or with a decrypted copy on the disk that has or will have `place`.
+// Errors: those of `read`, which then name `path`; Unauthenticated; DataLoss; those of the disks.
+absl::Status WithPlainBackup(const std::string& path, const std::vector<age::Identity>& identities,
+                             const std::string& place,
+                             absl::FunctionRef<absl::Status(const std::string& plain)> read);
+
+}  // namespace server
