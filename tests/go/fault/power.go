@@ -4,8 +4,10 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"sync"
 	"time"
 
@@ -20,10 +22,17 @@ type PowerOptions struct {
 	Seed   uint64
 	// Additional environment variables for each server.
 	Environment []string
-	Print       func(format string, arguments ...any)
+	// Called when the members have made their directories. It may be nil.
+	Started func() error
+	Print   func(format string, arguments ...any)
 }
 
 const powerWriters = 16
+
+// ErrLost means that the members have come back without some writes, or stay down for that reason.
+var ErrLost = errors.New("acknowledged writes are lost")
+
+var lostFiles = regexp.MustCompile("log damaged|state lost")
 
 // The acknowledged writes to keys that are written only once.
 type promises struct {
@@ -71,6 +80,11 @@ func LosePower(options PowerOptions) error {
 		return err
 	}
 	defer cluster.Close()
+	if options.Started != nil {
+		if err := options.Started(); err != nil {
+			return err
+		}
+	}
 	random := rand.New(rand.NewPCG(options.Seed, 3))
 	promised := &promises{acknowledged: map[string]string{}}
 	for round := 1; round <= options.Rounds; round++ {
@@ -121,6 +135,11 @@ func onePowerCut(cluster *launcher.Cluster, disks []*Disk, promised *promises, r
 		}
 	}
 	if err := cluster.RestartAll(); err != nil {
+		for _, member := range cluster.Members {
+			if damage := lostFiles.FindString(member.LogOfThisProcess()); damage != "" {
+				return fmt.Errorf("%w: %s has logged %q: %w", ErrLost, member.Name, damage, err)
+			}
+		}
 		return err
 	}
 	whole, giveUp := context.WithTimeout(context.Background(), wholeWithin)
@@ -143,7 +162,7 @@ func onePowerCut(cluster *launcher.Cluster, disks []*Disk, promised *promises, r
 	options.Print("power cut %d (3 images in %d ms): %d acknowledged before it, %d lost; "+
 		"the members are equal at revision %d", round, took.Milliseconds(), len(before), lost, revision)
 	if lost > 0 {
-		return fmt.Errorf("%d acknowledged writes are lost", lost)
+		return fmt.Errorf("%d %w", lost, ErrLost)
 	}
 	// Writes between the copy and the end of the old processes are lost, as expected.
 	promised.mutex.Lock()

@@ -3,8 +3,8 @@
 package fault
 
 import (
+	"errors"
 	"os"
-	"strings"
 	"testing"
 
 	"datum.dev/tests/launcher"
@@ -19,12 +19,11 @@ func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := shim.Order("sync-lies"); err != nil {
-		t.Fatal(err)
-	}
+	// Members that never sync lose their identities too, and then never form a cluster again.
+	lie := func() error { return shim.Order("sync-lies") }
 	err = LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 1, Seed: 1,
-		Environment: shim.Environment(), Print: t.Logf})
-	if err == nil || !strings.Contains(err.Error(), "lost") {
+		Environment: shim.Environment(), Started: lie, Print: t.Logf})
+	if !errors.Is(err, ErrLost) {
 		t.Fatalf("not found: %v", err)
 	}
 	t.Log(err)
