@@ -15,6 +15,7 @@
 #include "glog/logging.h"
 #include "store/auth/rights.h"
 #include "store/backup/first_state.h"
+#include "store/backup/new_cluster.h"
 #include "store/batch_parts.h"
 #include "store/engine/memory_engine.h"
 #include "store/entry_hash.h"
@@ -202,9 +203,7 @@ std::unique_ptr<KvMachine> KvMachine::OpenLost(const KvMachineOptions& options) 
 absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& keep) {
   // First, because the other records of a newer state could look like damage.
   ASSIGN_OR_RETURN(const base::Format format, ReadFormat(*engine));
-  ASSIGN_OR_RETURN(const AppliedRecord numbers, DecodeFound([&](OnValue on_value) {
-                     return engine->Get(Family::kApplied, kPositionName, on_value);
-                   }));
+  ASSIGN_OR_RETURN(const AppliedRecord numbers, ReadAppliedRecord(*engine));
   RETURN_IF_ERROR(BatchParts::RollBack(engine.get(), numbers.revision));
   ASSIGN_OR_RETURN(const int64_t dropped_to, LoadDroppedTo(*engine));
   ASSIGN_OR_RETURN(std::unique_ptr<LateIndex> index,
@@ -245,9 +244,7 @@ absl::Status KvMachine::Install(std::unique_ptr<Engine> engine, const KeepStaged
   const raft::LogPosition old_position = applied();
   const std::shared_ptr<Backing> old = bench_->backing;
   const int64_t old_revision = revision();
-  ASSIGN_OR_RETURN(const AppliedRecord numbers, DecodeFound([&](OnValue on_value) {
-                     return engine->Get(Family::kApplied, kPositionName, on_value);
-                   }));
+  ASSIGN_OR_RETURN(const AppliedRecord numbers, ReadAppliedRecord(*engine));
   if (!lost() && numbers.applied.index < old_position.index) {
     return absl::FailedPreconditionError(
         absl::StrCat("a state at entry ", numbers.applied.index.value(),

@@ -168,6 +168,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // Another number after each change of auth(). Read it before auth().
   uint64_t auth_version() const { return auth_.version(); }
   bool no_space() const { return cluster_.Raised(AlarmKind::kNoSpace); }
+  bool fenced() const { return cluster_.fenced(); }
   // The members after the last applied change.
   Membership membership() const { return cluster_.membership(); }
   std::optional<Member> member(uint64_t id) const { return cluster_.member(id); }

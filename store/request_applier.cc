@@ -41,6 +41,12 @@ void AddAlarm(const Alarm& alarm, etcdserverpb::AlarmResponse* response) {
   member->set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.kind));
 }
 
+// An operator must still be able to log in and look around.
+bool PassesFence(const etcdserverpb::InternalRaftRequest& request) {
+  return request.has_fence() || request.has_authenticate() || request.has_token_uses() ||
+         request.has_alarm();
+}
+
 }  // namespace
 
 RequestApplier::RequestApplier(const Identity& identity, PendingWrites* pending, History history,
@@ -70,6 +76,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   bool is_of_other_term = request.in_term() != 0 && request.in_term() != term.value();
   if (base::Planted("expiry-of-another-term")) is_of_other_term = false;
   if (is_of_other_term) return ErrorStatus(Error::kOtherTerm);
+  if (cluster_->fenced() && !PassesFence(request)) return ErrorStatus(Error::kFenced);
   SetCaller(request);
   // The member that took the command may not have known yet that the token is invalid.
   if (access_->token_is_stale()) return ErrorStatus(Error::kTokenInvalid);
@@ -87,6 +94,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (request.has_limit_set()) return SetLimit(request.limit_set());
   if (request.has_limit_remove()) return RemoveLimit(request.limit_remove());
   if (request.has_retention()) return ChangeRetention(request.retention());
+  if (request.has_fence()) return SetFence(request.fence());
   return base::NewerDataError("the command is unknown");
 }
 
@@ -149,6 +157,12 @@ absl::Status RequestApplier::ChangeRetention(const datum::retention::Command& co
   for (const datum::retention::Recount& recount : command.step().recounts()) {
     limits_->Recount(recount.limit(), recount.difference());
   }
+  return absl::OkStatus();
+}
+
+absl::Status RequestApplier::SetFence(bool fenced) {
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
+  cluster_->SetFence(fenced, pending_);
   return absl::OkStatus();
 }
 

@@ -66,6 +66,7 @@ class RequestApplier {
   absl::Status SetLimit(const datum::limits::LimitSetRequest& request);
   absl::Status RemoveLimit(const datum::limits::LimitRemoveRequest& request);
   absl::Status ChangeRetention(const datum::retention::Command& command);
+  absl::Status SetFence(bool fenced);
   // kPermissionDenied, kUserEmpty, or an error of a read, unless the sender may do this.
   template <typename Request>
   absl::Status CheckRights(const Request& request) const;

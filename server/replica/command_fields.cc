@@ -69,6 +69,7 @@ std::span<const NewField> NewFields() {
   static constexpr NewField kFields[] = {
       {"etcdserverpb.InternalRaftRequest.apply_message", store::kFormatOfHistory},
       {"etcdserverpb.InternalRaftRequest.retention", store::kFormatOfHistory},
+      {"etcdserverpb.InternalRaftRequest.fence", store::kFormatOfFence},
   };
   return kFields;
 }

@@ -169,6 +169,7 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kTooManyRules:
     case store::Error::kRetentionBusy:
     case store::Error::kStepOutdated:
+    case store::Error::kFenced:
       break;  // clients get the code and text of store/format/errors.cc
     case store::Error::kUnknownRequest:
     case store::Error::kUndecodable:

@@ -18,6 +18,7 @@
 #include "store/auth/auth_record.h"
 #include "store/backup/first_state.h"
 #include "store/backup/key_bucket.h"
+#include "store/backup/new_cluster.h"
 #include "store/backup/retained_buckets.h"
 #include "store/backup/state_bucket.h"
 #include "store/backup/version_import.h"
@@ -37,9 +38,6 @@ constexpr uint64_t kFormat1BytesMax = 32 << 20;
 // The size of one write.
 constexpr size_t kBatchOperations = 20'000;
 constexpr size_t kBatchBytes = 8 << 20;
-// Leaves room for all later writes.
-constexpr int64_t kBumpedRevisionMax = 9'000'000'000'000'000'000;
-
 // The compact revision in the bucket `meta`. kNeverCompacted if there is none.
 absl::StatusOr<int64_t> ReadCompactRevision(const bolt::FileReader& file) {
   int64_t compact_revision = kNeverCompacted;
@@ -198,16 +196,7 @@ class Importer {
     if (saved_.has_value()) {
       numbers_.revision = std::max(numbers_.revision, saved_->revision);
     }
-    if (options_.bump_revision > std::max<int64_t>(kBumpedRevisionMax - numbers_.revision, 0)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--bump-revision: the revision must stay below ", kBumpedRevisionMax));
-    }
-    numbers_.revision += options_.bump_revision;
-    if (!options_.mark_compacted) return absl::OkStatus();
-    numbers_.compact_revision = numbers_.revision;
-    numbers_.compacted_at = numbers_.revision;
-    numbers_.size_offset = numbers_.live_bytes - numbers_.written_bytes;
-    return absl::OkStatus();
+    return BumpRevision(options_, &numbers_);
   }
 
   absl::Status TakeFirstState() {
@@ -221,16 +210,7 @@ class Importer {
   }
 
   void TakeCluster() {
-    ClusterRecord cluster;
-    cluster.SetConfiguration(options_.configuration, options_.position.index, &pending_);
-    for (const Member& member : options_.members) cluster.SetMember(member, &pending_);
-    for (const uint64_t id : options_.removed) {
-      Member removed;
-      removed.set_id(id);
-      cluster.SetMember(removed, &pending_);
-      cluster.RemoveMember(id, &pending_);
-    }
-    for (const Alarm& alarm : options_.alarms) cluster.Raise(alarm, &pending_);
+    WriteCluster(options_, &pending_);
     limits_.WriteUses(&pending_);
     if (imported_.format > base::kUnstatedFormat) {
       Put(Family::kApplied, kFormatName, EncodeFormat(imported_.format));

@@ -69,8 +69,10 @@ enum class Error : uint8_t {
   kRetentionBusy,
   // The rules have changed since the leader made a step of its pass.
   kStepOutdated,
+  // The cluster has given its archive to another one.
+  kFenced,
 };
-inline constexpr int kErrorCount = 40;
+inline constexpr int kErrorCount = 41;
 
 absl::Status ErrorStatus(Error error);
 

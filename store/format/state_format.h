@@ -29,6 +29,9 @@ inline constexpr base::Format kFormatOfParts = 5;
 // From this format on, a new datum has the checksum of a value that is stored apart.
 inline constexpr base::Format kFormatOfValueChecksums = 6;
 
+// From this format on, a cluster can be fenced.
+inline constexpr base::Format kFormatOfFence = 6;
+
 std::string EncodeFormat(base::Format format);
 
 // The format to which `entry` raises the cluster. Requires: its kind is kFormat.

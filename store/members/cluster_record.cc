@@ -18,6 +18,7 @@ constexpr std::string_view kMemberPrefix = "member/";
 constexpr std::string_view kRemovedPrefix = "removed/";
 constexpr std::string_view kConfigurationName = "configuration";
 constexpr std::string_view kAlarmPrefix = "alarm/";
+constexpr std::string_view kFenceName = "fence";
 
 std::string KeyOf(std::string_view prefix, uint64_t id) {
   std::string key(prefix);
@@ -53,6 +54,7 @@ absl::Status ClusterRecord::Load(const Reader& state) {
   configuration_index_ = raft::Index();
   RETURN_IF_ERROR(LoadMembers(state));
   RETURN_IF_ERROR(LoadAlarms(state));
+  ASSIGN_OR_RETURN(fenced_, state.Get(Family::kApplied, kFenceName, [](std::string_view) {}));
   return LoadConfiguration(state);
 }
 
@@ -104,6 +106,7 @@ void ClusterRecord::TakeFrom(ClusterRecord* other) {
   configuration_ = std::move(other->configuration_);
   configuration_index_ = other->configuration_index_;
   alarms_ = std::move(other->alarms_);
+  fenced_ = other->fenced();
 }
 
 void ClusterRecord::SetConfiguration(const raft::Configuration& configuration, raft::Index index,
@@ -149,6 +152,23 @@ bool ClusterRecord::Disarm(Alarm alarm, PendingWrites* pending) {
   if (alarms_.erase(alarm) == 0) return false;
   pending->Delete(Family::kApplied, pending->Copy(AlarmKey(alarm)));
   return true;
+}
+
+void ClusterRecord::SetFence(bool fenced, PendingWrites* pending) {
+  fenced_ = fenced;
+  if (fenced) return pending->Put(Family::kApplied, kFenceName, {});
+  pending->Delete(Family::kApplied, kFenceName);
+}
+
+void ClusterRecord::DeleteRecords(PendingWrites* pending) const {
+  const auto remove = [&](std::string_view key) {
+    pending->Delete(Family::kApplied, pending->Copy(key));
+  };
+  std::lock_guard<std::mutex> lock(mutex_);
+  for (const auto& [id, member] : members_) remove(KeyOf(kMemberPrefix, id));
+  for (const uint64_t id : removed_) remove(KeyOf(kRemovedPrefix, id));
+  for (const Alarm& alarm : alarms_) remove(AlarmKey(alarm));
+  if (fenced_) remove(kFenceName);
 }
 
 Membership ClusterRecord::membership() const {

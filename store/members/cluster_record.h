@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// cluster_record.h: the members of the cluster, the removed members, and the alarms.
+// cluster_record.h: the members of the cluster, the removed members, the alarms and the fence.
 //
 // Stored in the family `applied`; ids are 8 bytes big endian:
 //   "member/" id           datum.membership.Member
 //   "removed/" id          nothing
 //   "configuration"        | index of its entry 8 | the entry's configuration, without payload |
 //   "alarm/" id, type 1    nothing
+//   "fence"                nothing
 // Threads: changes from the apply thread; reads from any.
 
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -64,6 +66,10 @@ class ClusterRecord {
   // False if the alarm was already raised, or already cleared.
   bool Raise(Alarm alarm, PendingWrites* pending);
   bool Disarm(Alarm alarm, PendingWrites* pending);
+  void SetFence(bool fenced, PendingWrites* pending);
+
+  // Deletes the records of all that was loaded, except for the configuration.
+  void DeleteRecords(PendingWrites* pending) const;
 
   Membership membership() const;
   std::optional<Member> member(uint64_t id) const;
@@ -71,12 +77,14 @@ class ClusterRecord {
   // The alarms of this kind; all of them for kNone.
   std::vector<Alarm> alarms(AlarmKind kind) const;
   bool Raised(AlarmKind kind) const;
+  bool fenced() const { return fenced_; }
 
  private:
   absl::Status LoadMembers(const Reader& state);
   absl::Status LoadAlarms(const Reader& state);
   absl::Status LoadConfiguration(const Reader& state);
 
+  std::atomic<bool> fenced_ = false;
   mutable std::mutex mutex_;
   // The members below are protected by mutex_.
   std::map<uint64_t, Member> members_;

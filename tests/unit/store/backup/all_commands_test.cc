@@ -46,7 +46,7 @@ const std::set<std::string> kWithoutRecords = {
     "auth_role_revoke_permission",
     // The cluster.
     "cluster_version_set", "cluster_member_attr_set", "downgrade_info_set",
-    "downgrade_version_test"};
+    "downgrade_version_test", "fence"};
 
 std::string WithSender(const std::string& command) {
   return command + " time_ms: 1234 header { username: 'root' }";
