@@ -19,20 +19,19 @@
 #include "base/sha256.h"
 #include "base/status.h"
 #include "server/backups/hash_check.h"
+#include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/first_files.h"
+#include "store/backup/new_cluster.h"
 #include "store/bolt/bolt_reader.h"
-#include "store/engine/rocks_engine.h"
 
 namespace server {
 namespace {
 
-// The log position of every restored state. There are no entries before it.
-constexpr raft::LogPosition kRestoredPosition{raft::Term(1), raft::Index(1)};
 // The size of a database is a multiple of this. In a snapshot file, a hash follows the database.
 constexpr uint64_t kBlockBytes = 512;
 
@@ -89,7 +88,7 @@ store::ImportOptions ImportOptionsOf(const RestoreOptions& options, const Initia
     voters.push_back(raft::NodeId(initial.id));
   }
   import.configuration = raft::Configuration(std::move(voters), {});
-  import.position = kRestoredPosition;
+  import.position = store::kFirstPosition;
   import.bump_revision = options.bump_revision;
   import.mark_compacted = options.mark_compacted;
   import.accept_auth_off = options.accept_auth_off;
@@ -130,22 +129,14 @@ absl::StatusOr<store::Imported> Import(const std::string& snapshot, uint64_t dat
                                        const store::ImportOptions& import,
                                        const std::string& state) {
   ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(snapshot, database_bytes));
-  // A restore runs where its member will, so it must fit into 256 MiB too.
-  ASSIGN_OR_RETURN(const auto engine, store::RocksEngine::Open({.directory = state,
-                                                                .block_cache_bytes = 16 << 20,
-                                                                .write_buffers_bytes = 64 << 20}));
+  ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(state));
   return store::ImportSnapshot(*file, import, engine.get());
 }
 
-absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Config& config,
-                                      const InitialCluster& cluster, uint64_t database_bytes) {
-  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
-  base::PosixFileSystem files;
-  const std::string mark = absl::StrCat(directory->path(), "/", kUnfinishedRestore);
-  RETURN_IF_ERROR(files.Open(mark, true).status());
-  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  store::ImportOptions import = ImportOptionsOf(options, cluster);
-  import.spool_path = directory->state(1) + "/spool";
+absl::StatusOr<store::Imported> ImportChecked(const RestoreOptions& options,
+                                              uint64_t database_bytes, store::ImportOptions import,
+                                              const std::string& state) {
+  import.spool_path = state + "/spool";
   // Both read the file at the same time, so the disk reads it once.
   absl::Status checked;
   std::atomic<bool> is_damaged = false;
@@ -156,29 +147,54 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
     if (!options.skip_hash_check) checked = CheckHash(options.snapshot, database_bytes);
     is_damaged = !checked.ok();
   });
-  auto imported = Import(options.snapshot, database_bytes, import, directory->state(1));
+  auto imported = Import(options.snapshot, database_bytes, import, state);
   check.Join();
   RETURN_IF_ERROR(checked);
+  return imported;
+}
+
+absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Config& config,
+                                      const InitialCluster& cluster, BuildState build) {
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
+  base::PosixFileSystem files;
+  const std::string mark = absl::StrCat(directory->path(), "/", kUnfinishedRestore);
+  RETURN_IF_ERROR(files.Open(mark, true).status());
+  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
+  const store::ImportOptions import = ImportOptionsOf(options, cluster);
+  auto imported = build(import, directory->state(1));
   RETURN_IF_ERROR(imported.status());
   RETURN_IF_ERROR(directory->RaiseFormat(imported->format));
   RETURN_IF_ERROR(WriteFirstFiles(*directory, config,
                                   {cluster.cluster_id,
                                    cluster.self,
-                                   kRestoredPosition.term,
-                                   kRestoredPosition,
-                                   {kRestoredPosition.index, import.configuration}}));
+                                   store::kFirstPosition.term,
+                                   store::kFirstPosition,
+                                   {store::kFirstPosition.index, import.configuration}}));
   RETURN_IF_ERROR(files.Remove(mark));
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   return imported;
 }
 
-absl::StatusOr<Restored> RestorePlain(const RestoreOptions& options, const Config& config,
-                                      const InitialCluster& cluster) {
-  ASSIGN_OR_RETURN(const uint64_t bytes, DatabaseBytes(options.snapshot, options.skip_hash_check));
+// Returns the new cluster.
+absl::StatusOr<InitialCluster> Prepare(const RestoreOptions& options) {
+  if (options.bump_revision < 0) {
+    return absl::InvalidArgumentError("--bump-revision: it must not be negative");
+  }
+  const Config config = ConfigOf(options);
+  RETURN_IF_ERROR(config.Validate());
+  ASSIGN_OR_RETURN(InitialCluster cluster, ComputeInitialCluster(config));
+  RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
+  RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
+  return cluster;
+}
+
+absl::StatusOr<Restored> BuildOrRemove(const RestoreOptions& options, const InitialCluster& cluster,
+                                       BuildState build) {
+  const Config config = ConfigOf(options);
   std::error_code ignored;
   const bool existed = std::filesystem::exists(config.data_dir, ignored);
   const std::vector<std::string> names_before = NamesIn(config.data_dir);
-  auto imported = Build(options, config, cluster, bytes);
+  auto imported = Build(options, config, cluster, build);
   if (!imported.ok()) {
     for (const std::string& name : NamesIn(config.data_dir)) {
       if (std::binary_search(names_before.begin(), names_before.end(), name)) continue;
@@ -205,23 +221,23 @@ absl::StatusOr<SnapshotStatus> ReadPlainStatus(const std::string& path) {
 
 }  // namespace
 
+absl::StatusOr<Restored> RestoreState(const RestoreOptions& options, BuildState build) {
+  ASSIGN_OR_RETURN(const InitialCluster cluster, Prepare(options));
+  return BuildOrRemove(options, cluster, build);
+}
+
 absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
-  if (options.bump_revision < 0) {
-    return absl::InvalidArgumentError("--bump-revision: it must not be negative");
-  }
-  const Config config = ConfigOf(options);
-  RETURN_IF_ERROR(config.Validate());
-  ASSIGN_OR_RETURN(const InitialCluster cluster, ComputeInitialCluster(config));
-  RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
-  RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
+  ASSIGN_OR_RETURN(const InitialCluster cluster, Prepare(options));
   absl::StatusOr<Restored> restored;
   const auto restore = [&](const std::string& plain) {
     RestoreOptions of_plain = options;
     of_plain.snapshot = plain;
-    restored = RestorePlain(of_plain, config, cluster);
+    ASSIGN_OR_RETURN(const uint64_t bytes, DatabaseBytes(plain, options.skip_hash_check));
+    restored = BuildOrRemove(options, cluster, std::bind_front(ImportChecked, of_plain, bytes));
     return restored.status();
   };
-  RETURN_IF_ERROR(WithPlainBackup(options.snapshot, options.identities, config.data_dir, restore));
+  RETURN_IF_ERROR(
+      WithPlainBackup(options.snapshot, options.identities, ConfigOf(options).data_dir, restore));
   return restored;
 }
 

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "base/progress.h"
 #include "server/backups/age/keys.h"
@@ -49,6 +50,11 @@ struct Restored {
   store::Imported imported;
 };
 absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options);
+
+// The same, with a state that `build` writes into `directory`.
+using BuildState = absl::FunctionRef<absl::StatusOr<store::Imported>(store::ImportOptions import,
+                                                                     const std::string& directory)>;
+absl::StatusOr<Restored> RestoreState(const RestoreOptions& options, BuildState build);
 
 // The output of `snapshot status`. If the file has a hash at its end, the hash is checked.
 struct SnapshotStatus {

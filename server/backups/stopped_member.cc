@@ -20,11 +20,11 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/version.h"
+#include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
-#include "store/engine/rocks_engine.h"
 #include "store/kv_machine.h"
 #include "store/log/raft_log_recovery.h"
 
@@ -33,10 +33,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using Machine = std::unique_ptr<store::KvMachine>;
-
-constexpr size_t kBatchEntriesMax = 256;
-constexpr size_t kBatchBytesMax = 4 << 20;
-constexpr size_t kCacheBytes = 64 << 20;
 
 absl::Status CheckPaths(const std::string& data_dir, const BackupTarget& target) {
   base::PosixFileSystem files;
@@ -84,15 +80,6 @@ absl::Status CopyFiles(const std::string& from, const std::string& to) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Machine> OpenState(const std::string& directory) {
-  store::RocksOptions rocks;
-  rocks.directory = directory;
-  rocks.block_cache_bytes = kCacheBytes;
-  rocks.write_buffers_bytes = kCacheBytes;
-  ASSIGN_OR_RETURN(auto engine, store::RocksEngine::Open(rocks));
-  return store::KvMachine::Open(std::move(engine), {.spool_path = directory + "/spool"});
-}
-
 // A member that ended while it installed a snapshot has two states. Each has only committed
 // entries. If none can be read, the result is an empty state, and `damage` says why.
 absl::StatusOr<Machine> OpenNewestState(const std::string& data_dir, const std::string& work,
@@ -102,7 +89,7 @@ absl::StatusOr<Machine> OpenNewestState(const std::string& data_dir, const std::
     if (!name.starts_with("state-")) continue;
     const std::string copy = absl::StrCat(work, "/", name);
     RETURN_IF_ERROR(CopyFiles(absl::StrCat(data_dir, "/", name), copy));
-    absl::StatusOr<Machine> state = OpenState(copy);
+    absl::StatusOr<Machine> state = OpenOfflineState(copy);
     if (absl::IsDataLoss(state.status())) {
       *damage = absl::StrCat(" (", state.status().message(), ")");
       continue;
@@ -112,23 +99,8 @@ absl::StatusOr<Machine> OpenNewestState(const std::string& data_dir, const std::
       newest = *std::move(state);
     }
   }
-  if (newest == nullptr) return OpenState(work + "/empty");
+  if (newest == nullptr) return OpenOfflineState(work + "/empty");
   return newest;
-}
-
-void ApplyAll(const std::vector<raft::EntryRef>& entries, store::KvMachine* machine) {
-  for (size_t next = 0; next < entries.size() && !machine->lost();) {
-    std::vector<raft::ApplyItem> batch;
-    for (size_t bytes = 0;
-         next < entries.size() && batch.size() < kBatchEntriesMax && bytes < kBatchBytesMax;
-         ++next) {
-      batch.push_back({entries[next]});
-      bytes += entries[next]->command.size();
-    }
-    std::vector<raft::ApplyResult> results;
-    machine->Apply(batch, &results);
-    machine->SettleIfDue();
-  }
 }
 
 // Returns why entries may be missing, or nothing.
@@ -143,7 +115,7 @@ absl::StatusOr<std::string> ApplyLog(const std::string& directory, store::KvMach
   }
   // Otherwise the state is a snapshot from another member, which has replaced this log.
   if (applied.index <= log.map.last().index && log.map.TermAt(applied.index) == applied.term) {
-    ApplyAll(log.tail, machine);
+    ApplyEntries(log.tail, machine);
   }
   return log.damage().empty() ? "" : "the log is damaged: " + log.damage();
 }

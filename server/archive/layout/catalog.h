@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// catalog.h: the full backups of an archive, and the deletion of what no recovery needs.
+//
+// Threads: one at a time for each object.
+// Errors:  those of the store.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/archive/layout/sealed.h"
+
+namespace server::archive {
+
+// For Manifest.name.
+std::string NewBackupName(uint64_t first_link);
+std::string DataName(const Manifest& backup);
+
+class Pin;
+
+class Catalog {
+ public:
+  explicit Catalog(ObjectStore* store) : store_(store) {}
+
+  absl::Status Refresh();
+  // Also pins the whole archive, if there is one.
+  absl::Status RefreshPinned(Pin* pin);
+
+  // Oldest first. Their data exists and has its size.
+  const std::vector<Manifest>& backups() const { return backups_; }
+  // Why other backups are not among them.
+  const std::vector<absl::Status>& faults() const { return faults_; }
+
+  // Requires: its data is complete.
+  absl::Status Add(const Manifest& backup);
+
+  // Deletes all that precedes the newest backup of `keep_from_ms` or earlier, except what is
+  // pinned.
+  absl::Status Expire(int64_t keep_from_ms, int64_t now_ms);
+
+ private:
+  absl::StatusOr<Manifest> ManifestOf(const std::string& name) const;
+
+  ObjectStore* const store_;
+  std::vector<Manifest> backups_;
+  std::vector<absl::Status> faults_;
+};
+
+// Keeps objects from expiring while a recovery reads them. A reader that may not write goes on
+// without that. The pin of a killed process ends by itself.
+class Pin {
+ public:
+  explicit Pin(ObjectStore* store) : store_(store) {}
+  ~Pin() { Release(); }
+  Pin(const Pin&) = delete;
+  Pin& operator=(const Pin&) = delete;
+
+  // Pins the log objects and the backups from `first_link` on. To be called after each piece of
+  // work.
+  void Hold(uint64_t first_link);
+  void Release();
+
+ private:
+  ObjectStore* const store_;
+  std::string name_;
+  uint64_t first_link_ = 0;
+  int64_t held_at_ms_ = 0;
+};
+
+}  // namespace server::archive

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/layout/chain.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "base/status.h"
+
+namespace server::archive {
+namespace {
+
+constexpr uint64_t kLinksPerFolder = 1000;
+constexpr size_t kPageLinks = 1000;
+
+// A read of the next number is cheap. But it shows neither that this object has expired already,
+// nor that the archive has lost its end. So a list follows after this time.
+constexpr base::Duration kSearchInterval = std::chrono::seconds(10);
+constexpr int kStepsBeforeSearch = 4;
+
+constexpr uint64_t kDamagedHeadsMax = 100;
+constexpr int kRefusedMax = 32;
+
+}  // namespace
+
+std::string LinkName(uint64_t number) {
+  return absl::StrFormat("%s%09d/%012d", kLogFolder, number / kLinksPerFolder, number);
+}
+
+uint64_t LinkNumber(const std::string& name) {
+  uint64_t number = 0;
+  const bool has_number = absl::SimpleAtoi(name.substr(name.rfind('/') + 1), &number);
+  return has_number && name == LinkName(number) ? number : 0;
+}
+
+absl::StatusOr<HashedLink> TakeLink(uint64_t number, std::string_view* object) {
+  HashedLink found;
+  ASSIGN_OR_RETURN(found.hash, Unseal(LinkName(number), object, &found.link));
+  if (found.link.number() == number) return found;
+  return absl::DataLossError(absl::StrCat(
+      LinkName(number), " is out of order: it has the content of ", LinkName(found.link.number())));
+}
+
+absl::StatusOr<HashedLink> ReadLink(ObjectStore* store, uint64_t number) {
+  ASSIGN_OR_RETURN(const std::string front, ReadObject(store, LinkName(number), kSealedBytesMax));
+  std::string_view bytes = front;
+  return TakeLink(number, &bytes);
+}
+
+absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after) {
+  for (std::string from = LinkName(after);;) {
+    ASSIGN_OR_RETURN(const auto page, store->List(kLogFolder, from, kPageLinks));
+    for (const ListedObject& object : page) after = std::max(after, LinkNumber(object.name));
+    if (page.size() < kPageLinks) return after;
+    // Lists only ascend, and a week can have a million objects.
+    for (uint64_t leap = kPageLinks;; leap *= 2) {
+      ASSIGN_OR_RETURN(const auto ahead, store->List(kLogFolder, LinkName(after + leap), 1));
+      if (ahead.empty() || LinkNumber(ahead.front().name) == 0) break;
+      after = LinkNumber(ahead.front().name);
+    }
+    from = std::max(page.back().name, LinkName(after));
+  }
+}
+
+absl::Status Chain::Refresh() {
+  for (int step = 0; step < kStepsBeforeSearch && clock_->Now() < search_due_; ++step) {
+    absl::StatusOr<HashedLink> next = ReadLink(store_, head().number() + 1);
+    if (absl::IsNotFound(next.status())) return absl::OkStatus();
+    if (absl::IsDataLoss(next.status())) break;
+    ASSIGN_OR_RETURN(head_, std::move(next));
+  }
+  return Search();
+}
+
+absl::Status Chain::Search() {
+  const base::TimePoint began = clock_->Now();
+  ASSIGN_OR_RETURN(uint64_t last,
+                   LastLinkNumber(store_, std::max<uint64_t>(head().number(), 1) - 1));
+  if (last < head().number()) {
+    ASSIGN_OR_RETURN(last, LastLinkNumber(store_, 0));
+  }
+  absl::StatusOr<HashedLink> found = last == 0 ? HashedLink() : ReadLink(store_, last);
+  for (uint64_t back = 1;
+       absl::IsDataLoss(found.status()) && back < std::min(last, kDamagedHeadsMax); ++back) {
+    if (const auto earlier = ReadLink(store_, last - back); earlier.ok()) {
+      found = HashedLink{.link = earlier->link};
+      found->link.set_number(last);
+      found->link.clear_handed_over();
+    }
+  }
+  ASSIGN_OR_RETURN(head_, std::move(found));
+  search_due_ = began + kSearchInterval;
+  return absl::OkStatus();
+}
+
+Link Chain::Next() const {
+  Link next = head();
+  next.set_number(next.number() + 1);
+  next.set_previous_hash(head_.hash);
+  next.clear_entries();
+  next.clear_is_question();
+  // This is the answer.
+  if (next.asker() != 0) next.add_refused(next.asker());
+  if (next.refused_size() > kRefusedMax) next.mutable_refused()->erase(next.refused().begin());
+  next.clear_asker();
+  return next;
+}
+
+absl::Status Chain::Append(Link link, std::string body) {
+  link.set_body_hash(HashOf(body));
+  const std::string header = Seal(link);
+  const std::string hash = header.substr(header.size() - base::kSha256Bytes);
+  const std::string& object = body.insert(0, header);
+  const std::string name = LinkName(link.number());
+  absl::Status created = store_->Create(name, object);
+  if (created.ok()) head_ = {std::move(link), hash};
+  if (!absl::IsAlreadyExists(created)) return created;
+  // It may be this object, from an attempt whose answer was lost.
+  ASSIGN_OR_RETURN(head_, ReadLink(store_, head().number() + 1));
+  return head_.hash == hash ? absl::OkStatus()
+                            : absl::AbortedError("another writer has created " + name);
+}
+
+}  // namespace server::archive

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// chain.h: the log objects of an archive, as one chain through all its timelines.
+//
+// Objects are numbered, and each has the hash of the one before. The store creates a name only
+// once. So an append is a compare-and-set on the whole archive.
+//
+// Threads: one at a time for a Chain.
+// Errors:  those of the store and of Unseal.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/archive/layout/sealed.h"
+
+namespace server::archive {
+
+inline constexpr char kLogFolder[] = "log/";
+
+std::string LinkName(uint64_t number);
+// 0 for the name of another object.
+uint64_t LinkNumber(const std::string& name);
+
+struct HashedLink {
+  Link link;
+  std::string hash;
+};
+
+// Removes the header from the front of `object`.
+absl::StatusOr<HashedLink> TakeLink(uint64_t number, std::string_view* object);
+absl::StatusOr<HashedLink> ReadLink(ObjectStore* store, uint64_t number);
+
+// The highest number of an object, or `after` if none is higher.
+absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after);
+
+class Chain {
+ public:
+  // Both must outlive this object.
+  Chain(ObjectStore* store, const base::Clock* clock) : store_(store), clock_(clock) {}
+
+  // Finds the newest object.
+  absl::Status Refresh();
+
+  // As of the last Refresh or Append. Its number is 0 in an empty archive.
+  const Link& head() const { return head_.link; }
+
+  // The newest object, or the one before a question, cannot be read. head() has the newest number,
+  // and the rest of an earlier object.
+  bool is_broken() const {
+    return head().number() != 0 &&
+           (head_.hash.empty() || (head().is_question() && head().previous_hash().empty()));
+  }
+
+  // A successor of the head that changes nothing.
+  Link Next() const;
+
+  // `link` is made from Next. Errors: also Aborted if somebody else was first.
+  absl::Status Append(Link link, std::string body = {});
+
+ private:
+  absl::Status Search();
+
+  ObjectStore* const store_;
+  const base::Clock* const clock_;
+  HashedLink head_;
+  base::TimePoint search_due_ = base::TimePoint::min();
+};
+
+}  // namespace server::archive

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// log_reader.h: reads the log objects of an archive in their order, and checks each.
+//
+// Threads: one at a time.
+// Errors:  those of the store; DataLoss, Unauthenticated and base::NewerDataError name the object.
+
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "raft/core/types.h"
+#include "server/archive/layout/chain.h"
+#include "server/backups/age/keys.h"
+
+namespace server::archive {
+
+class LogReader {
+ public:
+  // Begins with the object `first`. It reads ahead up to `last_known`.
+  LogReader(ObjectStore* store, uint64_t first, uint64_t last_known = 0)
+      : store_(store), next_(first), last_known_(last_known) {}
+
+  // Moves to the next object. Errors: also NotFound if it is beyond `last_known`, and does not
+  // exist.
+  absl::Status Advance();
+
+  void Expect(uint64_t last_known) { last_known_ = last_known; }
+
+  uint64_t next() const { return next_; }
+  const Link& link() const { return current_.link; }
+
+  // Those of the current object after the entry `after`.
+  absl::StatusOr<std::vector<raft::EntryRef>> EntriesAfter(
+      raft::Index after, const std::vector<age::Identity>& identities) const;
+
+ private:
+  absl::StatusOr<std::string> Fetch();
+
+  ObjectStore* store_;
+  uint64_t next_;
+  uint64_t last_known_;
+  // From next_ on.
+  std::deque<std::future<absl::StatusOr<std::string>>> ahead_;
+  HashedLink current_;
+  std::string body_;
+};
+
+}  // namespace server::archive

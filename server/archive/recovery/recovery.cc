@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/recovery/recovery.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "server/archive/layout/catalog.h"
+#include "server/archive/layout/entries.h"
+#include "server/archive/layout/full_backup.h"
+#include "server/archive/recovery/log_reader.h"
+#include "server/backups/offline_state.h"
+#include "server/disk/data_dir.h"
+
+namespace server::archive {
+namespace {
+
+// A write gets its time before it is committed, so it can be in an object that is this much newer.
+constexpr int64_t kCommitMsMax = 10'000;
+
+bool Precedes(const Manifest& backup, const Target& target) {
+  return (target.timeline == 0 || target.timeline == backup.timeline()) &&
+         backup.point().revision() <= target.revision.value_or(INT64_MAX) &&
+         backup.point().time_ms() <= target.time_ms.value_or(INT64_MAX);
+}
+
+// The backups that may lead to the target, the best one first.
+std::vector<Manifest> BackupsFor(const Target& target, const std::vector<Manifest>& all) {
+  std::vector<Manifest> found;
+  for (size_t i = all.size(); i-- > 0;) {
+    if (Precedes(all[i], target) &&
+        (found.empty() || all[i].timeline_id() == found[0].timeline_id()))
+      found.push_back(all[i]);
+  }
+  // A backup at the revision itself may have later changes of users or leases. It is the last
+  // choice.
+  const auto run_end = std::ranges::find_if(
+      found, [&](const Manifest& backup) { return backup.run_id() != found[0].run_id(); });
+  std::stable_partition(found.begin(), run_end, [&](const Manifest& backup) {
+    return backup.point().revision() != target.revision;
+  });
+  return found;
+}
+
+absl::Status NoBackup(const Target& target, const Catalog& catalog) {
+  std::string text;
+  for (const absl::Status& fault : catalog.faults()) absl::StrAppend(&text, fault.message(), "; ");
+  for (const Manifest& backup : catalog.backups()) {
+    if (!Precedes(backup, {.timeline = target.timeline})) continue;
+    return absl::OutOfRangeError(
+        absl::StrCat(text, "no full backup is that old. The first moment that can be reached is ",
+                     MomentText(backup.point())));
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(text, target.timeline == 0 ? "the archive" : "that timeline",
+                   " has no full backup. No moment can be reached"));
+}
+
+// The number of entries up to that time. One without a time counts with the next that has one.
+size_t CountUntil(int64_t time_ms, const Link& link, std::span<const raft::EntryRef> entries) {
+  if (link.end().time_ms() + kCommitMsMax <= time_ms) return entries.size();
+  size_t count = 0;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    const int64_t taken_at = TimeOf(*entries[i]);
+    if (taken_at > time_ms) return count;
+    if (taken_at != 0) count = i + 1;
+  }
+  return link.end().time_ms() <= time_ms ? entries.size() : count;
+}
+
+// One attempt, from one backup.
+class Replay {
+ public:
+  Replay(const RecoveryOptions& options, const Manifest& backup, uint64_t last_link, Pin* pin)
+      : options_(options),
+        target_(options.target),
+        backup_(backup),
+        last_link_(last_link),
+        pin_(pin),
+        reached_(backup.point()) {}
+
+  absl::Status Load(const std::string& directory) {
+    DataDir::RemoveAll(directory);
+    RETURN_IF_ERROR(DownloadBackup(
+        options_.store, backup_, options_.identities, directory, [this](double done) {
+          pin_->Hold(0);
+          return options_.on_download(
+              static_cast<uint64_t>(done * static_cast<double>(backup_.bytes())), backup_.bytes());
+        }));
+    ASSIGN_OR_RETURN(machine_, OpenOfflineState(directory));
+    return absl::OkStatus();
+  }
+
+  absl::Status Run() {
+    const absl::Status ended = ApplyLog();
+    const bool is_end_of_log =
+        absl::IsOutOfRange(ended) || absl::IsDataLoss(ended) || absl::IsUnauthenticated(ended);
+    if (!is_end_of_log) RETURN_IF_ERROR(ended);
+    if (!ended.ok() && reached_.time_ms() < target_.time_ms.value_or(INT64_MAX)) {
+      return {ended.code(),
+              absl::StrCat(ended.message(), ". The last moment that can be reached is ",
+                           MomentText(reached_), " of timeline ", backup_.timeline())};
+    }
+    machine_->Flush();
+    return CheckReplayed(*machine_, {});
+  }
+
+  Recovered TakeResult() {
+    if (target_.time_ms.has_value()) reached_.set_time_ms(*target_.time_ms);
+    return {.machine = std::move(machine_), .backup = backup_, .point = reached_};
+  }
+
+ private:
+  // OK at the target.
+  absl::Status ApplyLog() {
+    const bool wants_end = !target_.revision.has_value() && !target_.time_ms.has_value();
+    LogReader reader(options_.store, backup_.first_link(), last_link_);
+    while (machine_->revision() != target_.revision) {
+      if (reader.next() > last_link_) {
+        return wants_end ? absl::OkStatus()
+                         : absl::OutOfRangeError("the archive ends before that moment");
+      }
+      RETURN_IF_ERROR(reader.Advance());
+      const Link& link = reader.link();
+      if (link.timeline_id() != backup_.timeline_id()) {
+        if (wants_end && target_.timeline != 0) return absl::OkStatus();
+        return absl::OutOfRangeError(
+            absl::StrCat("timeline ", link.timeline(), " begins at ", LinkName(link.number()),
+                         ", and no full backup of it leads to that moment"));
+      }
+      if (link.run_id() != backup_.run_id()) {
+        return absl::OutOfRangeError("the log has a gap before " + LinkName(link.number()));
+      }
+      ASSIGN_OR_RETURN(const bool is_there, Apply(reader));
+      if (is_there) break;
+      pin_->Hold(0);
+      RETURN_IF_ERROR(options_.on_replay(reader.next() - backup_.first_link(),
+                                         last_link_ + 1 - backup_.first_link()));
+    }
+    return absl::OkStatus();
+  }
+
+  // True if the time of the target has passed.
+  absl::StatusOr<bool> Apply(const LogReader& reader) {
+    const Link& link = reader.link();
+    ASSIGN_OR_RETURN(const auto entries,
+                     reader.EntriesAfter(machine_->applied().index, options_.identities));
+    const int64_t time_ms = target_.time_ms.value_or(INT64_MAX);
+    const size_t in_time = CountUntil(time_ms, link, entries);
+    const size_t applied = ApplyEntries(std::span(entries).first(in_time), machine_.get(),
+                                        target_.revision.value_or(INT64_MAX));
+    RETURN_IF_ERROR(CheckReplayed(*machine_, link));
+    if (applied > 0) RETURN_IF_ERROR(TidyOfflineState(machine_.get()));
+    reached_.set_index(machine_->applied().index.value());
+    reached_.set_revision(machine_->revision());
+    const int64_t written_at =
+        machine_->revision() == target_.revision ? TimeOf(*entries[applied - 1]) : 0;
+    reached_.set_time_ms(written_at != 0 ? written_at
+                                         : std::max(reached_.time_ms(), link.end().time_ms()));
+    return in_time < entries.size() || link.end().time_ms() - kCommitMsMax > time_ms;
+  }
+
+  const RecoveryOptions& options_;
+  const Target& target_;
+  const Manifest& backup_;
+  const uint64_t last_link_;
+  Pin* const pin_;
+  std::unique_ptr<store::KvMachine> machine_;
+  Point reached_;
+};
+
+}  // namespace
+
+absl::Status CheckReplayed(const store::KvMachine& machine, const Link& link) {
+  if (machine.lost()) return absl::InternalError("the state on this disk is damaged");
+  const Point& end = link.end();
+  if (!end.has_live_bytes() || machine.applied().index.value() != end.index())
+    return absl::OkStatus();
+  if (machine.revision() == end.revision() &&
+      std::cmp_equal(machine.logical_bytes(), end.live_bytes()))
+    return absl::OkStatus();
+  return absl::InternalError(absl::StrCat(
+      "the replay of ", LinkName(link.number()), " has led to revision ", machine.revision(),
+      " with ", machine.logical_bytes(), " bytes, but the cluster had revision ", end.revision(),
+      " with ", end.live_bytes()));
+}
+
+absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::string& directory) {
+  Catalog catalog(options.store);
+  Pin pin(options.store);
+  RETURN_IF_ERROR(catalog.RefreshPinned(&pin));
+  const base::SystemClock clock;
+  Chain chain(options.store, &clock);
+  RETURN_IF_ERROR(chain.Refresh());
+
+  const std::vector<Manifest> backups = BackupsFor(options.target, catalog.backups());
+  if (backups.empty()) return NoBackup(options.target, catalog);
+  // The log has reached each backup, even if its end is missing now.
+  const uint64_t last_link = std::max(chain.head().number(), catalog.backups().back().last_link());
+  std::vector<absl::Status> faults = catalog.faults();
+  // An older backup would meet the same fault in the log.
+  absl::Status log_fault;
+  for (const Manifest& backup : backups) {
+    if (!log_fault.ok() && backup.point().revision() != options.target.revision) continue;
+    Replay replay(options, backup, last_link, &pin);
+    const absl::Status loaded = replay.Load(directory);
+    if (absl::IsDataLoss(loaded) || absl::IsUnauthenticated(loaded)) {
+      faults.push_back(loaded);
+      continue;
+    }
+    RETURN_IF_ERROR(loaded);
+    log_fault = replay.Run();
+    if (!log_fault.ok()) continue;
+    Recovered recovered = replay.TakeResult();
+    recovered.newest_timeline_id = chain.head().timeline_id();
+    recovered.faults = std::move(faults);
+    return recovered;
+  }
+  if (faults.empty()) return log_fault;
+  if (!log_fault.ok())
+    return absl::Status(log_fault.code(),
+                        absl::StrCat(faults[0].message(), "; ", log_fault.message()));
+  return absl::Status(faults[0].code(),
+                      absl::StrCat(faults[0].message(), ". No moment of timeline ",
+                                   backups[0].timeline(), " up to that one can be reached"));
+}
+
+}  // namespace server::archive

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// survey.h: finds the moments that an archive can restore.
+//
+// Threads: one.
+// Errors:  those of the store; NotFound if there is no archive; base::NewerDataError.
+
+#pragma once
+
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/progress.h"
+#include "server/archive/layout/sealed.h"
+#include "server/backups/age/keys.h"
+
+namespace server::archive {
+
+// Each moment from the first backup to `end` can be restored.
+struct Window {
+  std::vector<Manifest> backups;
+  Point end;
+};
+
+struct Survey {
+  // Oldest first.
+  std::vector<Window> windows;
+  // Missing and damaged objects, and a newest log without a full backup.
+  std::vector<absl::Status> faults;
+  Link head;
+};
+
+// Reads only the manifests, and the header at the end of each run.
+absl::StatusOr<Survey> ListArchive(ObjectStore* store);
+
+// Reads and checks every object. Without identities, encrypted ones are checked by their hashes.
+absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
+                                     const std::vector<age::Identity>& identities,
+                                     const base::OnProgress& on_progress);
+
+}  // namespace server::archive
