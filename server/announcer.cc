@@ -18,6 +18,10 @@ constexpr base::Duration kVotePause = std::chrono::milliseconds(20);
 }  // namespace
 
 void Announcer::Start() {
+  if (member_->config.IsStandby()) {
+    calls_->authenticator.LearnRights();
+    return ReportReady();
+  }
   worker_.Start("publisher", [this] {
     if (!PublishAttributes()) return;
     // The state now contains everything that was committed before this boot.

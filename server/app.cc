@@ -4,13 +4,12 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
-#include "server/backups/age/keys.h"
+#include "server/backups/offline_state.h"
 #include "server/config/flags.h"
 #include "server/console/assets.h"
 #include "server/console/page.h"
@@ -29,13 +28,6 @@ namespace {
 
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
-
-// A wrong file must show now, and not when the first backup is due.
-absl::Status CheckRecipients(const Config& config) {
-  const absl::Status read = age::ReadRecipients(config.backup.recipients_file).status();
-  if (read.ok()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("--backup-recipients-file: ", read.message()));
-}
 
 // Opens the data directory. If it is empty, the other members are asked who this member is.
 absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const TlsContexts& tls,
@@ -84,10 +76,11 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
 
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
          const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
-         Signals signals)
+         PreparedArchive archive, Signals signals)
     : member_(config, std::move(storage), std::move(tls), std::move(signals.end)),
       calls_(&member_, tokens, std::move(audit_log)),
       services_(&member_, &calls_),
+      archiving_(&member_, &calls_, std::move(archive), std::move(signals.restart)),
       nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
       reports_(&member_, &calls_, &services_, nacos_.get()),
       probes_(HealthOf(&member_.replica, &member_.state, &member_.clock,
@@ -106,7 +99,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
     return StandingOfServing(self.cluster_id, self.self, member_.state.membership(),
                              member_.storage->FirstState());
   });
-  member_.metrics.Serve(MetricsPartsOf(&member_, &calls_, &services_, &listeners_, &probes_));
+  member_.metrics.Serve(
+      MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));
   router_.Add("/debug/vars", {Port::kClient}, Router::Methods::kGet,
@@ -117,20 +111,22 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   }
 }
 
-absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals signals) {
+absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals) {
   const base::SystemClock clock;
   const base::TimePoint began = clock.Now();
   RETURN_IF_ERROR(CheckNoNewerData(config.data_dir));
-  RETURN_IF_ERROR(CheckRecipients(config));
   ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
   ASSIGN_OR_RETURN(const auto tokens,
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));
   ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(config));
   ASSIGN_OR_RETURN(auto joining_port, JoiningPort::Open(config, tls, &clock));
+  ASSIGN_OR_RETURN(auto archive, PrepareArchive(&config, signals.stop_asked));
   ASSIGN_OR_RETURN(auto etcd_lock, PrepareDataDirectory({config, tls, &clock, signals.stop_asked,
                                                          signals.takes_over}));
   ASSIGN_OR_RETURN(auto storage, LoadOrJoin(config, tls, &clock, signals.stop_asked));
   KeepEtcdOut(config.data_dir);
+  // All entries in the log of a standby are committed.
+  if (config.IsStandby()) ApplyEntries(storage->start.tail, storage->machine.get());
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(clock.Now() - began).count();
   LOG(INFO) << "data loaded member=" << config.name
@@ -138,8 +134,8 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
             << " cluster=" << base::Hex(storage->identity().cluster_id())
             << " data_dir=" << config.data_dir << " duration_ms=" << took << " " << storage->found;
   for (const std::string& flag : storage->ignored_flags) LOG(WARNING) << flag;
-  std::unique_ptr<App> app(
-      new App(config, std::move(storage), tls, tokens, std::move(audit_log), std::move(signals)));
+  std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, std::move(audit_log),
+                                   std::move(archive), std::move(signals)));
   app->etcd_lock_ = std::move(etcd_lock);
   joining_port = nullptr;  // frees its addresses for the next server
   RETURN_IF_ERROR(app->StartParts());
@@ -147,6 +143,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(const Config& config, Signals si
 }
 
 absl::Status App::StartParts() {
+  archiving_.Start();
   // The ports open first, because a member that cannot be reached must not start elections.
   RETURN_IF_ERROR(listeners_.Open(&member_, &calls_.registry, router_, nacos_.get()));
   member_.Start();
@@ -173,7 +170,7 @@ void App::Stop() {
   if (nacos_ != nullptr) nacos_->BeginStop();
   member_.BeginStop();
 
-  listeners_.Close(&member_, kStopGrace);
+  listeners_.Close(&member_, kStopGrace, [this] { archiving_.Stop(); });
 
   announcer_.Join();
   reports_.FinishStop();

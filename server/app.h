@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/announcer.h"
+#include "server/archiving.h"
 #include "server/client_calls.h"
 #include "server/config/config.h"
 #include "server/console_reports.h"
@@ -37,11 +38,13 @@ class App {
     std::function<void()> end;
     // Called every few seconds during a takeover.
     std::function<void()> takes_over = [] {};
+    // Called by a standby. Another thread must then destroy this object, and start a new one.
+    std::function<void()> restart = [] {};
   };
 
   // The member accepts connections when this returns. It logs "ready to serve client requests" when
   // its name and client URLs have been applied.
-  static absl::StatusOr<std::unique_ptr<App>> Start(const Config& config, Signals signals);
+  static absl::StatusOr<std::unique_ptr<App>> Start(Config config, Signals signals);
   // Calls Stop.
   ~App();
 
@@ -56,7 +59,7 @@ class App {
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
       const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
-      Signals signals);
+      PreparedArchive archive, Signals signals);
 
   absl::Status StartParts();
 
@@ -64,6 +67,7 @@ class App {
   LocalMember member_;
   ClientCalls calls_;
   Services services_;
+  Archiving archiving_;
   // Null without --nacos-listen-urls.
   const std::unique_ptr<nacos::Face> nacos_;
   ConsoleReports reports_;

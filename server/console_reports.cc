@@ -28,7 +28,12 @@ Survey::Parts SurveyPartsOf(LocalMember* member) {
 }
 
 ClusterReport::Sources ClusterSourcesOf(const LocalMember* member) {
-  return {.node = [member] { return member->node.details(); },
+  return {.node =
+              [member] {
+                raft::NodeDetails details = member->node.details();
+                if (member->config.IsStandby()) details.status = member->replica.status();
+                return details;
+              },
           .disk_free_bytes =
               [member] {
                 const std::string& path = member->storage->directory->path();

@@ -3,6 +3,7 @@
 #include "server/listeners.h"
 
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <string>
 #include <utility>
@@ -160,7 +161,8 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
   return absl::OkStatus();
 }
 
-void Listeners::Close(LocalMember* member, base::Duration grace) {
+void Listeners::Close(LocalMember* member, base::Duration grace,
+                      const std::function<void()>& after_node) {
   // The transport waits for all calls, and a call may wait for a quorum that does not exist. So
   // the stop of the node ends the remaining calls after the grace period.
   auto drained = std::async(std::launch::async, [this, grace] {
@@ -170,6 +172,7 @@ void Listeners::Close(LocalMember* member, base::Duration grace) {
   member->StopNode([this] {
     if (for_peers_ != nullptr) for_peers_->Stop(base::Duration::zero());
   });
+  after_node();
   drained.wait();
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 
 #include "absl/status/status.h"
@@ -26,7 +27,8 @@ class Listeners {
   absl::Status Open(LocalMember* member, const MethodRegistry* client_methods, const Router& router,
                     const nacos::Face* nacos);
   // Lets the calls of clients end for `grace`, and then stops the node of `member`.
-  void Close(LocalMember* member, base::Duration grace);
+  // `after_node` must end the calls that wait for something else.
+  void Close(LocalMember* member, base::Duration grace, const std::function<void()>& after_node);
 
   // Null until both exist. The first one may receive requests before that.
   const rpc::Server* for_peers() const { return open_ ? for_peers_.get() : nullptr; }

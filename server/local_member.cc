@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <future>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -45,6 +46,21 @@ SnapshotOrigin OriginOf(Storage* storage, const Config& config, base::JobPace* p
               std::bind_front(IsShortOfSpace, storage->directory->path(), config.min_free_bytes)};
 }
 
+// A standby shows itself as the only member.
+std::optional<Membership> ShownMembership(const Config& config, const Storage& storage) {
+  if (!config.IsStandby()) return std::nullopt;
+  const uint64_t self = storage.identity().member_id();
+  Membership membership;
+  membership.members[self] = {self, config.name, storage.peer_urls, config.advertise_client_urls};
+  return membership;
+}
+
+std::unique_ptr<StandbyReplica> StandbyReplicaOf(const Config& config, const Storage& storage) {
+  if (!config.IsStandby()) return nullptr;
+  return std::make_unique<StandbyReplica>(raft::NodeId(storage.identity().member_id()),
+                                          storage.machine.get(), config.read_threads);
+}
+
 }  // namespace
 
 LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsContexts contexts,
@@ -56,7 +72,10 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
                .extensive = config.metrics == "extensive",
                .slow_request = config.warning_unary_request_duration},
               &clock),
-      state(storage->machine.get()),
+      state(storage->machine.get(), ShownMembership(config, *storage)),
+      standby_replica(StandbyReplicaOf(config, *storage)),
+      node_replica(&node, &state),
+      replica(config.IsStandby() ? static_cast<Replica&>(*standby_replica) : node_replica),
       book(storage->identity().member_id(), storage->known),
       log(storage->log.get(), [this](auto entries) { BookEntries(entries); }),
       dialer("raft", &clock, tls.to_peers),
@@ -75,15 +94,15 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
           [this](raft::NodeId peer) { return FindPeer(peer); },
           [this](uint64_t staged) { snapshots_in.Discard(staged); }),
       watch_hub(WatchHubOptionsOf(config, *storage), storage->machine.get(),
-                [this] { return node.status().term.value(); }),
+                [this] { return replica.status().term.value(); }),
       lease_file(&storage->files, storage->directory->path()),
       leases({&replica, &state, &peers, &clock, config.election_timeout, &lease_file, &dialer,
               CalendarMs()}),
-      node(NodeOptionsOf(config, *storage), storage->start,
+      node(NodeOptionsOf(config, *storage),
+           config.IsStandby() ? raft::NodeStart{.boot_count = 1} : storage->start,
            metrics.node().Measure({&clock, &log, storage->promises.get(), storage->machine.get(),
                                    &peers, &snapshots_out, &raft_runner}),
            [this](const raft::NodeStatus& status) { OnStatus(status); }),
-      replica(&node, &state),
       changer(&replica, &state, &clock),
       keeper(config.name, KeeperParts()),
       quota(&state, config.quota_backend_bytes),
@@ -93,9 +112,10 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
       introductions(&replica, &state, &changer, &peers, &clock, &dialer,
                     {config.replace_wiped_members, storage->founders}),
       end_(std::move(end)) {
-  book.Append(storage->start.tail);
   starts_abstaining_ = storage->start.hard_state.abstaining;
   FollowState();
+  if (config.IsStandby()) return;
+  book.Append(storage->start.tail);
   peers.Register(&peer_registry, [this](std::string_view bytes) { node.Receive(bytes); });
   introductions.Register(&peer_registry);
   leases.Register(&peer_registry);
@@ -236,13 +256,15 @@ std::string LocalMember::why_ended() const {
 }
 
 void LocalMember::Start() {
-  peers.SetPeers(book.Peers());
-  node.Start();
+  if (!config.IsStandby()) {
+    peers.SetPeers(book.Peers());
+    node.Start();
+    snapshots_in.Start();
+    snapshots_out.Start();
+    keeper.Start(starts_abstaining_);
+  }
   upkeep.Start(&clock);
-  snapshots_in.Start();
-  snapshots_out.Start();
   leases.Start();
-  keeper.Start(starts_abstaining_);
   watch_hub.Start(&clock);
 }
 
@@ -276,6 +298,7 @@ void LocalMember::StopNode(const std::function<void()>& close_peer_port) {
   close_peer_port();
   snapshots_out.Join();
   node.Stop();
+  if (config.IsStandby()) standby_replica->Stop();
 }
 
 void LocalMember::FinishStop() {

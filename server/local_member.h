@@ -38,6 +38,7 @@
 #include "server/replica/configuration_changer.h"
 #include "server/replica/node_replica.h"
 #include "server/replica/quota.h"
+#include "server/replica/standby_replica.h"
 #include "server/replica/transfers.h"
 #include "server/tls/tls_contexts.h"
 #include "store/watch/watch_hub.h"
@@ -83,6 +84,11 @@ class LocalMember {
   const TlsContexts tls;
   ServerMetrics metrics;
   MachineState state;
+  // Null on a member. A standby never starts its node, nor the parts that talk to other members.
+  const std::unique_ptr<StandbyReplica> standby_replica;
+  NodeReplica node_replica;
+  // One of these two.
+  Replica& replica;
   Transfers transfers;
   PeerBook book;
   BookedLog log;
@@ -97,7 +103,6 @@ class LocalMember {
   // Declared before `node`, because the reports of the node use it.
   LeaseKeeper leases;
   raft::Node node;
-  NodeReplica replica;
   ConfigurationChanger changer;
   MemberKeeper keeper;
   Quota quota;

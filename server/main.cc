@@ -42,6 +42,9 @@ namespace {
 
 constexpr rlim_t kDescriptorsWanted = 4096;
 
+// A standby sends it to itself. It is not SIGTERM, so that it cannot swallow a real one.
+const int kRestartSignal = SIGRTMIN;
+
 sigset_t SetOf(std::initializer_list<int> numbers) {
   sigset_t signals;
   sigemptyset(&signals);
@@ -52,7 +55,7 @@ sigset_t SetOf(std::initializer_list<int> numbers) {
 // Blocks the signals in the first thread, and so in all threads that it starts. Only main waits for
 // them.
 void BlockSignals() {
-  const sigset_t signals = SetOf({SIGTERM, SIGINT, SIGUSR1, SIGUSR2});
+  const sigset_t signals = SetOf({SIGTERM, SIGINT, SIGUSR1, SIGUSR2, kRestartSignal});
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
 }
@@ -79,7 +82,7 @@ bool StopAsked(const std::string& log_level) {
 
 // Returns the signal that ends the process.
 int WaitForEnd(const std::string& log_level) {
-  const sigset_t signals = SetOf({SIGTERM, SIGINT, SIGUSR1, SIGUSR2});
+  const sigset_t signals = SetOf({SIGTERM, SIGINT, SIGUSR1, SIGUSR2, kRestartSignal});
   for (;;) {
     int number = 0;
     sigwait(&signals, &number);
@@ -167,13 +170,14 @@ absl::StatusOr<std::unique_ptr<server::App>> Start(const server::Config& config,
   return server::App::Start(config, signals);
 }
 
-// Returns the exit code.
-int Serve(const server::Config& config) {
+// Returns the exit code, or nothing if the server must start again.
+std::optional<int> Serve(const server::Config& config) {
   const std::string& log_level = config.log.level;
   const server::App::Signals signals = {.stop_asked = [log_level] { return StopAsked(log_level); },
                                         .ready = [] { TellServiceManager("READY=1"); },
                                         .end = [] { kill(getpid(), SIGTERM); },
-                                        .takes_over = AskForTime};
+                                        .takes_over = AskForTime,
+                                        .restart = [] { kill(getpid(), kRestartSignal); }};
   auto app = Start(config, signals);
   if (!app.ok()) {
     server::SayLastWords(absl::StrCat("datum: ", app.status().message()));
@@ -181,6 +185,7 @@ int Serve(const server::Config& config) {
     return absl::IsInvalidArgument(app.status()) ? 2 : 1;
   }
   const int signal_number = WaitForEnd(log_level);
+  if (signal_number == kRestartSignal) return std::nullopt;
   LOG(INFO) << "stopping signal=" << base::Quoted(strsignal(signal_number));
   TellServiceManager("STOPPING=1");
   (*app)->Stop();
@@ -229,5 +234,7 @@ int main(int argc, char** argv) {
   }
   LogFlags(*line);
   line->config.data_dir = server::ChooseDataDirectory(line->config);
-  return Serve(line->config);
+  for (;;) {
+    if (const std::optional<int> code = Serve(line->config)) return *code;
+  }
 }

@@ -39,6 +39,8 @@ HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* 
   };
   sources.linearizable_read = [replica, clock](base::Duration timeout,
                                                HealthSources::ReadDone done) {
+    // Load balancers must leave a fenced cluster. A standby is ready for what it serves.
+    if (replica->mode() == ReplicaMode::kFenced) return done(ErrorOfMode(ReplicaMode::kFenced));
     replica->ReadIndex(clock->Now() + timeout, Ending(std::move(done)));
   };
   sources.versions = VersionsOfMember;

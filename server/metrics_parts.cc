@@ -8,8 +8,8 @@
 namespace server {
 
 ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
-                                    const Services* services, const Listeners* listeners,
-                                    const HealthHandlers* probes) {
+                                    const Services* services, const Archiving* archiving,
+                                    const Listeners* listeners, const HealthHandlers* probes) {
   return {
       .replica = &member->replica,
       .state = &member->state,
@@ -55,7 +55,8 @@ ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls
         const ScheduledBackups* const backups = services->scheduled_backups();
         if (backups == nullptr) return std::nullopt;
         return {{backups->last_success(), backups->failures(), backups->interval()}};
-      }};
+      },
+      .archive = [=] { return archiving->role().Status(); }};
 }
 
 }  // namespace server

@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include "server/archiving.h"
 #include "server/client_calls.h"
 #include "server/http/health.h"
 #include "server/listeners.h"
@@ -15,7 +16,7 @@ namespace server {
 
 // All arguments must outlive the result.
 ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
-                                    const Services* services, const Listeners* listeners,
-                                    const HealthHandlers* probes);
+                                    const Services* services, const Archiving* archiving,
+                                    const Listeners* listeners, const HealthHandlers* probes);
 
 }  // namespace server

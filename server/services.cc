@@ -53,7 +53,13 @@ ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
   return {.gate = gate,
           .format = [member] { return member->storage->machine->format(); },
           .membership = [member] { return member->state.membership(); },
-          .directory_format = [member] { return member->storage->directory->format(); },
+          .directory_format =
+              [member] {
+                // That of a standby only keeps older releases out.
+                const Storage& storage = *member->storage;
+                return member->config.IsStandby() ? storage.machine->format()
+                                                  : storage.directory->format();
+              },
           .build_of = [member](uint64_t id) { return member->peers.BuildOf(id); },
           .publish =
               [member](std::string command, base::TimePoint deadline, raft::PublishDone done) {
@@ -92,6 +98,7 @@ AnswerFileOptions AnswerFilesOf(const LocalMember& member) {
 
 Services::Services(LocalMember* member, ClientCalls* calls)
     : clock_(&member->clock),
+      is_standby_(member->config.IsStandby()),
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
@@ -145,7 +152,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
 }
 
 void Services::Start() {
-  formats_.Start(clock_);
+  if (!is_standby_) formats_.Start(clock_);
   if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
   retention_worker_.Repeat("retention", [this] {
     retention_.EndWaits();

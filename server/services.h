@@ -56,6 +56,7 @@ class Services {
 
  private:
   const base::Clock* const clock_;
+  const bool is_standby_;
   base::ThreadPool hashes_;
   base::ThreadPool large_reads_;
   base::ThreadPool backup_threads_;

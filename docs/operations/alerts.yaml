@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: "Only {{ $value }} members answer. That is no quorum, so writes fail."
       - alert: DatumNoLeader
-        expr: etcd_server_has_leader{job="datum"} == 0
+        expr: etcd_server_has_leader{job="datum"} == 0 unless datum_standby_lag_seconds
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -95,6 +95,41 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no recent backup. Look for `backup failed` in its log."
+      - alert: DatumArchiveBehind
+        expr: datum_archive_lag_seconds{job="datum"} > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive lacks writes of {{ $labels.instance }}. See `datumctl archive status`."
+      - alert: DatumArchiveFails
+        expr: increase(datum_archive_failures_total{job="datum"}[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to use its archive."
+      - alert: DatumArchiveCannotRestore
+        expr: datum_archive_recoverable_from_seconds{job="datum"} == 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has no full backup for its newest log."
+      - alert: DatumArchiveGap
+        expr: delta(datum_archive_gaps{job="datum"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} cannot restore some recent moments."
+      - alert: DatumStandbyBehind
+        expr: datum_standby_lag_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.instance }} is {{ $value }} s behind."
+      - alert: DatumFenced
+        expr: datum_fenced{job="datum"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes, because another cluster takes its place."
       - alert: DatumMemoryNearlyUsed
         expr: datum_memory_used_bytes{job="datum"} / datum_memory_limit_bytes{job="datum"} > 0.9
         for: 10m

@@ -319,7 +319,7 @@ void AuthService::Authenticate(const rpc::Call& call,
 
 bool AuthService::LogsInAlone(const rpc::Call& call) const {
   return gate_->LeaderIsGone() && state_->auth_enabled() && authenticator_->knows_rights() &&
-         gate_->CheckServed().ok() && gate_->CheckLeaderWanted(call).ok() &&
+         gate_->CheckMember().ok() && gate_->CheckLeaderWanted(call).ok() &&
          !gate_->StateIsUnconfirmed() && !gate_->stopping();
 }
 
@@ -343,6 +343,8 @@ void AuthService::LogInWithQuorum(
   gate_->Read(call, /*serializable=*/false, [=, &call, this](const absl::Status& ready) {
     if (!ready.ok()) return without_quorum(ready);
     if (!authenticator_->lacks_key()) return GiveToken(call, request, /*provisional=*/false, done);
+    // The archive has no key, so a standby signs with one of its own.
+    if (gate_->IsStandby()) return GiveToken(call, request, /*provisional=*/true, done);
     // This is the first login since authentication was enabled.
     InternalRaftRequest command;
     command.mutable_authenticate()->set_simple_token(RandomTokenKey());

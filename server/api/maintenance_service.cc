@@ -120,6 +120,8 @@ void MaintenanceService::Register(MethodRegistry* registry) const {
               const absl::Status allowed =
                   caller.ok() ? FromStore(state_->auth()->CheckAdmin(*caller)) : caller.status();
               if (!allowed.ok()) return done(allowed, "");
+            } else if (!gate_->CheckInCharge().ok()) {
+              return ListAlarms(request.alarm(), done);
             }
             etcdserverpb::InternalRaftRequest command;
             command.mutable_alarm()->Swap(&request);
@@ -149,6 +151,17 @@ void MaintenanceService::Register(MethodRegistry* registry) const {
                      rpc::TypedUnary<etcdserverpb::DowngradeRequest>(
                          [this](const rpc::Call&, const etcdserverpb::DowngradeRequest& request,
                                 const rpc::UnaryDone& done) { Downgrade(request, done); }));
+}
+
+void MaintenanceService::ListAlarms(etcdserverpb::AlarmType type,
+                                    const rpc::UnaryDone& done) const {
+  etcdserverpb::AlarmResponse response;
+  gate_->FillHeader(response.mutable_header());
+  response.mutable_header()->set_revision(state_->revision());
+  for (const etcdserverpb::AlarmMember& alarm : state_->alarms()) {
+    if (type == etcdserverpb::NONE || type == alarm.alarm()) *response.add_alarms() = alarm;
+  }
+  rpc::Reply(done, absl::OkStatus(), response);
 }
 
 void MaintenanceService::Hash(const rpc::UnaryDone& done) const {
@@ -230,7 +243,10 @@ void MaintenanceService::Status(const rpc::UnaryDone& done) const {
   response.set_raftappliedindex(node.applied_index.value());
   response.set_islearner(node.is_learner);
   response.mutable_downgradeinfo();
-  if (node.leader == raft::kNobody) {
+  if (const absl::Status in_charge = gate_->CheckInCharge(); !in_charge.ok()) {
+    response.add_errors(std::string(in_charge.message()));
+  }
+  if (node.leader == raft::kNobody && !gate_->IsStandby()) {
     response.add_errors(std::string(ErrorStatus(WireError::kNoLeader).message()));
   }
   if (node.state_lost) {

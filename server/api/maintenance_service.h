@@ -34,6 +34,8 @@ class MaintenanceService {
   void Status(const rpc::UnaryDone& done) const;
   void MoveLeader(const rpc::Call& call, uint64_t target, const rpc::UnaryDone& done) const;
   void Hash(const rpc::UnaryDone& done) const;
+  // Answers without the log.
+  void ListAlarms(etcdserverpb::AlarmType type, const rpc::UnaryDone& done) const;
   void HashKv(const rpc::Call& call, int64_t revision, const rpc::UnaryDone& done) const;
   void Downgrade(const etcdserverpb::DowngradeRequest& request, const rpc::UnaryDone& done) const;
 

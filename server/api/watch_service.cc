@@ -141,7 +141,8 @@ void WatchService::Register(MethodRegistry* registry) {
 }
 
 std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stream> stream) {
-  absl::Status served = gate_->CheckServed();
+  absl::Status served = gate_->CheckMember();
+  if (served.ok()) served = CheckNotFenced();
   if (served.ok()) served = gate_->CheckLeaderWanted(*stream);
   if (served.ok() && gate_->StateIsUnconfirmed()) served = ErrorStatus(WireError::kNoLeader);
   if (!served.ok()) {
@@ -155,7 +156,14 @@ std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stre
   return std::make_unique<Session>(std::move(stream), gate_, state_, hub_);
 }
 
+// A watcher would wait here for ever. With this code, its client tries another endpoint.
+absl::Status WatchService::CheckNotFenced() const {
+  if (gate_->replica().mode() != ReplicaMode::kFenced) return absl::OkStatus();
+  return absl::UnavailableError(ErrorOfMode(ReplicaMode::kFenced).message());
+}
+
 void WatchService::EndStreamsWithoutLeader() {
+  if (const absl::Status fenced = CheckNotFenced(); !fenced.ok()) hub_->EndAll(fenced);
   const bool gone = gate_->LeaderIsGone();
   std::lock_guard lock(mutex_);
   std::erase_if(want_leader_, [&](const std::weak_ptr<rpc::Stream>& weak) {

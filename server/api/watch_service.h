@@ -10,6 +10,7 @@
 #include <mutex>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "rpc/handler.h"
 #include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
@@ -31,6 +32,8 @@ class WatchService {
 
  private:
   std::unique_ptr<rpc::StreamHandler> Open(std::shared_ptr<rpc::Stream> stream);
+
+  absl::Status CheckNotFenced() const;
 
   const Gate* const gate_;
   const State* const state_;

@@ -177,6 +177,16 @@ absl::Status Config::Validate() const {
     return Invalid("backup-interval", "it must be at least 1s");
   }
   if (backup.keep == 0) return Invalid("backup-keep", "it must be at least 1");
+  if (archive.interval < std::chrono::milliseconds(10) ||
+      archive.interval > std::chrono::minutes(1)) {
+    return Invalid("archive-interval", "it must be from 10ms to 1m");
+  }
+  if (archive.backup_interval < std::chrono::seconds(1))
+    return Invalid("archive-backup-interval", "it must be at least 1s");
+  if (IsStandby() && force_new_cluster)
+    return Invalid("force-new-cluster", "it cannot be used with --standby-of");
+  if (archive.window < std::chrono::seconds(1))
+    return Invalid("archive-window", "it must be at least 1s");
   return absl::OkStatus();
 }
 

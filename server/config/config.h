@@ -59,6 +59,19 @@ struct BackupConfig {
   std::string recipients_file;
 };
 
+struct ArchiveConfig {
+  // Empty: none.
+  std::string url;
+  base::Duration interval = std::chrono::milliseconds(500);
+  base::Duration backup_interval = std::chrono::hours(6);
+  base::Duration window = std::chrono::hours(168);
+  uint64_t backlog_bytes = 1 << 30;
+  bool instance_credentials = false;
+  // After a promotion, the start moves this to `url`.
+  std::string standby_of;
+  std::string identity_file;
+};
+
 inline constexpr int kNacosGrpcOffset = 1000;
 
 struct Config {
@@ -190,11 +203,14 @@ struct Config {
   base::Duration warning_unary_request_duration = std::chrono::milliseconds(300);
 
   BackupConfig backup;
+  ArchiveConfig archive;
   LogSettings log;
 
   // Checks all settings except --initial-cluster. That flag is used only until the data directory
   // has an identity. It may be outdated afterwards. ComputeInitialCluster checks it.
   absl::Status Validate() const;
+
+  bool IsStandby() const { return !archive.standby_of.empty(); }
 
   // The timeout of a request without a deadline, as in etcd.
   base::Duration RequestTimeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }

@@ -19,9 +19,36 @@ std::vector<Flag> BackupFlags() {
        "and verified a new one.",
        SetNumber({&Config::backup, &BackupConfig::keep})},
       {"backup-recipients-file", group, "path", "none",
-       "A file with public keys of age, one on each line. The member encrypts its backups for "
-       "them. It reads the file again for each backup.",
+       "A file with public keys of age, one on each line. The member encrypts its backups and its "
+       "archive for them. It notices when the file changes.",
        SetText({&Config::backup, &BackupConfig::recipients_file})},
+      {"archive-url", group, "URL", "none",
+       "The cluster copies full backups and its log to file:///PATH or s3://BUCKET/PREFIX. Give "
+       "all members the same archive.",
+       SetText({&Config::archive, &ArchiveConfig::url})},
+      {"archive-interval", group, "duration", "500ms",
+       "The time from one upload of new entries to the next. From 10ms to 1m.",
+       SetDuration({&Config::archive, &ArchiveConfig::interval})},
+      {"archive-backup-interval", group, "duration", "6h",
+       "The time from one full backup in the archive to the next, if there were writes.",
+       SetDuration({&Config::archive, &ArchiveConfig::backup_interval})},
+      {"archive-window", group, "duration", "168h",
+       "How far back the archive can restore. Objects that only older moments need are deleted.",
+       SetDuration({&Config::archive, &ArchiveConfig::window})},
+      {"archive-backlog-bytes", group, "bytes", "1073741824",
+       "The log may grow to this size while the archive is behind. Beyond it, the archive gets a "
+       "gap.",
+       SetNumber({&Config::archive, &ArchiveConfig::backlog_bytes})},
+      {"archive-instance-credentials", group, "bool", "false",
+       "Asks the metadata service of the instance for S3 credentials, if there are no others.",
+       SetBool({&Config::archive, &ArchiveConfig::instance_credentials})},
+      {"standby-of", group, "URL", "none",
+       "Follows this archive, and takes no writes. After `datumctl standby promote`, it is the "
+       "default of --archive-url.",
+       SetText({&Config::archive, &ArchiveConfig::standby_of})},
+      {"standby-identity-file", group, "path", "none",
+       "A file with secret keys of age, for --standby-of. The standby notices when it changes.",
+       SetText({&Config::archive, &ArchiveConfig::identity_file})},
   };
 }
 

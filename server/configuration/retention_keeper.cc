@@ -28,7 +28,8 @@ base::Duration RetentionKeeper::Step() {
   if (*proposal_ == Proposal::kPending) return kProposalPause;
   const raft::NodeStatus status = gate_->replica().status();
   // A pass must see all steps of earlier leaders. Otherwise it could copy what they have dropped.
-  const bool leads = status.leader == status.self && state_->applied_term() == status.term;
+  const bool leads = status.leader == status.self && state_->applied_term() == status.term &&
+                     gate_->CheckInCharge().ok();
   const bool has_failed = proposal_->exchange(Proposal::kNone) == Proposal::kFailed;
   if (!leads || has_failed || term_ != status.term) pass_.reset();
   if (!leads || has_failed || status.state_lost) return kIdlePause;

@@ -37,7 +37,7 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   identity.set_member_id(first.member_id);
   identity.set_member_name(config.name);
   identity.set_cluster_token(config.initial_cluster_token);
-  identity.set_data_dir_uuid(DataDir::NewUuid());
+  identity.set_data_dir_uuid(first.data_dir_uuid);
   // Written last, because a directory without an identity belongs to no member.
   promises->SaveIdentity(identity);
   return files.SyncDirectory(directory.path());

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "raft/core/types.h"
@@ -24,6 +25,7 @@ struct FirstFiles {
   // Those of the state. Both are empty if the member will get its state from the leader.
   raft::LogPosition position;
   store::IndexedConfiguration configuration;
+  std::string data_dir_uuid = DataDir::NewUuid();
 };
 
 // All is durable when it returns.

@@ -51,6 +51,8 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
     : request_timeout_(config.RequestTimeout()),
       min_free_bytes_(config.min_free_bytes),
       log_reserve_follows_store_(config.log_reserve_follows_store),
+      backlog_bytes_(config.archive.backlog_bytes),
+      is_standby_(config.IsStandby()),
       storage_(storage),
       node_(node),
       compactions_(compactions),
@@ -97,7 +99,7 @@ base::Duration Upkeep::Once(base::TimePoint now) {
     look_due_ = now + kLookInterval;
     ReleaseLog();
     storage_->machine->CheckFiles().IgnoreError();  // damage makes the state count as lost
-    if (state_is_current_) CompactIfDue(now);
+    if (state_is_current_ && !storage_->machine->fenced()) CompactIfDue(now);
   }
   return counting || scrubbing || (more.ok() && *more) ? base::Duration::zero() : kPause;
 }
@@ -140,9 +142,15 @@ void Upkeep::ReleaseLog() {
         std::max(storage_->machine->logical_bytes(), store::RaftLogOptions().segment_bytes));
   }
   const auto flushed = storage_->machine->persisted_applied();
+  // The node of a standby does not run.
+  if (!flushed.ok() || is_standby_) return;
+  raft::Index through = flushed->index;
+  if (storage_->log->bytes() < backlog_bytes_ &&
+      !IsShortOfSpace(storage_->directory->path(), min_free_bytes_)) {
+    through = std::min(through, raft::Index(kept_after_));
+  }
   // Repeated, because entries that were kept for a slow peer can be released when it has caught up.
-  if (flushed.ok())
-    node_->Report(raft::StateFlushed{flushed->index, IsLogLong(*storage_, min_free_bytes_)});
+  node_->Report(raft::StateFlushed{through, IsLogLong(*storage_, min_free_bytes_)});
 }
 
 void Upkeep::CompactIfDue(base::TimePoint now) {

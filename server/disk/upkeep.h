@@ -34,6 +34,10 @@ class Upkeep {
   // compaction is proposed. Threads: any.
   void StateIsCurrent() { state_is_current_ = true; }
 
+  // The log keeps the entries after `index` while it is smaller than --archive-backlog-bytes, and
+  // the disk has room. Threads: any.
+  void KeepLogAfter(raft::Index index) { kept_after_ = index.value(); }
+
   // The prefixes whose keys need most space, as last measured. Threads: any.
   std::vector<store::PrefixSize> prefixes() const;
   // Threads: any.
@@ -62,6 +66,8 @@ class Upkeep {
   const base::Duration request_timeout_;
   const uint64_t min_free_bytes_;
   const bool log_reserve_follows_store_;
+  const uint64_t backlog_bytes_;
+  const bool is_standby_;
   Storage* const storage_;
   raft::Node* const node_;
   CompactionWaiters* const compactions_;
@@ -69,6 +75,7 @@ class Upkeep {
   AutoCompaction auto_compaction_;
   store::Scrub scrub_;
   std::atomic<bool> state_is_current_{false};
+  std::atomic<uint64_t> kept_after_ = UINT64_MAX;
   base::TimePoint look_due_;
   // Used by Reclaim: the last compaction that has ended, and when it saw that.
   int64_t dropped_to_ = 0;

@@ -145,7 +145,9 @@ base::TimePoint LeaseKeeper::NextDue(base::TimePoint now) const {
 LeaseKeeper::Work LeaseKeeper::Plan(base::TimePoint now) {
   Work work;
   const raft::NodeStatus status = parts_.replica->status();
-  const bool leads = status.leader == status.self && status.role == raft::Role::kLeader;
+  // Nobody can renew behind a fence. Without rounds, that time counts as an outage.
+  const bool leads = status.leader == status.self && status.role == raft::Role::kLeader &&
+                     parts_.replica->mode() == ReplicaMode::kInCharge;
   if (leads && parts_.state->applied_term() == status.term) {
     if (leader_.term() != status.term) {
       LOG(INFO) << "lease clock started term=" << status.term << " leases=" << book_.size()

@@ -122,6 +122,7 @@ FormatStatusResponse ClusterFormat::CurrentStatus() const {
 }
 
 void ClusterFormat::Upgrade(const rpc::Call& call, const rpc::UnaryDone& done) const {
+  if (parts_.gate->IsStandby()) return done(parts_.gate->CheckInCharge(), "");
   const FormatStatusResponse status = CurrentStatus();
   const base::Format target = TargetOf(status);
   datum::format::UpgradeResponse response;

@@ -170,6 +170,7 @@ class NodeMetrics::Requests final : public Replica {
   }
   void LocalRead(raft::ReadDone done) override { replica_.LocalRead(std::move(done)); }
   raft::NodeStatus status() const override { return replica_.status(); }
+  ReplicaMode mode() const override { return replica_.mode(); }
 
  private:
   raft::PublishDone Count(raft::PublishDone done) {

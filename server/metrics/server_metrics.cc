@@ -12,6 +12,7 @@
 #include "base/log_values.h"
 #include "server/config/flags.h"
 #include "server/http/respond.h"
+#include "server/metrics/archive_metrics.h"
 #include "server/metrics/process_metrics.h"
 #include "store/format/datum.h"
 #include "store/kv/lease.h"
@@ -71,6 +72,7 @@ MetricsPage ServerMetrics::Page() const {
   WriteCache(&page);
   WriteScrub(&page);
   WriteBackups(&page);
+  WriteArchiveMetrics(parts_.archive ? parts_.archive() : datum::archive::StatusResponse(), &page);
   WriteWatches(&page);
   WritePeers(&page);
   received_snapshots_.WriteTo(&page);

@@ -23,6 +23,7 @@
 
 #include "base/metrics.h"
 #include "base/time.h"
+#include "proto/archive.pb.h"
 #include "rpc/http_handler.h"
 #include "server/http/health.h"
 #include "server/members/peer_transport.h"
@@ -84,6 +85,7 @@ class ServerMetrics {
     std::function<std::map<std::string, uint64_t>()> refused_requests;
     // Empty without --backup-dir.
     std::function<std::optional<Backups>()> backups;
+    std::function<datum::archive::StatusResponse()> archive;
   };
 
   struct Options {

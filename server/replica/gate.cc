@@ -105,10 +105,17 @@ bool Gate::LeaderIsGone() const { return LeaderIsGone(replica_->status()); }
 
 bool Gate::LeaderIsGone(const raft::NodeStatus& status) const {
   return status.leader == raft::kNobody &&
-         status.leader_lost_at + 3 * options_.election_timeout <= clock_->Now();
+         status.leader_lost_at + 3 * options_.election_timeout <= clock_->Now() && !IsStandby();
 }
 
-absl::Status Gate::CheckServed() const { return CheckServed(replica_->status(), false); }
+absl::Status Gate::CheckServed() const {
+  RETURN_IF_ERROR(CheckInCharge());
+  return CheckMember();
+}
+
+absl::Status Gate::CheckMember() const { return CheckServed(replica_->status(), false); }
+
+absl::Status Gate::CheckInCharge() const { return ErrorOfMode(replica_->mode()); }
 
 absl::Status Gate::CheckServed(const raft::NodeStatus& status, bool is_local) const {
   if (status.state_lost) return ErrorStatus(WireError::kStateLost);
@@ -133,7 +140,8 @@ base::TimePoint Gate::DeadlineOf(const rpc::Call& call) const {
 
 void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                    rpc::UnaryDone done) const {
-  const absl::Status served = Check(call, /*is_local=*/false);
+  absl::Status served = CheckInCharge();
+  if (served.ok()) served = Check(call, /*is_local=*/false);
   if (!served.ok()) return done(served, "");
   const size_t bytes = request.ByteSizeLong();
   // An Apply has limits of its own.
@@ -219,6 +227,8 @@ void Gate::Read(const rpc::Call& call, bool serializable,
 
 void Gate::ReadAt(const rpc::Call& call, bool serializable, int64_t revision, const State& state,
                   std::function<void(absl::Status)> read) const {
+  const absl::Status in_charge = serializable ? absl::OkStatus() : CheckInCharge();
+  if (!in_charge.ok()) return read(in_charge);
   const bool waits = serializable && revision > state.revision() && !replica_->status().state_lost;
   if (!waits) return Read(call, serializable, std::move(read));
   const absl::Status leader = CheckLeaderWanted(call);

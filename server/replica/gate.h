@@ -54,7 +54,7 @@ class Gate {
   // Like Read, for the state at `revision`. If a serializable read asks for a revision that this
   // member has not applied yet, it first waits until this member has applied everything that was
   // committed when the read came. A revision that is still missing then does not exist on any
-  // member.
+  // member. Unlike Read, this refuses a linearizable read if the cluster is not in charge.
   void ReadAt(const rpc::Call& call, bool serializable, int64_t revision, const State& state,
               std::function<void(absl::Status)> read) const;
 
@@ -69,8 +69,14 @@ class Gate {
   void FillHeader(etcdserverpb::ResponseHeader* header) const;
 
   // Returns an error if this member cannot serve writes and linearizable reads, because it is a
-  // learner that does not serve, or has lost its state.
+  // learner that does not serve, has lost its state, or is not in charge.
   absl::Status CheckServed() const;
+
+  // The two parts of CheckServed.
+  absl::Status CheckMember() const;
+  absl::Status CheckInCharge() const;
+
+  bool IsStandby() const { return replica_->mode() == ReplicaMode::kStandby; }
   // True until a restored member has applied an entry. Before that, no quorum has shown that it was
   // restored from the same backup. So even a serializable read must wait for the leader.
   bool StateIsUnconfirmed() const;
@@ -91,7 +97,7 @@ class Gate {
   Replica& replica() const { return *replica_; }
 
  private:
-  // CheckLeaderWanted and CheckServed, with one status of the node. `is_local`: the request needs
+  // CheckLeaderWanted and CheckMember, with one status of the node. `is_local`: the request needs
   // no leader.
   absl::Status Check(const rpc::Call& call, bool is_local) const;
   absl::Status CheckLeaderWanted(const rpc::Call& call, const raft::NodeStatus& status) const;

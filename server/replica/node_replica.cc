@@ -17,6 +17,10 @@ raft::NodeStatus NodeReplica::status() const {
   return status;
 }
 
+ReplicaMode NodeReplica::mode() const {
+  return superseded_ || state_->fenced() ? ReplicaMode::kFenced : ReplicaMode::kInCharge;
+}
+
 absl::Status MachineState::HashKv(int64_t revision, etcdserverpb::HashKVResponse* response) const {
   ASSIGN_OR_RETURN(const store::KvMachine::Hash hash, machine_->HashKv(revision));
   response->mutable_header()->set_revision(hash.newest_revision);
@@ -33,6 +37,7 @@ bool MachineState::StaysLearner(uint64_t id) const {
 }
 
 Membership MachineState::membership() const {
+  if (shown_.has_value()) return *shown_;
   const store::Membership known = machine_->membership();
   Membership membership;
   membership.removed = known.removed;

@@ -4,6 +4,8 @@
 
 #pragma once
 
+#include <atomic>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,15 +35,25 @@ class NodeReplica final : public Replica {
   }
   void LocalRead(raft::ReadDone done) override { node_->LocalRead(std::move(done)); }
   raft::NodeStatus status() const override;
+  ReplicaMode mode() const override;
+
+  // Fences this member alone. That needs neither a quorum nor the format of the fence.
+  void set_superseded(bool superseded) { superseded_ = superseded; }
 
  private:
   raft::Node* const node_;
   const MachineState* const state_;
+  std::atomic<bool> superseded_ = false;
 };
 
 class MachineState : public State {
  public:
-  explicit MachineState(const store::KvMachine* machine) : machine_(machine) {}
+  // The state of a standby has the members of the primary. `shown` replaces them.
+  explicit MachineState(const store::KvMachine* machine, std::optional<Membership> shown = {})
+      : machine_(machine), shown_(std::move(shown)) {}
+
+  bool fenced() const { return machine_->fenced(); }
+
   absl::Status Range(const store::Caller& caller, const etcdserverpb::RangeRequest& request,
                      uint64_t raft_term, etcdserverpb::RangeResponse* response) const override {
     return machine_->Range(request, raft_term, response, caller);
@@ -108,6 +120,7 @@ class MachineState : public State {
 
  private:
   const store::KvMachine* const machine_;
+  const std::optional<Membership> shown_;
 };
 
 }  // namespace server

@@ -30,6 +30,12 @@
 
 namespace server {
 
+// Only a cluster that is in charge takes writes (docs/design/archive.md).
+enum class ReplicaMode { kInCharge, kFenced, kStandby };
+
+// Why a write is refused. OK for kInCharge.
+absl::Status ErrorOfMode(ReplicaMode mode);
+
 // raft::Node, or a fake of it.
 class Replica {
  public:
@@ -42,6 +48,7 @@ class Replica {
   virtual void LocalRead(raft::ReadDone done) = 0;
   // `is_learner` as clients see it: false on a new voter that is catching up.
   virtual raft::NodeStatus status() const = 0;
+  virtual ReplicaMode mode() const { return ReplicaMode::kInCharge; }
 };
 
 // store::KvMachine, or a fake of it. Each read sees the state at one point in time, and fills the

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/standby/standby.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/calendar.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "store/backup/new_cluster.h"
+
+namespace server::archive {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr base::Duration kPollPause = milliseconds(250);
+constexpr base::Duration kHeadInterval = std::chrono::seconds(2);
+constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
+constexpr int kTakeTries = 20;
+
+// A standby that is further behind keeps its objects from expiring.
+constexpr uint64_t kPinnedBehind = 10;
+
+// The primary may have gone on without the archive. A promotion skips more revisions than it can
+// have made since.
+constexpr int64_t kBumpMin = 1'000'000'000;
+constexpr int64_t kBumpPerMs = 1000;
+
+absl::Status NotACluster() {
+  return absl::FailedPreconditionError(
+      "this server is a standby. `datumctl standby promote` makes it a cluster");
+}
+
+}  // namespace
+
+Standby::Standby(Parts parts, std::unique_ptr<ObjectStore> store, StandbyState state)
+    : parts_(std::move(parts)),
+      store_(std::move(store)),
+      state_(std::move(state)),
+      follower_(parts_.config, parts_.storage, store_.get(), state_),
+      chain_(store_.get(), parts_.clock),
+      pin_(store_.get()),
+      last_(follower_.last()) {
+  self_.set_cluster_id(state_.cluster_id());
+  self_.add_directories(state_.data_dir_uuid());
+}
+
+void Standby::Start() {
+  worker_.Repeat("standby", [this] { return Step(); });
+}
+
+void Standby::Stop() {
+  worker_.Stop();
+  store_->Cancel();
+  worker_.Join();
+  const std::lock_guard no_promotion_runs(work_mutex_);
+}
+
+std::optional<base::Duration> Standby::Step() {
+  if (promotion_waits_) return kPollPause;
+  const std::lock_guard lock(work_mutex_);
+  if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
+  absl::Status status = parts_.clock->Now() >= look_due_ ? LookAtHead() : absl::OkStatus();
+  const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
+  if (status.ok() && !more.ok()) {
+    // The process has ended during a promotion.
+    if (OwnsArchive() && absl::IsOutOfRange(more.status())) {
+      status = Commit(chain_.head().end().revision(), /*has_archive=*/true);
+    } else if (!absl::IsUnavailable(more.status())) {
+      status = Reload();
+    }
+    status.Update(more.status());
+  }
+  if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
+  attempts_.Note(status);
+  return more.value_or(false) ? base::Duration::zero() : kPollPause;
+}
+
+// The follower alone cannot tell a missing object from one that is still to come.
+absl::Status Standby::LookAtHead() {
+  RETURN_IF_ERROR(chain_.Refresh());
+  const Link& head = chain_.head();
+  if (head.archive_id() != state_.backup().archive_id()) {
+    // This state may be the last copy.
+    return absl::FailedPreconditionError(
+        head.number() == 0 ? "the archive is empty"
+                           : "another archive has replaced the one that this standby has followed. "
+                             "To follow it, empty the data directory");
+  }
+  follower_.Expect(head.number());
+  const uint64_t taken = follower_.last().number();
+  if (taken + kPinnedBehind >= head.number()) pin_.Release();
+  if (taken != state_.last().number()) {
+    if (taken + kPinnedBehind < head.number()) pin_.Hold(taken);
+    *state_.mutable_last() = follower_.last();
+    RETURN_IF_ERROR(WriteStandbyState(parts_.config->data_dir, state_));
+  }
+  look_due_ = parts_.clock->Now() + kHeadInterval;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Standby::Follow() {
+  const int64_t began_ms = base::CalendarMs();
+  ASSIGN_OR_RETURN(const bool more, follower_.Step());
+  const std::lock_guard lock(mutex_);
+  last_ = follower_.last();
+  if (!more) caught_up_at_ms_ = began_ms;
+  return more;
+}
+
+absl::Status Standby::Reload() {
+  if (parts_.clock->Now() < reload_due_ || OwnsArchive()) return absl::OkStatus();
+  Catalog catalog(store_.get());
+  RETURN_IF_ERROR(catalog.Refresh());
+  reload_due_ = parts_.clock->Now() + kLookInterval;
+  if (catalog.backups().empty()) return absl::OkStatus();
+  const Manifest& newest = catalog.backups().back();
+  const store::KvMachine& machine = *parts_.storage->machine;
+  const bool is_beyond =
+      newest.first_link() > follower_.last().number() && newest.name() != state_.backup().name();
+  if (newest.archive_id() != state_.backup().archive_id() || !(is_beyond || machine.lost()))
+    return absl::OkStatus();
+  pin_.Release();
+  absl::Status staged = StageBackup(
+      *parts_.config, store_.get(), newest, [this] { return promotion_waits_.load(); }, &state_);
+  if (staged.ok()) parts_.restart();
+  reload_pause_ = std::clamp(2 * reload_pause_, kLookInterval, kReloadPauseMax);
+  reload_due_ = parts_.clock->Now() + reload_pause_;
+  return staged;
+}
+
+StatusResponse Standby::Status() const {
+  StatusResponse status;
+  status.set_role(StatusResponse::STANDBY);
+  status.set_url(parts_.config->archive.standby_of);
+  status.set_revision(parts_.storage->machine->revision());
+  attempts_.AddTo(&status);
+  const std::lock_guard lock(mutex_);
+  status.set_timeline(last_.timeline());
+  status.set_encrypted(last_.encrypted());
+  status.set_gaps(last_.gaps());
+  const int64_t time_ms = last_.end().time_ms();
+  status.set_time_ms(time_ms);
+  // Silence means that the primary is idle, until its heartbeat is overdue.
+  const int64_t now_ms = base::CalendarMs();
+  const bool is_idle =
+      last_.end().has_live_bytes() && milliseconds(now_ms - time_ms) < kHeartbeatInterval * 5 / 4;
+  status.set_lag_ms(
+      std::max<int64_t>(now_ms - (is_idle ? std::max(caught_up_at_ms_, time_ms) : time_ms), 0));
+  return status;
+}
+
+absl::Status Standby::CatchUp() {
+  follower_.Expect(chain_.head().number());
+  while (follower_.last().number() < chain_.head().number()) RETURN_IF_ERROR(Follow().status());
+  return absl::OkStatus();
+}
+
+int64_t Standby::FirstRevision(const Link& head) const {
+  const Link& last = follower_.last();
+  const int64_t revision = parts_.storage->machine->revision();
+  if (head.handed_over() && head.run_id() == last.run_id() && head.number() == last.number())
+    return revision;
+  const int64_t silent_ms = std::max<int64_t>(base::CalendarMs() - last.end().time_ms(), 0);
+  const int64_t above = std::max({revision, last.highest_revision(), head.highest_revision(),
+                                  head.end().revision()}) +
+                        kBumpMin + silent_ms * kBumpPerMs;
+  // A round number is easy to recognise.
+  return (above / kBumpMin + 1) * kBumpMin;
+}
+
+absl::Status Standby::TakeArchive(bool force, std::string* warning) {
+  RETURN_IF_ERROR(LookAtHead());
+  absl::Status whole = CatchUp();
+  if (OwnsArchive()) return absl::OkStatus();
+  if (whole.ok() && !force) {
+    RETURN_IF_ERROR(CheckOwnerIsGone(
+        &chain_, 0, [this](base::Duration pause) { return !worker_.StopsWithin(pause); }));
+    whole = CatchUp();
+  }
+  if (parts_.storage->machine->lost()) return whole;
+  if (!whole.ok() && !force) {
+    return {whole.code(), absl::StrCat(whole.message(), ". --force promotes what the standby has")};
+  }
+  *warning = whole.ok() ? ""
+                        : absl::StrCat("the archive has more than this server could take: ",
+                                       whole.message());
+  Point start;
+  start.set_index(store::kFirstPosition.index.value());
+  start.set_term(store::kFirstPosition.term.value());
+  start.set_revision(FirstRevision(chain_.head()));
+  start.set_time_ms(base::CalendarMs());
+  Link link = chain_.Next();
+  BeginTimeline(self_, start, &link);
+  link.set_writer(state_.member_id());
+  return chain_.Append(std::move(link));
+}
+
+absl::Status Standby::Commit(int64_t revision, bool has_archive) {
+  store::KvMachine& machine = *parts_.storage->machine;
+  machine.Flush();
+  if (machine.lost()) return absl::DataLossError("the state of this standby is damaged");
+  StandbyState next = state_;
+  next.set_stage(StandbyState::PROMOTING);
+  next.set_bump_revision(revision - machine.revision());
+  if (!has_archive) {
+    next.mutable_lineage()->set_timeline_id(follower_.last().timeline_id());
+    next.mutable_lineage()->set_forced(true);
+  }
+  RETURN_IF_ERROR(WriteStandbyState(parts_.config->data_dir, next));
+  state_ = std::move(next);
+  LOG(WARNING) << "standby promoted last_revision=" << machine.revision()
+               << " revision=" << revision;
+  if (has_archive) pin_.Release();
+  parts_.restart();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
+  promotion_waits_ = true;
+  const std::lock_guard lock(work_mutex_);
+  promotion_waits_ = false;
+  if (state_.stage() != StandbyState::FOLLOWING || parts_.storage->machine->lost()) {
+    return absl::UnavailableError("the standby is replacing its state; try again");
+  }
+  SwitchResponse response;
+  absl::Status taken = TakeArchive(force, response.mutable_warning());
+  for (int i = 1; force && i < kTakeTries && absl::IsAborted(taken); ++i)
+    taken = TakeArchive(force, response.mutable_warning());
+  if (!force || absl::IsCancelled(taken)) RETURN_IF_ERROR(taken);
+  response.set_revision(parts_.storage->machine->revision());
+  if (taken.ok()) {
+    response.set_timeline(chain_.head().timeline());
+    response.set_new_revision(chain_.head().end().revision());
+  } else {
+    // A hand-over may have been taken back since.
+    Link head = chain_.head();
+    head.clear_handed_over();
+    response.set_new_revision(FirstRevision(head));
+    response.set_warning(absl::StrCat(
+        "the old primary is not fenced until both reach the archive: ", taken.message()));
+  }
+  RETURN_IF_ERROR(Commit(response.new_revision(), taken.ok()));
+  return response;
+}
+
+absl::StatusOr<SwitchResponse> Standby::HandOver() { return NotACluster(); }
+
+absl::StatusOr<SwitchResponse> Standby::Claim(bool force) { return NotACluster(); }
+
+}  // namespace server::archive

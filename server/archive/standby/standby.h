@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// standby.h: the role of a server with --standby-of.
+//
+// Threads: one of its own follows the archive.
+
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/worker.h"
+#include "server/archive/layout/catalog.h"
+#include "server/archive/layout/timeline.h"
+#include "server/archive/role.h"
+#include "server/archive/standby/follower.h"
+
+namespace server::archive {
+
+class Standby final : public Role {
+ public:
+  struct Parts {
+    const Config* config = nullptr;
+    Storage* storage = nullptr;
+    const base::Clock* clock = nullptr;
+    // Makes the server start again, so that PrepareStandby does the next step.
+    std::function<void()> restart;
+  };
+
+  Standby(Parts parts, std::unique_ptr<ObjectStore> store, StandbyState state);
+
+  void Start() override;
+  void Stop() override;
+  StatusResponse Status() const override;
+  absl::StatusOr<SwitchResponse> HandOver() override;
+  absl::StatusOr<SwitchResponse> Claim(bool force) override;
+  absl::StatusOr<SwitchResponse> Promote(bool force) override;
+
+ private:
+  // Returns the pause before the next step, or nothing before a restart.
+  std::optional<base::Duration> Step();
+
+  // These require work_mutex_.
+  absl::StatusOr<bool> Follow();
+  absl::Status LookAtHead();
+  absl::Status CatchUp();
+  // Loads a backup that is beyond the place where the follower is stuck, if there is one.
+  absl::Status Reload();
+  absl::Status TakeArchive(bool force, std::string* warning);
+  int64_t FirstRevision(const Link& head) const;
+  absl::Status Commit(int64_t revision, bool has_archive);
+
+  // True if an earlier attempt has taken the archive.
+  bool OwnsArchive() const { return IsSameCluster(chain_.head().owner(), self_); }
+
+  const Parts parts_;
+  const std::unique_ptr<ObjectStore> store_;
+  Owner self_;
+
+  // Held while a step waits for the archive.
+  std::mutex work_mutex_;
+  std::atomic<bool> promotion_waits_ = false;
+  StandbyState state_;
+  Follower follower_;
+  Chain chain_;
+  Pin pin_;
+  base::TimePoint look_due_ = base::TimePoint::min();
+  base::Duration reload_pause_{};
+  base::TimePoint reload_due_ = base::TimePoint::min();
+  Attempts attempts_{"following the archive"};
+
+  // Guards the next two.
+  mutable std::mutex mutex_;
+  Link last_;
+  // When the archive last had nothing more.
+  int64_t caught_up_at_ms_ = 0;
+
+  base::Worker worker_;
+};
+
+}  // namespace server::archive

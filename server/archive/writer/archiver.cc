@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/writer/archiver.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/archive/writer/fence.h"
+
+namespace server::archive {
+namespace {
+
+using Standing = LogArchiver::Standing;
+using Turn = LogArchiver::Turn;
+
+// A start or a stop waits this long for the archive.
+constexpr base::Duration kBriefly = std::chrono::seconds(2);
+constexpr base::Duration kDrainPatience = std::chrono::seconds(30);
+constexpr base::Duration kDrainPause = std::chrono::milliseconds(50);
+constexpr base::Duration kBackupPauseMax = std::chrono::minutes(1);
+constexpr int kAppendTries = 20;
+
+absl::Status UntilNotAborted(absl::FunctionRef<absl::Status()> append) {
+  absl::Status status = append();
+  for (int i = 1; i < kAppendTries && absl::IsAborted(status); ++i) status = append();
+  return status;
+}
+
+}  // namespace
+
+Archiver::Archiver(Parts parts, std::unique_ptr<ObjectStore> store)
+    : parts_(Completed(std::move(parts))),
+      store_(std::move(store)),
+      log_(parts_.source, store_.get(), parts_.interval),
+      backups_(parts_.backups, parts_.source, store_.get()) {
+  parts_.keep_log_after(raft::Index{});
+}
+
+Archiver::Parts Archiver::Completed(Parts parts) {
+  parts.source.wait = [this](base::Duration pause) { return !backup_worker_.StopsWithin(pause); };
+  parts.backups.head = [this] {
+    const std::lock_guard lock(mutex_);
+    return head_;
+  };
+  return parts;
+}
+
+void Archiver::Start() {
+  has_started_ = true;
+  log_worker_.Start("archive log", [this] { ArchiveLog(); });
+  backup_worker_.Repeat("archive backups", [this] { return ArchiveBackups(); });
+  has_looked_.get_future().wait_for(kBriefly);
+}
+
+void Archiver::Stop() {
+  log_worker_.Stop();
+  backup_worker_.Stop();
+  if (has_started_) has_drained_.get_future().wait_for(kBriefly);
+  store_->Cancel();
+  log_worker_.Join();
+  backup_worker_.Join();
+}
+
+void Archiver::ArchiveLog() {
+  std::unique_lock lock(log_mutex_);
+  log_attempts_.Note(Look());
+  has_looked_.set_value();
+  for (bool stops = false; !stops;) {
+    const base::TimePoint due = parts_.gate->Now() + std::min(parts_.interval, kLookInterval);
+    const absl::StatusOr<bool> more = StepLog(Turn::kWait);
+    log_attempts_.Note(more.status());
+    const store::KvMachine& machine = *parts_.source.machine;
+    if (absl::IsFailedPrecondition(more.status()) && log_.standing() == Standing::kFormerOwner &&
+        !machine.fenced()) {
+      // Then the fence holds on all members, also without the archive. The next step tries again.
+      SetFence(*parts_.gate, true).IgnoreError();
+    }
+    lock.unlock();
+    // Never 0, so that a switch gets the lock.
+    const base::Duration pause =
+        more.value_or(false) ? base::Duration::zero() : due - parts_.gate->Now();
+    stops = log_worker_.StopsWithin(std::max<base::Duration>(pause, std::chrono::milliseconds(1)));
+    lock.lock();
+  }
+  const absl::Status drained = log_.standing() == Standing::kOwner ? Drain() : absl::OkStatus();
+  LOG_IF(WARNING, !drained.ok()) << "last entries not archived error="
+                                 << base::Quoted(drained.message());
+  has_drained_.set_value();
+}
+
+absl::Status Archiver::Look() {
+  RETURN_IF_ERROR(log_.Look());
+  ShareHead();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Archiver::StepLog(Turn turn) {
+  // The lag must count while the step hangs.
+  UpdateLag();
+  absl::StatusOr<bool> more = log_.Step(turn);
+  ShareHead();
+  return more;
+}
+
+void Archiver::ShareHead() {
+  const Standing standing = log_.standing();
+  parts_.set_superseded(standing == Standing::kFormerOwner);
+  const bool is_owner = log_.CheckOwner().ok();
+  // With the last archived entry, which CheckOwner compares.
+  if (is_owner) parts_.keep_log_after(raft::Index(log_.head().end().index() - 1));
+  const std::lock_guard lock(mutex_);
+  head_ = is_owner ? log_.head() : Link();
+}
+
+absl::Status Archiver::Drain() {
+  const uint64_t applied = parts_.source.machine->applied().index.value();
+  const base::TimePoint deadline = parts_.gate->Now() + kDrainPatience;
+  while (log_.head().end().index() < applied) {
+    const uint64_t before = log_.head().number();
+    RETURN_IF_ERROR(StepLog(Turn::kTake).status());
+    const bool goes_on = log_.head().number() != before || parts_.source.wait(kDrainPause);
+    if (!goes_on || parts_.gate->Now() > deadline)
+      return absl::DeadlineExceededError("the archive is still behind");
+  }
+  return log_.CheckOwner();
+}
+
+base::Duration Archiver::ArchiveBackups() {
+  const absl::Status stepped = backups_.Step();
+  backup_attempts_.Note(stepped);
+  // Each attempt flushes the state, and may upload most of it.
+  backup_pause_ = std::clamp(stepped.ok() ? base::Duration::zero() : 2 * backup_pause_,
+                             kLookInterval, kBackupPauseMax);
+  const std::vector<Manifest>& all = backups_.backups();
+  const std::lock_guard lock(mutex_);
+  first_backup_ =
+      all.empty() ? Manifest() : *std::ranges::find(all, all.back().run_id(), &Manifest::run_id);
+  return backup_pause_;
+}
+
+base::Duration Archiver::UpdateLag() const {
+  const std::lock_guard lock(mutex_);
+  return lag_.Update(parts_.source.machine->applied().index.value(), head_.end().index(),
+                     parts_.gate->Now());
+}
+
+StatusResponse Archiver::Status() const {
+  StatusResponse status;
+  status.set_role(StatusResponse::PRIMARY);
+  status.set_fenced(!parts_.gate->CheckInCharge().ok());
+  status.set_url(parts_.url);
+  status.set_lag_ms(UpdateLag() / std::chrono::milliseconds(1));
+  log_attempts_.AddTo(&status);
+  backup_attempts_.AddTo(&status);
+  const std::lock_guard lock(mutex_);
+  status.set_timeline(head_.timeline());
+  status.set_encrypted(head_.encrypted());
+  status.set_revision(head_.end().revision());
+  status.set_time_ms(head_.end().time_ms());
+  status.set_gaps(head_.gaps());
+  if (first_backup_.run_id() == head_.run_id()) {
+    status.set_recoverable_from_revision(first_backup_.point().revision());
+    status.set_recoverable_from_ms(first_backup_.point().time_ms());
+  }
+  return status;
+}
+
+SwitchResponse Archiver::Switched() const {
+  SwitchResponse response;
+  response.set_timeline(log_.head().timeline());
+  response.set_revision(log_.head().end().revision());
+  return response;
+}
+
+absl::StatusOr<SwitchResponse> Archiver::HandOver() {
+  const std::lock_guard lock(log_mutex_);
+  // What can fail is tried while the cluster still takes writes.
+  RETURN_IF_ERROR(Look());
+  RETURN_IF_ERROR(log_.CheckOwner());
+  RETURN_IF_ERROR(Drain());
+  Catalog catalog(store_.get());
+  RETURN_IF_ERROR(catalog.Refresh());
+  if (std::ranges::count(catalog.backups(), log_.head().run_id(), &Manifest::run_id) == 0) {
+    return absl::FailedPreconditionError("the archive has no full backup for its newest log yet");
+  }
+  absl::Status done = SetFence(*parts_.gate, true);
+  if (absl::IsFailedPrecondition(done)) return done;
+  if (done.ok()) {
+    done = UntilNotAborted([this]() -> absl::Status {
+      RETURN_IF_ERROR(Drain());
+      if (!parts_.source.machine->fenced())
+        return absl::FailedPreconditionError("somebody has lifted the fence");
+      return log_.NoteHandOver(true);
+    });
+  }
+  if (!done.ok()) {
+    return absl::Status(
+        done.code(),
+        absl::StrCat(done.message(),
+                     ". The cluster may be fenced: repeat this, or run `datumctl archive claim`"));
+  }
+  LOG(WARNING) << "archive handed over revision=" << log_.head().end().revision();
+  return Switched();
+}
+
+absl::Status Archiver::TryClaim(bool force) {
+  RETURN_IF_ERROR(Look());
+  const absl::Status owns = log_.CheckOwner();
+  if (owns.ok()) return log_.NoteHandOver(false);
+  if (!force && log_.standing() == Standing::kFormerOwner) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(owns.message(),
+                     ". To switch back, start a standby on an empty directory. --force goes on "
+                     "without the writes of that timeline"));
+  }
+  return log_.TakeArchive(force);
+}
+
+absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
+  const std::lock_guard lock(log_mutex_);
+  // First, so that no standby counts on a hand-over that has ended.
+  const absl::Status claimed = UntilNotAborted([&] { return TryClaim(force); });
+  ShareHead();
+  if (!force || log_.standing() == Standing::kFormerOwner) RETURN_IF_ERROR(claimed);
+  SwitchResponse response = Switched();
+  if (!claimed.ok()) {
+    response.clear_timeline();
+    response.set_warning(
+        absl::StrCat("the archive does not know of this, so promote no standby until it does: ",
+                     claimed.message()));
+  }
+  RETURN_IF_ERROR(SetFence(*parts_.gate, false));
+  LOG(WARNING) << "archive claimed timeline=" << response.timeline();
+  return response;
+}
+
+absl::StatusOr<SwitchResponse> Archiver::Promote(bool force) { return NotAStandby(); }
+
+}  // namespace server::archive

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// archiver.h: the role of a member with --archive-url.
+//
+// Threads: one of its own for the log, and one for full backups. No write waits for them.
+
+#pragma once
+
+#include <functional>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/worker.h"
+#include "server/archive/role.h"
+#include "server/archive/writer/backup_archiver.h"
+#include "server/archive/writer/lag.h"
+#include "server/archive/writer/log_archiver.h"
+#include "server/replica/gate.h"
+
+namespace server::archive {
+
+class Archiver final : public Role {
+ public:
+  struct Parts {
+    std::string url;
+    base::Duration interval{};
+    // Without Source::wait and BackupArchiverOptions::head.
+    Source source;
+    BackupArchiverOptions backups;
+    const Gate* gate = nullptr;
+    std::function<void(raft::Index)> keep_log_after;
+    std::function<void(bool)> set_superseded;
+  };
+
+  Archiver(Parts parts, std::unique_ptr<ObjectStore> store);
+
+  // Waits briefly for the first look, so that an old primary takes no write after a restart.
+  void Start() override;
+  // Waits briefly for the last entries to reach the archive.
+  void Stop() override;
+  StatusResponse Status() const override;
+  absl::StatusOr<SwitchResponse> HandOver() override;
+  absl::StatusOr<SwitchResponse> Claim(bool force) override;
+  absl::StatusOr<SwitchResponse> Promote(bool force) override;
+
+ private:
+  Parts Completed(Parts parts);
+  void ArchiveLog();
+  base::Duration ArchiveBackups();
+  base::Duration UpdateLag() const;
+
+  // These require log_mutex_.
+  absl::Status Look();
+  absl::StatusOr<bool> StepLog(LogArchiver::Turn turn);
+  absl::Status Drain();
+  absl::Status TryClaim(bool force);
+  void ShareHead();
+  SwitchResponse Switched() const;
+
+  const Parts parts_;
+  const std::unique_ptr<ObjectStore> store_;
+
+  // Held while a step waits for the archive.
+  std::mutex log_mutex_;
+  LogArchiver log_;
+  Attempts log_attempts_{"archiving"};
+  std::promise<void> has_looked_;
+  std::promise<void> has_drained_;
+  bool has_started_ = false;
+
+  BackupArchiver backups_;
+  Attempts backup_attempts_{"archive backup"};
+  base::Duration backup_pause_{};
+
+  // Guards the next three.
+  mutable std::mutex mutex_;
+  // Empty unless this cluster owns the archive.
+  Link head_;
+  // The first one of the newest run that has any.
+  Manifest first_backup_;
+  mutable Lag lag_;
+
+  base::Worker log_worker_;
+  base::Worker backup_worker_;
+};
+
+}  // namespace server::archive

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/writer/backup_archiver.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "base/log_values.h"
+#include "base/long_job.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/archive/layout/full_backup.h"
+#include "server/backups/offline_state.h"
+#include "server/disk/data_dir.h"
+#include "store/auth/auth_record.h"
+#include "store/backup/new_cluster.h"
+#include "store/format/state_format.h"
+
+namespace server::archive {
+namespace {
+
+constexpr base::Duration kRoundInterval = std::chrono::minutes(5);
+constexpr base::Duration kLogPause = std::chrono::milliseconds(100);
+constexpr base::Duration kUnfinishedAge = std::chrono::hours(24);
+
+}  // namespace
+
+BackupArchiver::BackupArchiver(BackupArchiverOptions options, Source source, ObjectStore* store)
+    : options_(std::move(options)), source_(std::move(source)), store_(store), catalog_(store) {}
+
+const Manifest* BackupArchiver::NewestOf(const Link& head) const {
+  return backups().empty() || backups().back().run_id() != head.run_id() ? nullptr
+                                                                         : &backups().back();
+}
+
+bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& recipients) const {
+  const Manifest* const newest = NewestOf(head);
+  if (newest == nullptr || !std::ranges::equal(newest->recipients(), RecipientTexts(recipients)))
+    return true;
+  // A backup from the future shows that a clock was wrong. It must not delay the next one.
+  const std::chrono::milliseconds age(std::abs(source_.calendar_ms() - newest->point().time_ms()));
+  if (newest->point().index() < head.end().index()) return age >= options_.interval;
+  // Without writes, a backup only lets the heartbeats expire, and the bytes of deleted data.
+  return newest->last_link() < head.number() && age >= std::max(options_.interval, options_.window);
+}
+
+absl::Status BackupArchiver::Step() {
+  const Link head = options_.head();
+  if (head.number() == 0) return absl::OkStatus();
+  const bool is_on_duty = head.writer() == source_.member_id && !source_.machine->lost() &&
+                          source_.machine->applied().index.value() >= head.end().index();
+  ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head));
+  const base::TimePoint now = source_.clock->Now();
+  const bool is_urgent = is_on_duty ? IsDue(head, recipients) : NewestOf(head) == nullptr;
+  if (now < round_due_ && !is_urgent) return absl::OkStatus();
+
+  RETURN_IF_ERROR(catalog_.Refresh());
+  if (is_on_duty) {
+    absl::Status done = IsDue(head, recipients) ? BackUp(head, recipients) : absl::OkStatus();
+    // Also after a failure, because the archive may be full.
+    const int64_t now_ms = source_.calendar_ms();
+    done.Update(catalog_.Expire(now_ms - options_.window / std::chrono::milliseconds(1), now_ms));
+    done.Update(store_->DeleteUnfinished(kUnfinishedAge));
+    RETURN_IF_ERROR(done);
+  }
+  round_due_ = now + std::min({kRoundInterval, options_.interval / 2, options_.window / 2});
+  return absl::OkStatus();
+}
+
+// A checkpoint keeps the files that the state has deleted since.
+absl::Status BackupArchiver::CheckSpace() const {
+  if (!options_.is_short_of_space()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      "the data disk has no room to keep old files for a full backup");
+}
+
+absl::Status BackupArchiver::CopyState(const std::string& directory, Manifest* backup) const {
+  const std::string with_key = options_.work_directory + "/with-key";
+  RETURN_IF_ERROR(source_.machine->Checkpoint(with_key));
+  const int64_t time_ms = source_.calendar_ms();
+  ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(with_key));
+  ASSIGN_OR_RETURN(const store::AppliedRecord numbers, store::ReadAppliedRecord(*engine));
+  ASSIGN_OR_RETURN(const base::Format format, store::ReadFormat(*engine));
+  *backup->mutable_point() = PointOf(numbers, time_ms);
+  backup->set_format(format);
+  // With the key of tokens, a reader of the archive could log in to the cluster.
+  const store::WriteOperation erase = {
+      .family = store::Family::kAuth, .is_delete = true, .key = store::kAuthTokenKeyName};
+  engine->Write({&erase, 1});
+  engine->Compact(store::Family::kAuth, UINT64_MAX);
+  return engine->Checkpoint(directory);
+}
+
+absl::Status BackupArchiver::BackUp(const Link& head,
+                                    const std::vector<age::Recipient>& recipients) {
+  Manifest backup;
+  backup.set_name(NewBackupName(head.number()));
+  backup.set_archive_id(head.archive_id());
+  backup.set_timeline_id(head.timeline_id());
+  backup.set_run_id(head.run_id());
+  backup.set_timeline(head.timeline());
+  backup.set_first_link(head.number());
+  {
+    RETURN_IF_ERROR(CheckSpace());
+    RETURN_IF_ERROR(DataDir::Make(options_.work_directory));
+    const absl::Cleanup remove = [this] { DataDir::RemoveAll(options_.work_directory); };
+    const std::string copy = options_.work_directory + "/state";
+    RETURN_IF_ERROR(CopyState(copy, &backup));
+    base::LongJob job("archive backup progress", options_.pace);
+    const auto on_progress = [&](double done) {
+      job.Advance(done);
+      return CheckSpace();
+    };
+    RETURN_IF_ERROR(UploadBackup(store_, copy, recipients, on_progress, &backup));
+  }
+  // A backup that is ahead of the log could have writes that the next timeline does not know of.
+  Link newest = options_.head();
+  while (newest.timeline_id() == head.timeline_id() &&
+         newest.end().index() < backup.point().index()) {
+    if (!source_.wait(kLogPause)) return absl::CancelledError("the server stops");
+    newest = options_.head();
+  }
+  if (newest.timeline_id() != head.timeline_id()) return store_->Delete({{DataName(backup)}});
+  backup.set_last_link(newest.number());
+  RETURN_IF_ERROR(catalog_.Add(backup));
+  LOG(INFO) << "archive backup written name=" << backup.name()
+            << " revision=" << backup.point().revision()
+            << " size_mib=" << base::MebiBytes(backup.bytes());
+  return absl::OkStatus();
+}
+
+}  // namespace server::archive

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// backup_archiver.h: writes full backups into the archive, and deletes what has left the window.
+//
+// The member that has last appended to the log does both.
+//
+// Threads: one at a time.
+// Errors:  those of the store and the disk.
+
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "base/job_pace.h"
+#include "server/archive/layout/catalog.h"
+#include "server/archive/writer/source.h"
+
+namespace server::archive {
+
+struct BackupArchiverOptions {
+  base::Duration interval{};
+  base::Duration window{};
+  // For checkpoints. It must be on the disk of the state.
+  std::string work_directory;
+  std::function<bool()> is_short_of_space;
+  base::JobPace* pace = nullptr;
+  // The newest log object. Empty unless this cluster owns the archive.
+  std::function<Link()> head;
+};
+
+class BackupArchiver {
+ public:
+  BackupArchiver(BackupArchiverOptions options, Source source, ObjectStore* store);
+
+  absl::Status Step();
+
+  // As of the last step.
+  const std::vector<Manifest>& backups() const { return catalog_.backups(); }
+
+ private:
+  const Manifest* NewestOf(const Link& head) const;
+  bool IsDue(const Link& head, const std::vector<age::Recipient>& recipients) const;
+  absl::Status BackUp(const Link& head, const std::vector<age::Recipient>& recipients);
+  // Sets the point and the format of `backup`.
+  absl::Status CopyState(const std::string& directory, Manifest* backup) const;
+  absl::Status CheckSpace() const;
+
+  const BackupArchiverOptions options_;
+  const Source source_;
+  ObjectStore* const store_;
+  Catalog catalog_;
+  base::TimePoint round_due_ = base::TimePoint::min();
+};
+
+}  // namespace server::archive

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/writer/fence.h"
+
+#include <future>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "server/replica/errors.h"
+#include "store/format/state_format.h"
+
+namespace server::archive {
+
+absl::Status SetFence(const Gate& gate, bool fenced) {
+  if (gate.options().format() < store::kFormatOfFence) {
+    if (!fenced) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat("a fence needs format ", store::kFormatOfFence,
+                     ". Upgrade all members, then run `datumctl cluster upgrade`"));
+  }
+  etcdserverpb::InternalRaftRequest command;
+  command.set_fence(fenced);
+  command.set_by_server(true);
+  const auto promise = std::make_shared<std::promise<absl::Status>>();
+  gate.replica().Publish(
+      command.SerializeAsString(), gate.Now() + gate.options().request_timeout,
+      [promise](const raft::PublishOutcome& outcome) {
+        const bool is_applied = outcome.kind == raft::PublishOutcome::Kind::kApplied;
+        promise->set_value(is_applied ? outcome.result.status : FromPublish(outcome.kind, false));
+      });
+  return promise->get_future().get();
+}
+
+absl::Status NotAStandby() {
+  return absl::FailedPreconditionError("this server is a member of a cluster, and no standby");
+}
+
+StatusResponse NoArchive::Status() const {
+  StatusResponse status;
+  status.set_fenced(!gate_->CheckInCharge().ok());
+  return status;
+}
+
+absl::StatusOr<SwitchResponse> NoArchive::HandOver() {
+  return absl::FailedPreconditionError("this member has no --archive-url");
+}
+
+absl::StatusOr<SwitchResponse> NoArchive::Claim(bool force) {
+  if (!force)
+    return absl::FailedPreconditionError(
+        "this member has no --archive-url. --force lifts a fence without asking the archive");
+  RETURN_IF_ERROR(SetFence(*gate_, false));
+  SwitchResponse response;
+  response.set_revision(state_->revision());
+  response.set_warning("this member has no archive, so another cluster may take writes too");
+  return response;
+}
+
+absl::StatusOr<SwitchResponse> NoArchive::Promote(bool force) { return NotAStandby(); }
+
+}  // namespace server::archive

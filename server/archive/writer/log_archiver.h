@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// log_archiver.h: appends a member's applied entries to the archive.
+//
+// These are the same on all members, and an append is a compare-and-set. So any member may append.
+// The leader does, and another one steps in if the archive stands still.
+//
+// Threads: one at a time.
+// Errors:  those of the store; FailedPrecondition if the archive is not this cluster's.
+
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/archive/writer/source.h"
+
+namespace server::archive {
+
+class LogArchiver {
+ public:
+  enum class Standing { kEmpty, kOwner, kFormerOwner, kStranger };
+  enum class Turn { kWait, kTake };
+
+  LogArchiver(Source source, ObjectStore* store, base::Duration interval)
+      : source_(std::move(source)), interval_(interval), chain_(store, source_.clock) {}
+
+  // Reads the head.
+  absl::Status Look() { return chain_.Refresh(); }
+  const Link& head() const { return chain_.head(); }
+  Standing standing() const;
+
+  // Looks, and appends one object if that is due. True if the next step must not wait.
+  absl::StatusOr<bool> Step(Turn turn);
+
+  // OK if the archive has a beginning of this member's log.
+  absl::Status CheckOwner() const;
+
+  // Requires: CheckOwner. Errors: also Aborted if the head has moved.
+  absl::Status NoteHandOver(bool handed_over);
+
+  // Errors: also Aborted; those of CheckOwnerIsGone, unless it is forced.
+  absl::Status TakeArchive(bool force);
+
+ private:
+  absl::Status Advance(Turn turn);
+  absl::Status Succeed(const raft::NodeStatus& node);
+  absl::Status Continue(const raft::NodeStatus& node, Turn turn);
+  absl::Status Append(const Point& applied, std::span<const raft::EntryRef> entries);
+  absl::Status AppendGap(const Point& applied, const absl::Status& cause);
+
+  // At most one body of those after the head. Errors: OutOfRange, DataLoss.
+  absl::StatusOr<std::vector<raft::EntryRef>> ReadEntries(const Point& applied) const;
+
+  // True if an object has been due for that long, and nobody has written one.
+  bool HasWaited(base::Duration patience) const {
+    return due_since_ + patience <= source_.clock->Now();
+  }
+  uint64_t asker() const { return source_.cluster_id + source_.machine->first_state(); }
+
+  const Source source_;
+  const base::Duration interval_;
+  Chain chain_;
+  // The number of the head, and when this member has first seen it.
+  uint64_t seen_ = UINT64_MAX;
+  base::TimePoint seen_at_;
+  base::TimePoint due_since_;
+};
+
+}  // namespace server::archive

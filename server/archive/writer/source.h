@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// source.h: the member whose data is archived.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "raft/node/node.h"
+#include "server/archive/layout/timeline.h"
+#include "server/backups/age/keys.h"
+#include "store/kv_machine.h"
+
+namespace server::archive {
+
+struct Source {
+  // Its applied state. Errors: Unavailable if that is lost.
+  absl::StatusOr<Point> Applied() const;
+
+  Owner Cluster() const;
+
+  // Errors: also FailedPrecondition if there are none, and the archive of `head` is encrypted.
+  absl::StatusOr<std::vector<age::Recipient>> RecipientsFor(const Link& head) const;
+
+  uint64_t cluster_id = 0;
+  uint64_t member_id = 0;
+  std::string data_dir_uuid;
+  store::KvMachine* machine = nullptr;
+  raft::LogStore* log = nullptr;
+  std::function<raft::NodeStatus()> status;
+  const base::Clock* clock = nullptr;
+  std::function<int64_t()> calendar_ms;
+  std::function<absl::StatusOr<std::vector<age::Recipient>>()> recipients;
+  Wait wait;
+};
+
+Point PointOf(const store::AppliedRecord& numbers, int64_t time_ms);
+
+}  // namespace server::archive
