@@ -36,6 +36,7 @@
 #include "absl/time/time.h"
 #include "client/request.h"
 #include "proto/applications.pb.h"
+#include "proto/archive.pb.h"
 #include "proto/cluster_format.pb.h"
 #include "proto/configuration.pb.h"
 #include "proto/etcd/rpc.pb.h"
@@ -248,6 +249,12 @@ class Client {
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;
   // Raises the format. Errors: FailedPrecondition while a member is older or not connected.
   absl::StatusOr<datum::format::UpgradeResponse> ClusterUpgrade() const;
+
+  // The archive and the standby (proto/archive.proto).
+  absl::StatusOr<datum::archive::StatusResponse> ArchiveStatus() const;
+  absl::StatusOr<datum::archive::SwitchResponse> ArchiveHandOver() const;
+  absl::StatusOr<datum::archive::SwitchResponse> ArchiveClaim(bool force) const;
+  absl::StatusOr<datum::archive::SwitchResponse> StandbyPromote(bool force) const;
 
   // These requests go to this endpoint only.
   // Errors: InvalidArgument if it is not one of the options' endpoints.

@@ -172,4 +172,29 @@ absl::StatusOr<datum::format::UpgradeResponse> Client::ClusterUpgrade() const {
                            datum::format::UpgradeRequest());
 }
 
+absl::StatusOr<datum::archive::StatusResponse> Client::ArchiveStatus() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::archive,
+                           &datum::archive::Archive::Stub::Status, datum::archive::StatusRequest());
+}
+
+absl::StatusOr<datum::archive::SwitchResponse> Client::ArchiveHandOver() const {
+  return connections_->Ask(Repeat::kOnlyUnsent, &Endpoint::archive,
+                           &datum::archive::Archive::Stub::HandOver,
+                           datum::archive::HandOverRequest());
+}
+
+absl::StatusOr<datum::archive::SwitchResponse> Client::ArchiveClaim(bool force) const {
+  datum::archive::SwitchRequest request;
+  request.set_force(force);
+  return connections_->Ask(Repeat::kOnlyUnsent, &Endpoint::archive,
+                           &datum::archive::Archive::Stub::Claim, request);
+}
+
+absl::StatusOr<datum::archive::SwitchResponse> Client::StandbyPromote(bool force) const {
+  datum::archive::SwitchRequest request;
+  request.set_force(force);
+  return connections_->Ask(Repeat::kOnlyUnsent, &Endpoint::archive,
+                           &datum::archive::Archive::Stub::Promote, request);
+}
+
 }  // namespace client

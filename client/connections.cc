@@ -120,6 +120,7 @@ absl::Status Connections::Open() {
     endpoint.limits = datum::limits::Limits::NewStub(channel);
     endpoint.configuration = datum::config::Configuration::NewStub(channel);
     endpoint.format = datum::format::ClusterFormat::NewStub(channel);
+    endpoint.archive = datum::archive::Archive::NewStub(channel);
     endpoint.applications = datum::applications::Applications::NewStub(channel);
     endpoint.channel = std::move(channel);
     endpoints_.push_back(std::move(endpoint));

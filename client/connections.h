@@ -27,6 +27,7 @@
 #include "client/login.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/applications.grpc.pb.h"
+#include "proto/archive.grpc.pb.h"
 #include "proto/cluster_format.grpc.pb.h"
 #include "proto/configuration.grpc.pb.h"
 #include "proto/etcd/rpc.grpc.pb.h"
@@ -61,6 +62,7 @@ struct Endpoint {
   std::unique_ptr<datum::limits::Limits::Stub> limits;
   std::unique_ptr<datum::config::Configuration::Stub> configuration;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
+  std::unique_ptr<datum::archive::Archive::Stub> archive;
   std::unique_ptr<datum::applications::Applications::Stub> applications;
 };
 

@@ -184,6 +184,7 @@ void AddVerbs(CLI::App* app, Arguments* arguments) {
   AddSessionVerbs(app, arguments);
   AddMaintenanceVerbs(app, arguments);
   AddSnapshotVerbs(app, arguments);
+  AddArchiveVerbs(app, arguments);
   AddMirrorVerb(app, arguments);
   AddAccessVerbs(app, arguments);
   AddConfigurationVerbs(app, arguments);
@@ -309,6 +310,8 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kRetentionList:
     case Verb::kLimitList:
     case Verb::kClusterStatus:
+    case Verb::kArchiveList:
+    case Verb::kArchiveVerify:
       return !fields;
     case Verb::kApply:
     case Verb::kRollback:
@@ -318,6 +321,10 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kUserList:
     case Verb::kAuthStatus:
     case Verb::kClusterUpgrade:
+    case Verb::kArchiveStatus:
+    case Verb::kArchiveHandOver:
+    case Verb::kArchiveClaim:
+    case Verb::kStandbyPromote:
       return !table && !fields;
     default:
       return true;

@@ -86,6 +86,13 @@ enum class Verb {
   kLimitList,
   kClusterStatus,
   kClusterUpgrade,
+  kArchiveList,
+  kArchiveVerify,
+  kArchiveRestore,
+  kArchiveStatus,
+  kArchiveHandOver,
+  kArchiveClaim,
+  kStandbyPromote,
   kVersion,
 };
 
@@ -213,6 +220,15 @@ struct SnapshotArguments {
   bool accept_auth_off = false;
 };
 
+// For archive and standby. A restore uses SnapshotArguments too.
+struct ArchiveArguments {
+  std::string url;
+  bool instance_credentials = false;
+  std::string to = "now";
+  uint32_t timeline = 0;
+  bool force = false;
+};
+
 // For the user commands.
 struct UserArguments {
   std::string name;
@@ -338,6 +354,7 @@ struct Arguments {
   MirrorArguments mirror;
   SessionArguments session;
   SnapshotArguments snapshot;
+  ArchiveArguments archive;
   UserArguments user;
   RoleArguments role;
   HistoryArguments history;

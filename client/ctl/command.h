@@ -44,6 +44,8 @@ int RunWatch(Command* command);       // watch.cc
 int RunMakeMirror(Command* command);  // mirror.cc
 int RunCheckPerf(Command* command);   // check.cc
 int RunSnapshot(Command* command);    // snapshot.cc
+int RunArchive(Command* command);     // archive.cc
+int RunSwitch(Command* command);      // archive_switch.cc
 int RunAuth(Command* command);        // users.cc
 int RunUser(Command* command);        // users.cc
 int RunRole(Command* command);        // users.cc

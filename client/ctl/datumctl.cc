@@ -305,6 +305,15 @@ int Run(Command* command) {
     case Verb::kClusterStatus:
     case Verb::kClusterUpgrade:
       return RunCluster(command);
+    case Verb::kArchiveList:
+    case Verb::kArchiveVerify:
+    case Verb::kArchiveRestore:
+      return RunArchive(command);
+    case Verb::kArchiveStatus:
+    case Verb::kArchiveHandOver:
+    case Verb::kArchiveClaim:
+    case Verb::kStandbyPromote:
+      return RunSwitch(command);
     default:
       return PlainVerbs(command).Run();
   }
@@ -314,7 +323,8 @@ bool NeedsServer(const Arguments& arguments) {
   const Verb verb = arguments.verb;
   if (verb == Verb::kSnapshotSave) return arguments.snapshot.data_dir.empty();
   return verb != Verb::kVersion && verb != Verb::kCompletion && verb != Verb::kSnapshotStatus &&
-         verb != Verb::kSnapshotRestore;
+         verb != Verb::kSnapshotRestore && verb != Verb::kArchiveList &&
+         verb != Verb::kArchiveVerify && verb != Verb::kArchiveRestore;
 }
 
 // These commands may wait for a connection without end.
@@ -337,6 +347,7 @@ int Main(const std::vector<std::string>& line) {
     if (!user.ok()) return Fail(user, kBadUsage);
   }
   if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf ||
+      verb == Verb::kArchiveVerify || verb == Verb::kArchiveRestore ||
       (verb == Verb::kSync && !arguments.sync.once)) {
     BlockEndSignals();
   }
@@ -347,6 +358,11 @@ int Main(const std::vector<std::string>& line) {
     arguments.options.request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX;
     // A large change needs more than the usual time.
     if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Seconds(30);
+  }
+  if (verb == Verb::kArchiveHandOver || verb == Verb::kArchiveClaim ||
+      verb == Verb::kStandbyPromote) {
+    // These wait for the archive.
+    if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Minutes(10);
   }
   auto connected = Client::Create(arguments.options);
   if (!connected.ok()) return Fail(connected.status(), kBadUsage);

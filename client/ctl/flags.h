@@ -38,7 +38,10 @@ void AddEndpointVerbs(CLI::App* app, Arguments* arguments);
 void AddMemberVerbs(CLI::App* app, Arguments* arguments);
 void AddClusterVerbs(CLI::App* app, Arguments* arguments);
 void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments);
+
+// flags_backups.cc
 void AddSnapshotVerbs(CLI::App* app, Arguments* arguments);
+void AddArchiveVerbs(CLI::App* app, Arguments* arguments);
 
 // flags_watch.cc
 void AddWatchFlags(CLI::App* app, WatchArguments* watch);

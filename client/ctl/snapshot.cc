@@ -4,16 +4,17 @@
 
 #include <filesystem>
 #include <iostream>
-#include <optional>
 #include <string>
 #include <utility>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "client/ctl/command.h"
 #include "client/ctl/progress.h"
+#include "client/ctl/snapshot.h"
 #include "client/ctl/text.h"
 #include "server/backups/age/keys.h"
 #include "server/backups/backup_output.h"
@@ -22,30 +23,6 @@
 
 namespace client {
 namespace {
-
-// Work on a smaller file is over before anybody reads its progress.
-constexpr uint64_t kShownBytesMin = 8 << 20;
-
-bool OnTerminal() { return isatty(STDERR_FILENO) == 1; }
-
-// A bar that appears when the size of the file is known.
-class FileProgress {
- public:
-  explicit FileProgress(std::string label) : label_(std::move(label)) {}
-
-  void Update(uint64_t bytes, uint64_t all_bytes) {
-    if (!bar_.has_value()) bar_.emplace(label_, all_bytes, OnTerminal(), &std::cerr, HumanBytes);
-    bar_->Update(bytes);
-  }
-
-  void Finish() {
-    if (bar_.has_value()) bar_->Finish();
-  }
-
- private:
-  const std::string label_;
-  std::optional<ProgressBar> bar_;
-};
 
 // Returns the stream for further lines, which must not end up in the backup.
 std::ostream& ReportSaved(const server::BackupTarget& target) {
@@ -126,30 +103,12 @@ int ShowStatus(Command* command) {
 
 int Restore(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
-  if ((wanted.bump_revision > 0) != wanted.mark_compacted) {
-    return Fail(absl::InvalidArgumentError("--mark-compacted required if --bump-revision > 0"),
-                kBadUsage);
-  }
+  auto checked = RestoreOptionsOf(wanted);
+  if (!checked.ok()) return Fail(checked.status(), kBadUsage);
   const auto identities = server::age::ReadIdentities(wanted.identity_file);
   if (!identities.ok()) return Fail(identities.status(), kFailed);
-  server::RestoreOptions options;
+  server::RestoreOptions& options = *checked;
   options.identities = *identities;
-  options.snapshot = wanted.file;
-  options.name = wanted.name;
-  options.data_dir = wanted.data_dir;
-  options.initial_advertise_peer_urls = wanted.peer_urls;
-  options.initial_cluster = wanted.initial_cluster;
-  if (options.initial_cluster.empty()) {
-    for (const std::string& url : wanted.peer_urls) {
-      absl::StrAppend(&options.initial_cluster, options.initial_cluster.empty() ? "" : ",",
-                      wanted.name, "=", url);
-    }
-  }
-  options.initial_cluster_token = wanted.initial_cluster_token;
-  options.skip_hash_check = wanted.skip_hash_check;
-  options.bump_revision = wanted.bump_revision;
-  options.mark_compacted = wanted.mark_compacted;
-  options.accept_auth_off = wanted.accept_auth_off;
   FileProgress progress("snapshot restore");
   std::error_code missing;
   const uint64_t bytes = std::filesystem::file_size(wanted.file, missing);
@@ -177,6 +136,41 @@ int Restore(Command* command) {
 }
 
 }  // namespace
+
+void FileProgress::Update(uint64_t bytes, uint64_t all_bytes) {
+  if (!bar_.has_value())
+    bar_.emplace(label_, all_bytes, isatty(STDERR_FILENO) == 1, &std::cerr, HumanBytes);
+  bar_->Update(bytes);
+}
+
+void FileProgress::Finish() {
+  if (bar_.has_value()) bar_->Finish();
+  bar_.reset();
+}
+
+absl::StatusOr<server::RestoreOptions> RestoreOptionsOf(const SnapshotArguments& wanted) {
+  if ((wanted.bump_revision > 0) != wanted.mark_compacted) {
+    return absl::InvalidArgumentError("--mark-compacted required if --bump-revision > 0");
+  }
+  server::RestoreOptions options;
+  options.snapshot = wanted.file;
+  options.name = wanted.name;
+  options.data_dir = wanted.data_dir;
+  options.initial_advertise_peer_urls = wanted.peer_urls;
+  options.initial_cluster = wanted.initial_cluster;
+  if (options.initial_cluster.empty()) {
+    for (const std::string& url : wanted.peer_urls) {
+      absl::StrAppend(&options.initial_cluster, options.initial_cluster.empty() ? "" : ",",
+                      wanted.name, "=", url);
+    }
+  }
+  options.initial_cluster_token = wanted.initial_cluster_token;
+  options.skip_hash_check = wanted.skip_hash_check;
+  options.bump_revision = wanted.bump_revision;
+  options.mark_compacted = wanted.mark_compacted;
+  options.accept_auth_off = wanted.accept_auth_off;
+  return options;
+}
 
 int RunSnapshot(Command* command) {
   switch (command->arguments.verb) {
