@@ -3,6 +3,7 @@
 #include "client/connections.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -14,6 +15,8 @@
 
 namespace client {
 namespace {
+
+constexpr base::Duration kReconnectPoll = std::chrono::milliseconds(10);
 
 constexpr absl::string_view kLearnerRefuses = "etcdserver: rpc not supported for learner";
 
@@ -212,6 +215,8 @@ absl::Status Connections::Connect(const Endpoint& endpoint, base::TimePoint dead
     const grpc_connectivity_state state = endpoint.channel->GetState(/*try_to_connect=*/true);
     if (state == GRPC_CHANNEL_READY) return absl::OkStatus();
     if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || state == GRPC_CHANNEL_SHUTDOWN) {
+      // gRPC reads the socket of its next attempt only while a thread waits for the channel.
+      if (endpoint.channel->WaitForStateChange(state, WallTimeAfter(kReconnectPoll))) continue;
       const std::string cause = options_.find_cause
                                     ? options_.find_cause(endpoint.address, endpoint.uses_tls,
                                                           absl::FromChrono(give_up - clock_.Now()))
