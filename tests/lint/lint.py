@@ -36,6 +36,7 @@ HOMES_OF_LIBRARIES = [
      r"server/auth/jwt_keys\.cc|tests/unit/server/auth/jwt_tokens_test\.cc)",
      "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc, server/auth/jwt_keys.cc and "
      "server/backups/age/primitives.cc; use rpc/handler.h"),
+    ("curl", ("curl/",), r"^server/http_client/.*\.cc$", "use server/http_client/client.h"),
     ("gflags", ("gflags/",),
      r"^(server/config/flags\.|client/.*main\.cc$|tests/.*(main|_bench)\.cc$)",
      "gflags stand in server/config/flags.* and in mains; pass an options struct"),
