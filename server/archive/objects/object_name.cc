@@ -19,6 +19,11 @@ bool IsObjectName(std::string_view name) {
   return last != '/' && name.size() <= kNameBytesMax;
 }
 
+std::optional<std::string> NameBelow(std::string_view prefix, std::string_view key) {
+  if (!key.starts_with(prefix) || !IsObjectName(key.substr(prefix.size()))) return std::nullopt;
+  return std::string(key.substr(prefix.size()));
+}
+
 absl::Status CheckObjectName(const std::string& name) {
   if (IsObjectName(name)) return absl::OkStatus();
   return absl::InvalidArgumentError("not the name of an object: " + absl::CEscape(name));

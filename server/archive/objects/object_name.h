@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,9 @@ namespace server::archive {
 
 // No part of a name is empty or begins with '.', so a name cannot leave the archive.
 bool IsObjectName(std::string_view name);
+
+// What follows `prefix` in `key`, if that is the name of an object.
+std::optional<std::string> NameBelow(std::string_view prefix, std::string_view key);
 
 // Errors: InvalidArgument.
 absl::Status CheckObjectName(const std::string& name);

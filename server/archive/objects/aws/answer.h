@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// answer.h: reads the XML and the errors in the responses of S3 and STS.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "pugixml.hpp"
+#include "server/http_client/client.h"
+
+namespace server::aws {
+
+// Returns the top element, which lives in `document`. Errors: Unavailable unless it is `root`. The
+// page of some proxy must not pass for an empty list.
+absl::StatusOr<pugi::xml_node> ParseAnswer(const std::string& body, const char* root,
+                                           pugi::xml_document* document);
+
+// OK, or an error with a code of ObjectStore. `secret` is hidden if the server repeats it.
+absl::Status StatusOf(const http_client::Response& response, const std::string& secret);
+// The same for an element with a Code and a Message.
+absl::Status ErrorOf(int http_status, const pugi::xml_node& error, const std::string& secret);
+
+// Of a time in RFC 3339.
+std::optional<int64_t> UnixMsOf(const std::string& time);
+
+// Puts `what` in front of the text of an error.
+absl::Status Named(const std::string& what, const absl::Status& status);
+
+}  // namespace server::aws

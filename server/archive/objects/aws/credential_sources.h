@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// credential_sources.h: finds credentials where AWS's own tools look for them.
+//
+// Threads: any.
+// Errors:  Unavailable if a service fails; Cancelled; otherwise PermissionDenied.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/http_client/client.h"
+
+namespace server::aws {
+
+struct Credentials {
+  bool operator==(const Credentials&) const = default;
+
+  std::string key_id;
+  std::string secret;
+  std::string token;
+  // In Unix milliseconds. Variables and files state none.
+  std::optional<int64_t> expiry;
+};
+
+// Takes the first that is set of: keys in variables, a web identity in variables, the profile, and
+// the metadata service. If that one fails, no other takes its place.
+absl::StatusOr<Credentials> FindCredentials(http_client::Client* http, const std::string& region,
+                                            bool may_ask_instance);
+
+}  // namespace server::aws

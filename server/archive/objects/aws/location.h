@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// location.h: where an s3:// URL points, by its parameters, the environment and the profile.
+//
+// Threads: any.
+
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace server::aws {
+
+struct Location {
+  std::string bucket;
+  // Empty, or ends with '/'. It needs no escaping in a URL or in XML.
+  std::string prefix;
+  std::string region;
+  // Without '/' at its end.
+  std::string bucket_url;
+  // Empty: the system's authorities.
+  std::string ca_file;
+};
+
+// `url` is what follows "s3://". Errors: InvalidArgument, which quotes nothing of the URL.
+absl::StatusOr<Location> Locate(const std::string& url);
+
+}  // namespace server::aws
