@@ -59,16 +59,23 @@ absl::Status NoBackup(const Target& target, const Catalog& catalog) {
                    " has no full backup. No moment can be reached"));
 }
 
-// The number of entries up to that time. One without a time counts with the next that has one.
-size_t CountUntil(int64_t time_ms, const Link& link, std::span<const raft::EntryRef> entries) {
-  if (link.end().time_ms() + kCommitMsMax <= time_ms) return entries.size();
+struct InTime {
+  size_t count = 0;
+  // If false, the other entries have no time, and the next object decides on them.
+  bool is_final = false;
+};
+
+// The entries up to that time. One without a time counts with the next that has one.
+InTime CountUntil(int64_t time_ms, const Link& link, std::span<const raft::EntryRef> entries) {
+  if (link.end().time_ms() + kCommitMsMax <= time_ms) return {entries.size()};
   size_t count = 0;
   for (size_t i = 0; i < entries.size(); ++i) {
     const int64_t taken_at = TimeOf(*entries[i]);
-    if (taken_at > time_ms) return count;
+    if (taken_at > time_ms) return {count, true};
     if (taken_at != 0) count = i + 1;
   }
-  return link.end().time_ms() <= time_ms ? entries.size() : count;
+  return {link.end().time_ms() <= time_ms ? entries.size() : count,
+          link.end().time_ms() - kCommitMsMax > time_ms};
 }
 
 // One attempt, from one backup.
@@ -146,10 +153,12 @@ class Replay {
   // True if the time of the target has passed.
   absl::StatusOr<bool> Apply(const LogReader& reader) {
     const Link& link = reader.link();
-    ASSIGN_OR_RETURN(const auto entries,
-                     reader.EntriesAfter(machine_->applied().index, options_.identities));
-    const int64_t time_ms = target_.time_ms.value_or(INT64_MAX);
-    const size_t in_time = CountUntil(time_ms, link, entries);
+    ASSIGN_OR_RETURN(
+        auto entries,
+        reader.EntriesAfter(machine_->applied().index + undecided_.size(), options_.identities));
+    entries.insert(entries.begin(), undecided_.begin(), undecided_.end());
+    const auto [in_time, is_final] = CountUntil(target_.time_ms.value_or(INT64_MAX), link, entries);
+    undecided_.assign(entries.begin() + static_cast<ptrdiff_t>(in_time), entries.end());
     const size_t applied = ApplyEntries(std::span(entries).first(in_time), machine_.get(),
                                         target_.revision.value_or(INT64_MAX));
     RETURN_IF_ERROR(CheckReplayed(*machine_, link));
@@ -160,7 +169,7 @@ class Replay {
         machine_->revision() == target_.revision ? TimeOf(*entries[applied - 1]) : 0;
     reached_.set_time_ms(written_at != 0 ? written_at
                                          : std::max(reached_.time_ms(), link.end().time_ms()));
-    return in_time < entries.size() || link.end().time_ms() - kCommitMsMax > time_ms;
+    return is_final;
   }
 
   const RecoveryOptions& options_;
@@ -170,6 +179,8 @@ class Replay {
   Pin* const pin_;
   std::unique_ptr<store::KvMachine> machine_;
   Point reached_;
+  // Entries without a time, at the end of the last object.
+  std::vector<raft::EntryRef> undecided_;
 };
 
 }  // namespace

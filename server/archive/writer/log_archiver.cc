@@ -200,10 +200,13 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
   } else {
     end->set_index(entries.back()->index.value());
     end->set_term(entries.back()->term.value());
-    if (const int64_t taken_at = TimeOf(*entries.back()); taken_at != 0) end->set_time_ms(taken_at);
     end->clear_live_bytes();
   }
   if (entries.empty()) return chain_.Append(std::move(link));
+  // Only the leader knows that nothing else was committed until now.
+  if (!end->has_live_bytes() || !Leads(source_.status())) {
+    end->set_time_ms(std::max(TimeOf(*entries.back()), head().end().time_ms()));
+  }
   link.set_entry_crc(CrcOf(*entries.back()));
   ASSIGN_OR_RETURN(std::string body, EncodeEntries(link, entries, recipients));
   return chain_.Append(std::move(link), std::move(body));

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
 #include "proto/applications.pb.h"
+#include "proto/archive.pb.h"
 #include "proto/cluster_format.pb.h"
 #include "proto/configuration.pb.h"
 #include "proto/console.pb.h"
@@ -31,6 +32,7 @@ inline Methods ListMethods() {
         v3electionpb::LeaderRequest::descriptor()->file(),
         datum::limits::Limit::descriptor()->file(), datum::config::Change::descriptor()->file(),
         datum::format::MemberBuild::descriptor()->file(),
+        datum::archive::StatusRequest::descriptor()->file(),
         datum::applications::Application::descriptor()->file(),
         datum::console::Source::descriptor()->file()}) {
     for (int i = 0; i < file->service_count(); ++i) {

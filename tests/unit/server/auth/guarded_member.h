@@ -19,6 +19,8 @@
 #include "server/api/maintenance_service.h"
 #include "server/api/range_stream.h"
 #include "server/api/watch_service.h"
+#include "server/archive/archive_service.h"
+#include "server/archive/writer/fence.h"
 #include "server/auth/authenticator.h"
 #include "server/auth/guard.h"
 #include "server/auth/simple_tokens.h"
@@ -77,6 +79,7 @@ class GuardedMember {
     browse.Register(&registry);
     retention.Register(&registry);
     formats.Register(&registry);
+    archives.Register(&registry);
     registry.AddStream(kSnapshotMethod, [](std::shared_ptr<rpc::Stream>) {
       return std::make_unique<EmptySnapshot>();
     });
@@ -222,6 +225,11 @@ class GuardedMember {
   BrowseService browse{&gate, &state, &memory, RunNow};
   RetentionService retention{&gate, &state, &quota,
                              [](const GoOn& go_on) { go_on(absl::OkStatus()); }};
+  archive::NoArchive no_archive{&gate, &state};
+  archive::ArchiveService archives{&gate, &state, &no_archive, [](const auto& job) {
+                                     job();
+                                     return true;
+                                   }};
   ClusterFormat formats{{.gate = &gate,
                          .format = [] { return base::kNewestFormat; },
                          .membership = [] { return Membership(); },

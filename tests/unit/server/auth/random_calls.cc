@@ -113,6 +113,10 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.applications.Applications/List", Field("key", key), user},
       {"/datum.format.ClusterFormat/Status", "", user},
       {"/datum.format.ClusterFormat/Upgrade", "", admin},
+      {"/datum.archive.Archive/Status", "", user},
+      {"/datum.archive.Archive/HandOver", "", admin},
+      {"/datum.archive.Archive/Claim", "", admin},
+      {"/datum.archive.Archive/Promote", "", admin},
   };
   const auto& call = calls[random_.Below(std::size(calls))];
   return Call(client, call.path, call.request, call.wanted);

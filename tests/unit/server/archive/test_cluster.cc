@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/unit/server/archive/test_cluster.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/calendar.h"
+#include "base/random.h"
+#include "base/status.h"
+#include "gtest/gtest.h"
+#include "server/backups/offline_state.h"
+#include "tests/unit/store/restored_state.h"
+#include "tests/unit/store/text_commands.h"
+
+namespace server::archive {
+
+World::World()
+    : began_ms(base::CalendarMs()),
+      directory(absl::StrCat(testing::TempDir(), "/archive-", base::EntropySeed())) {
+  std::filesystem::create_directories(directory);
+}
+
+World::~World() { std::filesystem::remove_all(directory); }
+
+std::string World::NewPath() { return absl::StrCat(directory, "/", ++paths); }
+
+absl::StatusOr<std::string> World::Restore(const Target& target) {
+  ASSIGN_OR_RETURN(const Recovered recovered,
+                   Recover({&store, identities, target}, directory + "/restored"));
+  return store::RecordsToRestore(*recovered.machine);
+}
+
+TestMember::TestMember(TestCluster* cluster, uint64_t id, const std::string& state)
+    : machine(OpenOfflineState(state).value()),
+      cluster_(cluster),
+      id_(id),
+      released_(machine->applied().index) {
+  Reboot();
+}
+
+void TestMember::Reboot() {
+  World* const world = cluster_->world;
+  const auto status = [this] {
+    const raft::LogPosition applied = machine->applied();
+    return raft::NodeStatus{.self = raft::NodeId(id_),
+                            .term = applied.term,
+                            .leader = leader,
+                            .last_index = applied.index};
+  };
+  Source source = {.cluster_id = 7,
+                   .member_id = id_,
+                   .data_dir_uuid = absl::StrCat(cluster_->disks, id_),
+                   .machine = machine.get(),
+                   .log = this,
+                   .status = status,
+                   .clock = world,
+                   .calendar_ms = [world] { return world->CalendarMs(); },
+                   .recipients = [this] { return cluster_->recipients; }};
+  source.wait = [world](base::Duration pause) {
+    world->now += pause;
+    world->meanwhile();
+    return true;
+  };
+  log.emplace(source, &world->store, kLookInterval);
+  source.wait = [this, world](base::Duration pause) {
+    world->now += pause;
+    return Step().ok() && leader != raft::kNobody;
+  };
+  backups.emplace(BackupArchiverOptions{
+                      kTestBackupInterval, kTestWindow, world->NewPath(), [] { return false; },
+                      &pace_, [this] { return log->CheckOwner().ok() ? log->head() : Link(); }},
+                  source, &world->store);
+}
+
+void TestMember::Apply(size_t count) {
+  const auto rest = std::span(cluster_->entries).subspan(machine->applied().index.value());
+  ApplyEntries(rest.first(std::min(count, rest.size())), machine.get());
+}
+
+absl::Status TestMember::Tick() {
+  cluster_->world->now += kLookInterval;
+  Apply();
+  RETURN_IF_ERROR(Step());
+  return backups->Step();
+}
+
+absl::StatusOr<std::vector<raft::EntryRef>> TestMember::Read(raft::Index from,
+                                                             size_t /*bytes_max*/) {
+  if (from <= released_ || from > machine->applied().index)
+    return absl::OutOfRangeError("no such entry");
+  std::vector<raft::EntryRef> read = {cluster_->entries[from.value() - 1]};
+  // The log goes on with an entry that will never be committed.
+  if (from == machine->applied().index)
+    read.push_back(std::make_shared<raft::Entry>(raft::Entry{.index = from + 1}));
+  return read;
+}
+
+raft::LogPosition TestMember::Release(raft::Index through) {
+  released_ = through;
+  return cluster_->entries[through.value() - 1]->position();
+}
+
+TestCluster::TestCluster(World* in, std::string on_disks, size_t size)
+    : world(in), disks(std::move(on_disks)) {
+  datum::membership::MembershipChange change;
+  for (uint64_t id = 1; id <= size; ++id) {
+    members.emplace_back(this, id, world->NewPath());
+    store::Member* const member = change.mutable_bootstrap()->add_members();
+    member->set_id(id);
+    member->set_data_dir_uuid(absl::StrCat(disks, id));
+  }
+  Commit(change, {});
+}
+
+TestCluster::TestCluster(World* in, const std::string& data_dir)
+    : world(in), disks(data_dir), entries(1) {
+  members.emplace_back(this, 1, data_dir + "/state-1");
+  Commit(raft::EntryKind::kLeaderStart, "");
+}
+
+void TestCluster::Commit(raft::EntryKind kind, std::string command) {
+  entries.push_back(
+      std::make_shared<raft::Entry>(raft::Entry{.term = term,
+                                                .index = raft::Index(entries.size() + 1),
+                                                .kind = kind,
+                                                .command = std::move(command)}));
+}
+
+void TestCluster::Commit(etcdserverpb::InternalRaftRequest request) {
+  world->now += std::chrono::milliseconds(1);
+  request.set_time_ms(world->CalendarMs());
+  Commit(raft::EntryKind::kCommand, request.SerializeAsString());
+}
+
+void TestCluster::Commit(const std::string& text) {
+  Commit(store::ParseCommand(text + " by_server: true"));
+}
+
+void TestCluster::Commit(const datum::membership::MembershipChange& change,
+                         std::vector<raft::NodeId> learners) {
+  std::vector<raft::NodeId> voters;
+  for (uint64_t id = 1; id <= members.size(); ++id) voters.emplace_back(id);
+  Commit(raft::EntryKind::kConfiguration,
+         raft::EncodeConfigurationCommand(raft::Configuration(voters, std::move(learners)),
+                                          change.SerializeAsString()));
+}
+
+}  // namespace server::archive

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "server/archive/recovery/restore.h"
+#include "server/archive/writer/lag.h"
+#include "tests/unit/server/archive/archived.h"
+
+namespace server::archive {
+namespace {
+
+class WriterTest : public Archived {
+ protected:
+  std::string RestoreDirectoryAt(int64_t revision) {
+    Restored restored;
+    EXPECT_EQ(RestoreDirectory({.store = &world_.store, .target = {.revision = revision}},
+                               {.data_dir = world_.NewPath()}, &restored)
+                  .status(),
+              absl::OkStatus());
+    return restored.data_dir;
+  }
+
+  static void Tick(TestMember& member, int times) {
+    for (int i = 0; i < times; ++i) ASSERT_EQ(member.Tick(), absl::OkStatus());
+  }
+};
+
+TEST_F(WriterTest, AnIdleClusterWritesOneSmallObjectAMinute) {
+  const size_t before = objects_.size();
+  for (int i = 0; i < 70; ++i) {
+    for (TestMember& member : cluster_.members) Tick(member, 1);
+  }
+  EXPECT_EQ(objects_.size(), before + 1);
+  EXPECT_LT(objects_.at(LinkName(2)).size(), 300U);
+}
+
+TEST_F(WriterTest, AFollowerStepsInAfterASecondOrWhenTheLeaderIsGone) {
+  cluster_.Commit("put { key: 'a' }");
+  Tick(cluster_[1], 2);
+  EXPECT_EQ(Head().end().revision(), 1);
+  Tick(cluster_[1], 1);
+  EXPECT_EQ(Head().end().revision(), 2);
+  cluster_.Commit("put { key: 'b' }");
+  cluster_[2].leader = raft::kNobody;
+  Tick(cluster_[2], 1);
+  ExpectWhole(cluster_[2]);
+}
+
+TEST_F(WriterTest, ABacklogIsCutIntoObjects) {
+  for (int i = 0; i < 10; ++i)
+    cluster_.Commit("put { key: 'a' value: '" + std::string(1 << 20, 'v') + "' }");
+  Tick(cluster_[0], 4);
+  EXPECT_EQ(Head().number(), 4U);
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, AnotherMemberFillsWhatTheLeaderLacks) {
+  cluster_.Commit("put { key: 'a' }");
+  cluster_[0].Release(raft::Index(cluster_.entries.size()));
+  for (int i = 0; i < 20; ++i) Tick(cluster_[i % 2], 1);
+  EXPECT_EQ(Head().gaps(), 0U);
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, AGapIsCountedAndAFullBackupFollows) {
+  Put(1);
+  for (int i = 0; i < 3; ++i) cluster_.Commit("put { key: 'a' }");
+  cluster_[0].Release(raft::Index(cluster_.entries.size() - 1));
+  Tick(cluster_[0], 8);
+  EXPECT_EQ(Head().gaps(), 1U);
+  ExpectWhole(cluster_[0]);
+  EXPECT_THAT(world_.Restore({.revision = 3}).status(),
+              testing::AllOf(Says("has a gap"), Says("reached is revision 2 ")));
+}
+
+TEST_F(WriterTest, ItMendsALostEndADamagedHeadAndAnEmptiedArchive) {
+  const std::function<void()> faults[] = {
+      [&] { objects_.erase(LinkName(Head().number())); },
+      [&] { objects_[LinkName(Head().number())][30] ^= 1; },
+      [&] { objects_.erase(DataName(cluster_[0].backups->backups().back())); },
+      [&] { objects_.clear(); }};
+  for (const auto& fault : faults) {
+    Put(2);
+    fault();
+    Tick(cluster_[0], 40);
+    ExpectWhole(cluster_[0]);
+  }
+}
+
+TEST_F(WriterTest, AClusterOnNewDisksWritesNothingUntilItClaims) {
+  Put(2);
+  const auto before = objects_;
+  TestCluster wiped(&world_, "b", 1);
+  world_.now += std::chrono::hours(24);
+  EXPECT_THAT(wiped[0].Tick(), Says("belongs to another cluster"));
+  EXPECT_EQ(objects_, before);
+  ASSERT_EQ(wiped[0].log->TakeArchive(/*force=*/false), absl::OkStatus());
+  EXPECT_THAT(cluster_[0].Tick(), Says("has begun timeline 2"));
+}
+
+TEST_F(WriterTest, AClusterOnCopiedDisksCannotFork) {
+  TestCluster copy(&world_, "a", 3);
+  Put(1);
+  copy.Commit("put { key: 'other' }");
+  copy.Commit("put { key: 'other' }");
+  EXPECT_THAT(copy[0].Tick(), Says("copied disks"));
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, ARestoreBeginsATimelineAndTheOldOneStays) {
+  Put(4);
+  TestCluster restored(&world_, RestoreDirectoryAt(3));
+  Tick(restored[0], 1);
+  restored.Commit("put { key: 'new' }");
+  Tick(restored[0], 1);
+  ExpectWhole(restored[0]);
+  EXPECT_EQ(world_.Restore({.timeline = 1}).value(),
+            store::RecordsToRestore(*cluster_[0].machine).value());
+  EXPECT_NE(world_.Restore({.revision = 4}).value(),
+            world_.Restore({.revision = 4, .timeline = 1}).value());
+
+  // The old owner comes back after the object that has replaced it has expired.
+  for (int i = 0; i < 10; ++i) {
+    world_.now += kTestBackupInterval;
+    restored.Commit("put { key: 'new' }");
+    Tick(restored[0], 1);
+  }
+  ASSERT_FALSE(objects_.contains(LinkName(7)));
+  cluster_.Commit("put { key: 'late' }");
+  EXPECT_THAT(cluster_[0].Tick(), Says("has begun timeline 2"));
+}
+
+TEST_F(WriterTest, ATrialRestoreThatWasRefusedDoesNotAskAgain) {
+  Put(2);
+  TestCluster first(&world_, RestoreDirectoryAt(2));
+  TestCluster second(&world_, RestoreDirectoryAt(3));
+  world_.meanwhile = [&] { cluster_[0].Step().IgnoreError(); };
+  EXPECT_THAT(first[0].Tick(), Says("still archives"));
+  EXPECT_THAT(second[0].Tick(), Says("still archives"));
+  world_.meanwhile = [] {};
+  first[0].Reboot();
+  EXPECT_THAT(first[0].Tick(), Says("belongs to another cluster"));
+  EXPECT_EQ(Head().timeline(), 1U);
+}
+
+TEST_F(WriterTest, AClusterWithoutALeaderDoesNotAnswer) {
+  cluster_[0].leader = raft::kNobody;
+  world_.meanwhile = [&] { cluster_[0].Step().IgnoreError(); };
+  TestCluster restored(&world_, RestoreDirectoryAt(1));
+  Tick(restored[0], 1);
+  EXPECT_EQ(Head().timeline(), 2U);
+}
+
+TEST_F(WriterTest, AnEncryptedArchiveGetsNoPlainText) {
+  UseNewKey();
+  Put(2);
+  cluster_.recipients.clear();
+  cluster_.Commit("put { key: 'key' value: 'value 9' }");
+  EXPECT_THAT(cluster_[0].Tick(), Says("--backup-recipients-file"));
+  for (const auto& [name, bytes] : objects_)
+    EXPECT_EQ(bytes.find("value "), std::string::npos) << name;
+}
+
+TEST_F(WriterTest, TheKeyOfTokensStaysOut) {
+  // Compression leaves this text as it is.
+  const std::string key = "QwZxJ9KpV3mYb7Ld";
+  cluster_.Commit("auth_user_add { name: 'root' }");
+  cluster_.Commit("auth_user_grant_role { user: 'root' role: 'root' }");
+  cluster_.Commit("auth_enable {}");
+  cluster_.Commit("authenticate { simple_token: '" + key + "' }");
+  BackUp();
+  ASSERT_EQ(cluster_[0].machine->auth()->token_key, key);
+  ASSERT_EQ(cluster_[0].backups->backups().size(), 2U);
+  for (const auto& [name, bytes] : objects_) EXPECT_EQ(bytes.find(key), std::string::npos) << name;
+}
+
+TEST(ChainTest, ItFindsTheHeadWithoutListingAll) {
+  MemoryStore store;
+  for (uint64_t number = 5000; number <= 105'432; ++number) store.objects[LinkName(number)];
+  store.objects["log/notes.txt"];
+  EXPECT_EQ(LastLinkNumber(&store, 0).value(), 105'432U);
+  EXPECT_LT(store.listed, 10'000U);
+}
+
+TEST(LagTest, ItIsTheAgeOfTheOldestEntryThatWaits) {
+  using std::chrono::seconds;
+  Lag lag;
+  const base::TimePoint start;
+  EXPECT_EQ(lag.Update(5, 5, start), seconds(0));
+  EXPECT_EQ(lag.Update(6, 5, start + seconds(60)), seconds(0));
+  EXPECT_EQ(lag.Update(9, 5, start + seconds(62)), seconds(2));
+  EXPECT_EQ(lag.Update(9, 7, start + seconds(63)), seconds(1));
+  EXPECT_EQ(lag.Update(9, 9, start + seconds(64)), seconds(0));
+}
+
+}  // namespace
+}  // namespace server::archive
