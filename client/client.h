@@ -282,4 +282,8 @@ class Client {
   std::unique_ptr<Connections> connections_;
 };
 
+// True if a standby or a fenced cluster has refused a request. It has not run, so a client tries
+// its next endpoint.
+bool IsReadOnlyRefusal(const absl::Status& status);
+
 }  // namespace client

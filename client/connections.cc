@@ -86,9 +86,14 @@ void SetDeadline(base::TimePoint now, base::TimePoint deadline, grpc::ClientCont
   if (deadline != base::kForever) context->set_deadline(WallTimeAfter(deadline - now));
 }
 
+bool IsReadOnlyRefusal(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) &&
+         absl::StartsWith(status.message(), "datum: read-only:");
+}
+
 bool MayRespondElsewhere(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         IsLearnerRefusal(status);
+         IsLearnerRefusal(status) || IsReadOnlyRefusal(status);
 }
 
 Connections::Connections(Options options)
@@ -178,7 +183,8 @@ absl::Status Connections::TryOne(const Endpoint& endpoint, Repeat repeat, base::
   bool sent = false;
   const absl::Status status = SendTo(endpoint, deadline, patience, attempt, &sent);
   const bool time_left = clock_.Now() < deadline;
-  const bool may_repeat = repeat != Repeat::kOnlyUnsent || !sent || IsLearnerRefusal(status);
+  const bool may_repeat = repeat != Repeat::kOnlyUnsent || !sent || IsLearnerRefusal(status) ||
+                          IsReadOnlyRefusal(status);
   *elsewhere = time_left && may_repeat && MayRespondElsewhere(status);
   return status;
 }

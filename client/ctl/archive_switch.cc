@@ -73,7 +73,8 @@ absl::Status WaitUntilPromoted(const Client& client) {
 absl::StatusOr<SwitchResponse> Switch(const Command& command) {
   const Arguments& arguments = command.arguments;
   if (arguments.verb == Verb::kArchiveHandOver) {
-    RETURN_IF_ERROR(Confirm(arguments, {"this cluster takes no writes afterwards"}, Asks::kIfSurprised));
+    RETURN_IF_ERROR(
+        Confirm(arguments, {"this cluster takes no writes afterwards"}, Asks::kIfSurprised));
     return command.client->ArchiveHandOver();
   }
   if (arguments.verb == Verb::kArchiveClaim)

@@ -30,6 +30,15 @@
 namespace client {
 namespace {
 
+// A standby or a fenced cluster would answer ReadPrefix with older files. They refuse this Range,
+// and the client then stays with another endpoint.
+absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string& prefix) {
+  const absl::Status probed = client.Range(RangeOf(prefix)).status();
+  if (IsReadOnlyRefusal(probed) || absl::IsUnavailable(probed) || absl::IsDeadlineExceeded(probed))
+    return probed;
+  return ReadPrefix(client, prefix, std::nullopt);
+}
+
 using datum::applications::ReportRequest;
 
 // A check or a reload may fail for a cause that passes, such as a program that is still starting.
@@ -181,7 +190,7 @@ class SyncLoop {
     installer_.ForgetRevisions();
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
-      ASSIGN_OR_RETURN(KeysAtMoment keys, ReadPrefix(*client, prefix_, std::nullopt));
+      ASSIGN_OR_RETURN(KeysAtMoment keys, ReadCurrent(*client, prefix_));
       has_read_ = true;
       const int64_t revision = keys.revision;
       if (subscription == nullptr) {
@@ -233,7 +242,7 @@ int RunSync(Command* command) {
   if (!folder.ok()) return Fail(folder.status(), kFailed);
   Installer installer(arguments.sync, prefix, folder->get());
   if (!arguments.sync.once) return SyncLoop(arguments.options, prefix, &installer).Run();
-  auto keys = ReadPrefix(*command->client, prefix, std::nullopt);
+  auto keys = ReadCurrent(*command->client, prefix);
   if (!keys.ok()) return Fail(keys.status(), kFailed);
   installer.Take(*std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;
