@@ -65,7 +65,8 @@ absl::StatusOr<std::vector<Stanza>> ParseStanzas(std::span<const std::string> li
     }
     std::string text;
     do {
-      if (++line == lines.end() || line->size() > kBodyColumns) return DamagedHeader();
+      ++line;
+      if (line == lines.end() || line->size() > kBodyColumns) return DamagedHeader();
       text += *line;
     } while (line->size() == kBodyColumns);
     ASSIGN_OR_RETURN(const std::string body, FromBase64(text));

@@ -23,7 +23,7 @@ constexpr char kSecretPrefix[] = "age-secret-key-";
 
 // Never quotes the line, because it may be a secret.
 const char* WhyNoKey(std::string_view line, bool wants_secret) {
-  constexpr char kMistyped[] = "the key is cut or mistyped, or other text follows it";
+  static constexpr char kMistyped[] = "the key is cut or mistyped, or other text follows it";
   if (line.starts_with(kSecretPrefix)) {
     return wants_secret ? kMistyped
                         : "this is a secret key; `age-keygen -y FILE` prints its public key";
