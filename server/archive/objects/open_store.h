@@ -24,7 +24,8 @@ struct StoreOptions {
   uint64_t min_free_bytes = 0;
 };
 
-// Uses neither the folder nor the network. Errors: InvalidArgument, also for a URL with a secret.
+// Reads AWS's variables and profile, but uses neither the folder nor the network.
+// Errors: InvalidArgument, also for a URL with a secret.
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const StoreOptions& options);
 
 }  // namespace server::archive

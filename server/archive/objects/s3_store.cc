@@ -133,11 +133,11 @@ class S3Store final : public ObjectStore {
     if (found->size() == count_max) return absl::OkStatus();
     // That folder may take one place of the page.
     const size_t keys = std::min(count_max - found->size(), kKeysPerRequest - 1) + 1;
-    http_client::Query query = {{"list-type", "2"},
-                                {"delimiter", "/"},
+    // Version 2 of this call has tokens with '+', which libcurl 8.14 signs wrongly (curl #20543).
+    http_client::Query query = {{"delimiter", "/"},
                                 {"prefix", bucket_.prefix() + folder},
                                 {"max-keys", absl::StrCat(keys)}};
-    if (after > folder) query["start-after"] = bucket_.prefix() + after.substr(0, slash);
+    if (after > folder) query["marker"] = bucket_.prefix() + after.substr(0, slash);
     const auto take = [&](pugi::xml_node page) -> absl::StatusOr<bool> {
       for (const ListedObject& entry : EntriesOf(page)) {
         if (!entry.name.starts_with(folder) || entry.name <= std::max(after, folder)) continue;
@@ -150,8 +150,8 @@ class S3Store final : public ObjectStore {
       }
       return true;
     };
-    return bucket_.ForEachPage({.query = query}, "ListBucketResult",
-                               {{"continuation-token", "NextContinuationToken"}}, take);
+    return bucket_.ForEachPage({.query = query}, "ListBucketResult", {{"marker", "NextMarker"}},
+                               take);
   }
 
   // Errors: also OutOfRange if the object has no byte at `from`, or the server goes on after `end`.

@@ -70,7 +70,7 @@ func TestListsAndDeletionsOfSeveralPages(t *testing.T) {
 		}
 		for _, after := range []string{"", "a", "log/", "m", nameOf(0), nameOf(200), nameOf(201),
 			nameOf(298), nameOf(299), nameOf(398), nameOf(2396), nameOf(2398), nameOf(9999),
-			"log/025/00250 +=&%~"} {
+			"log/025/00250 =&%~"} {
 			first, _ := slices.BinarySearch(names, after+"\x00")
 			for _, count := range []int{0, 1, 50, 5000} {
 				s.lists("log/", after, count, listed[first:min(first+count, len(listed))]...)

@@ -84,7 +84,7 @@ func (s *store) ok(words ...any) []string {
 	s.Helper()
 	answer := strings.Fields(s.call(words...))
 	if answer[0] != "OK" {
-		s.Fatalf("%.200s: %v", fmt.Sprint(words), answer)
+		s.Fatalf("%.200s: %v", fmt.Sprintln(words...), answer)
 	}
 	return answer[1:]
 }

@@ -53,6 +53,8 @@ type Server struct {
 	Endpoint
 	process *launcher.Member
 	home    string
+	// SeaweedFS puts these into /tmp, whatever its flags say.
+	sockets []string
 }
 
 const identities = `{"identities": [
@@ -74,11 +76,14 @@ func Start() (*Server, error) {
 		"-master.telemetry=false", "-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms",
 		"-volume.max=64", "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0"}
+	var sockets []string
 	for i, part := range []string{"s3", "master", "volume", "filer"} {
 		flags = append(flags, fmt.Sprintf("-%s.port=%d", part, ports[2*i]),
 			fmt.Sprintf("-%s.port.grpc=%d", part, ports[2*i+1]))
+		sockets = append(sockets, fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, ports[2*i+1]))
 	}
 	s := &Server{Endpoint: Endpoint(fmt.Sprint("http://127.0.0.1:", ports[0])), home: home,
+		sockets: sockets,
 		process: launcher.Program("weed", "weed", home, flags, []string{"HOME=" + home})}
 	if err := s.launch(); err != nil {
 		defer s.Close()
@@ -98,8 +103,12 @@ func (s *Server) launch() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	return must.Poll(ctx, func(ctx context.Context) error {
-		// An administrator's first object creates the bucket. A large one also needs a volume.
-		_, err := s.Do(ctx, "PUT", "/ready", strings.Repeat("x", 1<<20))
+		// An administrator's first object creates the bucket. A new master may then hold the second
+		// one for 15 s, to wait for more volume servers.
+		_, err := s.Do(ctx, "PUT", "/ready", "1")
+		if err == nil {
+			_, err = s.Do(ctx, "PUT", "/ready", "2")
+		}
 		if err != nil && s.process.Running() {
 			return must.NotYet("%v", err)
 		}
@@ -131,5 +140,7 @@ func (s *Server) Do(ctx context.Context, method, path, body string) (string, err
 // Close ends the server, and deletes its data.
 func (s *Server) Close() {
 	_ = s.process.Kill9()
-	_ = os.RemoveAll(s.home)
+	for _, path := range append(s.sockets, s.home) {
+		_ = os.RemoveAll(path)
+	}
 }

@@ -2,6 +2,7 @@
 
 #include "server/archive/objects/aws/answer.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 

@@ -123,7 +123,9 @@ absl::Status Bucket::ForEachPage(BucketCall call, const char* root, const Marker
     if (!wants_more || !page.child("IsTruncated").text().as_bool()) return absl::OkStatus();
     last = call.query;
     for (const auto& [parameter, element] : markers) {
-      call.query[parameter] = page.child_value(element.c_str());
+      const std::string marker = page.child_value(element.c_str());
+      // An empty one would begin the list again.
+      if (!marker.empty()) call.query[parameter] = marker;
     }
   }
   return absl::FailedPreconditionError(Describe(call.name) + ": the server's list has no end");
