@@ -28,6 +28,8 @@ namespace {
 
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
+// Those of a standby only read, and a promotion may be waiting.
+constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
 
 // Opens the data directory. If it is empty, the other members are asked who this member is.
 absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const TlsContexts& tls,
@@ -161,6 +163,9 @@ absl::Status App::StartParts() {
 
 void App::Stop() {
   if (std::exchange(stopped_, true)) return;
+  const bool is_standby = member_.config.IsStandby();
+  // First, so that a promotion has responded before the grace begins.
+  if (is_standby) archiving_.Stop();
   member_.HandOver();
 
   announcer_.Stop();
@@ -170,7 +175,9 @@ void App::Stop() {
   if (nacos_ != nullptr) nacos_->BeginStop();
   member_.BeginStop();
 
-  listeners_.Close(&member_, kStopGrace, [this] { archiving_.Stop(); });
+  listeners_.Close(&member_, is_standby ? kStandbyStopGrace : kStopGrace, [&] {
+    if (!is_standby) archiving_.Stop();
+  });
 
   announcer_.Join();
   reports_.FinishStop();

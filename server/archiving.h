@@ -38,7 +38,7 @@ class Archiving {
 
   // Requires: no client can call yet.
   void Start() { role_->Start(); }
-  // Requires: the node has stopped.
+  // Requires: the node does not run.
   void Stop();
 
   const archive::Role& role() const { return *role_; }

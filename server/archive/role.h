@@ -29,7 +29,7 @@ class Role {
   virtual ~Role() = default;
 
   virtual void Start() = 0;
-  // Requires: the node has stopped. A switch that still runs ends soon.
+  // Requires: the node does not run. A switch that still runs ends soon.
   virtual void Stop() = 0;
 
   virtual StatusResponse Status() const = 0;

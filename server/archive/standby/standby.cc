@@ -30,6 +30,10 @@ constexpr uint64_t kPinnedBehind = 10;
 constexpr int64_t kBumpMin = 1'000'000'000;
 constexpr int64_t kBumpPerMs = 1000;
 
+absl::Status WithForceHint(const absl::Status& status) {
+  return {status.code(), absl::StrCat(status.message(), ". --force promotes what the standby has")};
+}
+
 absl::Status NotACluster() {
   return absl::FailedPreconditionError(
       "this server is a standby. `datumctl standby promote` makes it a cluster");
@@ -64,7 +68,11 @@ std::optional<base::Duration> Standby::Step() {
   if (promotion_waits_) return kPollPause;
   const std::lock_guard lock(work_mutex_);
   if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
-  absl::Status status = parts_.clock->Now() >= look_due_ ? LookAtHead() : absl::OkStatus();
+  absl::Status status;
+  if (parts_.clock->Now() >= look_due_) {
+    status = LookAtHead();
+    status.Update(NoteProgress());
+  }
   const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
   if (status.ok() && !more.ok()) {
     // The process has ended during a promotion.
@@ -92,15 +100,19 @@ absl::Status Standby::LookAtHead() {
                              "To follow it, empty the data directory");
   }
   follower_.Expect(head.number());
-  const uint64_t taken = follower_.last().number();
-  if (taken + kPinnedBehind >= head.number()) pin_.Release();
-  if (taken != state_.last().number()) {
-    if (taken + kPinnedBehind < head.number()) pin_.Hold(taken);
-    *state_.mutable_last() = follower_.last();
-    RETURN_IF_ERROR(WriteStandbyState(parts_.config->data_dir, state_));
-  }
   look_due_ = parts_.clock->Now() + kHeadInterval;
   return absl::OkStatus();
+}
+
+absl::Status Standby::NoteProgress() {
+  const uint64_t taken = follower_.last().number();
+  const bool is_behind = taken + kPinnedBehind < chain_.head().number();
+  if (!is_behind) pin_.Release();
+  // The pin of a standby that is stuck must end.
+  if (taken == state_.last().number()) return absl::OkStatus();
+  if (is_behind) pin_.Hold(taken);
+  *state_.mutable_last() = follower_.last();
+  return WriteStandbyState(parts_.config->data_dir, state_);
 }
 
 absl::StatusOr<bool> Standby::Follow() {
@@ -174,7 +186,7 @@ int64_t Standby::FirstRevision(const Link& head) const {
 }
 
 absl::Status Standby::TakeArchive(bool force, std::string* warning) {
-  RETURN_IF_ERROR(LookAtHead());
+  RETURN_IF_ERROR(force ? LookAtHead() : WithForceHint(LookAtHead()));
   absl::Status whole = CatchUp();
   if (OwnsArchive()) return absl::OkStatus();
   if (whole.ok() && !force) {
@@ -183,9 +195,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
     whole = CatchUp();
   }
   if (parts_.storage->machine->lost()) return whole;
-  if (!whole.ok() && !force) {
-    return {whole.code(), absl::StrCat(whole.message(), ". --force promotes what the standby has")};
-  }
+  if (!force) RETURN_IF_ERROR(WithForceHint(whole));
   *warning = whole.ok() ? ""
                         : absl::StrCat("the archive has more than this server could take: ",
                                        whole.message());

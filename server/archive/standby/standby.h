@@ -50,6 +50,7 @@ class Standby final : public Role {
   // These require work_mutex_.
   absl::StatusOr<bool> Follow();
   absl::Status LookAtHead();
+  absl::Status NoteProgress();
   absl::Status CatchUp();
   // Loads a backup that is beyond the place where the follower is stuck, if there is one.
   absl::Status Reload();

@@ -81,7 +81,8 @@ void Archiver::ArchiveLog() {
     if (absl::IsFailedPrecondition(more.status()) && log_.standing() == Standing::kFormerOwner &&
         !machine.fenced()) {
       // Then the fence holds on all members, also without the archive. The next step tries again.
-      SetFence(*parts_.gate, true).IgnoreError();
+      if (SetFence(*parts_.gate, true).ok())
+        LOG(WARNING) << "cluster fenced by_timeline=" << log_.head().timeline();
     }
     lock.unlock();
     // Never 0, so that a switch gets the lock.

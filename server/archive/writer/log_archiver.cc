@@ -133,18 +133,21 @@ absl::Status LogArchiver::TakeArchive(bool force) {
 }
 
 absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
+  const bool has_leader = node.leader != raft::kNobody;
+  // The answer has no entries, which could take too long. A cluster without a quorum gives none,
+  // because it must not keep its standby from taking over.
+  if (has_leader && head().is_question() && !chain_.is_broken())
+    RETURN_IF_ERROR(chain_.Append(chain_.Next()));
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
   const Point& end = head().end();
   if (applied.index() < end.index()) return absl::OkStatus();
   const base::TimePoint now = source_.clock->Now();
-  const bool has_leader = node.leader != raft::kNobody;
   const bool has_backlog = !end.has_live_bytes();
   const bool entries_are_due =
       applied.index() > end.index() &&
       (turn == Turn::kTake || has_backlog || seen_at_ + interval_ <= now + kLookInterval);
-  // A cluster without a quorum must not keep its standby from taking over.
-  const bool sign_is_due = has_leader && (head().is_question() || chain_.is_broken() ||
-                                          seen_at_ + kHeartbeatInterval <= now);
+  const bool sign_is_due =
+      has_leader && (chain_.is_broken() || seen_at_ + kHeartbeatInterval <= now);
   if (!entries_are_due && !sign_is_due) {
     due_since_ = now;
     return absl::OkStatus();
@@ -160,8 +163,7 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   if (entries.ok()) return Append(applied, *entries);
   const base::Duration patience =
       Leads(node) && !has_backlog ? kGapPatience : kGapPatience + kLongPatience;
-  if (has_leader && (head().is_question() || HasWaited(patience)))
-    return AppendGap(applied, entries.status());
+  if (has_leader && HasWaited(patience)) return AppendGap(applied, entries.status());
   return absl::OkStatus();
 }
 

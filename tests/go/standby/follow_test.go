@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package standby
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+func TestAStandbyHasThePrimarysRightsAndRefusesWithTheReason(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	primary.put("1")
+	must.Succeed(t, primary.TurnOnAuthentication(t.Context()))
+	standby.awaits("user name is empty", "get", "key", "--consistency=s")
+	app, root := "--user=app:"+launcher.Password, "--user=root:"+launcher.Password
+	standby.says("key\n1", app, "get", "key", "--consistency=s")
+	standby.refuses("permission denied", app, "standby", "promote", "--force")
+	for _, line := range []string{"put a b", "del key", "get key", "lease grant 9", "compaction 2",
+		"role add r", "member add m --peer-urls=http://127.0.0.1:1", "limit set l --keys=9",
+		"sync " + t.TempDir() + " --prefix=app/ --once"} {
+		standby.refuses("this server is a standby", strings.Fields(root+" "+line)...)
+	}
+	standby.says("OK", app, "--endpoints="+primary.Member(0).Endpoint(), "put", "key", "2")
+	standby.says("Snapshot saved", root, "snapshot", "save", filepath.Join(t.TempDir(), "b.db"))
+}
+
+func TestADirectoryDoesNotChangeItsRoleByAFlag(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	for member, wrong := range map[*launcher.Member][2]string{
+		primary.Member(0): {"--standby-of=" + primary.url(), "is that of a member"},
+		standby.Member(0): {"--standby-of=", "is that of a standby"},
+	} {
+		must.Succeed(t, member.Stop())
+		err := launcher.Program("wrong", member.Binary(), t.TempDir(), []string{wrong[0],
+			"--name=" + member.Name, "--data-dir=" + member.DataDir(),
+			"--listen-client-urls=" + member.ClientURL, "--advertise-client-urls=" + member.ClientURL,
+			"--listen-peer-urls=" + member.PeerURL}, nil).Restart()
+		if err == nil || !strings.Contains(err.Error(), wrong[1]) {
+			t.Fatalf("%s: %v", wrong[0], err)
+		}
+		must.Succeed(t, member.Restart())
+	}
+}
+
+func TestTheLogWaitsForTheArchiveUpToItsLimit(t *testing.T) {
+	primary, standby := startSites(t, 1, "--log-reserve-bytes=0", "--snapshot-catchup-entries=1",
+		"--memory-bytes=268435456", "--archive-backlog-bytes=200000000")
+	member := primary.Member(0)
+	value := make([]byte, 1<<20)
+	writeWithoutArchive := func(mebibytes int) {
+		primary.unmount()
+		for range mebibytes {
+			rand.Read(value)
+			must.Return[any](t)(primary.client.Put(t.Context(), "large", string(value)))
+		}
+	}
+
+	writeWithoutArchive(140)
+	primary.put("kept")
+	primary.awaits("Last error", "archive", "status")
+	primary.mount()
+	standby.awaitsValue("kept")
+	if strings.Contains(member.Log(), "has a gap") {
+		t.Fatal("the log was not kept")
+	}
+
+	segments := must.Return[[]string](t)(filepath.Glob(member.DataDir() + "/log/[0-9]*"))
+	writeWithoutArchive(270)
+	must.Happen(t, "the log is released", func() bool {
+		_, err := os.Stat(segments[len(segments)-1])
+		return os.IsNotExist(err)
+	})
+	primary.put("after the gap")
+	primary.mount()
+	standby.awaitsValue("after the gap")
+	primary.says("Gaps: 1", "archive", "status")
+}
+
+func TestAStandbyReplacesWhatItHasLost(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	for _, name := range []string{"state-1/CURRENT", "log", "meta", "member"} {
+		must.Succeed(t, standby.Member(0).Kill9())
+		must.Succeed(t, os.RemoveAll(filepath.Join(standby.Member(0).DataDir(), name)))
+		primary.put(name)
+		must.Succeed(t, standby.Member(0).Restart())
+		standby.awaitsValue(name)
+	}
+}
+
+func TestAStandbyKeepsItsStateWhenAnEmptyClusterReplacesTheArchive(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	primary.put("the last copy")
+	standby.awaitsValue("the last copy")
+	must.Succeed(t, primary.Member(0).Kill9())
+	must.Succeed(t, os.RemoveAll(filepath.Join(primary.folder, "archive")))
+	empty := startSite(t, primary.folder, 1, "--archive-url")
+	empty.awaits("Recoverable from: revision", "archive", "status")
+	standby.awaits("another archive has replaced", "archive", "status")
+	standby.says("Promoted", "standby", "promote", "--force")
+	standby.says("the last copy", "get", "key")
+}
