@@ -124,10 +124,11 @@ int VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& op
   PrintWindows(*survey, arguments.format);
   for (const absl::Status& fault : survey->faults) Fail(fault, kFailed);
   if (!survey->faults.empty()) return kFailed;
-  std::cerr << (survey->head.encrypted() && options.identities.empty()
-                    ? "All objects match their hashes. Give --identity-file to check that your key "
-                      "opens them.\n"
-                    : "All objects are whole.\n");
+  std::cerr
+      << (survey->head.encrypted() && options.identities.empty()
+              ? "All objects match their checksums. Give --identity-file to check that your key "
+                "opens them.\n"
+              : "All objects are whole.\n");
   return kDone;
 }
 

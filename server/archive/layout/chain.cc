@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 
 namespace server::archive {
@@ -110,13 +111,17 @@ Link Chain::Next() const {
   return next;
 }
 
-absl::Status Chain::Append(Link link, std::string body) {
-  link.set_body_hash(HashOf(body));
-  const std::string header = Seal(link);
-  const std::string hash = header.substr(header.size() - base::kSha256Bytes);
-  const std::string& object = body.insert(0, header);
+absl::Status Chain::Append(Link link, const AddBody& add_body) {
+  // The checksum does not change the size of the header, so the body is never moved.
+  link.set_body_crc(0);
+  const size_t header_bytes = Seal(link).size();
+  std::string object(header_bytes, '\0');
+  if (add_body) RETURN_IF_ERROR(add_body(&object));
+  link.set_body_crc(base::Crc32c(std::string_view(object).substr(header_bytes)));
+  object.replace(0, header_bytes, Seal(link));
+  const std::string hash = object.substr(header_bytes - base::kSha256Bytes, base::kSha256Bytes);
   const std::string name = LinkName(link.number());
-  absl::Status created = store_->Create(name, object);
+  absl::Status created = store_->Create(name, std::move(object));
   if (created.ok()) head_ = {std::move(link), hash};
   if (!absl::IsAlreadyExists(created)) return created;
   // It may be this object, from an attempt whose answer was lost.

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -60,7 +61,8 @@ class Chain {
   Link Next() const;
 
   // `link` is made from Next. Errors: also Aborted if somebody else was first.
-  absl::Status Append(Link link, std::string body = {});
+  using AddBody = std::function<absl::Status(std::string* object)>;
+  absl::Status Append(Link link, const AddBody& add_body = nullptr);
 
  private:
   absl::Status Search();

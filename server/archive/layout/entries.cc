@@ -79,14 +79,13 @@ absl::StatusOr<std::vector<raft::EntryRef>> DecodeEncrypted(
 
 }  // namespace
 
-absl::StatusOr<std::string> EncodeEntries(const Link& link, std::span<const raft::EntryRef> entries,
-                                          const std::vector<age::Recipient>& recipients) {
+absl::Status EncodeEntries(const Link& link, std::span<const raft::EntryRef> entries,
+                           const std::vector<age::Recipient>& recipients, std::string* object) {
   size_t bytes = 0;
   for (const raft::EntryRef& entry : entries) bytes += kEntryHeaderBytes + entry->command.size();
-  std::string body;
   // With room for the encryption and for the header of the object.
-  body.reserve(bytes + bytes / 1024 + kSealedBytesMax);
-  const auto encrypt = age::Encrypt(recipients, AppendTo(&body));
+  object->reserve(bytes + bytes / 1024 + kSealedBytesMax);
+  const auto encrypt = age::Encrypt(recipients, AppendTo(object));
   RETURN_IF_ERROR(encrypt->Add(BodyPrefix(link)));
   for (const raft::EntryRef& entry : entries) {
     const std::optional<std::string> changed = WithoutTokenKey(*entry);
@@ -98,8 +97,7 @@ absl::StatusOr<std::string> EncodeEntries(const Link& link, std::span<const raft
     RETURN_IF_ERROR(encrypt->Add({header.data(), header.size()}));
     RETURN_IF_ERROR(encrypt->Add(command));
   }
-  RETURN_IF_ERROR(encrypt->Finish());
-  return body;
+  return encrypt->Finish();
 }
 
 absl::StatusOr<std::vector<raft::EntryRef>> DecodeEntries(

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/core/types.h"
 #include "server/archive/layout/sealed.h"
@@ -28,9 +29,10 @@ namespace server::archive {
 inline constexpr size_t kBodyBytes = 4 << 20;
 inline constexpr size_t kEntryHeaderBytes = 13;
 
-// Leaves out the key of tokens. With it, a reader of the archive could log in to the cluster.
-absl::StatusOr<std::string> EncodeEntries(const Link& link, std::span<const raft::EntryRef> entries,
-                                          const std::vector<age::Recipient>& recipients);
+// Appends the body. Leaves out the key of tokens. With it, a reader of the archive could log in to
+// the cluster.
+absl::Status EncodeEntries(const Link& link, std::span<const raft::EntryRef> entries,
+                           const std::vector<age::Recipient>& recipients, std::string* object);
 
 // Errors: DataLoss; Unauthenticated; base::NewerDataError.
 absl::StatusOr<std::vector<raft::EntryRef>> DecodeEntries(

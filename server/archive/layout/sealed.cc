@@ -15,13 +15,14 @@ namespace {
 constexpr std::string_view kMagic = "datum-archive 1\n";
 constexpr size_t kRecordOffset = kMagic.size() + sizeof(uint32_t);
 
-}  // namespace
 
 std::string HashOf(std::string_view bytes) {
   base::Sha256 hash;
   hash.Add(bytes);
   return hash.Finish();
 }
+
+}  // namespace
 
 std::string Seal(const google::protobuf::MessageLite& record) {
   std::string bytes(kMagic);

@@ -25,7 +25,6 @@ using datum::archive::Point;
 
 inline constexpr size_t kSealedBytesMax = 64 << 10;
 
-std::string HashOf(std::string_view bytes);
 
 std::string Seal(const google::protobuf::MessageLite& record);
 

@@ -46,9 +46,9 @@ class FolderStore final : public ObjectStore {
         disk_(options.path),
         cleaner_(options.path) {}
 
-  absl::Status Create(const std::string& name, std::string_view bytes) override {
+  absl::Status Create(const std::string& name, std::string bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    return Run([name, bytes = std::string(bytes), draft = files_.NewDraft()](auto& files) {
+    return Run([name, bytes = std::move(bytes), draft = files_.NewDraft()](auto& files) {
       absl::Status status = files.Write(draft, 0, bytes, 0);
       if (status.ok()) status = files.Publish(draft, name);
       if (!status.ok()) unlink(draft.c_str());

@@ -48,7 +48,7 @@ class ObjectStore {
   // Writes an object atomically and durably. Of several calls with one name, one succeeds.
   // Errors: AlreadyExists, also if the object is from a lost attempt of this call. After any other
   //         error, the object may exist.
-  virtual absl::Status Create(const std::string& name, std::string_view bytes) = 0;
+  virtual absl::Status Create(const std::string& name, std::string bytes) = 0;
 
   // Requires: nobody else uses `name`. The object will have about `expected_bytes`.
   virtual absl::StatusOr<std::unique_ptr<Upload>> BeginUpload(const std::string& name,

@@ -30,7 +30,7 @@ class S3Store final : public ObjectStore {
   S3Store(const aws::Location& location, bool may_ask_instance)
       : bucket_(location, may_ask_instance) {}
 
-  absl::Status Create(const std::string& name, std::string_view bytes) override {
+  absl::Status Create(const std::string& name, std::string bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     if (!keeps_objects_) RETURN_IF_ERROR(CheckKeepsObjects());
     keeps_objects_ = true;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 #include "server/archive/layout/entries.h"
 #include "server/config/config.h"
@@ -41,7 +42,8 @@ absl::Status LogReader::Advance() {
   RETURN_IF_ERROR(object.status());
   std::string_view body = *object;
   ASSIGN_OR_RETURN(HashedLink found, TakeLink(next_, &body));
-  if (HashOf(body) != found.link.body_hash()) return Damaged(name, "it does not match its SHA-256");
+  if (base::Crc32c(body) != found.link.body_crc())
+    return Damaged(name, "it does not match its checksum");
   if (!current_.hash.empty() && found.link.previous_hash() != current_.hash) {
     return Damaged(name, "it does not continue " + LinkName(next_ - 1));
   }

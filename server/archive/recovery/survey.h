@@ -34,7 +34,7 @@ struct Survey {
 // Reads only the manifests, and the header at the end of each run.
 absl::StatusOr<Survey> ListArchive(ObjectStore* store);
 
-// Reads and checks every object. Without identities, encrypted ones are checked by their hashes.
+// Reads and checks every object. Without identities, encrypted ones are checked by their checksums.
 absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
                                      const std::vector<age::Identity>& identities,
                                      const base::OnProgress& on_progress);

@@ -210,8 +210,8 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
     end->set_time_ms(std::max(TimeOf(*entries.back()), head().end().time_ms()));
   }
   link.set_entry_crc(CrcOf(*entries.back()));
-  ASSIGN_OR_RETURN(std::string body, EncodeEntries(link, entries, recipients));
-  return chain_.Append(std::move(link), std::move(body));
+  return chain_.Append(
+      link, [&](std::string* object) { return EncodeEntries(link, entries, recipients, object); });
 }
 
 absl::Status LogArchiver::AppendGap(const Point& applied, const absl::Status& cause) {

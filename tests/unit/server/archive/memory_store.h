@@ -26,9 +26,9 @@ namespace server::archive {
 
 class MemoryStore final : public ObjectStore {
  public:
-  absl::Status Create(const std::string& name, std::string_view bytes) override {
+  absl::Status Create(const std::string& name, std::string bytes) override {
     RETURN_IF_ERROR(before_write());
-    if (!objects.emplace(name, bytes).second) return absl::AlreadyExistsError(name);
+    if (!objects.emplace(name, std::move(bytes)).second) return absl::AlreadyExistsError(name);
     return after_write();
   }
 
