@@ -93,6 +93,7 @@
                     <include>etcd/v3election.proto</include>
                     <include>etcd/v3lock.proto</include>
                     <include>applications.proto</include>
+                    <include>archive.proto</include>
                     <include>cluster_format.proto</include>
                     <include>configuration.proto</include>
                     <include>limits.proto</include>
