@@ -18,7 +18,7 @@ import (
 
 // Options are for Open. Only Endpoints is required.
 type Options struct {
-	// The members, as host:port or as URLs.
+	// The members, as host:port or as URLs. With a standby, name the servers of both sites.
 	Endpoints []string
 	// The keys to follow, such as "/app/". Names in a View leave it out. As in `datumctl apply`, it
 	// gets a slash at its end if it has none.
@@ -74,8 +74,8 @@ type Config struct {
 }
 
 // Open returns when it has loaded the prefix. If no member answers, it returns the stale view of
-// the cache file, or else tries until ctx ends. A wrong password or a missing right is an error at
-// once. ctx has no effect on the result.
+// a standby or of the cache file, or else tries until ctx ends. A wrong password or a missing right
+// is an error as soon as each endpoint was asked. ctx has no effect on the result.
 func Open(ctx context.Context, options Options) (*Config, error) {
 	if len(options.Endpoints) == 0 {
 		return nil, errors.New("config: no endpoints are given")
@@ -144,6 +144,18 @@ func (c *Config) useCacheFile() {
 	}
 }
 
+// knownRevision is that of the view, or before the first view that of the cache file, or 0.
+func (c *Config) knownRevision() int64 {
+	if view := c.View(); view != nil {
+		return view.revision
+	}
+	// A file that cannot be read has nothing to keep.
+	if saved, _ := c.cache.newest(); saved != nil {
+		return saved.revision
+	}
+	return 0
+}
+
 // View returns the newest view. It never changes, so all its values belong to one revision.
 func (c *Config) View() *View { return c.view.Load() }
 
@@ -167,7 +179,7 @@ func (c *Config) publish(view *View, names []string) {
 	for _, update := range c.bindings {
 		c.refusal = errors.Join(c.refusal, update(view))
 	}
-	if c.refusal == nil && !view.stale {
+	if c.refusal == nil {
 		c.unsaved = view
 	}
 	differs := before != nil && (len(names) > 0 || before.stale != view.stale)

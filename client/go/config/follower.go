@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,12 +28,20 @@ const (
 // A follower makes the views of a Config. It uses one member at a time, and takes them in turn.
 type follower struct {
 	config *Config
-	// Gets nil after a load, and the error after a refusal or a round without an answer.
+	// Gets nil after a load, and the error after a round without one.
 	news chan<- error
 
-	// Both count from the last watch that has worked.
+	// All count from the last watch that has worked on a cluster in charge.
 	failures int
 	told     causes
+	round    round
+}
+
+// A round is what the follower has learned from its failures since it last fell back.
+type round struct {
+	asked   int
+	standby string
+	refusal error
 }
 
 func isRefusal(err error) bool {
@@ -43,30 +52,88 @@ func isRefusal(err error) bool {
 func (f *follower) run(life context.Context) {
 	options := &f.config.options
 	members := len(options.Endpoints)
-	for turn := rand.IntN(members); ; turn++ {
+	for turn := rand.IntN(members); ; {
 		endpoint := options.Endpoints[turn%members]
-		// On a slow link, a page may need more time.
-		patience := options.Timeout * time.Duration(1+min(f.failures/members, 5))
-		err := inSession(life, options, endpoint, patience, f.follow)
+		err := inSession(life, options, endpoint, f.patience(), f.follow)
 		if life.Err() != nil {
 			return
 		}
-		f.failures++
-		err = fmt.Errorf("config: %s: %w", endpoint, err)
-		if f.told.isNew(endpoint, err) {
-			f.config.report(err)
-		}
-		if f.failures >= members || isRefusal(err) {
-			f.tell(err)
-		}
-		if view := f.config.View(); f.failures > members && view != nil && !view.stale {
-			stale := *view
-			stale.stale = true
-			f.config.publish(&stale, nil)
+		f.fail(endpoint, err)
+		if f.mayFallBack() {
+			turn = f.fallBack(life)
+		} else {
+			turn++
 		}
 		// Applications must not all come back at the same moment.
 		pause(life, rand.N(50*time.Millisecond<<min(f.failures/members, 5)))
 	}
+}
+
+// On a slow link, a page may need more time.
+func (f *follower) patience() time.Duration {
+	options := &f.config.options
+	return options.Timeout * time.Duration(1+min(f.failures/len(options.Endpoints), 5))
+}
+
+func (f *follower) fail(endpoint string, err error) {
+	members := len(f.config.options.Endpoints)
+	f.failures++
+	f.round.asked++
+	if errors.Is(err, errStandby) {
+		f.round.standby = endpoint
+	} else if err = f.reportOnce(endpoint, err); isRefusal(err) {
+		// It counts only after all were asked: a standby or a fenced cluster may have outdated users.
+		f.round.refusal = err
+	}
+	if view := f.config.View(); f.failures > members && view != nil && !view.stale {
+		stale := *view
+		stale.stale = true
+		f.config.publish(&stale, nil)
+	}
+	if f.failures >= members && !f.mayFallBack() {
+		f.tell(cmp.Or(f.round.refusal, err))
+	}
+}
+
+// reportOnce returns the error with its endpoint.
+func (f *follower) reportOnce(endpoint string, err error) error {
+	err = fmt.Errorf("config: %s: %w", endpoint, err)
+	if f.told.isNew(endpoint, err) {
+		f.config.report(err)
+	}
+	return err
+}
+
+func (f *follower) mayFallBack() bool {
+	if f.round.standby == "" || f.round.asked < len(f.config.options.Endpoints) {
+		return false
+	}
+	if view := f.config.View(); view != nil {
+		return view.stale
+	}
+	// A password that only the standby still takes must not start the application.
+	return f.round.refusal == nil
+}
+
+// fallBack follows standbys until a cluster in charge answers. It returns the turn of that endpoint.
+func (f *follower) fallBack(life context.Context) int {
+	standby := f.round.standby
+	f.round = round{}
+	scouts := startScouts(life, f.config, f.patience(), f.told)
+	for scouts.search.Err() == nil {
+		f.reportOnce(standby, errors.New("no cluster in charge answers, so this standby is used"))
+		err := inSession(scouts.search, &f.config.options, standby, f.patience(), f.followStandby)
+		if scouts.search.Err() != nil {
+			break
+		}
+		f.failures++
+		f.tell(f.reportOnce(standby, err))
+		select {
+		case standby = <-scouts.standbys:
+		case <-scouts.search.Done():
+		}
+	}
+	return scouts.result()
 }
 
 func (f *follower) tell(err error) {
@@ -81,16 +148,36 @@ func (f *follower) tell(err error) {
 func (f *follower) follow(s *session) error {
 	f.config.reporter.forget()
 	for isFirst := true; ; isFirst = false {
-		// This read is linearizable. It also fails if the user may not read the prefix.
-		now, err := s.get(f.config.options.Prefix, clientv3.WithPrefix(), clientv3.WithLimit(1),
-			clientv3.WithKeysOnly())
+		revision, err := s.newestRevision(f.config.options.Prefix)
 		if err != nil {
 			return err
 		}
 		if isFirst {
 			f.config.running.Go(func() { f.keepReporting(s) })
 		}
-		if err = f.load(s, now.Header.Revision); err == nil {
+		if err = f.load(s, revision); err == nil {
+			err = f.watch(s)
+		}
+		if !errors.Is(err, rpctypes.ErrCompacted) {
+			return err
+		}
+	}
+}
+
+// followStandby sends no reports, because nobody waits for them there.
+func (f *follower) followStandby(s *session) error {
+	s.stale = true
+	for {
+		revision, err := s.newestRevision(f.config.options.Prefix)
+		if err != nil {
+			return err
+		}
+		if revision < f.config.knownRevision() {
+			f.tell(errors.New("the standby is behind the cache file"))
+			s.unwatched(func() { rest(s.ctx) })
+			continue
+		}
+		if err = f.load(s, revision); err == nil {
 			err = f.watch(s)
 		}
 		if !errors.Is(err, rpctypes.ErrCompacted) {
@@ -140,7 +227,7 @@ func (f *follower) load(s *session, revision int64) error {
 	if view := f.config.View(); view != nil {
 		before = view.values
 	}
-	view := &View{values: values, revision: revision, strict: f.config.options.Strict}
+	view := &View{values: values, revision: revision, stale: s.stale, strict: f.config.options.Strict}
 	s.unwatched(func() { f.config.publish(view, differences(before, values)) })
 	f.tell(nil)
 	return nil
@@ -152,8 +239,10 @@ func (f *follower) watch(s *session) error {
 		if err := response.Err(); err != nil {
 			return err
 		}
-		f.failures = 0
-		clear(f.told)
+		if !s.stale {
+			f.failures, f.round = 0, round{}
+			clear(f.told)
+		}
 		s.patience.Store(int64(f.config.options.Timeout))
 		s.unwatched(func() { f.take(&response) })
 	}

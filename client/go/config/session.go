@@ -3,12 +3,15 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"datum.dev/client/go/archivepb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -16,6 +19,8 @@ import (
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
 )
+
+var errStandby = errors.New("this server is a standby")
 
 // A session is a connection to one member. It ends as soon as the member fails or is silent.
 // clientv3 alone would wait for it, and would stay with a frozen one.
@@ -27,6 +32,8 @@ type session struct {
 	watchdog *time.Timer
 	// How often the member is asked for a sign of life.
 	interval time.Duration
+	// Makes reads serializable, which a standby requires.
+	stale bool
 }
 
 // inSession returns why the session has ended.
@@ -66,7 +73,33 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 
 func (s *session) get(key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
 	s.watchdog.Reset(time.Duration(s.patience.Load()))
+	if s.stale {
+		options = append(options, clientv3.WithSerializable())
+	}
 	return s.client.Get(s.ctx, key, options...)
+}
+
+// newestRevision also fails if the user may not read the prefix. Unless the session is stale, only a
+// cluster in charge answers, and a standby causes errStandby.
+func (s *session) newestRevision(prefix string) (int64, error) {
+	now, err := s.get(prefix, clientv3.WithPrefix(), clientv3.WithLimit(1), clientv3.WithKeysOnly())
+	if err == nil {
+		return now.Header.Revision, nil
+	}
+	if !isReadOnly(err) {
+		return 0, err
+	}
+	archive, statusErr := archivepb.NewArchiveClient(s.client.ActiveConnection()).
+		Status(s.ctx, &archivepb.StatusRequest{})
+	if archive.GetRole() == archivepb.StatusResponse_STANDBY {
+		return 0, errStandby
+	}
+	return 0, cmp.Or(statusErr, err)
+}
+
+// isReadOnly is true for the refusal of a standby or of a fenced cluster.
+func isReadOnly(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "datum: read-only:")
 }
 
 func isTooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
@@ -114,6 +147,13 @@ func (s *session) HandleConn(_ context.Context, event stats.ConnStats) {
 		time.AfterFunc(10*time.Millisecond, func() { s.end(errors.New("the connection was lost")) })
 	}
 }
+
+func (s *session) HandleRPC(_ context.Context, event stats.RPCStats) {
+	// A fenced cluster ends a watch in this way, and clientv3 would open it there again and again.
+	if end, ok := event.(*stats.End); ok && status.Code(end.Error) == codes.Unavailable && isReadOnly(end.Error) {
+		s.end(end.Error)
+	}
+}
+
 func (*session) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
 func (*session) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
-func (*session) HandleRPC(context.Context, stats.RPCStats)                         {}

@@ -23,7 +23,8 @@ type View struct {
 // Revision is a revision of the store at which the keys had these values.
 func (v *View) Revision() int64 { return v.revision }
 
-// Stale is true while no member answers. The cluster may have newer values then.
+// Stale is true while no cluster in charge answers, also if the view is from a standby. There may be
+// newer values then.
 func (v *View) Stale() bool { return v.stale }
 
 // Names returns the keys without the prefix, sorted.
