@@ -28,7 +28,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"tutorial": made.runTutorial, "faults": made.runFaults, "values in Java": made.decodeInJava,
 		"values": made.decodeTheTable, "outages": made.runOutages, "cache": made.restartOnABadValue,
-		"rollout": made.runRollout, "spring": made.runSpring,
+		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}

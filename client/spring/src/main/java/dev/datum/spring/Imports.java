@@ -64,10 +64,10 @@ final class Imports {
     return first;
   }
 
-  /** Returns the view of the cache file, or null. Only that one is stale. */
+  /** Returns the view of the cache file, or null. A reader gets it by refusing the present one. */
   View cached() {
     try {
-      return first == null ? null : first.readOnce(view -> view.stale() ? view : null);
+      return first == null ? null : first.readOnce(view -> view == first.view() ? null : view);
     } catch (IllegalStateException none) {
       return null;
     }

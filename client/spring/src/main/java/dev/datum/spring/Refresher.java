@@ -162,7 +162,10 @@ final class Refresher
     }
     MutablePropertySources trial = copyOfSources();
     documents.putInto(trial);
-    return new Settings(view.revision(), documents, beans.bind(trial));
+    Settings next = new Settings(view.revision(), documents, beans.bind(trial));
+    // The first settings came over another connection. A standby may not have them yet.
+    boolean isOlder = before != null && view.stale() && view.revision() < settings.revision();
+    return isOlder ? settings : next;
   }
 
   private void install(Settings next) {

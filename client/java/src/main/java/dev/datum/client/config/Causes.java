@@ -29,7 +29,7 @@ final class Causes {
     return message == null || message.isEmpty() ? error.toString() : message;
   }
 
-  boolean isNew(String endpoint, String text) {
+  synchronized boolean isNew(String endpoint, String text) {
     if (told.size() == CAUSES_MAX) {
       clear();
     }
@@ -37,7 +37,7 @@ final class Causes {
     return told.add(endpoint + text.replaceAll("[\\d.]+", ""));
   }
 
-  void clear() {
+  synchronized void clear() {
     told.clear();
   }
 }

@@ -31,6 +31,7 @@ public final class Config implements AutoCloseable {
   private final List<Binding<?>> bindings = new CopyOnWriteArrayList<>();
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
+  private boolean isFromServer;
   private volatile boolean closed;
 
   private Config(Options options) {
@@ -45,10 +46,10 @@ public final class Config implements AutoCloseable {
 
   /**
    * Returns when it has loaded the prefix. If no member answers, it begins with the stale view of
-   * the cache file.
+   * a standby or of the cache file.
    *
-   * @throws IOException at once for a wrong password or a missing right, and else if there is no
-   *     view within {@link Options#openTimeout}
+   * @throws IOException for a wrong password or a missing right as soon as each endpoint was asked,
+   *     and else if there is no view within {@link Options#openTimeout}
    */
   public static Config open(Options options) throws IOException, InterruptedException {
     Config config = new Config(options);
@@ -127,6 +128,16 @@ public final class Config implements AutoCloseable {
     return closed;
   }
 
+  /** That of the view, or before the first view that of the cache file, or 0. */
+  long knownRevision() {
+    try {
+      View known = view == null ? cache.newest() : view;
+      return known == null ? 0 : known.revision();
+    } catch (IOException nothingToKeep) {
+      return 0;
+    }
+  }
+
   void report(Throwable error) {
     synchronized (lock) {
       try {
@@ -146,6 +157,7 @@ public final class Config implements AutoCloseable {
       }
       final View before = view;
       view = next;
+      isFromServer = true;
       bindings.forEach(binding -> binding.update(next, this::report));
       try {
         if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
@@ -176,7 +188,7 @@ public final class Config implements AutoCloseable {
     }
     List<String> refusals =
         bindings.stream().flatMap(one -> one.refusal().stream()).map(Causes::messageOf).toList();
-    if (refusals.isEmpty() && !view.stale()) {
+    if (refusals.isEmpty() && isFromServer) {
       unsaved = view;
     }
     reporter.judge(view, String.join("\n", refusals));

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
@@ -25,8 +26,15 @@ import java.util.stream.Stream;
 
 /** Makes the views of a Config. It uses one member at a time, and takes them in turn. */
 final class Follower implements Runnable {
-  /** Follows a load, a refusal, or a round without an answer. */
+  /** Follows a load, or a round without one. */
   record News(String text, boolean isRefusal) {}
+
+  /** What the follower has learned from its failures since it last fell back. */
+  private static final class Round {
+    int asked;
+    String standby;
+    News refusal;
+  }
 
   private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
   private static final long FIRST_PAGE_KEYS = 16;
@@ -38,9 +46,10 @@ final class Follower implements Runnable {
   private final Queue<News> news;
   private final ByteString prefix;
   private final List<RangeRequest> ranges;
-  // Both count from the last watch that has worked.
+  // All count from the last watch that has worked on a cluster in charge.
   private final Causes told = new Causes();
   private int failures;
+  private Round round = new Round();
 
   Follower(Config config, Options options, Queue<News> news) {
     this.config = config;
@@ -67,17 +76,19 @@ final class Follower implements Runnable {
   public void run() {
     int members = options.endpoints.size();
     ThreadLocalRandom random = ThreadLocalRandom.current();
-    for (int turn = random.nextInt(members); !config.closed(); turn = (turn + 1) % members) {
+    for (int turn = random.nextInt(members); !config.closed(); ) {
       String endpoint = options.endpoints.get(turn);
+      turn = (turn + 1) % members;
       int rounds = Math.min(failures / members, 5);
-      // On a slow link, a page may need more time.
-      Duration patience = options.timeout.multipliedBy(1 + rounds);
       try {
-        try (Session session = new Session(options, endpoint, patience)) {
+        try (Session session = new Session(options, endpoint, patience())) {
           follow(session);
         } catch (IOException | RuntimeException | Error error) {
           // If this thread ended, the view would seem current for ever.
           fail(endpoint, error);
+        }
+        if (mayFallBack()) {
+          turn = fallBack().map(options.endpoints::indexOf).orElse(turn);
         }
         // Applications must not all come back at the same moment.
         Thread.sleep(random.nextLong(50L << rounds));
@@ -88,22 +99,99 @@ final class Follower implements Runnable {
     }
   }
 
-  private void fail(String endpoint, Throwable error) {
-    int members = options.endpoints.size();
+  /** On a slow link, a page may need more time. */
+  private Duration patience() {
+    return options.timeout.multipliedBy(1 + Math.min(failures / options.endpoints.size(), 5));
+  }
+
+  private static News newsOf(String endpoint, Throwable error) {
     Status.Code code = Status.fromThrowable(error).getCode();
-    boolean isRefusal =
-        code == Status.Code.PERMISSION_DENIED || code == Status.Code.INVALID_ARGUMENT;
-    String text = endpoint + ": " + Causes.textOf(error);
+    return new News(
+        endpoint + ": " + Causes.textOf(error),
+        code == Status.Code.PERMISSION_DENIED || code == Status.Code.INVALID_ARGUMENT);
+  }
+
+  private void fail(String endpoint, Throwable error) {
     failures++;
-    if (told.isNew(endpoint, text)) {
-      config.report(new IOException(text, error));
+    round.asked++;
+    if (error instanceof Session.StandbyException) {
+      round.standby = endpoint;
+    } else {
+      reportOnce(endpoint, error);
     }
-    if (failures >= members || isRefusal) {
-      news.offer(new News(text, isRefusal));
+    News failure = newsOf(endpoint, error);
+    if (failure.isRefusal()) {
+      // It counts only after all were asked: a standby or a fenced cluster may have outdated users.
+      round.refusal = failure;
     }
+    int members = options.endpoints.size();
     View view = config.view();
     if (failures > members && view != null && !view.stale()) {
       config.publish(new View(view.values, view.revision(), true, options.strict), List.of());
+    }
+    if (failures >= members && !mayFallBack()) {
+      news.offer(Objects.requireNonNullElse(round.refusal, failure));
+    }
+  }
+
+  private void reportOnce(String endpoint, Throwable error) {
+    String text = newsOf(endpoint, error).text();
+    if (told.isNew(endpoint, text)) {
+      config.report(new IOException(text, error));
+    }
+  }
+
+  private boolean mayFallBack() {
+    if (round.standby == null || round.asked < options.endpoints.size()) {
+      return false;
+    }
+    View view = config.view();
+    // A password that only the standby still takes must not start the application.
+    return view == null ? round.refusal == null : view.stale();
+  }
+
+  /** Follows standbys until a cluster in charge answers, and returns its endpoint. */
+  private Optional<String> fallBack() throws InterruptedException {
+    String standby = round.standby;
+    round = new Round();
+    try (Scouts scouts = new Scouts(options, ranges.get(0), patience(), this::reportOnce)) {
+      scouts.start();
+      while (standby != null && !config.closed()) {
+        visitStandby(standby, scouts);
+        standby = config.closed() ? null : scouts.awaitStandby();
+      }
+      return Optional.ofNullable(scouts.inCharge());
+    } catch (OutOfMemoryError noThread) {
+      config.report(noThread);
+      return Optional.empty();
+    }
+  }
+
+  private void visitStandby(String standby, Scouts scouts) throws InterruptedException {
+    reportOnce(standby, new IOException("no cluster in charge answers, so this standby is used"));
+    try (Session session = new Session(options, standby, patience())) {
+      scouts.closeWhenFound(session);
+      followStandby(session);
+    } catch (IOException | RuntimeException | Error error) {
+      if (scouts.inCharge() == null) {
+        failures++;
+        reportOnce(standby, error);
+        news.offer(newsOf(standby, error));
+      }
+    }
+  }
+
+  /** Sends no reports, because nobody waits for them there. */
+  private void followStandby(Session session) throws InterruptedException {
+    session.allowStale();
+    while (!config.closed()) {
+      long revision = newestRevision(session);
+      if (revision >= config.knownRevision()) {
+        followUntilCompacted(session, revision);
+      } else {
+        news.offer(new News("the standby is behind the cache file", false));
+        Scouts.rest();
+      }
     }
   }
 
@@ -124,10 +212,8 @@ final class Follower implements Runnable {
     }
   }
 
-  /** This read is linearizable. It also fails if the user may not read the prefix. */
   private long newestRevision(Session session) {
-    RangeRequest request = ranges.get(0).toBuilder().setLimit(1).setKeysOnly(true).build();
-    return session.range(request).getHeader().getRevision();
+    return session.newestRevision(ranges.get(0));
   }
 
   private void followUntilCompacted(Session session, long revision) throws InterruptedException {
@@ -184,14 +270,17 @@ final class Follower implements Runnable {
             .distinct()
             .sorted()
             .toList();
-    config.publish(new View(values, at, false, options.strict), names);
+    config.publish(new View(values, at, session.stale(), options.strict), names);
     news.offer(new News("loaded", false));
   }
 
   /** A response has whole revisions of one range. */
   private void take(Session session, WatchResponse response) {
-    failures = 0;
-    told.clear();
+    if (!session.stale()) {
+      failures = 0;
+      round = new Round();
+      told.clear();
+    }
     View before = config.view();
     List<Event> events =
         response.getEventsList().stream()
@@ -217,7 +306,7 @@ final class Follower implements Runnable {
       }
     }
     long revision = events.get(events.size() - 1).getKv().getModRevision();
-    config.publish(new View(values, revision, false, options.strict), List.copyOf(names));
+    config.publish(new View(values, revision, session.stale(), options.strict), List.copyOf(names));
   }
 
   private ByteString nameOf(KeyValue datum) {

@@ -44,7 +44,7 @@ public final class Options {
   /**
    * Makes settings without TLS and without a user.
    *
-   * @param endpoints the members, as host:port or as URLs
+   * @param endpoints the members, as host:port or as URLs. With a standby, name both sites
    * @param prefix the keys to follow, such as "/app/". Names in a view leave it out. As in
    *     "datumctl apply", it gets a slash at its end if it has none
    */

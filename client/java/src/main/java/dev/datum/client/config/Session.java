@@ -5,6 +5,9 @@ package dev.datum.client.config;
 import dev.datum.client.applicationspb.ApplicationsGrpc;
 import dev.datum.client.applicationspb.ReportRequest;
 import dev.datum.client.applicationspb.ReportResponse;
+import dev.datum.client.archive.ArchiveGrpc;
+import dev.datum.client.archive.StatusRequest;
+import dev.datum.client.archive.StatusResponse;
 import dev.datum.client.etcdserverpb.AuthGrpc;
 import dev.datum.client.etcdserverpb.AuthenticateRequest;
 import dev.datum.client.etcdserverpb.KVGrpc;
@@ -25,6 +28,7 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.TlsChannelCredentials;
+import io.grpc.stub.AbstractStub;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.time.Duration;
@@ -33,12 +37,22 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * A connection to one member. Its methods throw StatusRuntimeException as soon as the member fails
  * or is silent. It does not use jetcd, whose watches end for good at some errors of a connection.
  */
 final class Session implements AutoCloseable {
+  /** The server has refused a linearizable read because it is a standby. */
+  static final class StandbyException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    StandbyException() {
+      super("this server is a standby");
+    }
+  }
+
   private static final Metadata.Key<String> TOKEN =
       Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
   private static final Metadata.Key<String> HAS_LEADER =
@@ -51,6 +65,7 @@ final class Session implements AutoCloseable {
   private final ManagedChannel channel;
   // Null before the login. Empty if the cluster needs none.
   private String token;
+  private boolean stale;
 
   Session(Options options, String endpoint, Duration patience) throws IOException {
     this.options = options;
@@ -68,19 +83,35 @@ final class Session implements AutoCloseable {
             .build();
   }
 
+  /** True for the refusal of a standby or of a fenced cluster. */
+  static boolean isReadOnly(StatusRuntimeException error) {
+    return error.getMessage().contains("datum: read-only:");
+  }
+
+  /** Makes reads serializable, which a standby requires. */
+  void allowStale() {
+    stale = true;
+  }
+
+  boolean stale() {
+    return stale;
+  }
+
   RangeResponse range(RangeRequest request) {
-    for (boolean isRepeated = false; ; isRepeated = true) {
-      try {
-        return KVGrpc.newBlockingStub(channel)
-            .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers()))
-            .withDeadlineAfter(patienceMs, TimeUnit.MILLISECONDS)
-            .range(request);
-      } catch (StatusRuntimeException error) {
-        if (isRepeated || error.getStatus().getCode() != Status.Code.UNAUTHENTICATED) {
-          throw error;
-        }
-        forgetToken();
-      }
+    RangeRequest sent = request.toBuilder().setSerializable(stale).build();
+    return call(KVGrpc.newBlockingStub(channel), stub -> stub.range(sent));
+  }
+
+  /**
+   * Also fails if the user may not read the range. Unless the session is stale, only a cluster in
+   * charge answers, and a standby causes a StandbyException.
+   */
+  long newestRevision(RangeRequest range) {
+    RangeRequest request = range.toBuilder().setLimit(1).setKeysOnly(true).build();
+    try {
+      return range(request).getHeader().getRevision();
+    } catch (StatusRuntimeException error) {
+      throw isReadOnly(error) && isStandby() ? new StandbyException() : error;
     }
   }
 
@@ -148,6 +179,27 @@ final class Session implements AutoCloseable {
   @Override
   public void close() {
     channel.shutdownNow();
+  }
+
+  private boolean isStandby() {
+    StatusRequest request = StatusRequest.getDefaultInstance();
+    return call(ArchiveGrpc.newBlockingStub(channel), stub -> stub.status(request)).getRole()
+        == StatusResponse.Role.STANDBY;
+  }
+
+  private <S extends AbstractStub<S>, R> R call(S stub, Function<S, R> method) {
+    for (boolean isRepeated = false; ; isRepeated = true) {
+      try {
+        return method.apply(
+            stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers()))
+                .withDeadlineAfter(patienceMs, TimeUnit.MILLISECONDS));
+      } catch (StatusRuntimeException error) {
+        if (isRepeated || error.getStatus().getCode() != Status.Code.UNAUTHENTICATED) {
+          throw error;
+        }
+        forgetToken();
+      }
+    }
   }
 
   private WatchResponse next(ClientCall<WatchRequest, WatchResponse> call, BlockingQueue<?> arrived)

@@ -27,7 +27,7 @@ public final class View {
     return revision;
   }
 
-  /** True while no member answers. The cluster may have newer values then. */
+  /** True while no cluster in charge answers, also if the view is from a standby. */
   public boolean stale() {
     return stale;
   }
