@@ -4,10 +4,11 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { Compass, Lock } from "lucide-react";
-import { type ReactNode, Suspense, useEffect } from "react";
+import { type ReactNode, Suspense, useEffect, useMemo } from "react";
+import { modeOf, useArchive } from "./api/archive";
 import { Code, hasCode, token } from "./api/call";
 import { queries } from "./api/queries";
-import { type Session, SessionContext, readSession } from "./api/session";
+import { type Rights, type Session, SessionContext, readSession } from "./api/session";
 import { Empty, Loading, Notice } from "./components/basics";
 import { Boundary, Loaded, useLastError } from "./components/failure";
 import { Toast } from "./components/toast";
@@ -49,7 +50,10 @@ function CurrentView({ session }: { session: Session }): ReactNode {
   );
 }
 
-function Inside({ session }: { session: Session }): ReactNode {
+function Inside({ rights }: { rights: Rights }): ReactNode {
+  const { data: archive, isFetched } = useArchive();
+  const mode = modeOf(archive);
+  const session = useMemo(() => ({ ...rights, mode }), [rights, mode]);
   useEffect(() => {
     keepDraftsOf(session.user);
     // The next person must not see what this one has read.
@@ -57,9 +61,7 @@ function Inside({ session }: { session: Session }): ReactNode {
   }, [session.user]);
   return (
     <SessionContext value={session}>
-      <Shell>
-        <CurrentView session={session} />
-      </Shell>
+      <Shell>{isFetched ? <CurrentView session={session} /> : <Loading />}</Shell>
     </SessionContext>
   );
 }
@@ -97,7 +99,7 @@ export function App(): ReactNode {
       {session.authEnabled && !session.user ? (
         <LogIn key={language} />
       ) : (
-        <Inside key={`${locale()} ${session.user}`} session={session} />
+        <Inside key={`${locale()} ${session.user}`} rights={session} />
       )}
       <Toast />
     </>

@@ -9,6 +9,7 @@ import { useSession } from "./api/session";
 import { Button } from "./components/basics";
 import { ClusterLabel } from "./components/cluster_label";
 import { FormDialog, Opens } from "./components/dialog";
+import { ModeBanner } from "./components/mode_banner";
 import { visible } from "./data/bytes";
 import { useStore } from "./data/store";
 import { chosenLanguage, isChinese, t } from "./language/translate";
@@ -127,7 +128,10 @@ export function Shell({ children }: { children: ReactNode }): ReactNode {
           {t("Licences")}
         </a>
       </header>
-      <main tabIndex={-1}>{children}</main>
+      <div className="content">
+        <ModeBanner />
+        <main tabIndex={-1}>{children}</main>
+      </div>
     </div>
   );
 }

@@ -22,6 +22,9 @@ export const Code = {
   unauthenticated: 16,
 } as const;
 
+/** The refusals of a standby and of a fenced cluster begin with this. */
+export const READ_ONLY = "datum: read-only:";
+
 const TIMEOUT_MS = 30_000;
 
 export class ApiError extends Error {

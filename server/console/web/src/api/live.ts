@@ -7,8 +7,9 @@
 
 import { useEffect } from "react";
 import { type KeyRange } from "../data/range";
-import { post, toWire } from "./call";
+import { READ_ONLY, post, toWire } from "./call";
 import { queries } from "./queries";
+import { useSession } from "./session";
 
 const PAUSE_MS = 1000;
 // A proxy may hold back all of a stream. The page then reads again after this time.
@@ -40,6 +41,7 @@ async function watchOnce(ranges: KeyRange[], signal: AbortSignal): Promise<void>
       clearTimeout(timer);
       unread += piece.value;
       if (/"(canceled|error)"/.test(unread)) {
+        if (unread.includes(READ_ONLY)) await queries.invalidateQueries({ queryKey: ["archive"] });
         return await queries.invalidateQueries({ queryKey: ["session"] });
       }
       if (unread.includes('"events"')) return;
@@ -65,8 +67,10 @@ async function follow(ranges: KeyRange[], signal: AbortSignal): Promise<void> {
 }
 
 export function useLiveKeys(ranges: KeyRange[]): void {
+  // A fenced cluster refuses watches, and its keys do not change.
+  const isFenced = useSession().mode === "fenced";
   useEffect(() => {
-    if (ranges.length === 0) return;
+    if (ranges.length === 0 || isFenced) return;
     let running = new AbortController();
     // A browser opens only six connections to a member, so hidden tabs give theirs back.
     const restart = (): void => {
@@ -80,5 +84,5 @@ export function useLiveKeys(ranges: KeyRange[]): void {
       document.removeEventListener("visibilitychange", restart);
       running.abort();
     };
-  }, [ranges]);
+  }, [ranges, isFenced]);
 }

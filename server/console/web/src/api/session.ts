@@ -6,9 +6,10 @@ import { createContext, useContext } from "react";
 import { type Limits } from "../data/plan";
 import { type KeyRange, covers } from "../data/range";
 import { IS_READ_ONLY } from "../page";
+import { type Mode } from "./archive";
 import { type WireRange, call, fromWire, token } from "./call";
 
-export interface Session {
+export interface Rights {
   authEnabled: boolean;
   user: string;
   isAdmin: boolean;
@@ -17,7 +18,11 @@ export interface Session {
   limits: Limits;
 }
 
-export async function readSession(): Promise<Session> {
+export interface Session extends Rights {
+  mode: Mode;
+}
+
+export async function readSession(): Promise<Rights> {
   const answer = await call<{
     auth_enabled?: boolean;
     user?: string;
@@ -56,7 +61,11 @@ export function mayRead(session: Session, range: KeyRange): boolean {
   return covers(session.readable, range);
 }
 
+export function offersEditing(session: Session): boolean {
+  return !IS_READ_ONLY && session.mode === "inCharge";
+}
+
 /** Each write compares a revision, and so needs the right to read too. */
 export function mayEdit(session: Session, range: KeyRange): boolean {
-  return !IS_READ_ONLY && mayRead(session, range) && covers(session.writable, range);
+  return offersEditing(session) && mayRead(session, range) && covers(session.writable, range);
 }

@@ -6,8 +6,8 @@ import * as Radix from "@radix-ui/react-dialog";
 import { useMutation } from "@tanstack/react-query";
 import { Trash2, X } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { offersEditing, useSession } from "../api/session";
 import { t } from "../language/translate";
-import { IS_READ_ONLY } from "../page";
 import { Button } from "./basics";
 import { ClusterLabel } from "./cluster_label";
 import { Failure } from "./failure";
@@ -101,12 +101,14 @@ export function FormDialog(props: FormDialogProps): ReactNode {
 /** A button that opens a dialog. */
 export function Opens(props: {
   button: Omit<Parameters<typeof Button>[0], "onClick">;
+  /** Leaves out the button. An open dialog stays, because it may have a refusal to show. */
+  withdrawn?: boolean;
   children: (close: () => void) => ReactNode;
 }): ReactNode {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <Button {...props.button} onClick={() => setOpen(true)} />
+      {!props.withdrawn && <Button {...props.button} onClick={() => setOpen(true)} />}
       {isOpen && props.children(() => setOpen(false))}
     </>
   );
@@ -114,7 +116,7 @@ export function Opens(props: {
 
 /** The same for a dialog that changes something. The read-only console leaves it out. */
 export function Change(props: Parameters<typeof Opens>[0]): ReactNode {
-  return !IS_READ_ONLY && <Opens {...props} />;
+  return <Opens {...props} withdrawn={!offersEditing(useSession())} />;
 }
 
 /** A button that removes something, after it has said what follows from that. */

@@ -4,7 +4,7 @@
 
 import { type UseQueryResult } from "@tanstack/react-query";
 import { Component, type ReactNode, useState } from "react";
-import { ApiError, Code } from "../api/call";
+import { ApiError, Code, READ_ONLY } from "../api/call";
 import { visible } from "../data/bytes";
 import { t } from "../language/translate";
 import { linkTo } from "../route";
@@ -36,6 +36,7 @@ function explainForeign(message: string): [title: string, advice: string] {
 }
 
 function explain({ code, message }: ApiError): [title: string, advice?: ReactNode] {
+  if (message.startsWith(READ_ONLY)) return [t("This server takes no writes")];
   switch (code) {
     case Code.foreignAnswer:
       return explainForeign(message);

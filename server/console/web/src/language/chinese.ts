@@ -40,10 +40,14 @@ export const CHINESE = {
     ".yaml、.json、.properties 等后缀决定使用哪种语法检查。",
   "An import can have {keys} keys and {size}. This one is larger.":
     "一次导入最多 {keys} 个键、{size}，所选内容超出了上限。",
+  "Another cluster takes its place, and may have newer values. Until that one is promoted, “datumctl archive claim” undoes a hand-over.":
+    "另一个集群接替此集群，其中的值可能更新。在它被提升之前，可用“datumctl archive claim”撤销移交。",
   Applications: "应用",
   "Applications: {all}. Refusing: {refusing}.": "应用：{all}。拒绝：{refusing}。",
   Applied: "已应用",
   "Applies to": "适用范围",
+  Archive: "归档",
+  "Archived up to": "已归档至",
   "At least {count} keys": "至少 {count} 个键",
   "Authentication is off": "认证未开启",
   Before: "变更前",
@@ -125,6 +129,7 @@ export const CHINESE = {
   "For all keys, leave the key empty.": "若适用于所有键，请将键留空。",
   Format: "格式",
   "Free disk": "磁盘剩余",
+  Gaps: "缺口",
   "Give a key or a prefix.": "请输入键或前缀。",
   "Give either a time or a revision.": "请输入时间或修订版本，二者选一。",
   "Give {name} a permission": "为 {name} 授予权限",
@@ -139,6 +144,8 @@ export const CHINESE = {
   History: "历史",
   "If it was deleted, its history can bring it back.": "如果它已被删除，可以从历史中恢复。",
   "If one fails now, writes stop.": "此时再有一个节点故障，写入就会停止。",
+  "If the primary is lost now, the writes of the last {time} may be lost too.":
+    "如果此时主集群损毁，最近 {time}的写入可能丢失。",
   Import: "导入",
   "Import & export": "导入导出",
   "In names and values": "名称和值中的匹配",
@@ -150,6 +157,8 @@ export const CHINESE = {
     "该证书带有通用名称（CN）。请为浏览器或代理配置不带通用名称的证书，并使用密码登录。",
   "It has lost entries, and votes again when a leader has sent them.":
     "它丢失了日志条目，待领导者补齐后才会再次投票。",
+  "It needs a full backup, which a member writes by itself.":
+    "归档需要一份全量备份，节点会自动写入。",
   "It stops applying at once.": "该限额将立即失效。",
   "Its clients stop working at once.": "其客户端将立即无法访问。",
   "Its log names the cause. Check the space and the rights of --backup-dir.":
@@ -162,8 +171,11 @@ export const CHINESE = {
   "Keys that begin like this": "以此开头的键",
   "Keys: {keys}, with {size}, at revision {revision}.":
     "共 {keys} 个键，{size}，修订版本 {revision}。",
+  Lag: "延迟",
+  "Lag: {time}.": "延迟：{time}。",
   "Largest prefixes": "占用最大的前缀",
   "Last backup": "最近备份",
+  "Last error": "最近的错误",
   "Last index": "最新索引",
   "Latency of the slowest member, in ms": "最慢节点的延迟（毫秒）",
   Leader: "领导者",
@@ -183,6 +195,7 @@ export const CHINESE = {
   "Log in": "登录",
   "Log out": "退出登录",
   "Look further back": "查看更早的记录",
+  "Make changes on the primary.": "请在主集群上修改。",
   "May do everything": "拥有全部权限",
   Median: "中位数",
   Member: "节点",
@@ -259,6 +272,7 @@ export const CHINESE = {
   "Read-only": "只读",
   "Read-only console": "只读控制台",
   Reads: "读",
+  "Recoverable from": "最早可恢复到",
   "Refused revision {revision}": "已拒绝修订版本 {revision}",
   Release: "软件版本",
   Releases: "发布",
@@ -318,6 +332,7 @@ export const CHINESE = {
   "Somebody else has saved a beta for {ips}. Saving replaces it.":
     "其他人已保存面向 {ips} 的 Beta 发布。保存将替换它。",
   "Somebody else was faster": "他人已抢先修改",
+  Standby: "备用节点",
   "Start a beta": "发布 Beta",
   State: "状态",
   "Stop the beta": "停止 Beta",
@@ -325,6 +340,9 @@ export const CHINESE = {
   Term: "任期",
   Text: "文本",
   "The archive cannot be read: {cause}": "无法读取压缩包：{cause}",
+  "The archive cannot restore the present state": "归档无法恢复当前状态",
+  "The archive fails": "归档出错",
+  "The archive is behind": "归档已落后",
   "The backup of {name} is overdue": "{name} 的备份已逾期",
   "The certificate {flag} of {name} expires {when}": "{name} 的证书 {flag} 将于{when}过期",
   "The certificate {flag} of {name} has expired": "{name} 的证书 {flag} 已过期",
@@ -341,6 +359,7 @@ export const CHINESE = {
     "仅由此规则保留的历史将被立即永久删除。",
   "The key had a lease. It comes back without one, so nothing will delete it.":
     "此键原有租约。恢复后不带租约，因此不会被自动删除。",
+  "The lag is not known.": "延迟未知。",
   "The member takes this page for one of another site": "节点认为此页面来自其他站点",
   "The new value has a syntax error": "新值存在语法错误",
   "The other edit": "对方的修改",
@@ -353,6 +372,8 @@ export const CHINESE = {
   "The reason may quote keys that you may not read.": "拒绝原因可能包含你无权读取的键。",
   "The retained history takes {size} of the quota.": "保留的历史占用配额 {size}。",
   "The server has refused this": "服务器拒绝了此请求",
+  "The standby cannot follow the archive.": "备用节点无法同步归档。",
+  "The standby is behind": "备用节点已落后",
   "The state of {name} is damaged": "{name} 的状态数据已损坏",
   "The two passwords differ.": "两次输入的密码不一致。",
   "The user name or the password is wrong": "用户名或密码错误",
@@ -367,6 +388,7 @@ export const CHINESE = {
   "This alias has no anchor.": "此别名没有对应的锚点。",
   "This change is too large. One revision can write {size}.":
     "此次变更太大。一个修订版本最多写入 {size}。",
+  "This cluster is fenced, and is read-only": "此集群已被隔离，只能读取",
   "This connection has no TLS, so the network can read your password.":
     "此连接未使用 TLS，密码可能在网络中被窃取。",
   "This deletes {count} of {all} keys.": "将删除 {all} 个键中的 {count} 个。",
@@ -387,12 +409,17 @@ export const CHINESE = {
   "This looks like an export of Nacos. “datumctl nacos import” also reads its metadata.":
     "这似乎是 Nacos 的导出文件。“datumctl nacos import”还会读取其元数据。",
   "This member does not answer": "此节点没有响应",
+  "This member has no --archive-url.": "此节点未设置 --archive-url。",
   "This member has no quorum": "此节点未达到法定人数",
   "This member has not learned the members yet": "此节点尚未获知集群成员",
   "This member refuses your browser's certificate": "此节点拒绝了浏览器的证书",
   "This part of the console could not be shown": "无法显示控制台的这一部分",
   "This prefix has more than {keys} keys or {size}. Choose a longer one.":
     "此前缀下的内容超过 {keys} 个键或 {size}。请选择更长的前缀。",
+  "This server follows an archive, and needs no leader. “datumctl standby promote” makes it a cluster.":
+    "此服务器从归档同步，不需要领导者。“datumctl standby promote”可将其提升为集群。",
+  "This server is a standby, and is read-only": "此服务器是备用节点，只能读取",
+  "This server takes no writes": "此服务器不接受写入",
   "This writes the old state of {keys} as a new revision, so you can undo it too.":
     "这会把 {keys} 的旧状态写为新的修订版本，因此本次操作也可以撤销。",
   "Tick two versions to see them side by side.": "勾选两个版本即可并排对比。",
@@ -455,6 +482,7 @@ export const CHINESE = {
   "by {user}": "修改人 {user}",
   days: "天",
   "does not exist": "不存在",
+  encrypted: "已加密",
   estimated: "估算值",
   "failed: {count}": "失败 {count} 次",
   "git ignores {key}. A file .datumignore can leave it out.":

@@ -7,7 +7,7 @@ import { Download, FileArchive, Files, FolderUp } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { type Snapshot, readKeys } from "../api/keys";
 import { FIXED } from "../api/queries";
-import { mayEdit, mayRead, useSession } from "../api/session";
+import { mayEdit, mayRead, offersEditing, useSession } from "../api/session";
 import {
   Button,
   Card,
@@ -37,7 +37,6 @@ import { asFolder, withPrefix } from "../data/range";
 import { surprisesOfFiles, surprisesOfPrefix } from "../data/surprises";
 import { size } from "../language/format";
 import { t } from "../language/translate";
-import { IS_READ_ONLY } from "../page";
 import { goTo, useRoute } from "../route";
 
 const PREVIEW_ROWS = 200;
@@ -262,7 +261,7 @@ export default function TransferView(): ReactNode {
     <Page title={t("Import & export")} about={t("Move the keys of a prefix in and out as files.")}>
       <PrefixField prefix={prefix} onChange={(changed) => goTo("transfer", { prefix: changed })} />
       <div className="columns">
-        {!IS_READ_ONLY && <Import prefix={prefix} />}
+        {offersEditing(session) && <Import prefix={prefix} />}
         <Card title={t("Export")}>
           <p className="muted">
             {t(

@@ -2,6 +2,7 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode } from "react";
+import { modeOf, useArchive } from "../../api/archive";
 import { queries } from "../../api/queries";
 import { type Cluster, readCluster } from "../../api/reports";
 import { Notice, Page } from "../../components/basics";
@@ -11,6 +12,7 @@ import { hexId, timeOfDay } from "../../language/format";
 import { t } from "../../language/translate";
 import { diagnose } from "./diagnosis";
 import { MemberCard } from "./member_card";
+import { StandbyCard } from "./standby_card";
 import { Events, Timeline } from "./timeline";
 import { type Tracks, followAll } from "./tracks";
 
@@ -86,7 +88,7 @@ function Members({ isCurrent, ...observation }: Observation & { isCurrent: boole
   );
 }
 
-export function ClusterView(): ReactNode {
+function MembersPage(): ReactNode {
   const query = useQuery({ queryKey: QUERY_KEY, queryFn: observe, refetchInterval: POLL_MS });
   const id = query.data?.cluster.cluster_id;
   return (
@@ -94,6 +96,18 @@ export function ClusterView(): ReactNode {
       <Loaded query={query}>
         {(observation) => <Members {...observation} isCurrent={!query.error} />}
       </Loaded>
+    </Page>
+  );
+}
+
+export function ClusterView(): ReactNode {
+  const { data: archive } = useArchive({ live: true });
+  if (modeOf(archive) !== "standby") return <MembersPage />;
+  return (
+    <Page title={t("Cluster")}>
+      <div className="columns">
+        <StandbyCard {...archive} />
+      </div>
     </Page>
   );
 }

@@ -3,12 +3,14 @@
 // What needs an operator, and what to do.
 
 import { type ReactNode } from "react";
+import { useArchive } from "../../api/archive";
 import { type Health, type MemberHealth } from "../../api/reports";
 import { Notice } from "../../components/basics";
 import { nameById, nameOf } from "../../components/members";
 import { relative } from "../../language/format";
 import { t } from "../../language/translate";
 import { type Finding } from "../cluster/diagnosis";
+import { ofArchive } from "./archive";
 
 export const EXPIRES_SOON_MS = 30 * 86_400_000;
 const QUOTA_SHARE = 0.8;
@@ -62,11 +64,13 @@ function* ofMember(member: MemberHealth, now: number): Generator<Finding> {
 
 export function Alarms({ health, now }: { health: Health; now: number }): ReactNode {
   const members = health.members ?? [];
+  const { data: archive } = useArchive();
   const findings = [
     ...(health.alarms ?? []).map(({ type, member_id }) =>
       ofAlarm(type, nameById(members, member_id)),
     ),
     ...members.flatMap((member) => [...ofMember(member, now)]),
+    ...ofArchive(archive),
   ];
   const share = Math.max(
     ...members.map((one) => Number(one.size_bytes ?? 0) / Number(one.quota_bytes ?? Infinity)),

@@ -2,8 +2,10 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useMemo } from "react";
+import { useArchive } from "../../api/archive";
 import { readLease } from "../../api/keys";
 import { type Health, type MemberHealth, readHealth } from "../../api/reports";
+import { useSession } from "../../api/session";
 import { Badge, Card, Fact, Meter, Page } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { Silent, nameOf } from "../../components/members";
@@ -12,6 +14,7 @@ import { count, dateAndTime, duration, hexId, relative, size } from "../../langu
 import { t } from "../../language/translate";
 import { linkTo } from "../../route";
 import { Alarms, EXPIRES_SOON_MS } from "./alarms";
+import { ArchiveCard } from "./archive";
 import { Chart } from "./chart";
 import { loadOf } from "./load";
 
@@ -78,6 +81,7 @@ function Leases({ leases = [], lease_count }: Health): ReactNode {
     },
     refetchInterval: POLL_MS,
     gcTime: 0,
+    enabled: useSession().mode === "inCharge",
   });
   const more = Number(lease_count ?? 0) - ids.length;
   return (
@@ -108,6 +112,9 @@ function Backups({ members, now }: Props): ReactNode {
   const saving = members.flatMap(({ source, backups }) =>
     backups ? [{ source, ...backups }] : [],
   );
+  // An archive has backups of its own, so none are missing.
+  const hasArchive = useArchive().data?.role !== undefined;
+  if (saving.length === 0 && hasArchive) return null;
   return (
     <Card title={t("Last backup")}>
       {saving.length === 0 && (
@@ -168,6 +175,7 @@ export default function HealthView(): ReactNode {
               <Prefixes {...health} />
               <Leases {...health} />
               <Backups members={members} now={now} />
+              <ArchiveCard />
               <Certificates members={members} now={now} />
             </div>
           </>

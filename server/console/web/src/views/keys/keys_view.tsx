@@ -6,7 +6,7 @@ import { FileText, Plus, Search } from "lucide-react";
 import { type ReactNode, useEffect, useState } from "react";
 import { readKey } from "../../api/keys";
 import { useLiveKeys } from "../../api/live";
-import { mayEdit, useSession } from "../../api/session";
+import { mayEdit, offersEditing, useSession } from "../../api/session";
 import { Empty, Field } from "../../components/basics";
 import { FormDialog, Opens } from "../../components/dialog";
 import { typedKey, usualPrefix } from "../../components/prefix_field";
@@ -14,7 +14,6 @@ import { type Bytes, fromText, shown, slice } from "../../data/bytes";
 import { oneKey } from "../../data/range";
 import { keptStore, useStore } from "../../data/store";
 import { t } from "../../language/translate";
-import { IS_READ_ONLY } from "../../page";
 import { goTo, linkTo, useRoute } from "../../route";
 import { setDraft, useDrafts } from "./drafts";
 import { KeyPage } from "./key_page";
@@ -92,7 +91,7 @@ export function KeysView(): ReactNode {
       <section className="explorer" aria-label={t("Keys")}>
         <header className="heading">
           <h1>{t("Configuration")}</h1>
-          {!IS_READ_ONLY && session.writable.length > 0 && (
+          {offersEditing(session) && session.writable.length > 0 && (
             <Opens button={{ icon: Plus, children: t("New key") }}>
               {(close) => <NewKey folder={folder} onClose={close} />}
             </Opens>
