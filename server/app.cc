@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/log_values.h"
+#include "base/pause.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
@@ -136,19 +137,31 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals) 
             << " cluster=" << base::Hex(storage->identity().cluster_id())
             << " data_dir=" << config.data_dir << " duration_ms=" << took << " " << storage->found;
   for (const std::string& flag : storage->ignored_flags) LOG(WARNING) << flag;
+  const std::function<bool()> stop_asked = signals.stop_asked;
   std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, std::move(audit_log),
                                    std::move(archive), std::move(signals)));
   app->etcd_lock_ = std::move(etcd_lock);
+  RETURN_IF_ERROR(app->StartArchiving(stop_asked));
   joining_port = nullptr;  // frees its addresses for the next server
   RETURN_IF_ERROR(app->StartParts());
   return app;
 }
 
-absl::Status App::StartParts() {
+absl::Status App::StartArchiving(const std::function<bool()>& stop_asked) {
+  // It needs the background work while it catches up.
+  if (member_.config.IsStandby()) member_.Start();
   archiving_.Start();
+  while (!archiving_.role().MayServe()) {
+    if (stop_asked()) return absl::CancelledError("ended before the standby has caught up");
+    base::Pause(std::chrono::milliseconds(10));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status App::StartParts() {
   // The ports open first, because a member that cannot be reached must not start elections.
   RETURN_IF_ERROR(listeners_.Open(&member_, &calls_.registry, router_, nacos_.get()));
-  member_.Start();
+  if (!member_.config.IsStandby()) member_.Start();
   const Config& config = member_.config;
   LOG(INFO) << "listening member=" << config.name
             << " client_urls=" << absl::StrJoin(config.listen_client_urls, ",")

@@ -61,6 +61,7 @@ class App {
       const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
       PreparedArchive archive, Signals signals);
 
+  absl::Status StartArchiving(const std::function<bool()>& stop_asked);
   absl::Status StartParts();
 
   std::shared_ptr<void> etcd_lock_;

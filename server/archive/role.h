@@ -29,6 +29,8 @@ class Role {
   virtual ~Role() = default;
 
   virtual void Start() = 0;
+  // Clients must not come before this is true.
+  virtual bool MayServe() const { return true; }
   // Requires: the node does not run. A switch that still runs ends soon.
   virtual void Stop() = 0;
 

@@ -74,6 +74,8 @@ std::optional<base::Duration> Standby::Step() {
     status.Update(NoteProgress());
   }
   const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
+  // Also after an error, because an operator must be able to promote what there is.
+  if (!more.value_or(false)) has_caught_up_ = true;
   if (status.ok() && !more.ok()) {
     // The process has ended during a promotion.
     if (OwnsArchive() && absl::IsOutOfRange(more.status())) {
@@ -109,8 +111,10 @@ absl::Status Standby::NoteProgress() {
   const bool is_behind = taken + kPinnedBehind < chain_.head().number();
   if (!is_behind) pin_.Release();
   // The pin of a standby that is stuck must end.
-  if (taken == state_.last().number()) return absl::OkStatus();
+  if (taken == state_.last().number() && has_caught_up_ == state_.has_caught_up())
+    return absl::OkStatus();
   if (is_behind) pin_.Hold(taken);
+  state_.set_has_caught_up(has_caught_up_);
   *state_.mutable_last() = follower_.last();
   return WriteStandbyState(parts_.config->data_dir, state_);
 }

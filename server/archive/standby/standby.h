@@ -37,6 +37,8 @@ class Standby final : public Role {
   Standby(Parts parts, std::unique_ptr<ObjectStore> store, StandbyState state);
 
   void Start() override;
+  // A full backup alone has the values and the rights of hours ago.
+  bool MayServe() const override { return has_caught_up_; }
   void Stop() override;
   StatusResponse Status() const override;
   absl::StatusOr<SwitchResponse> HandOver() override;
@@ -69,6 +71,7 @@ class Standby final : public Role {
   std::mutex work_mutex_;
   std::atomic<bool> promotion_waits_ = false;
   StandbyState state_;
+  std::atomic<bool> has_caught_up_ = state_.has_caught_up();
   Follower follower_;
   Chain chain_;
   Pin pin_;

@@ -175,6 +175,7 @@ absl::Status StageBackup(const Config& config, ObjectStore* store, const Manifes
   next.set_stage(StandbyState::LOADED);
   *next.mutable_backup() = backup;
   next.clear_last();
+  next.clear_has_caught_up();
   RETURN_IF_ERROR(WriteStandbyState(config.data_dir, next));
   *state = std::move(next);
   return absl::OkStatus();

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -28,6 +29,17 @@ func TestAStandbyHasThePrimarysRightsAndRefusesWithTheReason(t *testing.T) {
 	}
 	standby.says("OK", app, "--endpoints="+primary.Member(0).Endpoint(), "put", "key", "2")
 	standby.says("Snapshot saved", root, "snapshot", "save", filepath.Join(t.TempDir(), "b.db"))
+}
+
+func TestANewStandbyServesOnlyWhenItHasCaughtUp(t *testing.T) {
+	primary, first := startSites(t, 1, "--archive-interval=10ms")
+	for range 300 {
+		primary.put("old")
+		time.Sleep(10 * time.Millisecond)
+	}
+	primary.put("new")
+	first.awaitsValue("new")
+	primary.newStandby().says("key\nnew", "get", "key", "--consistency=s")
 }
 
 func TestADirectoryDoesNotChangeItsRoleByAFlag(t *testing.T) {
