@@ -98,6 +98,8 @@ int RunApply(Command* command) {
   const absl::Status checked =
       wanted.no_check ? absl::OkStatus() : CheckFiles(folder, *files, Patterns(wanted.unchecked));
   if (!checked.ok()) return Fail(checked, kFailed);
+  const absl::Status in_charge = FindClusterInCharge(*command->client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
   const auto present = ReadPrefix(*command->client, prefix, std::nullopt, [&](const auto& datum) {
     return wanted.prune || files->contains(datum.key().substr(prefix.size()));
   });

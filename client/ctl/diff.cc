@@ -114,6 +114,8 @@ int RunDiff(Command* command) {
   }
   const std::string given = wanted.prefix.value_or(wanted.folder.value_or(""));
   const std::string prefix = has_folder ? FolderPrefix(given) : given;
+  const absl::Status in_charge = PreferClusterInCharge(*command->client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
   const auto before = ReadPrefix(*command->client, prefix, wanted.from);
   if (!before.ok()) return Fail(before.status(), kFailed);
   const auto after = has_folder ? KeysOfFolder(wanted, prefix, *before)

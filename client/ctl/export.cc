@@ -51,6 +51,8 @@ int RunExport(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
   // All is read first, so that a failed read leaves no folder with half of a revision.
+  const absl::Status in_charge = PreferClusterInCharge(*command->client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
   const auto keys = ReadPrefix(*command->client, prefix, wanted.from);
   if (!keys.ok()) return Fail(keys.status(), kFailed);
   if (const absl::Status confirmed = ConfirmExport(*command, prefix, *keys); !confirmed.ok()) {

@@ -133,15 +133,14 @@ void AddArchiveVerbs(CLI::App* app, Arguments* arguments) {
   AddCautiousVerb(group, "hand-over",
                   "Stops all writes and archives the last ones, for a planned switch",
                   Verb::kArchiveHandOver, arguments);
-  AddVerb(group, "claim",
-                  "Makes this cluster the owner of its archive, and undoes a hand-over",
-                  Verb::kArchiveClaim, arguments)
+  AddVerb(group, "claim", "Makes this cluster the owner of its archive, and undoes a hand-over",
+          Verb::kArchiveClaim, arguments)
       ->add_flag("--force", archive->force,
                  "also if another cluster archives there, or the archive is out of reach");
 
   CLI::App* standby = AddGroup(app, "standby", "Manages a server that follows an archive");
   AddVerb(standby, "promote", "Makes the standby a cluster that others can join",
-                  Verb::kStandbyPromote, arguments)
+          Verb::kStandbyPromote, arguments)
       ->add_flag("--force", archive->force,
                  "also if the primary still archives, or the archive is out of reach");
 }

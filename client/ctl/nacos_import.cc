@@ -149,6 +149,7 @@ absl::StatusOr<KeysAtMoment> ReadPresent(const Client& client, Import* import) {
   }
   KeysAtMoment present;
   for (const std::string& prefix : prefixes) {
+    RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
     auto part = ReadPrefix(client, prefix, std::nullopt,
                            [&](const Change& datum) { return keys.contains(datum.key()); });
     // Configurations work without the key of their namespace.

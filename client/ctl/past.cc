@@ -2,6 +2,7 @@
 
 #include "client/ctl/past.h"
 
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -62,6 +63,22 @@ absl::Status KeysAtMoment::CheckComplete() const {
   if (!lacks_deleted_keys) return absl::OkStatus();
   return absl::OutOfRangeError(
       absl::StrCat("keys that were deleted after revision ", revision, " may not be retained"));
+}
+
+absl::Status FindClusterInCharge(const Client& client, const std::string& prefix) {
+  etcdserverpb::RangeRequest probe = RangeOf(PrefixOf(prefix).key());
+  probe.set_count_only(true);
+  const absl::Status read = client.Range(probe).status();
+  const bool is_final =
+      IsReadOnlyRefusal(read) || absl::IsUnavailable(read) || absl::IsDeadlineExceeded(read);
+  return is_final ? read : absl::OkStatus();
+}
+
+absl::Status PreferClusterInCharge(const Client& client, const std::string& prefix) {
+  absl::Status found = FindClusterInCharge(client, prefix);
+  if (!IsReadOnlyRefusal(found)) return found;
+  std::cerr << "Warning: only a standby or a fenced cluster answers, so the keys may be stale\n";
+  return absl::OkStatus();
 }
 
 absl::StatusOr<KeysAtMoment> ReadPrefix(const Client& client, const std::string& prefix,

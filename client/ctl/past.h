@@ -32,6 +32,13 @@ struct KeysAtMoment {
   absl::Status CheckComplete() const;
 };
 
+// A standby or a fenced cluster answers ReadPrefix with older keys. After OK, the client stays with
+// an endpoint that is neither. Errors: IsReadOnlyRefusal; those of a cluster that does not answer.
+absl::Status FindClusterInCharge(const Client& client, const std::string& prefix);
+
+// The same for a command that only reads. It warns of a refusal.
+absl::Status PreferClusterInCharge(const Client& client, const std::string& prefix);
+
 // Calls `keeps` with each datum of the prefix. The result has those for which it returns true, up
 // to 1 GiB. Without a moment, reads the present.
 absl::StatusOr<KeysAtMoment> ReadPrefix(

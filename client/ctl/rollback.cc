@@ -109,6 +109,8 @@ int RunRollback(Command* command) {
     return Fail(absl::InvalidArgumentError("--to is required, or --undo"), kBadUsage);
   }
   if (prefix.empty() && !undoes) return RefuseEmptyPrefix();
+  const absl::Status in_charge = FindClusterInCharge(client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
   // Revision 0 would mean now.
   auto old = ReadOld(client, wanted,
                      wanted.to.value_or(AtRevision(std::max<int64_t>(wanted.undo - 1, 1))));

@@ -30,12 +30,8 @@
 namespace client {
 namespace {
 
-// A standby or a fenced cluster would answer ReadPrefix with older files. They refuse this Range,
-// and the client then stays with another endpoint.
 absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string& prefix) {
-  const absl::Status probed = client.Range(RangeOf(prefix)).status();
-  if (IsReadOnlyRefusal(probed) || absl::IsUnavailable(probed) || absl::IsDeadlineExceeded(probed))
-    return probed;
+  RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
   return ReadPrefix(client, prefix, std::nullopt);
 }
 
