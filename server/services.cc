@@ -149,6 +149,12 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
                    .on_installed = [this] { waiters_.WakeAll(); }});
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
+  calls->AddCheck([this, gate = &calls->gate] {
+    const bool is_fenced = gate->replica().mode() == ReplicaMode::kFenced;
+    // No key changes behind a fence, so they would wait for ever.
+    if (is_fenced) waiters_.WakeAll();
+    if (has_served_) health_.SetServing("", !is_fenced && !gate->stopping());
+  });
 }
 
 void Services::Start() {
@@ -162,6 +168,7 @@ void Services::Start() {
 
 void Services::BeginStop() {
   formats_.Stop();
+  has_served_ = false;
   health_.SetServing("", false);
   health_.Stop();
   if (scheduled_backups_ != nullptr) scheduled_backups_->Stop();

@@ -8,6 +8,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "base/thread_pool.h"
@@ -50,7 +51,10 @@ class Services {
   // True if a new cluster is about to get the newest format. Threads: any.
   bool format_raises_soon() const { return formats_.raises_soon(); }
   // Makes gRPC's health service say so. Threads: any.
-  void ReportServing() { health_.SetServing("", true); }
+  void ReportServing() {
+    health_.SetServing("", true);
+    has_served_ = true;
+  }
   // Null without --backup-dir. Threads: any.
   const ScheduledBackups* scheduled_backups() const { return scheduled_backups_.get(); }
 
@@ -79,6 +83,7 @@ class Services {
   RetentionKeeper retention_keeper_;
   ClusterFormat formats_;
   rpc::HealthService health_;
+  std::atomic<bool> has_served_ = false;
   base::Worker retention_worker_;
   const std::unique_ptr<ScheduledBackups> scheduled_backups_;
 };

@@ -113,6 +113,7 @@ class ElectionObserver::Observation final : public std::enable_shared_from_this<
   }
 
   absl::Status ReadAndSendOnce() {
+    RETURN_IF_ERROR(session_queue_->gate().CheckInCharge());
     if (held_up_ || waits_for_memory_) return absl::OkStatus();
     RangeResponse first;
     RETURN_IF_ERROR(session_queue_->state().Range(caller_, FirstCreatedUnder(prefix_),

@@ -211,6 +211,8 @@ class SessionQueue::Waiter final : public std::enable_shared_from_this<Waiter> {
   // This member has applied the creation of this session's key, and so of all older keys. So its
   // own state shows which key is before this one.
   void CheckTurn() {
+    const absl::Status in_charge = session_queue_->gate_->CheckInCharge();
+    if (!in_charge.ok()) return End(in_charge);
     while (true) {
       RangeResponse before;
       const absl::Status status = session_queue_->state_->Range(
