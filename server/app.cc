@@ -142,6 +142,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals) 
                                    std::move(archive), std::move(signals)));
   app->etcd_lock_ = std::move(etcd_lock);
   RETURN_IF_ERROR(app->StartArchiving(stop_asked));
+  if (app->archiving_.restarts()) return app;
   joining_port = nullptr;  // frees its addresses for the next server
   RETURN_IF_ERROR(app->StartParts());
   return app;
@@ -151,7 +152,7 @@ absl::Status App::StartArchiving(const std::function<bool()>& stop_asked) {
   // It needs the background work while it catches up.
   if (member_.config.IsStandby()) member_.Start();
   archiving_.Start();
-  while (!archiving_.role().MayServe()) {
+  while (!archiving_.role().MayServe() && !archiving_.restarts()) {
     if (stop_asked()) return absl::CancelledError("ended before the standby has caught up");
     base::Pause(std::chrono::milliseconds(10));
   }

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/archive/objects/open_store.h"
 #include "server/archive/standby/standby.h"
 #include "server/archive/writer/archiver.h"
@@ -100,6 +101,8 @@ absl::StatusOr<PreparedArchive> PrepareArchive(Config* config,
     ASSIGN_OR_RETURN(archive::StandbyState state, archive::ReadStandbyState(config->data_dir));
     return PreparedArchive{std::move(followed), std::move(state)};
   }
+  LOG_IF(WARNING, followed != nullptr) << "standby was promoted action=\"runs as a member\" "
+                                          "help=\"a new standby needs an empty data directory\"";
   if (own == nullptr) flags.url = flags.standby_of;
   flags.standby_of.clear();
   return PreparedArchive{own != nullptr ? std::move(own) : std::move(followed)};
@@ -107,7 +110,11 @@ absl::StatusOr<PreparedArchive> PrepareArchive(Config* config,
 
 Archiving::Archiving(LocalMember* member, ClientCalls* calls, PreparedArchive prepared,
                      std::function<void()> restart)
-    : role_(RoleOf(member, &calls->gate, std::move(prepared), std::move(restart))),
+    : role_(RoleOf(member, &calls->gate, std::move(prepared),
+                   [this, restart = std::move(restart)] {
+                     restarts_ = true;
+                     restart();
+                   })),
       service_(&calls->gate, &member->state, role_.get(), switches_.Poster()) {
   service_.Register(&calls->registry);
 }

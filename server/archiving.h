@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -38,12 +39,15 @@ class Archiving {
 
   // Requires: no client can call yet.
   void Start() { role_->Start(); }
+  // True if the role has asked for a restart. Threads: any.
+  bool restarts() const { return restarts_; }
   // Requires: the node does not run.
   void Stop();
 
   const archive::Role& role() const { return *role_; }
 
  private:
+  std::atomic<bool> restarts_ = false;
   const std::unique_ptr<archive::Role> role_;
   base::ThreadPool switches_{"switches", /*threads=*/1, /*jobs_max=*/1};
   const archive::ArchiveService service_;

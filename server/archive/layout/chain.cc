@@ -58,16 +58,20 @@ absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after) {
     for (const ListedObject& object : page) after = std::max(after, LinkNumber(object.name));
     if (page.size() < kPageLinks) return after;
     // Lists only ascend, and a week can have a million objects.
-    for (uint64_t leap = kPageLinks;; leap *= 2) {
+    bool has_overshot = false;
+    for (uint64_t leap = 8 * kPageLinks; leap >= kPageLinks;
+         leap = has_overshot ? leap / 2 : leap * 8) {
       ASSIGN_OR_RETURN(const auto ahead, store->List(kLogFolder, LinkName(after + leap), 1));
-      if (ahead.empty() || LinkNumber(ahead.front().name) == 0) break;
-      after = LinkNumber(ahead.front().name);
+      const uint64_t found = ahead.empty() ? 0 : LinkNumber(ahead.front().name);
+      after = std::max(after, found);
+      has_overshot |= found == 0;
     }
     from = std::max(page.back().name, LinkName(after));
   }
 }
 
 absl::Status Chain::Refresh() {
+  if (head().number() == 0) return Search();
   for (int step = 0; step < kStepsBeforeSearch && clock_->Now() < search_due_; ++step) {
     absl::StatusOr<HashedLink> next = ReadLink(store_, head().number() + 1);
     if (absl::IsNotFound(next.status())) return absl::OkStatus();
@@ -120,12 +124,13 @@ absl::Status Chain::Append(Link link, const AddBody& add_body) {
   link.set_body_crc(base::Crc32c(std::string_view(object).substr(header_bytes)));
   object.replace(0, header_bytes, Seal(link));
   const std::string hash = object.substr(header_bytes - base::kSha256Bytes, base::kSha256Bytes);
-  const std::string name = LinkName(link.number());
+  const uint64_t number = link.number();
+  const std::string name = LinkName(number);
   absl::Status created = store_->Create(name, std::move(object));
   if (created.ok()) head_ = {std::move(link), hash};
   if (!absl::IsAlreadyExists(created)) return created;
   // It may be this object, from an attempt whose answer was lost.
-  ASSIGN_OR_RETURN(head_, ReadLink(store_, head().number() + 1));
+  ASSIGN_OR_RETURN(head_, ReadLink(store_, number));
   return head_.hash == hash ? absl::OkStatus()
                             : absl::AbortedError("another writer has created " + name);
 }

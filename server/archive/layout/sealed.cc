@@ -15,7 +15,6 @@ namespace {
 constexpr std::string_view kMagic = "datum-archive 1\n";
 constexpr size_t kRecordOffset = kMagic.size() + sizeof(uint32_t);
 
-
 std::string HashOf(std::string_view bytes) {
   base::Sha256 hash;
   hash.Add(bytes);

@@ -25,7 +25,6 @@ using datum::archive::Point;
 
 inline constexpr size_t kSealedBytesMax = 64 << 10;
 
-
 std::string Seal(const google::protobuf::MessageLite& record);
 
 // Removes the record from the front of `bytes`, and returns its hash.

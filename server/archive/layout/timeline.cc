@@ -3,7 +3,6 @@
 #include "server/archive/layout/timeline.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -19,7 +18,12 @@ constexpr int kFormerOwnersMax = 16;
 // Long enough for an election with the default timeout, and a look.
 constexpr base::Duration kAnswerPatience = std::chrono::seconds(3);
 constexpr base::Duration kAnswerPause = std::chrono::milliseconds(500);
+constexpr uint32_t kUploadMsMax = 30'000;
 constexpr int kQuestionTries = 10;
+
+bool ShareADirectory(const Owner& a, const Owner& b) {
+  return std::ranges::find_first_of(a.directories(), b.directories()) != a.directories().end();
+}
 
 absl::Status StillArchives(const Link& head) {
   return absl::FailedPreconditionError(
@@ -32,15 +36,14 @@ absl::Status StillArchives(const Link& head) {
 }  // namespace
 
 bool IsSameCluster(const Owner& a, const Owner& b) {
-  return a.cluster_id() == b.cluster_id() &&
-         std::ranges::any_of(a.directories(), [&](const std::string& uuid) {
-           return std::ranges::count(b.directories(), uuid) > 0;
-         });
+  return a.cluster_id() == b.cluster_id() && ShareADirectory(a, b);
 }
 
+// Without the id, because --force-new-cluster must not lift a fence.
 bool WasOwner(const Link& link, const Owner& cluster) {
-  return std::ranges::any_of(link.former_owners(),
-                             [&](const Owner& former) { return IsSameCluster(former, cluster); });
+  return !ShareADirectory(link.owner(), cluster) &&
+         std::ranges::any_of(link.former_owners(),
+                             [&](const Owner& former) { return ShareADirectory(former, cluster); });
 }
 
 bool WasRefused(const Link& link, uint64_t asker) {
@@ -56,7 +59,7 @@ void BeginRun(const Point& start, Link* link) {
 }
 
 void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
-  if (link->timeline() == 0) link->set_archive_id(base::EntropySeed());
+  if (link->archive_id() == 0) link->set_archive_id(base::EntropySeed());
   if (link->has_owner()) *link->add_former_owners() = link->owner();
   if (link->former_owners_size() > kFormerOwnersMax)
     link->mutable_former_owners()->DeleteSubrange(0, 1);
@@ -65,6 +68,7 @@ void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
   link->set_timeline_id(base::EntropySeed());
   link->set_highest_revision(std::max(link->highest_revision(), link->end().revision()));
   link->clear_gaps();
+  link->clear_upload_ms();
   link->clear_refused();
   BeginRun(start, link);
 }
@@ -84,7 +88,11 @@ absl::Status CheckOwnerIsGone(Chain* chain, uint64_t asker, const Wait& wait) {
     if (tries == kQuestionTries) return StillArchives(chain->head());
   }
   const uint64_t question = chain->head().number();
-  for (base::Duration waited{}; waited < kAnswerPatience; waited += kAnswerPause) {
+  // An owner answers when its present upload has ended.
+  const base::Duration patience =
+      kAnswerPatience +
+      2 * std::chrono::milliseconds(std::min(chain->head().upload_ms(), kUploadMsMax));
+  for (base::Duration waited{}; waited < patience; waited += kAnswerPause) {
     if (!wait(kAnswerPause)) return absl::CancelledError("the server stops");
     RETURN_IF_ERROR(chain->Refresh());
     if (chain->head().number() == question) continue;

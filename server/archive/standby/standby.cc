@@ -20,6 +20,7 @@ using std::chrono::milliseconds;
 constexpr base::Duration kPollPause = milliseconds(250);
 constexpr base::Duration kHeadInterval = std::chrono::seconds(2);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
+constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
 constexpr int kTakeTries = 20;
 
 // A standby that is further behind keeps its objects from expiring.
@@ -74,8 +75,13 @@ std::optional<base::Duration> Standby::Step() {
     status.Update(NoteProgress());
   }
   const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
-  // Also after an error, because an operator must be able to promote what there is.
-  if (!more.value_or(false)) has_caught_up_ = true;
+  if (more.ok()) followed_at_ = parts_.clock->Now();
+  if (more.ok() && !*more && !state_.has_caught_up()) {
+    state_.set_has_caught_up(true);
+    status = WriteStandbyState(parts_.config->data_dir, state_);
+  }
+  // An operator must be able to promote a standby that is stuck.
+  if (state_.has_caught_up() || followed_at_ + kStuckAfter < parts_.clock->Now()) may_serve_ = true;
   if (status.ok() && !more.ok()) {
     // The process has ended during a promotion.
     if (OwnsArchive() && absl::IsOutOfRange(more.status())) {
@@ -111,10 +117,8 @@ absl::Status Standby::NoteProgress() {
   const bool is_behind = taken + kPinnedBehind < chain_.head().number();
   if (!is_behind) pin_.Release();
   // The pin of a standby that is stuck must end.
-  if (taken == state_.last().number() && has_caught_up_ == state_.has_caught_up())
-    return absl::OkStatus();
+  if (taken == state_.last().number()) return absl::OkStatus();
   if (is_behind) pin_.Hold(taken);
-  state_.set_has_caught_up(has_caught_up_);
   *state_.mutable_last() = follower_.last();
   return WriteStandbyState(parts_.config->data_dir, state_);
 }
@@ -176,10 +180,13 @@ absl::Status Standby::CatchUp() {
   return absl::OkStatus();
 }
 
-int64_t Standby::FirstRevision(const Link& head) const {
+int64_t Standby::FirstRevision(bool force) const {
+  const Link& head = chain_.head();
   const Link& last = follower_.last();
   const int64_t revision = parts_.storage->machine->revision();
-  if (head.handed_over() && head.run_id() == last.run_id() && head.number() == last.number())
+  // A primary can take its hand-over back by force, without telling the archive.
+  if (!force && head.handed_over() && head.run_id() == last.run_id() &&
+      head.number() == last.number())
     return revision;
   const int64_t silent_ms = std::max<int64_t>(base::CalendarMs() - last.end().time_ms(), 0);
   const int64_t above = std::max({revision, last.highest_revision(), head.highest_revision(),
@@ -206,7 +213,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   Point start;
   start.set_index(store::kFirstPosition.index.value());
   start.set_term(store::kFirstPosition.term.value());
-  start.set_revision(FirstRevision(chain_.head()));
+  start.set_revision(FirstRevision(force));
   start.set_time_ms(base::CalendarMs());
   Link link = chain_.Next();
   BeginTimeline(self_, start, &link);
@@ -222,7 +229,9 @@ absl::Status Standby::Commit(int64_t revision, bool has_archive) {
   next.set_stage(StandbyState::PROMOTING);
   next.set_bump_revision(revision - machine.revision());
   if (!has_archive) {
-    next.mutable_lineage()->set_timeline_id(follower_.last().timeline_id());
+    const bool knows_head = chain_.head().archive_id() == state_.backup().archive_id();
+    next.mutable_lineage()->set_timeline_id(
+        (knows_head ? chain_.head() : follower_.last()).timeline_id());
     next.mutable_lineage()->set_forced(true);
   }
   RETURN_IF_ERROR(WriteStandbyState(parts_.config->data_dir, next));
@@ -251,12 +260,10 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
     response.set_timeline(chain_.head().timeline());
     response.set_new_revision(chain_.head().end().revision());
   } else {
-    // A hand-over may have been taken back since.
-    Link head = chain_.head();
-    head.clear_handed_over();
-    response.set_new_revision(FirstRevision(head));
-    response.set_warning(absl::StrCat(
-        "the old primary is not fenced until both reach the archive: ", taken.message()));
+    response.set_new_revision(FirstRevision(force));
+    response.set_warning(
+        absl::StrCat("the old primary is not fenced until this cluster archives to the same URL: ",
+                     taken.message()));
   }
   RETURN_IF_ERROR(Commit(response.new_revision(), taken.ok()));
   return response;

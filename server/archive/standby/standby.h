@@ -38,7 +38,7 @@ class Standby final : public Role {
 
   void Start() override;
   // A full backup alone has the values and the rights of hours ago.
-  bool MayServe() const override { return has_caught_up_; }
+  bool MayServe() const override { return may_serve_; }
   void Stop() override;
   StatusResponse Status() const override;
   absl::StatusOr<SwitchResponse> HandOver() override;
@@ -57,7 +57,7 @@ class Standby final : public Role {
   // Loads a backup that is beyond the place where the follower is stuck, if there is one.
   absl::Status Reload();
   absl::Status TakeArchive(bool force, std::string* warning);
-  int64_t FirstRevision(const Link& head) const;
+  int64_t FirstRevision(bool force) const;
   absl::Status Commit(int64_t revision, bool has_archive);
 
   // True if an earlier attempt has taken the archive.
@@ -71,7 +71,8 @@ class Standby final : public Role {
   std::mutex work_mutex_;
   std::atomic<bool> promotion_waits_ = false;
   StandbyState state_;
-  std::atomic<bool> has_caught_up_ = state_.has_caught_up();
+  std::atomic<bool> may_serve_ = state_.has_caught_up();
+  base::TimePoint followed_at_ = parts_.clock->Now();
   Follower follower_;
   Chain chain_;
   Pin pin_;

@@ -22,7 +22,7 @@ using Standing = LogArchiver::Standing;
 using Turn = LogArchiver::Turn;
 
 // A start or a stop waits this long for the archive.
-constexpr base::Duration kBriefly = std::chrono::seconds(2);
+constexpr base::Duration kBriefly = std::chrono::seconds(5);
 constexpr base::Duration kDrainPatience = std::chrono::seconds(30);
 constexpr base::Duration kDrainPause = std::chrono::milliseconds(50);
 constexpr base::Duration kBackupPauseMax = std::chrono::minutes(1);
@@ -220,7 +220,7 @@ absl::Status Archiver::TryClaim(bool force) {
     return absl::FailedPreconditionError(
         absl::StrCat(owns.message(),
                      ". To switch back, start a standby on an empty directory. --force goes on "
-                     "without the writes of that timeline"));
+                     "without the writes of that timeline, and may use its revisions again"));
   }
   return log_.TakeArchive(force);
 }
@@ -235,10 +235,12 @@ absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
   if (!claimed.ok()) {
     response.clear_timeline();
     response.set_warning(
-        absl::StrCat("the archive does not know of this, so promote no standby until it does: ",
+        absl::StrCat("until the archive knows of this, promote a standby only with --force: ",
                      claimed.message()));
   }
   RETURN_IF_ERROR(SetFence(*parts_.gate, false));
+  // This entry also removes the note of a hand-over that another member has finished meanwhile.
+  if (claimed.ok()) log_attempts_.Note(Drain());
   LOG(WARNING) << "archive claimed timeline=" << response.timeline();
   return response;
 }

@@ -12,6 +12,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/archive/layout/catalog.h"
 #include "server/archive/layout/entries.h"
 #include "store/backup/new_cluster.h"
 
@@ -35,7 +36,7 @@ bool Leads(const raft::NodeStatus& node) { return node.leader == node.self; }
 absl::Status Forked() {
   return absl::FailedPreconditionError(
       "the archive has entries that this cluster lacks, as if one of them came from copied disks. "
-      "Use another --archive-url, or run `datumctl archive claim`");
+      "Use another --archive-url");
 }
 
 }  // namespace
@@ -71,8 +72,11 @@ absl::Status LogArchiver::CheckOwner() const {
       (head().end().term() < node.term.value() || HasWaited(kGapPatience)))
     return Forked();
   if (!head().has_entry_crc() || end > source_.machine->applied().index) return absl::OkStatus();
+  if (own_entry_ == std::pair(end, head().entry_crc())) return absl::OkStatus();
   const auto own = source_.log->Read(end, 0);
-  return own.ok() && CrcOf(*own->front()) != head().entry_crc() ? Forked() : absl::OkStatus();
+  if (!own.ok()) return absl::OkStatus();
+  own_entry_ = {end, CrcOf(*own->front())};
+  return own_entry_.second == head().entry_crc() ? absl::OkStatus() : Forked();
 }
 
 absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
@@ -119,10 +123,25 @@ absl::Status LogArchiver::Succeed(const raft::NodeStatus& node) {
 }
 
 absl::Status LogArchiver::TakeArchive(bool force) {
+  // The other copy would take the new timeline for its own.
+  if (standing() == Standing::kOwner) return Forked();
+  Catalog catalog(store_);
+  if (standing() == Standing::kEmpty) {
+    RETURN_IF_ERROR(catalog.Refresh());
+    RETURN_IF_ERROR(Look());
+    if (standing() != Standing::kEmpty)
+      return absl::AbortedError("another writer has begun the archive");
+  }
   ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head()));
   if (!force) RETURN_IF_ERROR(CheckOwnerIsGone(&chain_, asker(), source_.wait));
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
   Link link = chain_.Next();
+  // The log was lost. New backups must sort after those that are left.
+  for (const Manifest& left : catalog.backups()) {
+    link.set_number(std::max(link.number(), left.last_link() + 1));
+    link.set_timeline(left.timeline());
+    link.set_highest_revision(std::max(link.highest_revision(), left.point().revision()));
+  }
   BeginTimeline(source_.Cluster(), applied, &link);
   link.set_writer(source_.member_id);
   link.set_encrypted(!recipients.empty());
@@ -209,9 +228,14 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
   if (!end->has_live_bytes() || !Leads(source_.status())) {
     end->set_time_ms(std::max(TimeOf(*entries.back()), head().end().time_ms()));
   }
+  link.set_upload_ms(static_cast<uint32_t>(upload_time_ / std::chrono::milliseconds(1)));
   link.set_entry_crc(CrcOf(*entries.back()));
-  return chain_.Append(
-      link, [&](std::string* object) { return EncodeEntries(link, entries, recipients, object); });
+  const base::TimePoint began = source_.clock->Now();
+  RETURN_IF_ERROR(chain_.Append(
+      link, [&](std::string* object) { return EncodeEntries(link, entries, recipients, object); }));
+  upload_time_ = source_.clock->Now() - began;
+  own_entry_ = {entries.back()->index, link.entry_crc()};
+  return absl::OkStatus();
 }
 
 absl::Status LogArchiver::AppendGap(const Point& applied, const absl::Status& cause) {

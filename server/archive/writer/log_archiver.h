@@ -27,7 +27,10 @@ class LogArchiver {
   enum class Turn { kWait, kTake };
 
   LogArchiver(Source source, ObjectStore* store, base::Duration interval)
-      : source_(std::move(source)), interval_(interval), chain_(store, source_.clock) {}
+      : source_(std::move(source)),
+        interval_(interval),
+        store_(store),
+        chain_(store, source_.clock) {}
 
   // Reads the head.
   absl::Status Look() { return chain_.Refresh(); }
@@ -64,7 +67,11 @@ class LogArchiver {
 
   const Source source_;
   const base::Duration interval_;
+  ObjectStore* const store_;
   Chain chain_;
+  base::Duration upload_time_{};
+  // The index and the checksum of an applied entry. It can be large, so it is read only once.
+  mutable std::pair<raft::Index, uint32_t> own_entry_;
   // The number of the head, and when this member has first seen it.
   uint64_t seen_ = UINT64_MAX;
   base::TimePoint seen_at_;

@@ -3,6 +3,8 @@
 package standby
 
 import (
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
@@ -56,6 +59,39 @@ func TestAPlannedSwitchUnderLoadLosesNothingAndAWatchGoesOn(t *testing.T) {
 			}
 			next++
 		}
+	}
+}
+
+func TestAFencedClusterLeavesNobodyWaitingOrContent(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	folder := t.TempDir()
+	must.Succeed(t, os.WriteFile(folder+"/a.txt", []byte("1"), 0o600))
+	apply := []string{"apply", folder, "--prefix=app/"}
+	primary.says("a.txt", apply...)
+	ended := make(chan error, 2)
+	for range 2 {
+		lease := must.Return[*clientv3.LeaseGrantResponse](t)(primary.client.Grant(t.Context(), 600))
+		go func() {
+			ended <- launcher.Gateway{URL: primary.Member(0).ClientURL, Client: http.DefaultClient}.Call(
+				t.Context(), "/v3/lock/lock",
+				launcher.Object{"name": []byte("lock"), "lease": fmt.Sprint(lease.ID)}, &launcher.Object{})
+		}()
+	}
+	must.Succeed(t, <-ended)
+	primary.awaits(`"Count" : 2`, "get", "lock", "--prefix", "-w", "fields")
+	primary.says("Handed over", "archive", "hand-over")
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "is fenced") {
+		t.Fatalf("the second lock: %v", err)
+	}
+	primary.refuses("is fenced", apply...)
+	primary.says("may be stale", "diff", folder, "--prefix=app/")
+
+	primary.unmount()
+	primary.says("only with --force", "archive", "claim", "--force")
+	lost := primary.put("lost")
+	standby.says("Promoted", "standby", "promote", "--force")
+	if standby.put("new") <= lost {
+		t.Fatal("a revision is used twice")
 	}
 }
 

@@ -82,6 +82,7 @@ TEST_F(WriterTest, ItMendsALostEndADamagedHeadAndAnEmptiedArchive) {
       [&] { objects_.erase(LinkName(Head().number())); },
       [&] { objects_[LinkName(Head().number())][30] ^= 1; },
       [&] { objects_.erase(DataName(cluster_[0].backups->backups().back())); },
+      [&] { objects_.erase(objects_.lower_bound(kLogFolder), objects_.end()); },
       [&] { objects_.clear(); }};
   for (const auto& fault : faults) {
     Put(2);
@@ -108,6 +109,7 @@ TEST_F(WriterTest, AClusterOnCopiedDisksCannotFork) {
   copy.Commit("put { key: 'other' }");
   copy.Commit("put { key: 'other' }");
   EXPECT_THAT(copy[0].Tick(), Says("copied disks"));
+  EXPECT_THAT(copy[0].log->TakeArchive(/*force=*/true), Says("copied disks"));
   ExpectWhole(cluster_[0]);
 }
 
@@ -145,6 +147,30 @@ TEST_F(WriterTest, ATrialRestoreThatWasRefusedDoesNotAskAgain) {
   first[0].Reboot();
   EXPECT_THAT(first[0].Tick(), Says("belongs to another cluster"));
   EXPECT_EQ(Head().timeline(), 1U);
+}
+
+TEST_F(WriterTest, AnOwnerWithSlowUploadsGetsMoreTimeToAnswer) {
+  world_.store.after_write = [&] {
+    world_.now += std::chrono::seconds(4);
+    return absl::OkStatus();
+  };
+  Put(2);
+  world_.store.after_write = absl::OkStatus;
+  TestCluster restored(&world_, RestoreDirectoryAt(2));
+  world_.meanwhile = [&, free_at = world_.now + std::chrono::seconds(6)] {
+    if (world_.now >= free_at) cluster_[0].Step().IgnoreError();
+  };
+  EXPECT_THAT(restored[0].Tick(), Says("still archives"));
+}
+
+TEST(TimelineTest, AForcedClusterStaysFencedUnlessItComesFromTheOwner) {
+  Link link;
+  link.add_former_owners()->add_directories("a");
+  Owner forced = link.former_owners(0);
+  forced.set_cluster_id(9);
+  EXPECT_TRUE(WasOwner(link, forced));
+  link.mutable_owner()->add_directories("a");
+  EXPECT_FALSE(WasOwner(link, forced));
 }
 
 TEST_F(WriterTest, AClusterWithoutALeaderDoesNotAnswer) {
