@@ -4,14 +4,10 @@ package emergency
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,18 +25,7 @@ const (
 
 func (s *scene) metric(member *launcher.Member, name string) float64 {
 	s.Helper()
-	answer, err := http.Get(member.ClientURL + "/metrics")
-	must.Succeed(s, err)
-	defer answer.Body.Close()
-	page, err := io.ReadAll(answer.Body)
-	must.Succeed(s, err)
-	found := regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindSubmatch(page)
-	if found == nil {
-		s.Fatalf("%s has no metric %s", member.Name, name)
-	}
-	value, err := strconv.ParseFloat(string(found[1]), 64)
-	must.Succeed(s, err)
-	return value
+	return must.Return[float64](s)(member.Metric(name))
 }
 
 // rises waits until the metric is higher than at the call.
