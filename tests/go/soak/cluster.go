@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"datum.dev/tests/archive"
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/nacos"
@@ -34,7 +36,12 @@ type object = launcher.Object
 // cluster is the rig, and the clients of the current round.
 type cluster struct {
 	*fault.Rig
-	datumctl string
+	archive  *archive.Archive
+	timeline int // each restore begins one
+	standby  *launcher.Member
+	// Calls to the standby may fail until it has caught up.
+	standbyIsDisturbed bool
+
 	// gRPC's clients are known by their certificate. The gateway wants one without a name.
 	named, nameless *tls.Config
 
@@ -54,26 +61,31 @@ type session struct {
 }
 
 func startCluster(options Options) (*cluster, error) {
+	a, err := newArchive(options)
+	if err != nil {
+		return nil, err
+	}
 	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
-		Prepare: prepareMember, Flags: []string{
+		Prepare: prepareMember, Flags: append(archiveFlags(a),
 			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
-			"--backup-dir=" + backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),
+			"--backup-dir="+backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),
 			// A slow server must not spend all its time on backups, and a token must last for a round.
 			fmt.Sprint("--backup-interval=", 10*min(int(launcher.Slowdown), 3), "s"),
 			fmt.Sprint("--auth-token-ttl=", 300*int(launcher.Slowdown)),
 			// Members need snapshots, and the log soon has its full size.
 			"--log-reserve-bytes=1",
 			fmt.Sprint("--election-timeout=", electionTimeout().Milliseconds()),
-		}}, options.Local, 0)
+		)}, options.Local, 0)
 	if err != nil {
+		a.Close()
 		return nil, err
 	}
-	c := &cluster{Rig: rig, datumctl: options.Datumctl}
+	c := &cluster{Rig: rig, archive: a, timeline: 1}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience())
 	defer cancel()
-	for _, do := range []action{addUsers, connect, addRules} {
+	for _, do := range []action{addUsers, connect, addRules, startStandby} {
 		if err := do(ctx, c); err != nil {
-			err = errors.Join(err, checkProcesses(c.Members))
+			err = errors.Join(err, checkProcesses(c.servers()))
 			c.end()
 			return nil, err
 		}
@@ -84,6 +96,18 @@ func startCluster(options Options) (*cluster, error) {
 func (c *cluster) end() {
 	c.disconnect()
 	c.End()
+	if c.standby != nil {
+		_ = c.standby.Kill9()
+	}
+	c.archive.Close()
+}
+
+// servers returns the members, and the standby once it exists.
+func (c *cluster) servers() []*launcher.Member {
+	if c.standby == nil {
+		return c.Members
+	}
+	return append(slices.Clone(c.Members), c.standby)
 }
 
 func errorOf[T any](_ T, err error) error { return err }
@@ -189,7 +213,7 @@ func (c *cluster) disconnect() {
 
 // checkMembers extends the checks of the workloads from the first member to all.
 func checkMembers(ctx context.Context, c *cluster) error {
-	for _, member := range c.Members {
+	for _, member := range c.servers() {
 		// A member repairs itself, so no answer would show this.
 		if strings.Contains(member.Log(), "state lost") {
 			return wrong("%s has found damage in its state", member.Name)

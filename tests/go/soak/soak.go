@@ -29,14 +29,15 @@ type Options struct {
 
 const (
 	restoreFault = "restore"
+	archiveFault = "restore-from-archive"
 	quorumFault  = "no-quorum"
 	learnerFault = "learner"
 )
 
 var (
 	// Even the shortest run has these.
-	firstFaults = []string{learnerFault, restoreFault, quorumFault}
-	endsAll     = []string{"kill-all", restoreFault}
+	firstFaults = []string{learnerFault, restoreFault, quorumFault, archiveFault}
+	endsAll     = []string{"kill-all", restoreFault, archiveFault}
 	endsOne     = []string{"kill", "restart", "wipe", learnerFault}
 	endsNone    = []string{"pause", "transfer", quorumFault}
 	partitions  = []string{"isolate", "one-way", "deaf"}
@@ -49,6 +50,7 @@ type soak struct {
 	random    *rand.Rand
 	workloads []workload
 	deck      []string
+	rounds    int // with load
 	// The run goes on after a wrong answer, to show all that is wrong.
 	findings []error
 }
@@ -65,22 +67,22 @@ func Run(options Options) error {
 		return err
 	}
 	defer c.end()
-	ctx, cancel := untilACrash(c.Members)
+	ctx, cancel := untilACrash(c.servers())
 	defer cancel()
 	s := &soak{ctx: ctx, options: options, cluster: c, random: rand.New(rand.NewPCG(options.Seed, 0)),
 		workloads: allWorkloads()}
 	if err = s.run(); err != nil {
-		for _, member := range c.Members {
+		for _, member := range c.servers() {
 			options.Print("the end of the log of %s:\n%s", member.Name, member.LogTail(25))
 		}
 	}
-	s.findings = append(s.findings, err, stopAll(c.Members))
-	return errors.Join(append(s.findings, checkProcesses(c.Members))...)
+	s.findings = append(s.findings, err, stopAll(c.servers()))
+	return errors.Join(append(s.findings, checkProcesses(c.servers()))...)
 }
 
 func (s *soak) run() error {
 	began := time.Now()
-	meter := startMeter(s.cluster.Members)
+	meter := startMeter(s.cluster.servers())
 	defer meter.stop()
 	for _, name := range firstFaults {
 		if err := s.round(name); err != nil {
@@ -138,9 +140,10 @@ func (s *soak) round(name string) error {
 		return s.roundWithLearner()
 	}
 	if name == restoreFault {
-		// Writes after the backup would be lost by design, so this has no load.
-		s.options.Print("restore all from a scheduled backup")
-		return s.judge(name, restore)
+		return s.roundWithRestore("restore all from a scheduled backup", restore)
+	}
+	if name == archiveFault {
+		return s.roundWithRestore("restore all from the archive", restoreFromArchive)
 	}
 	if err := s.judge("connect", connect); err != nil {
 		return err
@@ -158,7 +161,22 @@ func (s *soak) round(name string) error {
 			return err
 		}
 	}
-	return s.judge("members", checkMembers)
+	if err := s.judge("members", checkMembers); err != nil {
+		return err
+	}
+	if err := s.judge("standby", checkStandby); err != nil {
+		return err
+	}
+	return s.judge("archive", s.checkArchive)
+}
+
+// Writes after the backup would be lost by design, so this round has no load.
+func (s *soak) roundWithRestore(name string, restore action) error {
+	s.options.Print("%s", name)
+	if err := s.judge(name, restore); err != nil {
+		return err
+	}
+	return s.judge("standby", checkStandby)
 }
 
 func (s *soak) causeUnderLoad(name string) error {
@@ -172,6 +190,10 @@ func (s *soak) causeUnderLoad(name string) error {
 		shortest = leaseTTL() + time.Second
 	}
 	words, err := s.cluster.Cause(s.ctx, name, shortest, s.random)
+	if err == nil && s.rounds%roundsPerStandbyKill == 0 {
+		words += ", kill -9 standby"
+		err = killStandby(s.cluster)
+	}
 	if err == nil {
 		err = s.judge(words, func(ctx context.Context, c *cluster) error { return c.Level(ctx) })
 	}

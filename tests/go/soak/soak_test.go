@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -53,7 +54,7 @@ func purgeRetained(ctx context.Context, c *cluster) error {
 
 func addBackups(_ context.Context, c *cluster) (err error) {
 	for i := range 3 * backupsKept {
-		name := fmt.Sprintf("n9-20000101T000000Z-0-%d.db", i)
+		name := fmt.Sprintf("n9-20000101T000000Z-0-%d.db.age", i)
 		err = errors.Join(err, os.MkdirAll(filepath.Join(c.Home(), backupDirectory, name), 0o700))
 	}
 	return err
@@ -107,6 +108,13 @@ func TestTheChecksFindDamage(t *testing.T) {
 	removeLimit := asRoot("/datum/v1/limits/remove", object{"name": "history"})
 	expectWrong(t, checkSameAnswers(ctx, c, removeLimit), "limits: ")
 	expectWrong(t, historyLimit().begin(ctx, c), "has taken 10")
+
+	// Without its key, the standby stays behind.
+	must.Succeed(t, waitForStandby(ctx, c))
+	must.Succeed(t, errors.Join(os.Remove(c.archive.IdentityFile),
+		exec.Command("age-keygen", "-o", c.archive.IdentityFile).Run(), c.standby.Restart(), overwrite("/next")(ctx, c)))
+	expectWrong(t, compareStandby(ctx, c), "keys with their times")
+	expectWrong(t, verifyArchive(ctx, c), "no key that was given fits")
 }
 
 func TestGrowthIsFoundAndASwingIsNot(t *testing.T) {
