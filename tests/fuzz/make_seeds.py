@@ -243,6 +243,33 @@ MOMENTS = {
 }
 MOMENT_WORDS = [" ago", "ms", "days", "UTC", "Z", ":60", "9999-12-31", "infinite-future", "36500d"]
 
+# --- archive_fuzz ---
+
+
+def log_object(*commands):
+    """Its link has only the number of entries."""
+    link = b"\x68" + bytes([len(commands)])
+    header = b"datum-archive 1\n" + len(link).to_bytes(4, "big") + link
+    entries = (bytes(9) + len(each).to_bytes(4, "big") + each for each in commands)
+    return b"l" + bytes([len(header)]) + header + bytes(16) + b"".join(entries)
+
+
+AGE_START = b"a\3age-encryption.org/v1\n"
+AGE_STANZA = f"-> X25519 {'E' * 43}\n{'E' * 43}\n"
+AGE_END = b"--- " + b"E" * 43 + b"\n" + bytes(40)
+ARCHIVE = {
+    "age": AGE_START + AGE_STANZA.encode() + AGE_END,
+    "age_many_keys": AGE_START + repeated(AGE_STANZA, 6) + AGE_END,
+    "age_chunks": b"a\7" + repeated("ab", 16),
+    "heartbeat": log_object(),
+    "entries": log_object(PUT_COMMAND, b"", PUT_COMMAND),
+    "error": b"s\x64<Error><Code>ExpiredToken</Code><Message>SECRET&#27;</Message></Error>",
+    "uploads": b"s\0<ListMultipartUploadsResult><Upload><Initiated>2026-03-01T12:00:00.000Z"
+               b"</Initiated></Upload></ListMultipartUploadsResult>",
+    "deep": b"s\0" + repeated("<a>", 14),
+}
+ARCHIVE_WORDS = ["-> scrypt ", "<ErrorResponse>", "<![CDATA[", "<!DOCTYPE ", "infinite-future"]
+
 REPEAT_WORD = '"\\xfe\\xed\\x02\\x0a"\n'
 
 
@@ -265,6 +292,7 @@ def main():
                                         ("nacos_request_fuzz", REQUESTS, REQUEST_WORDS, (None,)),
                                         ("etcd_log_fuzz", ETCD_LOG, [], (None,)),
                                         ("moment_fuzz", MOMENTS, MOMENT_WORDS, (None,)),
+                                        ("archive_fuzz", ARCHIVE, ARCHIVE_WORDS, (None,)),
                                         ("gateway_fuzz", GATEWAY, GATEWAY_WORDS, (None,))):
         (directory / target).mkdir(parents=True, exist_ok=True)
         (directory / f"{target}.dict").write_text("".join(map(quoted, words)) + REPEAT_WORD)
