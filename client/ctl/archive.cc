@@ -2,6 +2,8 @@
 //
 // The commands that read an archive, and need no server.
 
+#include <malloc.h>
+
 #include <iostream>
 
 #include <atomic>
@@ -169,6 +171,8 @@ int RestoreMoment(const Arguments& arguments, archive::RecoveryOptions options) 
   const auto recipients = server::age::ReadRecipients(wanted.recipients_file);
   if (!recipients.ok()) return Fail(recipients.status(), kFailed);
 
+  // Otherwise each thread that has read an object would keep its freed buffers.
+  mallopt(M_ARENA_MAX, 1);
   FileProgress download("full backup");
   Work replay("log", "objects");
   FileProgress save("snapshot save");

@@ -17,15 +17,21 @@ constexpr size_t kBatchBytesMax = 4 << 20;
 constexpr size_t kCacheBytes = 16 << 20;
 constexpr size_t kCompactStepRecords = 2000;
 
+absl::StatusOr<std::unique_ptr<store::Engine>> OpenWithBuffers(const std::string& directory,
+                                                               size_t bytes) {
+  return store::RocksEngine::Open(
+      {.directory = directory, .block_cache_bytes = kCacheBytes, .write_buffers_bytes = bytes});
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<store::Engine>> OpenOfflineEngine(const std::string& directory) {
-  return store::RocksEngine::Open(
-      {.directory = directory, .block_cache_bytes = kCacheBytes, .write_buffers_bytes = 64 << 20});
+  return OpenWithBuffers(directory, 64 << 20);
 }
 
 absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenOfflineState(const std::string& directory) {
-  ASSIGN_OR_RETURN(auto engine, OpenOfflineEngine(directory));
+  // A replay outruns the flushes, and the buffers then take twice this.
+  ASSIGN_OR_RETURN(auto engine, OpenWithBuffers(directory, 32 << 20));
   store::KvMachineOptions options = {.spool_path = directory + "/spool"};
   options.index.cache_bytes = kCacheBytes;
   options.index.value_cache_bytes = kCacheBytes / 4;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -201,6 +202,8 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   absl::Status whole = CatchUp();
   if (OwnsArchive()) return absl::OkStatus();
   if (whole.ok() && !force) {
+    // Commit then has little left to flush.
+    const auto flush = std::async(std::launch::async, [this] { parts_.storage->machine->Flush(); });
     RETURN_IF_ERROR(CheckOwnerIsGone(
         &chain_, 0, [this](base::Duration pause) { return !worker_.StopsWithin(pause); }));
     whole = CatchUp();
