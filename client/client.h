@@ -252,6 +252,7 @@ class Client {
 
   // The archive and the standby (proto/archive.proto).
   absl::StatusOr<datum::archive::StatusResponse> ArchiveStatus() const;
+  absl::StatusOr<datum::archive::BackUpResponse> ArchiveBackUp() const;
   absl::StatusOr<datum::archive::SwitchResponse> ArchiveHandOver() const;
   absl::StatusOr<datum::archive::SwitchResponse> ArchiveClaim(bool force) const;
   absl::StatusOr<datum::archive::SwitchResponse> StandbyPromote(bool force) const;

@@ -177,6 +177,11 @@ absl::StatusOr<datum::archive::StatusResponse> Client::ArchiveStatus() const {
                            &datum::archive::Archive::Stub::Status, datum::archive::StatusRequest());
 }
 
+absl::StatusOr<datum::archive::BackUpResponse> Client::ArchiveBackUp() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::archive,
+                           &datum::archive::Archive::Stub::BackUp, datum::archive::BackUpRequest());
+}
+
 absl::StatusOr<datum::archive::SwitchResponse> Client::ArchiveHandOver() const {
   return connections_->Ask(Repeat::kOnlyUnsent, &Endpoint::archive,
                            &datum::archive::Archive::Stub::HandOver,

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -162,10 +163,23 @@ void ReportMoment(const Arguments& arguments, const archive::Recovered& recovere
   }
 }
 
+// A replay can take long, so a slip must show before it.
+absl::Status CheckOutput(const SnapshotArguments& wanted) {
+  std::error_code missing;
+  if (std::filesystem::is_directory(wanted.file, missing))
+    return absl::InvalidArgumentError("--output: " + wanted.file + " is a directory");
+  for (const std::string& keys : {wanted.identity_file, wanted.recipients_file}) {
+    if (std::filesystem::equivalent(wanted.file, keys, missing))
+      return absl::InvalidArgumentError("--output would replace the keys in " + keys);
+  }
+  return absl::OkStatus();
+}
+
 int RestoreMoment(const Arguments& arguments, archive::RecoveryOptions options) {
   const SnapshotArguments& wanted = arguments.snapshot;
   const auto target = TargetOf(arguments.archive);
   if (!target.ok()) return Fail(target.status(), kBadUsage);
+  if (const absl::Status output = CheckOutput(wanted); !output.ok()) return Fail(output, kBadUsage);
   const auto directory = RestoreOptionsOf(wanted);
   if (!directory.ok()) return Fail(directory.status(), kBadUsage);
   const auto recipients = server::age::ReadRecipients(wanted.recipients_file);

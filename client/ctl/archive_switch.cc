@@ -28,9 +28,11 @@ constexpr absl::Duration kPromotedPatience = absl::Minutes(1);
 
 void PrintArchiveStatus(const ArchiveStatus& status) {
   const bool is_standby = status.role() == ArchiveStatus::STANDBY;
-  if (status.fenced())
-    std::cout
-        << "Fenced: this cluster takes no writes. `datumctl archive claim` undoes a hand-over\n";
+  if (status.fenced()) {
+    std::cout << "Fenced: this cluster takes no writes"
+              << (status.timeline() == 0 ? "\n"
+                                         : ". `datumctl archive claim` undoes a hand-over\n");
+  }
   if (status.role() == ArchiveStatus::NONE) {
     std::cout << "This member has no --archive-url\n";
     return;
@@ -45,7 +47,7 @@ void PrintArchiveStatus(const ArchiveStatus& status) {
       std::cout << "Recoverable from: revision " << status.recoverable_from_revision() << " ("
                 << TimeText(status.recoverable_from_ms()) << ")\n";
     } else if (!is_standby) {
-      std::cout << "Recoverable from: no full backup yet\n";
+      std::cout << "Recoverable from: no full backup seen yet\n";
     }
     std::cout << (is_standby ? "Applied" : "Archived") << ": revision " << status.revision() << " ("
               << TimeText(status.time_ms()) << ")\n";
@@ -108,6 +110,15 @@ int RunSwitch(Command* command) {
     if (!status.ok()) return Fail(status.status(), kFailed);
     if (as_json) std::cout << GoJson(*status) << "\n";
     if (!as_json) PrintArchiveStatus(*status);
+    return kDone;
+  }
+  if (verb == Verb::kArchiveBackUp) {
+    const auto begun = command->client->ArchiveBackUp();
+    if (!begun.ok()) return Fail(begun.status(), kFailed);
+    std::cout
+        << (as_json ? GoJson(*begun)
+                    : "A full backup begins. `datumctl archive list` shows it when it is complete")
+        << "\n";
     return kDone;
   }
   if (verb == Verb::kStandbyPromote && command->client->endpoints().size() != 1) {

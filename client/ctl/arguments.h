@@ -90,6 +90,7 @@ enum class Verb {
   kArchiveVerify,
   kArchiveRestore,
   kArchiveStatus,
+  kArchiveBackUp,
   kArchiveHandOver,
   kArchiveClaim,
   kStandbyPromote,

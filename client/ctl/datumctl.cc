@@ -310,6 +310,7 @@ int Run(Command* command) {
     case Verb::kArchiveRestore:
       return RunArchive(command);
     case Verb::kArchiveStatus:
+    case Verb::kArchiveBackUp:
     case Verb::kArchiveHandOver:
     case Verb::kArchiveClaim:
     case Verb::kStandbyPromote:

@@ -121,15 +121,18 @@ void AddArchiveVerbs(CLI::App* app, Arguments* arguments) {
   ArchiveArguments* archive = &arguments->archive;
   CLI::App* group =
       AddGroup(app, "archive", "Reads the archive of a cluster, or moves it to another one");
-  WithArchiveUrl(AddVerb(group, "list", "Shows the moments that an archive can restore",
-                         Verb::kArchiveList, arguments),
-                 archive);
+  WithArchiveUrl(
+      AddVerb(group, "list", "Shows the moments of an archive, without checking its objects",
+              Verb::kArchiveList, arguments),
+      archive);
   CLI::App* verify = AddVerb(group, "verify", "Reads and checks every object of an archive",
                              Verb::kArchiveVerify, arguments);
   AddIdentityFile(WithArchiveUrl(verify, archive), &arguments->snapshot.identity_file);
   AddArchiveRestore(group, arguments);
   AddVerb(group, "status", "Shows the lag of a member's archive, or of a standby",
           Verb::kArchiveStatus, arguments);
+  AddVerb(group, "back-up", "Begins a full backup into the archive now", Verb::kArchiveBackUp,
+          arguments);
   AddCautiousVerb(group, "hand-over",
                   "Stops all writes and archives the last ones, for a planned switch",
                   Verb::kArchiveHandOver, arguments);

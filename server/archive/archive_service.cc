@@ -9,6 +9,7 @@
 namespace server::archive {
 namespace {
 
+using datum::archive::BackUpRequest;
 using datum::archive::HandOverRequest;
 using datum::archive::StatusRequest;
 using datum::archive::SwitchRequest;
@@ -20,6 +21,12 @@ constexpr Method kStatus = {
     .for_emergencies = true,
     .keys = kNoKeys,
     .audited_by_default = false,
+};
+constexpr Method kBackUp = {
+    .path = "/datum.archive.Archive/BackUp",
+    .routes = {"/datum/v1/archive/backup"},
+    .right = MethodRight::kAdmin,
+    .keys = kNoKeys,
 };
 constexpr Method kHandOver = {
     .path = "/datum.archive.Archive/HandOver",
@@ -48,6 +55,11 @@ constexpr Method kPromote = {
 }  // namespace
 
 void ArchiveService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(
+      kBackUp, rpc::TypedUnary<BackUpRequest>(
+                   [this](const rpc::Call&, const BackUpRequest&, const rpc::UnaryDone& done) {
+                     rpc::Reply(done, role_->BackUp(), datum::archive::BackUpResponse());
+                   }));
   registry->AddUnary(
       kStatus, rpc::TypedUnary<StatusRequest>(
                    [this](const rpc::Call& call, const StatusRequest&, const rpc::UnaryDone& done) {

@@ -2,8 +2,8 @@
 //
 // role.h: what a server does with an archive: a member writes it, and a standby follows it.
 //
-// Threads: Status from any. The three switches from one, and they may wait for the archive. The
-// rest
+// Threads: Status and BackUp from any. The three switches from one, and they may wait for the
+// archive. The rest
 //          from the thread that starts and stops the server.
 
 #pragma once
@@ -35,6 +35,7 @@ class Role {
   virtual void Stop() = 0;
 
   virtual StatusResponse Status() const = 0;
+  virtual absl::Status BackUp() = 0;
 
   virtual absl::StatusOr<SwitchResponse> HandOver() = 0;
   virtual absl::StatusOr<SwitchResponse> Claim(bool force) = 0;

@@ -259,6 +259,78 @@ func (x *StatusResponse) GetFailures() uint64 {
 	return 0
 }
 
+type BackUpRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackUpRequest) Reset() {
+	*x = BackUpRequest{}
+	mi := &file_proto_archive_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackUpRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackUpRequest) ProtoMessage() {}
+
+func (x *BackUpRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_archive_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackUpRequest.ProtoReflect.Descriptor instead.
+func (*BackUpRequest) Descriptor() ([]byte, []int) {
+	return file_proto_archive_proto_rawDescGZIP(), []int{2}
+}
+
+type BackUpResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackUpResponse) Reset() {
+	*x = BackUpResponse{}
+	mi := &file_proto_archive_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackUpResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackUpResponse) ProtoMessage() {}
+
+func (x *BackUpResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_archive_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackUpResponse.ProtoReflect.Descriptor instead.
+func (*BackUpResponse) Descriptor() ([]byte, []int) {
+	return file_proto_archive_proto_rawDescGZIP(), []int{3}
+}
+
 type HandOverRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -267,7 +339,7 @@ type HandOverRequest struct {
 
 func (x *HandOverRequest) Reset() {
 	*x = HandOverRequest{}
-	mi := &file_proto_archive_proto_msgTypes[2]
+	mi := &file_proto_archive_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -279,7 +351,7 @@ func (x *HandOverRequest) String() string {
 func (*HandOverRequest) ProtoMessage() {}
 
 func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_archive_proto_msgTypes[2]
+	mi := &file_proto_archive_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -292,7 +364,7 @@ func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverRequest.ProtoReflect.Descriptor instead.
 func (*HandOverRequest) Descriptor() ([]byte, []int) {
-	return file_proto_archive_proto_rawDescGZIP(), []int{2}
+	return file_proto_archive_proto_rawDescGZIP(), []int{4}
 }
 
 type SwitchRequest struct {
@@ -305,7 +377,7 @@ type SwitchRequest struct {
 
 func (x *SwitchRequest) Reset() {
 	*x = SwitchRequest{}
-	mi := &file_proto_archive_proto_msgTypes[3]
+	mi := &file_proto_archive_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -317,7 +389,7 @@ func (x *SwitchRequest) String() string {
 func (*SwitchRequest) ProtoMessage() {}
 
 func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_archive_proto_msgTypes[3]
+	mi := &file_proto_archive_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -330,7 +402,7 @@ func (x *SwitchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchRequest.ProtoReflect.Descriptor instead.
 func (*SwitchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_archive_proto_rawDescGZIP(), []int{3}
+	return file_proto_archive_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SwitchRequest) GetForce() bool {
@@ -356,7 +428,7 @@ type SwitchResponse struct {
 
 func (x *SwitchResponse) Reset() {
 	*x = SwitchResponse{}
-	mi := &file_proto_archive_proto_msgTypes[4]
+	mi := &file_proto_archive_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -368,7 +440,7 @@ func (x *SwitchResponse) String() string {
 func (*SwitchResponse) ProtoMessage() {}
 
 func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_archive_proto_msgTypes[4]
+	mi := &file_proto_archive_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -381,7 +453,7 @@ func (x *SwitchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SwitchResponse.ProtoReflect.Descriptor instead.
 func (*SwitchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_archive_proto_rawDescGZIP(), []int{4}
+	return file_proto_archive_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SwitchResponse) GetTimeline() uint32 {
@@ -436,7 +508,9 @@ const file_proto_archive_proto_rawDesc = "" +
 	"\x04Role\x12\b\n" +
 	"\x04NONE\x10\x00\x12\v\n" +
 	"\aPRIMARY\x10\x01\x12\v\n" +
-	"\aSTANDBY\x10\x02\"\x11\n" +
+	"\aSTANDBY\x10\x02\"\x0f\n" +
+	"\rBackUpRequest\"\x10\n" +
+	"\x0eBackUpResponse\"\x11\n" +
 	"\x0fHandOverRequest\"%\n" +
 	"\rSwitchRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"\x85\x01\n" +
@@ -444,9 +518,10 @@ const file_proto_archive_proto_rawDesc = "" +
 	"\btimeline\x18\x01 \x01(\rR\btimeline\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12!\n" +
 	"\fnew_revision\x18\x03 \x01(\x03R\vnewRevision\x12\x18\n" +
-	"\awarning\x18\x04 \x01(\tR\awarning2\xa9\x02\n" +
+	"\awarning\x18\x04 \x01(\tR\awarning2\xf0\x02\n" +
 	"\aArchive\x12E\n" +
-	"\x06Status\x12\x1c.datum.archive.StatusRequest\x1a\x1d.datum.archive.StatusResponse\x12I\n" +
+	"\x06Status\x12\x1c.datum.archive.StatusRequest\x1a\x1d.datum.archive.StatusResponse\x12E\n" +
+	"\x06BackUp\x12\x1c.datum.archive.BackUpRequest\x1a\x1d.datum.archive.BackUpResponse\x12I\n" +
 	"\bHandOver\x12\x1e.datum.archive.HandOverRequest\x1a\x1d.datum.archive.SwitchResponse\x12D\n" +
 	"\x05Claim\x12\x1c.datum.archive.SwitchRequest\x1a\x1d.datum.archive.SwitchResponse\x12F\n" +
 	"\aPromote\x12\x1c.datum.archive.SwitchRequest\x1a\x1d.datum.archive.SwitchResponseB;\n" +
@@ -465,27 +540,31 @@ func file_proto_archive_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_archive_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_proto_archive_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_proto_archive_proto_goTypes = []any{
 	(StatusResponse_Role)(0), // 0: datum.archive.StatusResponse.Role
 	(*StatusRequest)(nil),    // 1: datum.archive.StatusRequest
 	(*StatusResponse)(nil),   // 2: datum.archive.StatusResponse
-	(*HandOverRequest)(nil),  // 3: datum.archive.HandOverRequest
-	(*SwitchRequest)(nil),    // 4: datum.archive.SwitchRequest
-	(*SwitchResponse)(nil),   // 5: datum.archive.SwitchResponse
+	(*BackUpRequest)(nil),    // 3: datum.archive.BackUpRequest
+	(*BackUpResponse)(nil),   // 4: datum.archive.BackUpResponse
+	(*HandOverRequest)(nil),  // 5: datum.archive.HandOverRequest
+	(*SwitchRequest)(nil),    // 6: datum.archive.SwitchRequest
+	(*SwitchResponse)(nil),   // 7: datum.archive.SwitchResponse
 }
 var file_proto_archive_proto_depIdxs = []int32{
 	0, // 0: datum.archive.StatusResponse.role:type_name -> datum.archive.StatusResponse.Role
 	1, // 1: datum.archive.Archive.Status:input_type -> datum.archive.StatusRequest
-	3, // 2: datum.archive.Archive.HandOver:input_type -> datum.archive.HandOverRequest
-	4, // 3: datum.archive.Archive.Claim:input_type -> datum.archive.SwitchRequest
-	4, // 4: datum.archive.Archive.Promote:input_type -> datum.archive.SwitchRequest
-	2, // 5: datum.archive.Archive.Status:output_type -> datum.archive.StatusResponse
-	5, // 6: datum.archive.Archive.HandOver:output_type -> datum.archive.SwitchResponse
-	5, // 7: datum.archive.Archive.Claim:output_type -> datum.archive.SwitchResponse
-	5, // 8: datum.archive.Archive.Promote:output_type -> datum.archive.SwitchResponse
-	5, // [5:9] is the sub-list for method output_type
-	1, // [1:5] is the sub-list for method input_type
+	3, // 2: datum.archive.Archive.BackUp:input_type -> datum.archive.BackUpRequest
+	5, // 3: datum.archive.Archive.HandOver:input_type -> datum.archive.HandOverRequest
+	6, // 4: datum.archive.Archive.Claim:input_type -> datum.archive.SwitchRequest
+	6, // 5: datum.archive.Archive.Promote:input_type -> datum.archive.SwitchRequest
+	2, // 6: datum.archive.Archive.Status:output_type -> datum.archive.StatusResponse
+	4, // 7: datum.archive.Archive.BackUp:output_type -> datum.archive.BackUpResponse
+	7, // 8: datum.archive.Archive.HandOver:output_type -> datum.archive.SwitchResponse
+	7, // 9: datum.archive.Archive.Claim:output_type -> datum.archive.SwitchResponse
+	7, // 10: datum.archive.Archive.Promote:output_type -> datum.archive.SwitchResponse
+	6, // [6:11] is the sub-list for method output_type
+	1, // [1:6] is the sub-list for method input_type
 	1, // [1:1] is the sub-list for extension type_name
 	1, // [1:1] is the sub-list for extension extendee
 	0, // [0:1] is the sub-list for field type_name
@@ -502,7 +581,7 @@ func file_proto_archive_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_archive_proto_rawDesc), len(file_proto_archive_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Archive_Status_FullMethodName   = "/datum.archive.Archive/Status"
+	Archive_BackUp_FullMethodName   = "/datum.archive.Archive/BackUp"
 	Archive_HandOver_FullMethodName = "/datum.archive.Archive/HandOver"
 	Archive_Claim_FullMethodName    = "/datum.archive.Archive/Claim"
 	Archive_Promote_FullMethodName  = "/datum.archive.Archive/Promote"
@@ -36,6 +37,8 @@ const (
 type ArchiveClient interface {
 	// What this server has last seen of its archive.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
+	// Makes this member write a full backup. It does not wait for that.
+	BackUp(ctx context.Context, in *BackUpRequest, opts ...grpc.CallOption) (*BackUpResponse, error)
 	// Fences this cluster, and returns when the archive has all its writes.
 	HandOver(ctx context.Context, in *HandOverRequest, opts ...grpc.CallOption) (*SwitchResponse, error)
 	// Makes this cluster the owner of its archive, and lifts its fence.
@@ -56,6 +59,16 @@ func (c *archiveClient) Status(ctx context.Context, in *StatusRequest, opts ...g
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(StatusResponse)
 	err := c.cc.Invoke(ctx, Archive_Status_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *archiveClient) BackUp(ctx context.Context, in *BackUpRequest, opts ...grpc.CallOption) (*BackUpResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BackUpResponse)
+	err := c.cc.Invoke(ctx, Archive_BackUp_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -98,6 +111,8 @@ func (c *archiveClient) Promote(ctx context.Context, in *SwitchRequest, opts ...
 type ArchiveServer interface {
 	// What this server has last seen of its archive.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
+	// Makes this member write a full backup. It does not wait for that.
+	BackUp(context.Context, *BackUpRequest) (*BackUpResponse, error)
 	// Fences this cluster, and returns when the archive has all its writes.
 	HandOver(context.Context, *HandOverRequest) (*SwitchResponse, error)
 	// Makes this cluster the owner of its archive, and lifts its fence.
@@ -116,6 +131,9 @@ type UnimplementedArchiveServer struct{}
 
 func (UnimplementedArchiveServer) Status(context.Context, *StatusRequest) (*StatusResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Status not implemented")
+}
+func (UnimplementedArchiveServer) BackUp(context.Context, *BackUpRequest) (*BackUpResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method BackUp not implemented")
 }
 func (UnimplementedArchiveServer) HandOver(context.Context, *HandOverRequest) (*SwitchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HandOver not implemented")
@@ -161,6 +179,24 @@ func _Archive_Status_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ArchiveServer).Status(ctx, req.(*StatusRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Archive_BackUp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BackUpRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ArchiveServer).BackUp(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Archive_BackUp_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ArchiveServer).BackUp(ctx, req.(*BackUpRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -229,6 +265,10 @@ var Archive_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Status",
 			Handler:    _Archive_Status_Handler,
+		},
+		{
+			MethodName: "BackUp",
+			Handler:    _Archive_BackUp_Handler,
 		},
 		{
 			MethodName: "HandOver",

@@ -70,6 +70,21 @@ absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after) {
   }
 }
 
+absl::Status CheckLinksExist(ObjectStore* store, uint64_t first, uint64_t last) {
+  for (std::string after = LinkName(first - 1); first <= last;) {
+    ASSIGN_OR_RETURN(
+        const auto page,
+        store->List(kLogFolder, after, std::min<uint64_t>(kPageLinks, last + 1 - first)));
+    for (const ListedObject& object : page) {
+      if (LinkNumber(object.name) == first) ++first;
+    }
+    if (page.empty() || page.back().name > LinkName(first))
+      return absl::DataLossError(LinkName(first) + " is missing");
+    after = page.back().name;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Chain::Refresh() {
   if (head().number() == 0) return Search();
   for (int step = 0; step < kStepsBeforeSearch && clock_->Now() < search_due_; ++step) {

@@ -39,6 +39,9 @@ absl::StatusOr<HashedLink> ReadLink(ObjectStore* store, uint64_t number);
 // The highest number of an object, or `after` if none is higher.
 absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after);
 
+// Lists the objects from `first` to `last`. Errors: also DataLoss for the first that is missing.
+absl::Status CheckLinksExist(ObjectStore* store, uint64_t first, uint64_t last);
+
 class Chain {
  public:
   // Both must outlive this object.
@@ -46,6 +49,8 @@ class Chain {
 
   // Finds the newest object.
   absl::Status Refresh();
+  // The same, and it notices at once that the archive has lost its end.
+  absl::Status Search();
 
   // As of the last Refresh or Append. Its number is 0 in an empty archive.
   const Link& head() const { return head_.link; }
@@ -65,8 +70,6 @@ class Chain {
   absl::Status Append(Link link, const AddBody& add_body = nullptr);
 
  private:
-  absl::Status Search();
-
   ObjectStore* const store_;
   const base::Clock* const clock_;
   HashedLink head_;

@@ -16,6 +16,8 @@
 namespace server::archive {
 namespace {
 
+constexpr size_t kListedFaultsMax = 10;
+
 bool IsFault(const absl::Status& status) {
   return absl::IsDataLoss(status) || absl::IsUnauthenticated(status);
 }
@@ -78,7 +80,9 @@ absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
     const absl::StatusOr<HashedLink> last = ReadLink(store, number);
     if (absl::IsNotFound(last.status()) || IsFault(last.status())) {
       survey.faults.push_back(last.status());
-      break;
+      if (survey.faults.size() >= kListedFaultsMax) break;
+      --number;
+      continue;
     }
     RETURN_IF_ERROR(last.status());
     for (Window& window : windows) {
@@ -86,6 +90,11 @@ absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
     }
     number = std::min(number - 1, last->link.run_start() - 1);
   }
+  if (windows.empty()) return survey;
+  const absl::Status whole =
+      CheckLinksExist(store, catalog.backups().back().first_link(), survey.head.number());
+  if (!IsFault(whole)) RETURN_IF_ERROR(whole);
+  if (!whole.ok()) survey.faults.push_back(whole);
   return survey;
 }
 

@@ -31,7 +31,7 @@ struct Survey {
   Link head;
 };
 
-// Reads only the manifests, and the header at the end of each run.
+// Reads only the manifests, the header at the end of each run, and the names after the last backup.
 absl::StatusOr<Survey> ListArchive(ObjectStore* store);
 
 // Reads and checks every object. Without identities, encrypted ones are checked by their checksums.

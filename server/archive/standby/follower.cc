@@ -2,8 +2,11 @@
 
 #include "server/archive/standby/follower.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/archive/recovery/recovery.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/space_watch.h"
@@ -32,6 +35,7 @@ Follower::Follower(const Config* config, Storage* storage, ObjectStore* store,
                    const StandbyState& state)
     : config_(config),
       storage_(storage),
+      store_(store),
       last_(LastOf(state, storage->start.last_index)),
       reader_(store, last_.number() + 1) {}
 
@@ -47,6 +51,35 @@ absl::StatusOr<bool> Follower::Step() {
   is_pending_ = false;
   last_ = reader_.link();
   return true;
+}
+
+absl::Status Follower::Realign(Chain* chain) {
+  // It stands for the backup.
+  if (!last_.has_body_crc()) return absl::OkStatus();
+  const absl::StatusOr<HashedLink> now = ReadLink(store_, last_.number());
+  if (absl::IsDataLoss(now.status()) || (now.ok() && Seal(now->link) == Seal(last_)))
+    return absl::OkStatus();
+  if (!absl::IsNotFound(now.status())) RETURN_IF_ERROR(now.status());
+  RETURN_IF_ERROR(chain->Search());
+  // A missing object below the head has expired, or leaves a hole. Step reports that.
+  for (uint64_t number = std::min(last_.number(), chain->head().number());
+       number >= last_.run_start(); --number) {
+    const absl::StatusOr<HashedLink> found = ReadLink(store_, number);
+    if (absl::IsNotFound(found.status())) break;
+    RETURN_IF_ERROR(found.status());
+    if (found->link.run_id() != last_.run_id() ||
+        found->link.end().index() > storage_->machine->applied().index.value())
+      continue;
+    LOG(WARNING) << "archive has gone back from=" << last_.number() << " to=" << number;
+    last_ = found->link;
+    reader_ = LogReader(store_, number + 1);
+    is_pending_ = false;
+    break;
+  }
+  if (chain->head().number() >= last_.number()) return absl::OkStatus();
+  return absl::DataLossError(
+      "the archive has lost all that this standby has followed. To follow it again, empty the data "
+      "directory");
 }
 
 absl::Status Follower::Take() {

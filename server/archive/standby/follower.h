@@ -31,6 +31,10 @@ class Follower {
   // Says that the objects up to this one must exist.
   void Expect(uint64_t last_link) { reader_.Expect(last_link); }
 
+  // An archive that has lost its end gets the same entries again, in other objects. This goes back
+  // to an object that the state has all of, if last() is no longer in the archive.
+  absl::Status Realign(Chain* chain);
+
   // The last object that was taken. Before the first, one that stands for the backup.
   const Link& last() const { return last_; }
 
@@ -39,6 +43,7 @@ class Follower {
 
   const Config* const config_;
   Storage* const storage_;
+  ObjectStore* const store_;
   Link last_;
   LogReader reader_;
   // The reader is at an object that could not be taken yet.

@@ -108,6 +108,7 @@ absl::Status Standby::LookAtHead() {
                            : "another archive has replaced the one that this standby has followed. "
                              "To follow it, empty the data directory");
   }
+  RETURN_IF_ERROR(follower_.Realign(&chain_));
   follower_.Expect(head.number());
   look_due_ = parts_.clock->Now() + kHeadInterval;
   return absl::OkStatus();
@@ -187,7 +188,7 @@ int64_t Standby::FirstRevision(bool force) const {
   const int64_t revision = parts_.storage->machine->revision();
   // A primary can take its hand-over back by force, without telling the archive.
   if (!force && head.handed_over() && head.run_id() == last.run_id() &&
-      head.number() == last.number())
+      head.end().index() == parts_.storage->machine->applied().index.value())
     return revision;
   const int64_t silent_ms = std::max<int64_t>(base::CalendarMs() - last.end().time_ms(), 0);
   const int64_t above = std::max({revision, last.highest_revision(), head.highest_revision(),
@@ -271,6 +272,8 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   RETURN_IF_ERROR(Commit(response.new_revision(), taken.ok()));
   return response;
 }
+
+absl::Status Standby::BackUp() { return NotACluster(); }
 
 absl::StatusOr<SwitchResponse> Standby::HandOver() { return NotACluster(); }
 

@@ -41,6 +41,7 @@ class Standby final : public Role {
   bool MayServe() const override { return may_serve_; }
   void Stop() override;
   StatusResponse Status() const override;
+  absl::Status BackUp() override;
   absl::StatusOr<SwitchResponse> HandOver() override;
   absl::StatusOr<SwitchResponse> Claim(bool force) override;
   absl::StatusOr<SwitchResponse> Promote(bool force) override;

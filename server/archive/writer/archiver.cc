@@ -50,6 +50,7 @@ Archiver::Parts Archiver::Completed(Parts parts) {
     const std::lock_guard lock(mutex_);
     return head_;
   };
+  parts.backups.end_run = [this](uint64_t run_id) { log_.EndRun(run_id); };
   return parts;
 }
 
@@ -174,6 +175,14 @@ StatusResponse Archiver::Status() const {
   return status;
 }
 
+absl::Status Archiver::BackUp() {
+  if (parts_.backups.head().number() == 0)
+    return absl::FailedPreconditionError(
+        "this member does not archive; see `datumctl archive status`");
+  backups_.Request();
+  return absl::OkStatus();
+}
+
 SwitchResponse Archiver::Switched() const {
   SwitchResponse response;
   response.set_timeline(log_.head().timeline());
@@ -221,6 +230,16 @@ absl::Status Archiver::TryClaim(bool force) {
         absl::StrCat(owns.message(),
                      ". To switch back, start a standby on an empty directory. --force goes on "
                      "without the writes of that timeline, and may use its revisions again"));
+  }
+  // A supervisor may have started the members on empty disks. The standby would drop the last copy.
+  const store::KvMachine& machine = *parts_.source.machine;
+  if (!force && machine.first_state() == 0 && log_.standing() == Standing::kStranger &&
+      machine.revision() < log_.head().end().revision()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("this cluster has revision ", machine.revision(), ", but the archive has ",
+                     MomentText(log_.head().end()),
+                     ". Use `datumctl archive restore`, or promote a standby. --force replaces "
+                     "that data, also on standbys"));
   }
   return log_.TakeArchive(force);
 }

@@ -28,7 +28,7 @@ class Archiver final : public Role {
   struct Parts {
     std::string url;
     base::Duration interval{};
-    // Without Source::wait and BackupArchiverOptions::head.
+    // Without Source::wait and the last two of BackupArchiverOptions.
     Source source;
     BackupArchiverOptions backups;
     const Gate* gate = nullptr;
@@ -43,6 +43,7 @@ class Archiver final : public Role {
   // Waits briefly for the last entries to reach the archive.
   void Stop() override;
   StatusResponse Status() const override;
+  absl::Status BackUp() override;
   absl::StatusOr<SwitchResponse> HandOver() override;
   absl::StatusOr<SwitchResponse> Claim(bool force) override;
   absl::StatusOr<SwitchResponse> Promote(bool force) override;

@@ -23,6 +23,8 @@ namespace server::archive {
 namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::minutes(5);
+// Between two rounds, only the new log objects are listed. That finds an archive that was emptied.
+constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr base::Duration kLogPause = std::chrono::milliseconds(100);
 constexpr base::Duration kUnfinishedAge = std::chrono::hours(24);
 
@@ -38,7 +40,8 @@ const Manifest* BackupArchiver::NewestOf(const Link& head) const {
 
 bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& recipients) const {
   const Manifest* const newest = NewestOf(head);
-  if (newest == nullptr || !std::ranges::equal(newest->recipients(), RecipientTexts(recipients)))
+  if (is_requested_ || newest == nullptr ||
+      !std::ranges::equal(newest->recipients(), RecipientTexts(recipients)))
     return true;
   // A backup from the future shows that a clock was wrong. It must not delay the next one.
   const std::chrono::milliseconds age(std::abs(source_.calendar_ms() - newest->point().time_ms()));
@@ -50,15 +53,29 @@ bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& 
 absl::Status BackupArchiver::Step() {
   const Link head = options_.head();
   if (head.number() == 0) return absl::OkStatus();
-  const bool is_on_duty = head.writer() == source_.member_id && !source_.machine->lost() &&
+  const bool is_on_duty = (head.writer() == source_.member_id || is_requested_) &&
+                          !source_.machine->lost() &&
                           source_.machine->applied().index.value() >= head.end().index();
   ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head));
   const base::TimePoint now = source_.clock->Now();
   const bool is_urgent = is_on_duty ? IsDue(head, recipients) : NewestOf(head) == nullptr;
-  if (now < round_due_ && !is_urgent) return absl::OkStatus();
+  if (now < round_due_ && !is_urgent) {
+    if (!is_on_duty || now < check_due_) return absl::OkStatus();
+    absl::Status checked = CheckLog(head, std::max(checked_link_, NewestOf(head)->first_link()));
+    // It may only have expired.
+    if (!absl::IsDataLoss(checked)) return checked;
+  }
+  const bool had_backup = NewestOf(head) != nullptr;
 
   RETURN_IF_ERROR(catalog_.Refresh());
   if (is_on_duty) {
+    const Manifest* const newest = NewestOf(head);
+    absl::Status whole =
+        newest != nullptr ? CheckLog(head, newest->first_link()) : absl::OkStatus();
+    if (had_backup && newest == nullptr)
+      whole = absl::DataLossError("the archive has lost its full backup");
+    if (absl::IsDataLoss(whole)) options_.end_run(head.run_id());
+    RETURN_IF_ERROR(whole);
     absl::Status done = IsDue(head, recipients) ? BackUp(head, recipients) : absl::OkStatus();
     // Also after a failure, because the archive may be full.
     const int64_t now_ms = source_.calendar_ms();
@@ -67,6 +84,13 @@ absl::Status BackupArchiver::Step() {
     RETURN_IF_ERROR(done);
   }
   round_due_ = now + std::min({kRoundInterval, options_.interval / 2, options_.window / 2});
+  return absl::OkStatus();
+}
+
+absl::Status BackupArchiver::CheckLog(const Link& head, uint64_t first_link) {
+  RETURN_IF_ERROR(CheckLinksExist(store_, first_link, head.number()));
+  checked_link_ = head.number();
+  check_due_ = source_.clock->Now() + kCheckInterval;
   return absl::OkStatus();
 }
 
@@ -126,6 +150,7 @@ absl::Status BackupArchiver::BackUp(const Link& head,
   if (newest.timeline_id() != head.timeline_id()) return store_->Delete({{DataName(backup)}});
   backup.set_last_link(newest.number());
   RETURN_IF_ERROR(catalog_.Add(backup));
+  is_requested_ = false;
   LOG(INFO) << "archive backup written name=" << backup.name()
             << " revision=" << backup.point().revision()
             << " size_mib=" << base::MebiBytes(backup.bytes());

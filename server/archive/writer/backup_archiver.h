@@ -2,13 +2,15 @@
 //
 // backup_archiver.h: writes full backups into the archive, and deletes what has left the window.
 //
-// The member that has last appended to the log does both.
+// The member that has last appended to the log does both. It also looks for lost log objects.
 //
 // Threads: one at a time.
 // Errors:  those of the store and the disk.
 
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -29,6 +31,8 @@ struct BackupArchiverOptions {
   base::JobPace* pace = nullptr;
   // The newest log object. Empty unless this cluster owns the archive.
   std::function<Link()> head;
+  // LogArchiver::EndRun.
+  std::function<void(uint64_t run_id)> end_run;
 };
 
 class BackupArchiver {
@@ -36,6 +40,9 @@ class BackupArchiver {
   BackupArchiver(BackupArchiverOptions options, Source source, ObjectStore* store);
 
   absl::Status Step();
+
+  // The next step writes a full backup, on duty or not. Threads: any.
+  void Request() { is_requested_ = true; }
 
   // As of the last step.
   const std::vector<Manifest>& backups() const { return catalog_.backups(); }
@@ -47,11 +54,15 @@ class BackupArchiver {
   // Sets the point and the format of `backup`.
   absl::Status CopyState(const std::string& directory, Manifest* backup) const;
   absl::Status CheckSpace() const;
+  absl::Status CheckLog(const Link& head, uint64_t first_link);
 
   const BackupArchiverOptions options_;
   const Source source_;
   ObjectStore* const store_;
   Catalog catalog_;
+  std::atomic<bool> is_requested_ = false;
+  uint64_t checked_link_ = 0;
+  base::TimePoint check_due_;
   base::TimePoint round_due_ = base::TimePoint::min();
 };
 

@@ -12,6 +12,8 @@
 
 namespace server::archive {
 
+constexpr char kNoUrl[] = "this member has no --archive-url";
+
 absl::Status SetFence(const Gate& gate, bool fenced) {
   if (gate.options().format() < store::kFormatOfFence) {
     if (!fenced) return absl::OkStatus();
@@ -42,8 +44,10 @@ StatusResponse NoArchive::Status() const {
   return status;
 }
 
+absl::Status NoArchive::BackUp() { return absl::FailedPreconditionError(kNoUrl); }
+
 absl::StatusOr<SwitchResponse> NoArchive::HandOver() {
-  return absl::FailedPreconditionError("this member has no --archive-url");
+  return absl::FailedPreconditionError(kNoUrl);
 }
 
 absl::StatusOr<SwitchResponse> NoArchive::Claim(bool force) {

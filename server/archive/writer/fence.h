@@ -26,6 +26,7 @@ class NoArchive final : public Role {
   void Start() override {}
   void Stop() override {}
   StatusResponse Status() const override;
+  absl::Status BackUp() override;
   absl::StatusOr<SwitchResponse> HandOver() override;
   // If forced, it lifts the fence.
   absl::StatusOr<SwitchResponse> Claim(bool force) override;

@@ -60,8 +60,9 @@ absl::Status LogArchiver::CheckOwner() const {
     case Standing::kStranger:
       return absl::FailedPreconditionError(
           absl::StrCat("the archive belongs to another cluster (", owner,
-                       ") with other data directories. Use another --archive-url, or run `datumctl "
-                       "archive claim`"));
+                       ") with other data directories. If its disks are lost, use `datumctl "
+                       "archive restore` or promote a standby. Otherwise use another "
+                       "--archive-url, or replace that cluster with `datumctl archive claim`"));
     case Standing::kOwner:
       break;
   }
@@ -160,6 +161,8 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
   const Point& end = head().end();
   if (applied.index() < end.index()) return absl::OkStatus();
+  if (damaged_run_ == head().run_id())
+    return AppendGap(applied, absl::DataLossError("the archive has lost an object"));
   const base::TimePoint now = source_.clock->Now();
   const bool has_backlog = !end.has_live_bytes();
   const bool entries_are_due =

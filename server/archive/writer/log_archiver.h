@@ -10,6 +10,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <span>
 #include <utility>
@@ -40,6 +41,9 @@ class LogArchiver {
   // Looks, and appends one object if that is due. True if the next step must not wait.
   absl::StatusOr<bool> Step(Turn turn);
 
+  // The archive has lost an object of that run, so the next step notes a gap. Threads: any.
+  void EndRun(uint64_t run_id) { damaged_run_ = run_id; }
+
   // OK if the archive has a beginning of this member's log.
   absl::Status CheckOwner() const;
 
@@ -69,6 +73,7 @@ class LogArchiver {
   const base::Duration interval_;
   ObjectStore* const store_;
   Chain chain_;
+  std::atomic<uint64_t> damaged_run_ = 0;
   base::Duration upload_time_{};
   // The index and the checksum of an applied entry. It can be large, so it is read only once.
   mutable std::pair<raft::Index, uint32_t> own_entry_;

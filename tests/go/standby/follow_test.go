@@ -5,6 +5,7 @@ package standby
 import (
 	"crypto/rand"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -92,6 +93,36 @@ func TestTheLogWaitsForTheArchiveUpToItsLimit(t *testing.T) {
 	primary.mount()
 	standby.awaitsValue("after the gap")
 	primary.says("Gaps: 1", "archive", "status")
+}
+
+func TestAStandbyFollowsAnArchiveThatWasPutBackFromAnOlderCopy(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	for _, value := range strings.Fields("1 2 3 4 5 6 7 8 9") {
+		primary.put(value)
+		standby.awaitsValue(value)
+	}
+	must.Succeed(t, primary.Member(0).Stop())
+	objects := must.Return[[]string](t)(filepath.Glob(primary.folder + "/archive/log/*/*"))
+	for _, path := range objects[len(objects)-8:] {
+		must.Succeed(t, os.Remove(path))
+	}
+	must.Succeed(t, primary.Member(0).Restart())
+	primary.says("OK", "put", "key", "last")
+	primary.says("Handed over", "archive", "hand-over")
+	standby.says("Nothing is lost", "standby", "promote")
+	standby.says("last", "get", "key")
+}
+
+func TestAnOperatorsSlipsCostNoData(t *testing.T) {
+	primary, _ := startSites(t, 1)
+	primary.put("1")
+	primary.says("begins", "archive", "back-up")
+	primary.awaits("full backup at revision 2", "archive", "list", primary.url())
+	key := filepath.Join(t.TempDir(), "key")
+	must.Succeed(t, exec.Command("age-keygen", "-o", key).Run())
+	primary.refuses("replace the keys", "archive", "restore", primary.url(), "--identity-file="+key, "--output="+key)
+	must.Succeed(t, primary.Member(0).Kill9())
+	startSite(t, primary.folder, 1, "--archive-url").refuses("but the archive has revision 2", "archive", "claim")
 }
 
 func TestAStandbyReplacesWhatItHasLost(t *testing.T) {

@@ -71,7 +71,8 @@ void TestMember::Reboot() {
   };
   backups.emplace(BackupArchiverOptions{
                       kTestBackupInterval, kTestWindow, world->NewPath(), [] { return false; },
-                      &pace_, [this] { return log->CheckOwner().ok() ? log->head() : Link(); }},
+                      &pace_, [this] { return log->CheckOwner().ok() ? log->head() : Link(); },
+                      [this](uint64_t run_id) { log->EndRun(run_id); }},
                   source, &world->store);
 }
 

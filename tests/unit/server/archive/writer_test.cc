@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "gtest/gtest.h"
 #include "server/archive/recovery/restore.h"
 #include "server/archive/writer/lag.h"
@@ -87,7 +88,26 @@ TEST_F(WriterTest, ItMendsALostEndADamagedHeadAndAnEmptiedArchive) {
   for (const auto& fault : faults) {
     Put(2);
     fault();
-    Tick(cluster_[0], 40);
+    // Some steps report the loss.
+    for (int i = 0; i < 40; ++i) cluster_[0].Tick().IgnoreError();
+    ExpectWhole(cluster_[0]);
+  }
+}
+
+TEST_F(WriterTest, ObjectsThatAreLostUnderLoadCountAsAGap) {
+  const std::function<void()> faults[] = {[&] { objects_.erase(LinkName(2)); },
+                                          [&] { objects_.clear(); }};
+  uint64_t gaps = 0;
+  for (const auto& fault : faults) {
+    Put(3);
+    fault();
+    absl::Status reported;
+    for (int i = 0; i < 25; ++i) {
+      cluster_.Commit("put { key: 'a' }");
+      reported.Update(cluster_[0].Tick());
+    }
+    EXPECT_TRUE(absl::IsDataLoss(reported)) << reported;
+    EXPECT_EQ(Head().gaps(), ++gaps);
     ExpectWhole(cluster_[0]);
   }
 }

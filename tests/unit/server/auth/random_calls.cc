@@ -114,6 +114,7 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.format.ClusterFormat/Status", "", user},
       {"/datum.format.ClusterFormat/Upgrade", "", admin},
       {"/datum.archive.Archive/Status", "", user},
+      {"/datum.archive.Archive/BackUp", "", admin},
       {"/datum.archive.Archive/HandOver", "", admin},
       {"/datum.archive.Archive/Claim", "", admin},
       {"/datum.archive.Archive/Promote", "", admin},
