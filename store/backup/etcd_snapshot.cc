@@ -97,6 +97,7 @@ absl::StatusOr<std::unique_ptr<EtcdSnapshot>> EtcdSnapshot::Plan(
 absl::Status EtcdSnapshot::Write(const bolt::Sink& sink) {
   const bool complete = file_.Write(sink);
   if (absl::IsCancelled(failed_)) failed_ = absl::OkStatus();
+  if (file_.differs_from_plan()) failed_ = absl::DataLossError("two reads of the same view differ");
   if (absl::IsDataLoss(failed_) && on_damage_) on_damage_(failed_);
   RETURN_IF_ERROR(failed_);
   return complete ? absl::OkStatus()

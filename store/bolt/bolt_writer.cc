@@ -121,8 +121,9 @@ bool FileWriter::WriteBuckets(const Sink* sink, uint64_t* next_page) {
     if (!fill(trees, /*planning=*/sink == nullptr)) return false;
     for (size_t i = 0; i < names.size(); ++i) {
       const uint64_t root = trees[i].Finish();
-      CHECK_EQ(roots_.try_emplace(names[i], root).first->second, root)
-          << "bucket " << names[i] << " differs from its plan";
+      if (roots_.try_emplace(names[i], root).first->second == root) continue;
+      differs_from_plan_ = true;
+      return false;
     }
   }
   return true;

@@ -83,8 +83,10 @@ class FileWriter {
 
   // The first round. Returns the size of the file.
   uint64_t Plan();
-  // The second round. False if the sink has stopped or a Fill has returned false.
+  // The second round. False if the sink has stopped, a Fill has returned false, or a bucket differs
+  // from its plan.
   bool Write(const Sink& sink);
+  bool differs_from_plan() const { return differs_from_plan_; }
 
  private:
   struct Group {
@@ -92,7 +94,7 @@ class FileWriter {
     FillAll fill;
   };
 
-  // False if a Fill has returned false.
+  // False if a Fill has returned false, or a bucket differs from its plan.
   bool WriteBuckets(const Sink* sink, uint64_t* next_page);
   uint64_t WriteRoot(const Sink* sink, uint64_t* next_page) const;
   std::string Meta(uint64_t page) const;
@@ -101,6 +103,7 @@ class FileWriter {
   // The root page of each bucket. Sorted by name, as in the root's leaf.
   std::map<std::string, uint64_t> roots_;
   uint64_t root_ = 0;
+  bool differs_from_plan_ = false;
   uint64_t pages_ = 0;
 };
 

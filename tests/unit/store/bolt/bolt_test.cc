@@ -52,6 +52,17 @@ absl::StatusOr<Bucket> Read(const FileReader& reader, const std::string& name) {
   return bucket;
 }
 
+TEST(BoltTest, ABucketThatDiffersFromItsPlanEndsTheFile) {
+  FileWriter file;
+  file.AddBucket("b", [](TreeWriter* tree, bool planning) {
+    for (int i = 1000; i < (planning ? 9000 : 2000); ++i) tree->Add(absl::StrCat(i), 1, "v");
+    return true;
+  });
+  file.Plan();
+  EXPECT_FALSE(file.Write([](std::string_view) { return true; }));
+  EXPECT_TRUE(file.differs_from_plan());
+}
+
 TEST(BoltTest, WrittenDatabasesAreReadBack) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     base::Random random(seed);
