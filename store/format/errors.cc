@@ -82,8 +82,7 @@ constexpr Row kTable[] = {
      "datum: retained history is still being dropped; try again"},
     {Error::kStepOutdated, StatusCode::kAborted, "datum: the retention rules have changed"},
     {Error::kFenced, StatusCode::kFailedPrecondition,
-     "datum: read-only: this cluster is fenced, because another one takes its place; see `datumctl "
-     "archive status`"},
+     "datum: read-only: this cluster is fenced, because another one takes its place"},
 };
 static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
 

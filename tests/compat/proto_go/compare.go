@@ -99,6 +99,7 @@ var ourOwn = map[string]bool{
 	"field etcdserverpb.InternalRaftRequest.token_uses":    true,
 	"field etcdserverpb.InternalRaftRequest.apply_message": true,
 	"field etcdserverpb.InternalRaftRequest.retention":     true,
+	"field etcdserverpb.InternalRaftRequest.fence":         true,
 	"field etcdserverpb.Member.isCatchingUp":               true,
 	"field etcdserverpb.RangeRequest.with_writer":          true,
 	"field mvccpb.KeyValue.written_at_ms":                  true,
