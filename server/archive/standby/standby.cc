@@ -204,9 +204,10 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   if (OwnsArchive()) return absl::OkStatus();
   if (whole.ok() && !force) {
     // Commit then has little left to flush.
-    const auto flush = std::async(std::launch::async, [this] { parts_.storage->machine->Flush(); });
+    auto flush = std::async(std::launch::async, [this] { parts_.storage->machine->Flush(); });
     RETURN_IF_ERROR(CheckOwnerIsGone(
         &chain_, 0, [this](base::Duration pause) { return !worker_.StopsWithin(pause); }));
+    flush.get();
     whole = CatchUp();
   }
   if (parts_.storage->machine->lost()) return whole;
