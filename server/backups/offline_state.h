@@ -17,7 +17,7 @@
 
 namespace server {
 
-// These run where a member will, so they fit into 256 MiB too.
+// These run where a member will, so their caches and buffers are small.
 // Errors: those of RocksEngine::Open and KvMachine::Open.
 absl::StatusOr<std::unique_ptr<store::Engine>> OpenOfflineEngine(const std::string& directory);
 absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenOfflineState(const std::string& directory);
