@@ -14,9 +14,12 @@ export PATH=$weed_home:$PATH
   exec 9>lock
   flock 9
   if [ ! -x weed ] && [ "$(uname -m)" = x86_64 ]; then
-    mkdir -p work
+    # conda's own library knows where the channel is. Few machines have conda itself.
+    python3 -m pip install --quiet --upgrade --target work py-rattler==0.30.0
+    channel=$(PYTHONPATH=work python3 -c \
+      'import rattler; print(rattler.Channel("conda-forge").base_url)')
     curl --fail --silent --show-error --location --retry 3 --output work/package \
-      "https://conda.anaconda.org/conda-forge/linux-64/$weed_package.conda"
+      "${channel}linux-64/$weed_package.conda"
     sha256sum --check --quiet <<<"$weed_sha256  work/package"
     python3 -m zipfile --extract work/package work
     tar --extract --zstd --no-same-owner -C work --file "work/pkg-$weed_package.tar.zst" bin/weed
