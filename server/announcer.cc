@@ -59,7 +59,7 @@ bool Announcer::PublishAttributes() {
 // cluster could then lose its quorum.
 bool Announcer::WaitUntilVoting() {
   while (!CheckVoting(member_->node.status(), member_->state.membership()).ok() ||
-         services_->format_raises_soon()) {
+         services_->format_raises_soon() || !member_->start_tasks.Check().ok()) {
     if (worker_.StopsWithin(kVotePause)) return false;
   }
   return true;

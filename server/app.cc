@@ -86,7 +86,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       archiving_(&member_, &calls_, std::move(archive), std::move(signals.restart)),
       nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
       reports_(&member_, &calls_, &services_, nacos_.get()),
-      probes_(HealthOf(&member_.replica, &member_.state, &member_.clock,
+      probes_(HealthOf(&member_.replica, &member_.state, &member_.clock, &member_.start_tasks,
                        member_.config.learner_serves)),
       gateway_(GatewayOptionsOf(config, &member_.state, &calls_.long_work), &calls_.registry,
                &member_.clock),

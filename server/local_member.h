@@ -39,6 +39,7 @@
 #include "server/replica/node_replica.h"
 #include "server/replica/quota.h"
 #include "server/replica/standby_replica.h"
+#include "server/replica/start_tasks.h"
 #include "server/replica/transfers.h"
 #include "server/tls/tls_contexts.h"
 #include "store/watch/watch_hub.h"
@@ -89,6 +90,7 @@ class LocalMember {
   NodeReplica node_replica;
   // One of these two.
   Replica& replica;
+  StartTasks start_tasks;
   Transfers transfers;
   PeerBook book;
   BookedLog log;

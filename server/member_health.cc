@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "server/config/flags.h"
 #include "server/replica/errors.h"
 
@@ -27,13 +28,16 @@ raft::ReadDone Ending(HealthSources::ReadDone done) {
 }  // namespace
 
 HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock,
-                       bool learner_serves) {
+                       const StartTasks* start_tasks, bool learner_serves) {
   HealthSources sources;
   sources.no_space_alarm = [state] { return HasAlarm(*state, etcdserverpb::NOSPACE); };
   sources.corrupt_alarm = [state] { return HasAlarm(*state, etcdserverpb::CORRUPT); };
   sources.has_leader = [replica] { return replica->status().leader != raft::kNobody; };
   sources.is_learner = [=] { return !learner_serves && replica->status().is_learner; };
-  sources.voting = [replica, state] { return CheckVoting(replica->status(), state->membership()); };
+  sources.voting = [=] {
+    RETURN_IF_ERROR(CheckVoting(replica->status(), state->membership()));
+    return start_tasks->Check();
+  };
   sources.serializable_read = [replica](base::Duration, HealthSources::ReadDone done) {
     replica->LocalRead(Ending(std::move(done)));
   };

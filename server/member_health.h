@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "server/http/health.h"
 #include "server/replica/replica.h"
+#include "server/replica/start_tasks.h"
 
 namespace server {
 
@@ -14,6 +15,6 @@ Versions VersionsOfMember();
 
 // All must outlive the result.
 HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock,
-                       bool learner_serves);
+                       const StartTasks* start_tasks, bool learner_serves);
 
 }  // namespace server

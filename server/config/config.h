@@ -72,6 +72,16 @@ struct ArchiveConfig {
   std::string identity_file;
 };
 
+// See server/restoring/cluster_restore.h.
+struct RestoreConfig {
+  // Empty: none.
+  std::string id;
+  std::string from;
+  std::string to;
+  std::string identity_file;
+  uint64_t bump_revision = 1'000'000'000;
+};
+
 inline constexpr int kNacosGrpcOffset = 1000;
 
 struct Config {
@@ -111,6 +121,12 @@ struct Config {
   bool strict_reconfig_check = true;
   // A member that has lost its data directory joins again, as a new member.
   bool replace_wiped_members = true;
+  bool wait_for_all_members = false;
+  // Patterns of peer URLs. See server/members/auto_members.h.
+  std::vector<std::string> auto_members;
+  bool join_as_learner = false;
+  // The process does only that, and serves nothing.
+  bool remove_unlisted_members = false;
   uint64_t max_learners = 1;
   bool learner_serves = false;
   bool avoid_leadership = false;
@@ -180,6 +196,8 @@ struct Config {
   uint64_t bcrypt_cost = 10;
   // In characters. 0: no minimum.
   uint64_t min_password_length = 0;
+  // Empty: none.
+  std::string root_password_file;
 
   // The file of the audit log (server/audit/audit_trail.h). Empty: none.
   std::string audit_log;
@@ -204,6 +222,7 @@ struct Config {
 
   BackupConfig backup;
   ArchiveConfig archive;
+  RestoreConfig restore;
   LogSettings log;
 
   // Checks all settings except --initial-cluster. That flag is used only until the data directory

@@ -49,6 +49,24 @@ std::vector<Flag> BackupFlags() {
       {"standby-identity-file", group, "path", "none",
        "A file with secret keys of age, for --standby-of. The standby notices when it changes.",
        SetText({&Config::archive, &ArchiveConfig::identity_file})},
+      {"restore-id", group, "name", "none",
+       "When all members have started with a new name here, they replace the cluster by one from "
+       "--restore-from. Each name acts once. The old data is set aside.",
+       SetText({&Config::restore, &RestoreConfig::id})},
+      {"restore-from", group, "source", "none",
+       "'members', 'backups', 'archive', 'empty', the path of a backup or of a data directory, or "
+       "the URL of a backup or of an archive.",
+       SetText({&Config::restore, &RestoreConfig::from})},
+      {"restore-to", group, "moment", "the newest",
+       "A time, for 'backups' and archives. For an archive, it may also be a revision.",
+       SetText({&Config::restore, &RestoreConfig::to})},
+      {"restore-identity-file", group, "path", "none",
+       "A file with secret keys of age, if the source is encrypted.",
+       SetText({&Config::restore, &RestoreConfig::identity_file})},
+      {"restore-bump-revision", group, "number", "1000000000",
+       "The restore adds this to the revision and compacts, so that watchers read again. 0 keeps "
+       "revisions and history.",
+       SetNumber({&Config::restore, &RestoreConfig::bump_revision})},
   };
 }
 

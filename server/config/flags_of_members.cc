@@ -88,6 +88,21 @@ std::vector<Flag> ClusterFlags() {
        "cluster replaces it by a new member. The new member is a learner until it has caught up; "
        "then it votes.",
        SetBool(&Config::replace_wiped_members)},
+      {"wait-for-all-members", kGroup, "bool", "false",
+       "A new cluster forms only when all members of --initial-cluster run without data. "
+       "Otherwise a quorum is enough, although a member that is down may have data.",
+       SetBool(&Config::wait_for_all_members)},
+      {"auto-members", kGroup, "patterns", "none",
+       "Members whose peer URLs match one of these join and leave as --initial-cluster changes. "
+       "* stands for letters, digits and dashes. It implies --wait-for-all-members.",
+       SetTexts(&Config::auto_members)},
+      {"join-as-learner", kGroup, "bool", "false",
+       "With --auto-members, this member joins as a learner, and stays one.",
+       SetBool(&Config::join_as_learner)},
+      {"remove-unlisted-members", kGroup, "bool", "false",
+       "Starts no member. Asks the running cluster to remove those of its --auto-members that "
+       "--initial-cluster does not list, and exits.",
+       SetBool(&Config::remove_unlisted_members)},
       {"max-learners", kGroup, "number", "1",
        "This member refuses to add a learner if the cluster has so many. Less than 1 means 1.",
        SetNumberFromOne(&Config::max_learners)},

@@ -160,6 +160,10 @@ std::vector<Flag> AuthFlags() {
       {"min-password-length", kGroup, "characters", "0",
        "New passwords must have at least this many characters. 0: no minimum.",
        SetNumber(&Config::min_password_length)},
+      {"root-password-file", kGroup, "path", "none",
+       "The member turns authentication on before it serves a client, and gives root the password "
+       "in this file. It notices when the file changes.",
+       SetText(&Config::root_password_file)},
   };
 }
 
