@@ -22,11 +22,11 @@
 #include "client/ctl/snapshot.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
-#include "client/ctl/when.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/open_store.h"
 #include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/survey.h"
+#include "server/moments/when.h"
 
 namespace client {
 namespace {
@@ -136,7 +136,7 @@ int VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& op
 }
 
 absl::StatusOr<archive::Target> TargetOf(const ArchiveArguments& wanted) {
-  const auto moment = ParseMoment(wanted.to, absl::LocalTimeZone());
+  const auto moment = server::ParseMoment(wanted.to, absl::LocalTimeZone());
   if (!moment.ok())
     return absl::InvalidArgumentError(absl::StrCat("--to: ", moment.status().message()));
   archive::Target target = {.timeline = wanted.timeline};

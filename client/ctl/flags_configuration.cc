@@ -6,7 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "base/utf8.h"
 #include "client/ctl/flags.h"
-#include "client/ctl/when.h"
+#include "server/moments/when.h"
 
 namespace client {
 namespace {
@@ -28,7 +28,7 @@ Value OrThrow(const std::string& flag, absl::StatusOr<Value> parsed) {
 CLI::Option* AddWhen(CLI::App* app, const std::string& names, std::optional<Moment>* when,
                      const std::string& help) {
   const auto parse = [names, when](const std::string& text) {
-    *when = OrThrow(names, ParseMoment(text, absl::LocalTimeZone()));
+    *when = OrThrow(names, server::ParseMoment(text, absl::LocalTimeZone()));
   };
   return app->add_option_function<std::string>(names, parse, help)->type_name("WHEN");
 }
@@ -174,7 +174,7 @@ void AddRetention(CLI::App* app, Arguments* arguments) {
   set->add_option("--versions", retention->versions, "keep so many newest values of each key")
       ->check(CLI::PositiveNumber);
   const auto parse_age = [retention](const std::string& text) {
-    retention->age = OrThrow("--age", ParseAge(text));
+    retention->age = OrThrow("--age", server::ParseAge(text));
   };
   set->add_option_function<std::string>("--age", parse_age,
                                         "keep a value so long after it was replaced, such as 30d")
@@ -228,7 +228,7 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
   const auto parse = [revision, at](const std::string& text) {
     if (CLI::detail::lexical_cast(text, *revision)) return;
     *revision = 0;
-    *at = OrThrow("--rev", ParseMoment(text, absl::LocalTimeZone()));
+    *at = OrThrow("--rev", server::ParseMoment(text, absl::LocalTimeZone()));
   };
   CLI::Option* const rev = app->add_option_function<std::string>(
                                   "--rev", parse, verb + " at this revision; 0: the latest")

@@ -9,8 +9,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "client/ctl/when.h"
 #include "glog/logging.h"
+#include "server/moments/when.h"
 
 namespace client {
 namespace {

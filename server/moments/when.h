@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "proto/configuration.pb.h"
 
-namespace client {
+namespace server {
 
 // A revision, "now", "10m ago", or a date and time. `zone` is that of a time that names none. A
 // text that could mean two moments is refused.
@@ -24,4 +24,4 @@ absl::StatusOr<absl::Duration> ParseAge(const std::string& text);
 // Whole days are written like "30d".
 std::string FormatAge(int64_t seconds);
 
-}  // namespace client
+}  // namespace server

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "client/ctl/when.h"
+#include "server/moments/when.h"
 
 #include <algorithm>
 #include <map>
@@ -13,7 +13,7 @@
 #include "absl/strings/strip.h"
 #include "base/status.h"
 
-namespace client {
+namespace server {
 namespace {
 
 using datum::config::Moment;
@@ -145,4 +145,4 @@ absl::StatusOr<Moment> ParseMoment(const std::string& given, absl::TimeZone zone
   return moment;
 }
 
-}  // namespace client
+}  // namespace server

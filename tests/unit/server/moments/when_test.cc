@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "client/ctl/when.h"
+#include "server/moments/when.h"
 
 #include <string>
 
 #include "gtest/gtest.h"
 
-namespace client {
+namespace server {
 namespace {
 
 // The moment, or the error.
@@ -50,4 +50,4 @@ TEST(WhenTest, SaysWhyItRefuses) {
 }
 
 }  // namespace
-}  // namespace client
+}  // namespace server
