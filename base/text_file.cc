@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -25,7 +26,7 @@ std::string AsciiOfUtf16(std::string_view bytes) {
 
 }  // namespace
 
-absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t bytes_max) {
+absl::StatusOr<std::string> ReadSmallFile(const std::string& path, size_t bytes_max) {
   const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "re"), std::fclose);
   if (file == nullptr) return absl::ErrnoToStatus(errno, "open " + path);
   std::string text(bytes_max + 1, '\0');
@@ -34,9 +35,19 @@ absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t bytes_m
   if (text.size() > bytes_max) {
     return absl::InvalidArgumentError(absl::StrCat(path, " has more than ", bytes_max, " bytes"));
   }
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) text = AsciiOfUtf16(text);
+  return text;
+}
+
+std::string PlainText(std::string bytes) {
+  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) bytes = AsciiOfUtf16(bytes);
   // Files that were joined have a mark in the middle.
-  return absl::StrReplaceAll(text, {{"\xEF\xBB\xBF", ""}, {"\r\n", "\n"}, {"\r", "\n"}});
+  return absl::StrReplaceAll(bytes, {{"\xEF\xBB\xBF", ""}, {"\r\n", "\n"}, {"\r", "\n"}});
+}
+
+absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t bytes_max) {
+  absl::StatusOr<std::string> bytes = ReadSmallFile(path, bytes_max);
+  if (!bytes.ok()) return bytes;
+  return PlainText(*std::move(bytes));
 }
 
 }  // namespace base

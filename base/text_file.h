@@ -18,4 +18,8 @@ namespace base {
 // Errors: those of the disk; InvalidArgument above `bytes_max`.
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t bytes_max);
 
+// The two steps of ReadTextFile.
+absl::StatusOr<std::string> ReadSmallFile(const std::string& path, size_t bytes_max);
+std::string PlainText(std::string bytes);
+
 }  // namespace base

@@ -331,7 +331,7 @@ bool HasFormat(const Arguments& arguments) {
   }
 }
 
-ParsedLine ParseWords(const std::vector<std::string>& line) {
+ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = true) {
   ParsedLine parsed;
   // CLI11's callbacks use this pointer during parse().
   Arguments* arguments = &parsed.arguments;
@@ -345,13 +345,14 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
     parsed.out = Complete(app, {line.begin() + 1, line.end()});
     return parsed;
   }
-  const absl::StatusOr<PairedLine> paired = PairFlagsWithValues(app, line);
+  const absl::StatusOr<PairedLine> paired = PairFlagsWithValues(app, line, allows_space);
   if (!paired.ok()) return BadLine(std::string(paired.status().message()));
   arguments->connection_flags = paired->connection_flags;
   try {
     // CLI11 expects the arguments in reverse order.
     app.parse(std::vector<std::string>(paired->words.rbegin(), paired->words.rend()));
   } catch (const CLI::ParseError& error) {
+    if (!paired->spaced_flag.empty()) return ParseWords(line, /*allows_space=*/false);
     if (error.get_exit_code() != 0) return BadLine(ReasonOf(app, error));
     std::ostringstream help;
     app.exit(error, help, help);
@@ -361,6 +362,13 @@ ParsedLine ParseWords(const std::vector<std::string>& line) {
   if (!HasFormat(*arguments)) {
     const bool table = arguments->format == OutputFormat::kTable;
     return BadLine(absl::StrCat(table ? "table" : "fields", " not supported as output format"));
+  }
+  const absl::Status chosen = ChoosePassword(paired->global_flags, &arguments->login);
+  if (!chosen.ok()) return BadLine(std::string(chosen.message()));
+  if (const std::string& flag = paired->spaced_flag; !flag.empty()) {
+    parsed.error =
+        absl::StrCat("Warning: the word after ", flag,
+                     "= is taken as its value. For an empty value, write ", flag, " ''\n");
   }
   arguments->has_call_timeout = app.count("--command-timeout") > 0;
   parsed.run = true;

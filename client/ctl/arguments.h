@@ -181,10 +181,12 @@ struct CheckArguments {
   bool auto_defrag = false;
 };
 
-// --user and --password.
+// --user, --password and --password-file.
 struct LoginArguments {
   std::string user;
   std::string password;
+  // It is read if the other two have no password.
+  std::string password_file;
 };
 
 struct MirrorArguments {

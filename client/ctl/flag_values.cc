@@ -35,13 +35,18 @@ const CLI::App* CommandAfter(const CLI::App* command, const std::string& word) {
   return named.empty() ? command : named.front();
 }
 
+bool IsPlainWord(const CLI::App* command, const std::string& word) {
+  return word != "--" && FindLastFlag(command, word) == nullptr &&
+         CommandAfter(command, word) == command;
+}
+
 std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::string>& global) {
   std::vector<std::string> flags;
   for (const auto& [name, value] : global) {
     if (name == "--user" && !value.empty()) {
       flags.push_back("--user=" + value.substr(0, value.find(':')));
     } else if (name == "--endpoints" || name == "--cacert" || name == "--cert" || name == "--key" ||
-               name.starts_with("--insecure-")) {
+               name == "--password-file" || name.starts_with("--insecure-")) {
       if (!value.empty()) flags.push_back(absl::StrCat(name, "=", value));
     }
   }
@@ -51,7 +56,8 @@ std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::s
 }  // namespace
 
 absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
-                                               const std::vector<std::string>& line) {
+                                               const std::vector<std::string>& line,
+                                               bool allows_space) {
   PairedLine paired;
   std::multimap<std::string, std::string> global;
   absl::Status slip;
@@ -69,8 +75,12 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
     std::string value = equals == std::string::npos ? "true" : word->substr(equals + 1);
     const bool takes_value = flag->get_items_expected_min() > 0;
     if (takes_value && value.empty()) {
+      if (allows_space && word + 1 != line.end() && IsPlainWord(command, word[1])) {
+        paired.spaced_flag = name;
+        value = *++word;
+      }
       paired.words.back() = name;
-      paired.words.emplace_back();
+      paired.words.push_back(value);
     } else if (takes_value && equals == std::string::npos && word + 1 != line.end()) {
       value = paired.words.emplace_back(*++word);
       // A misspelled flag is no message either. But a password may look like one.
@@ -84,10 +94,12 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
     }
     if (flag == FindFlag(&app, name)) global.emplace(name, value);
   }
-  // Only Datum's own commands have this flag.
-  if (FindFlag(command, "--yes") == nullptr) return PairedLine{.words = line};
-  if (!slip.ok()) return slip;
   paired.words.insert(paired.words.end(), word, line.end());
+  for (const auto& [name, value] : global) paired.global_flags.insert(name);
+  // Only Datum's own commands have this flag.
+  if (FindFlag(command, "--yes") == nullptr) return paired;
+  if (!paired.spaced_flag.empty()) return PairFlagsWithValues(app, line, /*allows_space=*/false);
+  if (!slip.ok()) return slip;
   paired.connection_flags = ConnectionFlags(global);
   return paired;
 }

@@ -9,6 +9,7 @@
 
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,11 +23,17 @@ struct PairedLine {
   std::vector<std::string> words;
   // See Arguments.
   std::vector<std::string> connection_flags;
+  // CLI11 does not tell a flag from its variable.
+  std::set<std::string> global_flags;
+  // A flag that has taken its value from "--flag= VALUE". Empty if there is none.
+  std::string spaced_flag;
 };
 
-// The commands of etcdctl stay as they are.
+// "--flag=" has an empty value. But in the commands of etcdctl, earlier releases have accepted
+// "--flag= VALUE". With `allows_space` that stays so, unless VALUE is a flag or a command.
 // Errors: InvalidArgument if a flag of one of Datum's own commands has another flag as its value.
 absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
-                                               const std::vector<std::string>& line);
+                                               const std::vector<std::string>& line,
+                                               bool allows_space);
 
 }  // namespace client

@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "CLI/CLI.hpp"
@@ -59,5 +60,8 @@ void AddConfigurationVerbs(CLI::App* app, Arguments* arguments);
 // flags_users.cc
 void AddUserFlags(CLI::App* app, Arguments* arguments);    // --user and --password
 void AddAccessVerbs(CLI::App* app, Arguments* arguments);  // auth, user, role and limit
+// Drops the passwords from variables that the flags of the line override.
+// Errors: InvalidArgument if those flags contradict each other.
+absl::Status ChoosePassword(const std::set<std::string>& given_flags, LoginArguments* login);
 
 }  // namespace client

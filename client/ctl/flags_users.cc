@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <cstddef>
+#include <cstdlib>
 #include <string>
 
 #include "absl/strings/ascii.h"
@@ -17,9 +18,31 @@ void AddUserFlags(CLI::App* app, Arguments* arguments) {
   app->add_option("--password", arguments->login.password,
                   "the password of --user, which is then only the name")
       ->envname("ETCDCTL_PASSWORD");
+  app->add_option("--password-file", arguments->login.password_file,
+                  "a file with the password of --user. If ETCDCTL_USER is set, the variable's "
+                  "file is only for that user")
+      ->envname("DATUMCTL_PASSWORD_FILE");
   app->add_option("--auth-jwt-token", arguments->options.token,
                   "a token that was made elsewhere, instead of --user")
       ->envname("ETCDCTL_AUTH_JWT_TOKEN");
+}
+
+absl::Status ChoosePassword(const std::set<std::string>& given_flags, LoginArguments* login) {
+  if (login->password_file.empty()) return absl::OkStatus();
+  if (!given_flags.contains("--password-file")) {
+    const char* const owner = getenv("ETCDCTL_USER");
+    if (owner != nullptr && *owner != '\0' && login->user != owner) login->password_file.clear();
+    return absl::OkStatus();
+  }
+  if (login->user.empty()) return absl::InvalidArgumentError("--password-file needs --user");
+  const size_t colon = login->user.find(':');
+  if ((given_flags.contains("--password") && !login->password.empty()) ||
+      (given_flags.contains("--user") && colon != std::string::npos)) {
+    return absl::InvalidArgumentError("a password cannot be given together with --password-file");
+  }
+  login->user = login->user.substr(0, colon);
+  login->password.clear();
+  return absl::OkStatus();
 }
 
 namespace {

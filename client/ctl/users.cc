@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/password_file.h"
 #include "base/status.h"
 #include "client/ctl/command.h"
 #include "client/ctl/password.h"
@@ -176,7 +177,9 @@ int CodeOf(const absl::Status& status) { return status.ok() ? kDone : Fail(statu
 
 absl::Status CompleteUser(const LoginArguments& login, Options* options) {
   if (SetUser(login, options)) return absl::OkStatus();
-  ASSIGN_OR_RETURN(options->password, AskPassword(login.user));
+  ASSIGN_OR_RETURN(options->password, login.password_file.empty()
+                                          ? AskPassword(login.user)
+                                          : base::ReadPasswordFile(login.password_file));
   return absl::OkStatus();
 }
 

@@ -121,6 +121,27 @@ TEST(DatumctlArguments, TheUserAndItsPassword) {
   EXPECT_EQ(Parsed({"make-mirror", "h:1", "--dest-user=a:b"}).mirror.login.user, "a:b");
 }
 
+TEST(DatumctlArguments, AnEmptyValueLeavesTheNextWordAlone) {
+  for (const Line& line :
+       {Line{"--user=", "get", "k", "--prefix"}, Line{"get", "--user=", "k", "--prefix"},
+        Line{"get", "k", "--user=", "--prefix"}, Line{"get", "k", "--prefix", "--user="},
+        Line{"get", "--prefix", "--user=", "--", "k"}}) {
+    const Arguments arguments = Parsed(line);
+    EXPECT_EQ(arguments.login.user, "");
+    EXPECT_EQ(arguments.get.key, "k");
+    EXPECT_TRUE(arguments.get.prefix);
+  }
+}
+
+// Read in the other way, this line of a working script would delete a range in another cluster.
+TEST(DatumctlArguments, AValueMayStillFollowASpace) {
+  const ParsedLine parsed = ParseCommandLine({"del", "--endpoints=", "a:1", "k"});
+  EXPECT_TRUE(parsed.run);
+  EXPECT_EQ(parsed.arguments.options.endpoints, Line{"a:1"});
+  EXPECT_FALSE(parsed.arguments.del.has_range_end);
+  EXPECT_TRUE(parsed.error.starts_with("Warning: the word after --endpoints="));
+}
+
 TEST(DatumctlArguments, UsersAndRoles) {
   const Arguments add = Parsed({"user", "add", "a", "--interactive=false"});
   EXPECT_EQ(add.verb, Verb::kUserAdd);
