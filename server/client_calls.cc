@@ -8,6 +8,7 @@
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
 #include "server/calls/call_path.h"
+#include "server/root_password/required_auth.h"
 
 namespace server {
 namespace {
@@ -56,6 +57,26 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
       [this, answers_max] { return answers_max - static_cast<int64_t>(answer_memory.bytes()); });
   AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
   AddCheck([this] { clocks_.AskIfDue(member_->clock.Now()); });
+  if (member->config.root_password_file.empty()) return;
+  root_keeper_ = std::make_unique<RootKeeper>(
+      RootKeeper::Parts{.path = member->config.root_password_file,
+                        .min_length = member->config.min_password_length,
+                        .bcrypt_cost = static_cast<int>(member->config.bcrypt_cost),
+                        .gate = &gate,
+                        .state = &member->state,
+                        .start_tasks = &member->start_tasks,
+                        .audit = std::bind_front(&ClientCalls::Audit, this)});
+}
+
+absl::Status ClientCalls::CheckOpen() const {
+  if (root_keeper_ == nullptr) return absl::OkStatus();
+  return CheckAuthIsOn(member_->replica, member_->state);
+}
+
+void ClientCalls::Audit(const RootChange& change, const absl::Status& status) const {
+  if (audit_log_ == nullptr) return;
+  const DeclaredMethod& method = registry.methods().at("/etcdserverpb.Auth/" + change.method);
+  audit_.ReportOwn(method, "--root-password-file", change.request(), status);
 }
 
 void ClientCalls::Seal() {
@@ -66,12 +87,14 @@ void ClientCalls::Seal() {
                  .gate = &gate,
                  .callers = &authenticator,
                  .state = &member_->state,
-                 .limits = &request_limits},
+                 .limits = &request_limits,
+                 .has_root_password_file = root_keeper_ != nullptr},
                 &registry);
 }
 
 void ClientCalls::Start() {
   token_reporter_.Start(&member_->clock);
+  if (root_keeper_ != nullptr) root_keeper_->Start();
   checker_.Repeat("deadlines", [this] {
     for (const std::function<void()>& check : checks_) check();
     return member_->config.election_timeout / 4;
@@ -80,6 +103,7 @@ void ClientCalls::Start() {
 
 void ClientCalls::BeginStop() {
   token_reporter_.Stop();
+  if (root_keeper_ != nullptr) root_keeper_->Stop();
   clocks_.Stop();
   gate.BeginStop();
 }
@@ -90,6 +114,7 @@ void ClientCalls::FinishStop() {
   checker_.Join();
   password_thread_.Stop();
   token_reporter_.Join();
+  if (root_keeper_ != nullptr) root_keeper_->Join();
 }
 
 void ClientCalls::DrainAuditLog(base::Duration within) {

@@ -27,6 +27,7 @@
 #include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/replica/space_gate.h"
+#include "server/root_password/root_keeper.h"
 
 namespace server {
 
@@ -44,6 +45,8 @@ class ClientCalls {
   void AddCheck(std::function<void()> check) { checks_.push_back(std::move(check)); }
   // Guards all methods of `registry`. No method may be added afterwards.
   void Seal();
+  // Unavailable while --root-password-file keeps all clients out. Threads: any.
+  absl::Status CheckOpen() const;
 
   void Start();
   // Refuses new calls.
@@ -61,12 +64,16 @@ class ClientCalls {
   LongWork long_work;
 
  private:
+  void Audit(const RootChange& change, const absl::Status& status) const;
+
   LocalMember* const member_;
   base::ThreadPool password_thread_{"passwords", /*threads=*/1, /*jobs_max=*/1};
   TokenReporter token_reporter_;
   ClockExchange clocks_;
   const std::unique_ptr<Logger> audit_log_;
   const AuditTrail audit_;
+  // Null without --root-password-file.
+  std::unique_ptr<RootKeeper> root_keeper_;
   std::vector<std::function<void()>> checks_;
   base::Worker checker_;
 };

@@ -32,6 +32,7 @@
 #include "server/config/tls_settings.h"
 #include "server/disk/data_dir.h"
 #include "server/log/logger.h"
+#include "server/root_password/root_keeper.h"
 #include "server/service_manager.h"
 #include "server/takeover/preparation.h"
 
@@ -154,6 +155,12 @@ void LogFlags(const server::CommandLine& line) {
   LOG_IF(WARNING, !advice.empty()) << "peer port only on loopback help=" << base::Quoted(advice);
 }
 
+// Later, a bad file is only logged, and the last password stays.
+absl::Status CheckRootPasswordFile(const server::Config& config) {
+  if (config.root_password_file.empty()) return absl::OkStatus();
+  return server::ReadRootPassword(config.root_password_file, config.min_password_length).status();
+}
+
 // These ends are no bugs. A stack trace would hide the reason, and a core file has the data.
 [[noreturn]] void EndWithReason(const std::string& why) {
   LOG(ERROR) << "member ends cause=" << base::Quoted(why);
@@ -233,6 +240,10 @@ int main(int argc, char** argv) {
     line->warnings.push_back(std::move(warning));
   }
   LogFlags(*line);
+  if (const absl::Status file = CheckRootPasswordFile(line->config); !file.ok()) {
+    server::SayLastWords(absl::StrCat("datum: --root-password-file: ", file.message()));
+    return 1;
+  }
   line->config.data_dir = server::ChooseDataDirectory(line->config);
   for (;;) {
     if (const std::optional<int> code = Serve(line->config)) return *code;

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
@@ -67,6 +68,9 @@ absl::Status WaitUntilPromoted(const Client& client) {
       return absl::OkStatus();
     // A token of the standby ends with the promotion.
     if (absl::IsUnauthenticated(status.status())) return absl::OkStatus();
+    // So does root's password, if --root-password-file has another one.
+    if (absl::StrContains(status.status().message(), "authentication failed"))
+      return absl::OkStatus();
   }
   return absl::DeadlineExceededError(
       "the standby is promoted, but does not serve yet; see its log");

@@ -101,6 +101,18 @@ void AuditTrail::Write(const rpc::Call& call, AuditLine line,
   write_(line.at, line.Text());
 }
 
+void AuditTrail::ReportOwn(const DeclaredMethod& method, const std::string& cause,
+                           const google::protobuf::Message& request,
+                           const absl::Status& status) const {
+  if (!IsWanted(method)) return;
+  const AuditLine line = {.at = absl::Now(),
+                          .client = cause,
+                          .method = std::string(method.path),
+                          .request = SummaryOf(request, method.audited_names),
+                          .status = status};
+  write_(line.at, line.Text());
+}
+
 // A line that waits for the end of its call. Its bytes count until it is destroyed.
 class AuditTrail::Waiting {
  public:

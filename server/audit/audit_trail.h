@@ -50,6 +50,9 @@ class AuditTrail {
 
   // Wraps the handlers of the reported methods. This object must outlive the transport.
   void Follow(MethodRegistry* registry) const;
+  // Reports a request without keys that the server has made itself. `cause` stands for the client.
+  void ReportOwn(const DeclaredMethod& method, const std::string& cause,
+                 const google::protobuf::Message& request, const absl::Status& status) const;
 
  private:
   class Waiting;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/calls/decoded_memory.h"
+#include "server/root_password/required_auth.h"
 
 namespace server {
 
@@ -13,7 +14,15 @@ namespace server {
 void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
   // Behind the guard, so that only calls count whose user is known.
   steps.limits->Guard(registry);
+  if (steps.has_root_password_file) {
+    RefuseToOverruleFile(registry);
+    // On both sides of the guard, because it may wait for a newer state.
+    RefuseWhileAuthIsOff(&steps.gate->replica(), steps.state, registry);
+  }
   GuardMethods(steps.gate, steps.callers, steps.state, registry);
+  if (steps.has_root_password_file) {
+    RefuseWhileAuthIsOff(&steps.gate->replica(), steps.state, registry);
+  }
   // In front of the guard, so that refused calls are logged too.
   if (steps.audit != nullptr) steps.audit->Follow(registry);
   // In front of all that decodes a request.

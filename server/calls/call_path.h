@@ -24,6 +24,7 @@ struct CallSteps {
   const Callers* callers = nullptr;
   const State* state = nullptr;
   RequestLimits* limits = nullptr;
+  bool has_root_password_file = false;
 };
 
 // Puts the steps in front of all handlers. No method may be added afterwards.

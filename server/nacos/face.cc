@@ -26,6 +26,7 @@ constexpr int64_t kHistorySeconds = int64_t{30} * 24 * 3600;
 Face::Face(const Parts& parts)
     : gate_(parts.gate),
       state_(parts.state),
+      check_open_(parts.check_open),
       backend_{.methods = &parts.methods->handlers(),
                .clock = parts.clock,
                .passwords = &passwords_,
@@ -50,7 +51,7 @@ absl::Status Face::CheckServing() const {
   if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
   if (gate_->LeaderIsGone()) return ErrorStatus(WireError::kNoLeader);
   const absl::Status served = gate_->CheckServed();
-  return served.ok() ? served : absl::UnavailableError(served.message());
+  return served.ok() ? check_open_() : absl::UnavailableError(served.message());
 }
 
 void Face::Check() {

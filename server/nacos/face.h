@@ -36,6 +36,8 @@ class Face {
     // See Backend::run_long.
     std::function<void(const std::string& connection, std::function<void()> job)> run_long;
     std::chrono::seconds token_ttl{};
+    // Fails while the member serves no client at all.
+    std::function<absl::Status()> check_open = absl::OkStatus;
   };
 
   explicit Face(const Parts& parts);
@@ -63,6 +65,7 @@ class Face {
 
   const Gate* const gate_;
   const State* const state_;
+  const std::function<absl::Status()> check_open_;
   KnownPasswords passwords_;
   const Backend backend_;
   Listening listening_;

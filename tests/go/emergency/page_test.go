@@ -80,6 +80,12 @@ func (o *operator) follow(heading string) (output string) {
 				must.Succeed(o, host.Launch("--force-new-cluster"))
 			case script == "systemctl start datum":
 				must.Succeed(o, host.Launch())
+			case script == "systemctl restart datum" && strings.Contains(text, "Add `--root-password-file`"):
+				must.Succeed(o, host.Stop())
+				must.Succeed(o, host.Restart("--root-password-file="+host.DataDir()+".password"))
+			case script == "systemctl restart datum":
+				must.Succeed(o, host.Stop())
+				must.Succeed(o, host.Restart())
 			default:
 				output += o.run(host, script)
 			}
@@ -149,6 +155,7 @@ func TestThePageRecoversALostRootPassword(t *testing.T) {
 	revision := o.put(o.Member(0), "key", "1")
 	o.user = "app"
 	o.password = "a-new-password"
+	o.newest = o.Member(2) // any host will do
 	o.follow("A lost root password")
 	for _, member := range o.Members {
 		o.has(member, "key", revision)

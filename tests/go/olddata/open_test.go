@@ -70,6 +70,21 @@ func TestADirectoryOfTheFirstReleaseIsSavedWholeAndUnchanged(t *testing.T) {
 	o.compare("after the restore")
 }
 
+func TestRootsPasswordFileWorksInOldFormats(t *testing.T) {
+	for _, archive := range []string{"91bf75f/one-killed", "91bf75f/one-stopped", "852a2f5/one-killed"} {
+		t.Run(archive, func(t *testing.T) {
+			o := open(t, "testdata/"+archive+".tar.xz", 1)
+			file := filepath.Join(o.home, "password")
+			must.Succeed(o, os.WriteFile(file, []byte("another"), 0o600))
+			must.Succeed(o, o.Member(0).Restart("--root-password-file="+file))
+			status, err := o.build.Run("", o.Member(0), "--user=root:another", "auth", "status")
+			if err != nil || !strings.Contains(status, "true") {
+				t.Errorf("%v: %s", err, status)
+			}
+		})
+	}
+}
+
 func (o *opened) snapshot(arguments ...string) {
 	o.Helper()
 	command := exec.Command(o.build.Datumctl, append([]string{"snapshot"}, arguments...)...)
