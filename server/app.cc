@@ -2,6 +2,7 @@
 
 #include "server/app.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -21,6 +22,8 @@
 #include "server/members/discovery.h"
 #include "server/metrics/debug_vars.h"
 #include "server/metrics_parts.h"
+#include "server/restoring/renewal.h"
+#include "server/restoring/traces.h"
 #include "server/takeover/preparation.h"
 #include "server/takeover/standings.h"
 
@@ -35,6 +38,7 @@ constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
 // Opens the data directory. If it is empty, the other members are asked who this member is.
 absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const TlsContexts& tls,
                                                     const base::Clock* clock,
+                                                    archive::ObjectStore* archive,
                                                     const std::function<bool()>& stop_asked) {
   const Introduce introduce =
       [&](const datum::disk::Identity& directory,
@@ -47,7 +51,8 @@ absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const 
     auto computed = ComputeInitialCluster(first_start, PatientResolver(stop_asked));
     if (stop_asked()) return absl::CancelledError("ended before the first start");
     ASSIGN_OR_RETURN(const InitialCluster initial, std::move(computed));
-    Introducer introducer(first_start, initial, directory.data_dir_uuid(), tls, clock);
+    Introducer introducer(first_start, initial, directory.data_dir_uuid(), tls, clock,
+                          FormerDataOf(&config, archive));
     const bool may_found =
         first_start.initial_cluster_state == "new" && !directory.heard_living_cluster();
     return introducer.Run(may_found, heard_living, stop_asked);
@@ -67,7 +72,8 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .methods = &calls->registry,
       .run_long = [calls](const std::string& peer,
                           auto job) { calls->long_work.Post(peer, std::move(job)); },
-      .token_ttl = std::chrono::ceil<std::chrono::seconds>(ttl)});
+      .token_ttl = std::chrono::ceil<std::chrono::seconds>(ttl),
+      .check_open = [calls] { return calls->CheckOpen(); }});
   nacos::Listening* const listening = &face->listening();
   member->Observe({.on_commit = [listening](auto batch) { listening->OnCommit(batch); },
                    .on_installed = [listening] { listening->OnInstalled(); }});
@@ -80,10 +86,11 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
          const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
          PreparedArchive archive, Signals signals)
-    : member_(config, std::move(storage), std::move(tls), std::move(signals.end)),
+    : member_(config, std::move(storage), std::move(tls), [this, signals] { OnEnd(signals); }),
       calls_(&member_, tokens, std::move(audit_log)),
       services_(&member_, &calls_),
-      archiving_(&member_, &calls_, std::move(archive), std::move(signals.restart)),
+      archiving_(&member_, &calls_, std::move(archive),
+                 std::bind_front(signals.restart, base::Duration::zero())),
       nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
       reports_(&member_, &calls_, &services_, nacos_.get()),
       probes_(HealthOf(&member_.replica, &member_.state, &member_.clock, &member_.start_tasks,
@@ -92,7 +99,9 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
                &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
               config.enable_grpc_gateway ? &gateway_ : nullptr),
-      announcer_(&member_, &calls_, &services_, std::move(signals.ready)) {
+      announcer_(&member_, &calls_, &services_, std::move(signals.ready)),
+      auto_membership_(
+          AutoMembership::Of(&member_, std::bind_front(signals.restart, base::Duration::zero()))) {
   // The parts have taken what they need of it, and the log's tail can be large.
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
@@ -114,7 +123,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   }
 }
 
-absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals) {
+absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
+                                                base::Duration pause) {
   const base::SystemClock clock;
   const base::TimePoint began = clock.Now();
   RETURN_IF_ERROR(CheckNoNewerData(config.data_dir));
@@ -123,10 +133,18 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals) 
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));
   ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(config));
   ASSIGN_OR_RETURN(auto joining_port, JoiningPort::Open(config, tls, &clock));
+  for (; clock.Now() < began + pause; base::Pause(std::chrono::milliseconds(50))) {
+    if (signals.stop_asked()) return absl::CancelledError("ended after its removal");
+  }
   ASSIGN_OR_RETURN(auto archive, PrepareArchive(&config, signals.stop_asked));
+  RETURN_IF_ERROR(RenewDataDirectory(
+      {config, tls, &clock, archive.store.get(), signals.stop_asked, [&](bool waits) {
+         if (joining_port != nullptr) joining_port->set_waits_for_restarts(waits);
+       }}));
   ASSIGN_OR_RETURN(auto etcd_lock, PrepareDataDirectory({config, tls, &clock, signals.stop_asked,
                                                          signals.takes_over}));
-  ASSIGN_OR_RETURN(auto storage, LoadOrJoin(config, tls, &clock, signals.stop_asked));
+  ASSIGN_OR_RETURN(auto storage,
+                   LoadOrJoin(config, tls, &clock, archive.store.get(), signals.stop_asked));
   KeepEtcdOut(config.data_dir);
   // All entries in the log of a standby are committed.
   if (config.IsStandby()) ApplyEntries(storage->start.tail, storage->machine.get());
@@ -172,7 +190,19 @@ absl::Status App::StartParts() {
   services_.Start();
   reports_.Start();
   announcer_.Start();
+  if (auto_membership_ != nullptr) auto_membership_->Start();
   return absl::OkStatus();
+}
+
+void App::OnEnd(const Signals& signals) const {
+  const bool was_removed = auto_membership_ != nullptr && why_ended() == kRemovedText;
+  if (const auto pause = was_removed ? auto_membership_->PauseAfterRemoval() : std::nullopt) {
+    LOG(WARNING) << "member joins again unless it is stopped in_s="
+                 << *pause / std::chrono::seconds(1);
+    signals.restart(*pause);
+  } else if (signals.end) {
+    signals.end();
+  }
 }
 
 void App::Stop() {
@@ -183,6 +213,7 @@ void App::Stop() {
   member_.HandOver();
 
   announcer_.Stop();
+  if (auto_membership_ != nullptr) auto_membership_->Stop();
   reports_.BeginStop();
   services_.BeginStop();
   calls_.BeginStop();
@@ -194,6 +225,7 @@ void App::Stop() {
   });
 
   announcer_.Join();
+  if (auto_membership_ != nullptr) auto_membership_->Join();
   reports_.FinishStop();
   if (nacos_ != nullptr) nacos_->FinishStop();
   calls_.FinishStop();

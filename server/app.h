@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "server/announcer.h"
 #include "server/archiving.h"
+#include "server/auto_membership.h"
 #include "server/client_calls.h"
 #include "server/config/config.h"
 #include "server/console_reports.h"
@@ -38,13 +39,14 @@ class App {
     std::function<void()> end;
     // Called every few seconds during a takeover.
     std::function<void()> takes_over = [] {};
-    // Called by a standby. Another thread must then destroy this object, and start a new one.
-    std::function<void()> restart = [] {};
+    // Another thread must destroy this object, and start a new one with this pause.
+    std::function<void(base::Duration pause)> restart = [](base::Duration) {};
   };
 
   // The member accepts connections when this returns. It logs "ready to serve client requests" when
-  // its name and client URLs have been applied.
-  static absl::StatusOr<std::unique_ptr<App>> Start(Config config, Signals signals);
+  // its name and client URLs have been applied. During `pause`, it only answers probes.
+  static absl::StatusOr<std::unique_ptr<App>> Start(Config config, Signals signals,
+                                                    base::Duration pause = {});
   // Calls Stop.
   ~App();
 
@@ -63,6 +65,7 @@ class App {
 
   absl::Status StartArchiving(const std::function<bool()>& stop_asked);
   absl::Status StartParts();
+  void OnEnd(const Signals& signals) const;
 
   std::shared_ptr<void> etcd_lock_;
   LocalMember member_;
@@ -77,6 +80,8 @@ class App {
   Router router_;
   Listeners listeners_;
   Announcer announcer_;
+  // Null without --auto-members.
+  const std::unique_ptr<AutoMembership> auto_membership_;
 
   bool stopped_ = false;
 };

@@ -8,8 +8,9 @@
 namespace server {
 namespace {
 
-HealthSources HealthOfJoiner() {
+HealthSources HealthOfJoiner(const std::atomic<bool>* waits_for_restarts) {
   HealthSources sources;
+  sources.waits_for_restarts = [=] { return waits_for_restarts->load(); };
   sources.no_space_alarm = sources.corrupt_alarm = sources.has_leader =
       sources.is_learner = [] { return false; };
   sources.voting = [] {
@@ -32,7 +33,9 @@ HealthSources HealthOfJoiner() {
 }  // namespace
 
 JoiningPort::JoiningPort(const base::Clock* clock)
-    : metrics_({}, clock), probes_(HealthOfJoiner()), router_({}, &probes_, /*gateway=*/nullptr) {
+    : metrics_({}, clock),
+      probes_(HealthOfJoiner(&waits_for_restarts_)),
+      router_({}, &probes_, /*gateway=*/nullptr) {
   router_.Add("/metrics", {Port::kMetrics}, Router::Methods::kAny, metrics_.Handler());
 }
 

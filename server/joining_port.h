@@ -8,6 +8,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "absl/status/statusor.h"
@@ -29,9 +30,13 @@ class JoiningPort {
                                                            const TlsContexts& tls,
                                                            const base::Clock* clock);
 
+  // See HealthSources::waits_for_restarts.
+  void set_waits_for_restarts(bool waits) { waits_for_restarts_ = waits; }
+
  private:
   explicit JoiningPort(const base::Clock* clock);
 
+  std::atomic<bool> waits_for_restarts_{false};
   ServerMetrics metrics_;
   const HealthHandlers probes_;
   Router router_;

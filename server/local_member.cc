@@ -16,6 +16,7 @@
 #include "glog/logging.h"
 #include "server/app_options.h"
 #include "server/disk/snapshot_room.h"
+#include "server/members/auto_members.h"
 #include "server/replica/errors.h"
 
 namespace server {
@@ -110,7 +111,9 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
             WatchedSpace(config, *storage), &replica, &state, &quota),
       upkeep(config, storage.get(), &node, &alarm, &compactions),
       introductions(&replica, &state, &changer, &peers, &clock, &dialer,
-                    {config.replace_wiped_members, storage->founders}),
+                    {config.replace_wiped_members, storage->founders,
+                     AnswerAbout(config, storage->identity()), config.auto_members,
+                     config.max_learners, storage->began_cluster}),
       end_(std::move(end)) {
   starts_abstaining_ = storage->start.hard_state.abstaining;
   FollowState();

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -32,6 +33,7 @@
 #include "server/config/tls_settings.h"
 #include "server/disk/data_dir.h"
 #include "server/log/logger.h"
+#include "server/members/shrink.h"
 #include "server/root_password/root_keeper.h"
 #include "server/service_manager.h"
 #include "server/takeover/preparation.h"
@@ -43,7 +45,7 @@ namespace {
 
 constexpr rlim_t kDescriptorsWanted = 4096;
 
-// A standby sends it to itself. It is not SIGTERM, so that it cannot swallow a real one.
+// The server sends it to itself. It is not SIGTERM, so that it cannot swallow a real one.
 const int kRestartSignal = SIGRTMIN;
 
 sigset_t SetOf(std::initializer_list<int> numbers) {
@@ -169,23 +171,36 @@ absl::Status CheckRootPasswordFile(const server::Config& config) {
 }
 
 absl::StatusOr<std::unique_ptr<server::App>> Start(const server::Config& config,
-                                                   const server::App::Signals& signals) {
+                                                   const server::App::Signals& signals,
+                                                   base::Duration pause) {
   // The certificates are put into the data directory before it is opened.
   if (config.client_tls.auto_tls || config.peer_tls.auto_tls) {
     RETURN_IF_ERROR(server::DataDir::Make(config.data_dir));
   }
-  return server::App::Start(config, signals);
+  return server::App::Start(config, signals, pause);
 }
 
-// Returns the exit code, or nothing if the server must start again.
-std::optional<int> Serve(const server::Config& config) {
+int Shrink(const server::Config& config) {
+  const absl::Status shrunk =
+      server::ShrinkCluster(config, [&] { return StopAsked(config.log.level); });
+  server::FlushLog();
+  if (!shrunk.ok()) server::SayLastWords(absl::StrCat("datum: ", shrunk.message()));
+  return shrunk.ok() ? 0 : 1;
+}
+
+// Returns the exit code, or nothing if the server must start again after `pause`.
+std::optional<int> Serve(const server::Config& config, std::atomic<base::Duration>* pause) {
   const std::string& log_level = config.log.level;
   const server::App::Signals signals = {.stop_asked = [log_level] { return StopAsked(log_level); },
                                         .ready = [] { TellServiceManager("READY=1"); },
                                         .end = [] { kill(getpid(), SIGTERM); },
                                         .takes_over = AskForTime,
-                                        .restart = [] { kill(getpid(), kRestartSignal); }};
-  auto app = Start(config, signals);
+                                        .restart =
+                                            [pause](base::Duration next) {
+                                              *pause = next;
+                                              kill(getpid(), kRestartSignal);
+                                            }};
+  auto app = Start(config, signals, *pause);
   if (!app.ok()) {
     server::SayLastWords(absl::StrCat("datum: ", app.status().message()));
     if (absl::IsCancelled(app.status())) return 0;  // a signal came during the start
@@ -233,6 +248,7 @@ int main(int argc, char** argv) {
     std::cerr << "datum: " << log.message() << "\n";
     return 2;
   }
+  if (line->config.remove_unlisted_members) return Shrink(line->config);
   base::SetEndProcess(EndWithReason);
   RaiseDescriptorLimit();
   for (std::string& warning :
@@ -245,7 +261,7 @@ int main(int argc, char** argv) {
     return 1;
   }
   line->config.data_dir = server::ChooseDataDirectory(line->config);
-  for (;;) {
-    if (const std::optional<int> code = Serve(line->config)) return *code;
+  for (std::atomic<base::Duration> pause{};;) {
+    if (const std::optional<int> code = Serve(line->config, &pause)) return *code;
   }
 }

@@ -162,6 +162,7 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   const store::ImportOptions import = ImportOptionsOf(options, cluster);
   auto imported = build(import, directory->state(1));
+  if (imported.ok() && options.amend) imported = options.amend(import, directory->state(1));
   RETURN_IF_ERROR(imported.status());
   RETURN_IF_ERROR(directory->RaiseFormat(imported->format));
   RETURN_IF_ERROR(WriteFirstFiles(*directory, config,

@@ -43,6 +43,9 @@ struct RestoreOptions {
   base::OnProgress on_progress = base::IgnoreProgress;
   // For an encrypted file.
   std::vector<age::Identity> identities;
+  // Optional. It may change the new state, before the directory becomes that of a member.
+  std::function<absl::StatusOr<store::Imported>(store::ImportOptions, const std::string& state)>
+      amend;
 };
 
 struct Restored {

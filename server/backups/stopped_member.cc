@@ -122,16 +122,8 @@ absl::StatusOr<std::string> ApplyLog(const std::string& directory, store::KvMach
 
 absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std::string& work,
                                          const BackupTarget& target, const OnSaved& on_saved) {
-  std::string state_damage;
-  ASSIGN_OR_RETURN(const Machine machine, OpenNewestState(data_dir, work, &state_damage));
-  RETURN_IF_ERROR(CopyFiles(data_dir + "/log", work + "/log"));
   SavedMember saved;
-  ASSIGN_OR_RETURN(saved.damage, ApplyLog(work + "/log", machine.get()));
-  if (machine->applied().index == raft::Index{}) {
-    return absl::DataLossError(
-        absl::StrCat("data directory ", data_dir, " has no data that can be read: ",
-                     saved.damage.empty() ? "its log is empty" : saved.damage, state_damage));
-  }
+  ASSIGN_OR_RETURN(const Machine machine, OpenStoppedMember(data_dir, work, &saved.damage));
   ASSIGN_OR_RETURN(saved.revision, SaveMachine(*machine, target, on_saved));
   saved.term = machine->applied().term.value();
   saved.index = machine->applied().index.value();
@@ -139,6 +131,20 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
 }
 
 }  // namespace
+
+absl::StatusOr<Machine> OpenStoppedMember(const std::string& data_dir, const std::string& work,
+                                          std::string* damage) {
+  std::string state_damage;
+  ASSIGN_OR_RETURN(Machine machine, OpenNewestState(data_dir, work, &state_damage));
+  RETURN_IF_ERROR(CopyFiles(data_dir + "/log", work + "/log"));
+  ASSIGN_OR_RETURN(*damage, ApplyLog(work + "/log", machine.get()));
+  if (machine->applied().index == raft::Index{}) {
+    return absl::DataLossError(
+        absl::StrCat("data directory ", data_dir, " has no data that can be read: ",
+                     damage->empty() ? "its log is empty" : *damage, state_damage));
+  }
+  return machine;
+}
 
 absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
                                               const BackupTarget& target, const OnSaved& on_saved) {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -26,6 +27,12 @@ struct SavedMember {
   // Why the backup may lack entries that the member had. Empty if it has all.
   std::string damage;
 };
+
+// Returns the newest state of the member, on a copy in the empty directory `work`. `damage` is that
+// of SavedMember. Requires: no member runs there. Errors: DataLoss; those of the disks.
+absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenStoppedMember(const std::string& data_dir,
+                                                                    const std::string& work,
+                                                                    std::string* damage);
 
 // Errors: Unavailable if a member runs there; FailedPrecondition if the directory has no data of
 // Datum, or newer data; DataLoss if no state can be read; those of the disks.

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/sha1.h"
@@ -14,6 +15,7 @@
 #include "server/config/auto_compaction.h"
 #include "server/config/flag_value.h"
 #include "server/config/invalid.h"
+#include "server/config/member_list.h"
 #include "server/config/secrets.h"
 
 namespace server {
@@ -87,35 +89,31 @@ uint64_t ClusterId(const std::vector<InitialMember>& members) {
   return HashToId(bytes);
 }
 
-using UrlsByName = std::map<std::string, std::vector<std::string>>;
-
-absl::StatusOr<UrlsByName> ParseInitialCluster(const std::string& text, bool joins) {
-  UrlsByName urls_by_name;
-  std::map<std::string, std::string> name_by_url;
-  for (const std::string& part : SplitList(text)) {
-    const size_t equals = part.find('=');
-    // `member add` prints no name for a member that has not started yet.
-    if (equals == 0 && joins) continue;
-    if (equals == std::string::npos || equals == 0) {
-      return Invalid("initial-cluster",
-                     absl::StrCat("'", WithoutUrlPasswords(part), "' is not name=url"));
-    }
-    std::string name = part.substr(0, equals);
-    absl::StripAsciiWhitespace(&name);
-    std::string url = part.substr(equals + 1);
-    absl::StripAsciiWhitespace(&url);
-    const auto parsed = ParseUrl(url);
-    if (!parsed.ok()) return Invalid("initial-cluster", std::string(parsed.status().message()));
-    const auto [owner, is_new] = name_by_url.emplace(CanonicalUrl(url), name);
-    if (owner->second != name) {
-      return Invalid("initial-cluster",
-                     absl::StrCat(url, " is given twice, for ", owner->second, " and for ", name));
-    }
-    // A second spelling stays, because it is a part of the member's id.
-    std::vector<std::string>& urls = urls_by_name[name];
-    if (is_new || std::ranges::count(urls, url) == 0) urls.push_back(url);
+absl::Status CheckRestore(const Config& config) {
+  const RestoreConfig& restore = config.restore;
+  if (restore.id.empty()) {
+    if (restore.from.empty() && restore.to.empty()) return absl::OkStatus();
+    return Invalid(restore.from.empty() ? "restore-to" : "restore-from",
+                   "it needs --restore-id with a new name, so that it acts only once");
   }
-  return urls_by_name;
+  const auto fits = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("._-", c); };
+  if (restore.id.size() > 64 || !std::ranges::all_of(restore.id, fits)) {
+    return Invalid("restore-id", "it may have up to 64 letters, digits, '.', '_' and '-'");
+  }
+  if (config.remove_unlisted_members) return absl::OkStatus();
+  if (restore.from.empty()) return Invalid("restore-id", "it needs --restore-from");
+  if (config.IsStandby() || config.force_new_cluster || config.join_as_learner) {
+    return Invalid("restore-id",
+                   "it cannot be used with --standby-of, --force-new-cluster or --join-as-learner");
+  }
+  ASSIGN_OR_RETURN(const UrlsByName listed, ListedIn(config));
+  for (const auto& [name, urls] : listed) {
+    if (listed.size() == 1 || MatchesPatterns(config.auto_members, urls)) continue;
+    return Invalid("restore-id", absl::StrCat("the members join the restored one, so "
+                                              "--auto-members must match the URLs of ",
+                                              name));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -132,6 +130,8 @@ absl::Status Config::Validate() const {
   RETURN_IF_ERROR(CheckHttp(*this));
   RETURN_IF_ERROR(CheckTls(*this));
   RETURN_IF_ERROR(log.Validate());
+  RETURN_IF_ERROR(CheckAutoMembers(*this));
+  RETURN_IF_ERROR(CheckRestore(*this));
   if (initial_cluster_state != "new" && initial_cluster_state != "existing") {
     return Invalid("initial-cluster-state", "it must be 'new' or 'existing'");
   }

@@ -10,6 +10,7 @@
 //   <dir>/state-N      the state (RocksDB)
 //   <dir>/leases       how long ago leases were last renewed (server/leases/lease_file.h)
 //   <dir>/incoming     a snapshot that another member is sending
+//   <dir>/restoring    the work of a restore; <dir>/next: its result (server/restoring)
 //   <dir>/set-aside-N  damaged files that were replaced. Datum never reads them
 //
 // Errors: FailedPrecondition, PermissionDenied, Unavailable (locked), ResourceExhausted (disk full)

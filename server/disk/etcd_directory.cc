@@ -77,6 +77,15 @@ std::vector<std::string> NamesIn(const std::string& directory) {
   return names;
 }
 
+std::vector<std::string> OwnData(const std::string& data_dir) {
+  std::vector<std::string> names = NamesIn(data_dir);
+  std::erase_if(names, [](const std::string& name) {
+    return name != "meta" && name != "meta-copy" && name != "log" && name != "leases" &&
+           !(name.starts_with("state-") && name.find_first_not_of("0123456789", 6) == name.npos);
+  });
+  return names;
+}
+
 absl::Status CheckNoEtcdData(const Config& config) {
   if (Exists(config.data_dir + "/" + kUnfinishedRestore)) {
     return absl::FailedPreconditionError(

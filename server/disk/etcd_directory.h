@@ -26,6 +26,9 @@ std::string EtcdDatabaseIn(const std::string& directory);
 // The sorted names in that directory, without `lost+found`, which some file systems create.
 std::vector<std::string> NamesIn(const std::string& directory);
 
+// The files with the member's data. Without them, the directory is that of a new member.
+std::vector<std::string> OwnData(const std::string& data_dir);
+
 // Must be called before a member is created in config.data_dir. Changes nothing there.
 // Errors: FailedPrecondition if the directory has data of etcd and not of Datum, if etcd's default
 // directory beside ours has data, or if a restore was interrupted. The text has the command that

@@ -139,7 +139,9 @@ void Storage::FindIgnoredFlags(const Config& config) {
         "flag ignored flag=--", flag, " value=", base::Quoted(given),
         " in_use=", base::Quoted(kept), " cause=\"it is used only for the first start\""));
   };
-  if (found.cluster_token() != config.initial_cluster_token) {
+  // --auto-members uses the token and the list at each start.
+  const bool uses_list = !config.auto_members.empty();
+  if (!uses_list && found.cluster_token() != config.initial_cluster_token) {
     ignores("initial-cluster-token", config.initial_cluster_token, found.cluster_token());
   }
   std::set<std::string> founded;
@@ -150,7 +152,7 @@ void Storage::FindIgnoredFlags(const Config& config) {
   }
   const std::set<std::string> given =
       absl::StrSplit(config.initial_cluster, ',', absl::SkipEmpty());
-  if (!founded.empty() && !given.empty() && given != founded) {
+  if (!uses_list && !founded.empty() && !given.empty() && given != founded) {
     ignores("initial-cluster", config.initial_cluster, absl::StrJoin(founded, ","));
   }
   const std::vector<std::string>& advertised = config.initial_advertise_peer_urls;
@@ -166,7 +168,7 @@ void Storage::FindIgnoredFlags(const Config& config) {
 void Storage::FindUnknownMembers(const Config& config) {
   const store::Membership membership = machine->membership();
   // FindIgnoredFlags covers founders.
-  if (!founders.empty() || membership.members.empty()) return;
+  if (!founders.empty() || membership.members.empty() || !config.auto_members.empty()) return;
   std::set<std::string> names;
   for (const store::Member& member : membership.members) names.insert(member.name());
   std::set<std::string> unknown;
@@ -221,6 +223,9 @@ absl::Status Storage::BecomeKnown(const Config& config, const Introduce& introdu
   becoming.set_member_id(introduced.member_id);
   becoming.set_member_name(config.name);
   becoming.set_cluster_token(config.initial_cluster_token);
+  becoming.mutable_restore_ids()->Assign(introduced.restore_ids.begin(),
+                                         introduced.restore_ids.end());
+  becoming.set_restored_revision(introduced.restored_revision);
   becoming.clear_initial_members();
   for (const Member& member : introduced.founders) {
     datum::disk::InitialMember* initial = becoming.add_initial_members();

@@ -146,6 +146,10 @@ std::unique_ptr<rpc::StreamHandler> HealthHandlers::Checks(
   // "/readyz/<name>" runs only that check.
   const std::string_view only = path.substr(std::min(path.size(), parent.size() + 1));
   const Query query = ParseQuery(exchange->request().query);
+  if (Has(query, "rollout", "true") && sources_.waits_for_restarts()) {
+    RespondText(exchange.get(), 200, "waits for other members to restart\n");
+    return IgnoreBody();
+  }
   std::vector<const NamedCheck*> checks;
   std::vector<std::string> names;
   for (const NamedCheck& check : parent == kLivePath ? live_ : ready_) {

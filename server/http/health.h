@@ -51,6 +51,8 @@ struct HealthSources {
   // Asks the leader. This must also work on a learner.
   Read linearizable_read;
   std::function<Versions()> versions;
+  // True if this member cannot go on before others restart. /readyz?rollout=true succeeds then.
+  std::function<bool()> waits_for_restarts = [] { return false; };
 };
 
 class HealthHandlers {

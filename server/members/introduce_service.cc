@@ -9,7 +9,7 @@
 #include "base/log_values.h"
 #include "glog/logging.h"
 #include "rpc/typed.h"
-#include "server/members/introducer.h"
+#include "server/members/listed_members.h"
 
 namespace server {
 namespace {
@@ -29,7 +29,7 @@ void IntroduceService::Register(rpc::Registry* registry) const {
 
 IntroduceService::Response IntroduceService::Base() const {
   const raft::NodeStatus node = replica_->status();
-  Response response;
+  Response response = options_.about_self;
   const bool promised_nothing = node.term == raft::Term{} && node.last_index == raft::Index{};
   response.set_state(promised_nothing ? Response::FOUNDING : Response::LIVING);
   response.set_data_dir_uuid(peers_->identity().data_dir_uuid);
@@ -39,8 +39,16 @@ IntroduceService::Response IntroduceService::Base() const {
     datum::peer::KnownMember* known = response.add_members();
     known->set_id(id);
     known->set_name(member.name);
+    known->set_is_learner(member.is_learner);
     for (const std::string& url : member.peer_urls) known->add_peer_urls(url);
   }
+  return response;
+}
+
+IntroduceService::Response IntroduceService::Look(const Request& request) const {
+  Response response = Base();
+  response.set_leader(replica_->status().leader.value());
+  response.set_was_removed(state_->membership().removed.contains(request.member_id()));
   return response;
 }
 
@@ -78,6 +86,7 @@ IntroduceService::Response IntroduceService::Bound(uint64_t member_id,
 }
 
 void IntroduceService::Introduce(const rpc::Call&, Request request, rpc::UnaryDone done) const {
+  if (request.name().empty()) return rpc::Reply(done, absl::OkStatus(), Look(request));
   const raft::NodeStatus node = replica_->status();
   const Response base = Base();
   if (base.state() == Response::FOUNDING) return rpc::Reply(done, absl::OkStatus(), Found(request));
@@ -123,6 +132,7 @@ void IntroduceService::Decide(std::shared_ptr<const Request> request, rpc::Unary
     view.cluster_id = peers_->identity().cluster_id;
     view.membership = now;
     view.replaces = options_.replace_wiped_members;
+    view.admitted = options_.admitted;
     view.connected = [this](uint64_t id) {
       return id == peers_->identity().self || peers_->ConnectedSince(id).has_value();
     };
@@ -132,6 +142,13 @@ void IntroduceService::Decide(std::shared_ptr<const Request> request, rpc::Unary
         return PlanBind(now, decision->member_id, request->data_dir_uuid());
       case Kind::kReplace:
         return PlanReplace(now, decision->member_id, decision->by);
+      case Kind::kAdd:
+        // A new cluster raises its format by itself only while its founders are a majority.
+        if (options_.began_cluster && now.members.size() == 1 &&
+            peers_->format() < base::kNewestFormat) {
+          return absl::UnavailableError("the cluster is starting");
+        }
+        return PlanAdd(now, decision->by, options_.learners_max);
       case Kind::kAlreadyBound:
       case Kind::kRefuse:
         break;

@@ -24,6 +24,13 @@ struct IntroduceOptions {
   bool replace_wiped_members = true;
   // The first members, if this member was one of them. Empty if it joined later.
   std::vector<Member> founders;
+  // The fields that all answers have: the hash of the token, and the restores.
+  datum::peer::IntroduceResponse about_self;
+  // --auto-members and --max-learners.
+  std::vector<std::string> admitted;
+  size_t learners_max = 1;
+  // See Storage::began_cluster.
+  bool began_cluster = false;
 };
 
 class IntroduceService {
@@ -53,6 +60,7 @@ class IntroduceService {
   void Forward(raft::NodeId leader, Request request, rpc::UnaryDone done) const;
   void Decide(std::shared_ptr<const Request> request, rpc::UnaryDone done) const;
   Response Base() const;
+  Response Look(const Request& request) const;
   Response Found(const datum::peer::IntroduceRequest& request) const;
   Response Refused(const std::string& why) const;
   Response Undecided(const std::string& why) const;

@@ -10,7 +10,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
-#include <memory>
+#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,20 +19,13 @@
 #include "base/time.h"
 #include "proto/peer.pb.h"
 #include "raft/core/types.h"
-#include "rpc/client/unary_client.h"
-#include "rpc/handler.h"
 #include "server/config/config.h"
 #include "server/members/introduction.h"
+#include "server/members/listed_members.h"
 #include "server/members/peer_book.h"
 #include "server/tls/tls_contexts.h"
 
 namespace server {
-
-inline constexpr char kIntroduceMethod[] = "/datum.Peer/Introduce";
-
-// Anybody can call this method, and it runs on the loop that sends heartbeats. So the result
-// refuses a request that is far too large, before `handler` decodes it.
-rpc::UnaryHandler WithIntroductionLimit(rpc::UnaryHandler handler);
 
 // The identity that this member got.
 struct Introduced {
@@ -43,12 +36,22 @@ struct Introduced {
   // The addresses of the other members.
   std::map<uint64_t, PeerPlace> known;
   raft::HardState hard_state;
+  // See datum.disk.Identity.
+  std::vector<std::string> restore_ids;
+  int64_t restored_revision = 0;
+};
+
+// Each returns what shows that the cluster has had data, or an empty text.
+struct FormerData {
+  std::function<std::string()> in_backups;
+  // It needs the network, so it is asked only just before a new cluster would form.
+  std::function<std::string()> in_archive;
 };
 
 class Introducer {
  public:
   Introducer(const Config& config, const InitialCluster& initial, std::string data_dir_uuid,
-             TlsContexts tls, const base::Clock* clock);
+             TlsContexts tls, const base::Clock* clock, FormerData former);
 
   // `may_found`: this member may form a new cluster with others. `heard_living` is called once,
   // when an existing cluster answers. From then on this member does not form a new one.
@@ -58,21 +61,13 @@ class Introducer {
                                  const std::function<bool()>& stop_asked);
 
  private:
-  struct Answered {
-    uint64_t member;  // the id from InitialCluster
-    std::string address;
-    absl::StatusOr<datum::peer::IntroduceResponse> response;
-  };
+  using Answered = ListedMembers::Answered;
 
-  struct Other {
-    uint64_t member;
-    std::string address;  // "host:port"
-    std::unique_ptr<rpc::UnaryClient> client;
-  };
-
-  std::vector<Other> Others(rpc::Dialer* dialer) const;
-  datum::peer::IntroduceRequest Request() const;
-  std::vector<Answered> Ask(const std::vector<Other>& others) const;
+  datum::peer::IntroduceRequest RequestFor(const std::string& address) const;
+  // True if one of the answers shows that the cluster exists.
+  bool FindCluster(const std::vector<Answered>& answers);
+  void LookForBackups();
+  bool ArchiveIsEmpty();
   datum::peer::IntroduceResponse Answer(const datum::peer::IntroduceRequest& request) const;
   Introduced Found(const std::vector<datum::peer::IntroduceResponse>& answers) const;
   Introduced Join(const datum::peer::IntroduceResponse& answer) const;
@@ -88,6 +83,15 @@ class Introducer {
   const std::string uuid_;
   const TlsContexts tls_;
   const base::Clock* const clock_;
+  const FormerData former_;
+  mutable std::mutex mutex_;
+  // What former_ has found. Only Run writes them, the first one under mutex_.
+  std::string in_backups_;
+  std::string in_archive_;
+  base::TimePoint backups_due_ = base::TimePoint::min();
+  base::TimePoint archive_due_ = base::TimePoint::min();
+  // By address. The cluster has another id than the flags give if it was restored, or has grown.
+  std::map<std::string, uint64_t> cluster_ids_;
   // The peer URLs by which the other members know this one.
   std::vector<std::string> own_urls_;
   // An existing cluster has answered, so this member must not form a new one.

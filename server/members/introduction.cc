@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "base/log_values.h"
 #include "base/sha1.h"
+#include "server/config/member_list.h"
 
 namespace server {
 namespace {
@@ -17,6 +18,14 @@ using datum::peer::IntroduceRequest;
 using datum::peer::IntroduceResponse;
 
 constexpr char kQuorumLostPage[] = "docs/operations/emergencies.md, \"A lost quorum\"";
+
+constexpr char kHowToRestore[] =
+    "to go on, restart all members with --auto-members, a new --restore-id, and "
+    "--restore-from=members "
+    "(the newest survivor), backups or archive. The Helm chart needs only restore.id and "
+    "restore.from. "
+    "That deletes nothing";
+constexpr size_t kAutoMembersMax = 64;
 
 uint64_t ReplacementId(std::vector<std::string> peer_urls, uint64_t cluster_id,
                        const std::string& uuid, bool of_learner) {
@@ -92,6 +101,31 @@ LeaderDecision DecideReplacement(const LeaderView& view, const Member& lost,
   return decision;
 }
 
+LeaderDecision DecideAddition(const LeaderView& view, const IntroduceRequest& request) {
+  for (const auto& [id, member] : view.membership.members) {
+    if (member.name != request.name()) continue;
+    return Refuse(absl::StrCat("member ", base::Hex(id), " (", member.name,
+                               ") has other peer URLs: ", absl::StrJoin(member.peer_urls, ","),
+                               "; etcdctl member update changes them"));
+  }
+  if (view.membership.members.size() >= kAutoMembersMax) {
+    return Refuse(absl::StrCat("--auto-members adds none beyond ", kAutoMembersMax, " members"));
+  }
+  LeaderDecision decision;
+  decision.kind = LeaderDecision::Kind::kAdd;
+  decision.never_started = true;
+  Member& added = decision.by;
+  added.name = request.name();
+  added.peer_urls = {request.peer_urls().begin(), request.peer_urls().end()};
+  added.is_learner = true;
+  added.votes_when_ready = request.joins_as() == IntroduceRequest::VOTER;
+  added.data_dir_uuid = request.data_dir_uuid();
+  // With the index, because an earlier addition of this directory may have been removed.
+  added.id = AddedMemberId(added.peer_urls, view.cluster_id + view.membership.index.value());
+  decision.member_id = added.id;
+  return decision;
+}
+
 }  // namespace
 
 bool IsOfInitialCluster(const InitialCluster& initial, const IntroduceResponse& answer) {
@@ -117,7 +151,7 @@ std::vector<std::string> RegisteredUrls(const IntroduceResponse& answer, const s
 }
 
 StartDecision DecideStart(bool may_found, const InitialCluster& initial,
-                          const std::vector<IntroduceResponse>& answers) {
+                          const std::vector<IntroduceResponse>& answers, bool needs_all) {
   StartDecision decision;
   std::set<uint64_t> founding = {initial.self};
   bool cluster_exists = false;
@@ -130,6 +164,7 @@ StartDecision DecideStart(bool may_found, const InitialCluster& initial,
       return decision;
     }
     if (!answer.why().empty()) decision.why = answer.why();
+    cluster_exists |= answer.had_data();
     if (answer.state() == IntroduceResponse::LIVING) {
       cluster_exists |= IsOfInitialCluster(initial, answer);
     } else if (answer.cluster_id() == initial.cluster_id &&
@@ -139,7 +174,8 @@ StartDecision DecideStart(bool may_found, const InitialCluster& initial,
   }
   size_t initial_founders = 0;
   for (const InitialMember& member : initial.members) initial_founders += founding.count(member.id);
-  if (may_found && !cluster_exists && initial_founders > initial.members.size() / 2) {
+  const size_t needed = needs_all ? initial.members.size() : initial.members.size() / 2 + 1;
+  if (may_found && !cluster_exists && initial_founders >= needed) {
     decision.kind = StartDecision::Kind::kFound;
   }
   return decision;
@@ -167,6 +203,10 @@ LeaderDecision DecideIntroduction(const LeaderView& view, const IntroduceRequest
   }
   const std::vector<std::string> urls(request.peer_urls().begin(), request.peer_urls().end());
   const Member* member = view.membership.FindByUrls(urls);
+  if (member == nullptr && request.joins_as() != IntroduceRequest::NONE &&
+      MatchesPatterns(view.admitted, urls)) {
+    return DecideAddition(view, request);
+  }
   if (member == nullptr || (member->started() && member->name != request.name())) {
     return Refuse(absl::StrCat("no member of cluster ", base::Hex(view.cluster_id), " is called ",
                                request.name(), " at ", absl::StrJoin(urls, ","),
@@ -201,11 +241,13 @@ Seen SeenAs(const IntroduceResponse& answer) {
   return decided && answer.state() == IntroduceResponse::LIVING ? Seen::kRefuses : Seen::kLives;
 }
 
-std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living) {
+std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living,
+                      bool had_data) {
   std::map<Seen, size_t> count;
   for (const auto& [id, seen] : others) ++count[seen];
   const size_t members = others.size() + 1;
-  const bool cluster_exists = heard_living || count[Seen::kLives] + count[Seen::kRefuses] > 0;
+  const bool cluster_exists =
+      heard_living || had_data || count[Seen::kLives] + count[Seen::kRefuses] > 0;
   // Members that are down may still have their directories.
   const size_t with_data = count[Seen::kLives] + count[Seen::kDown];
   std::vector<std::string> lines;
@@ -214,21 +256,27 @@ std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool h
                                  " members have their directories. If the cluster has no others, "
                                  "no leader can be elected: ",
                                  kQuorumLostPage));
+    if (with_data > 0) lines.push_back("keep those directories, which may be the last copy");
+    lines.push_back(kHowToRestore);
   } else if (count[Seen::kDown] > 0) {
     lines.push_back("start the members that are down");
   }
   if (count[Seen::kStranger] > 0) {
     lines.push_back(
-        "members of another cluster run at addresses of this one: restart them with empty "
-        "directories and the flags of this cluster");
+        "members with another --initial-cluster-token run at addresses of this cluster, and may "
+        "have "
+        "the last copy of the data: to join them, start this member with their token");
   }
   if (!cluster_exists && (joins || count[Seen::kJoins] > 0)) {
     lines.push_back(
         "to form a new cluster, start all its members with --initial-cluster-state=new");
   }
-  if (heard_living) {
-    lines.push_back(
-        "if that cluster no longer exists and you want to form a new one, empty this directory");
+  if (count[Seen::kLives] + count[Seen::kRefuses] == 0 && (heard_living || had_data)) {
+    lines.push_back(absl::StrCat(
+        "to begin without the old data, use --restore-from=empty, or give all members ",
+        heard_living ? "a new --initial-cluster-token" : "",
+        heard_living && had_data ? " and " : "",
+        had_data ? "an unused --backup-dir and --archive-url" : ""));
   }
   return absl::StrJoin(lines, "; ");
 }

@@ -46,18 +46,20 @@ std::vector<std::string> RegisteredUrls(const datum::peer::IntroduceResponse& an
                                         const Resolver& resolve);
 
 // `may_found`: this member may form a new cluster. `initial`: the cluster that the flags describe.
+// `needs_all`: a quorum of founders is not enough.
 StartDecision DecideStart(bool may_found, const InitialCluster& initial,
-                          const std::vector<datum::peer::IntroduceResponse>& answers);
+                          const std::vector<datum::peer::IntroduceResponse>& answers,
+                          bool needs_all = false);
 
 // The leader's decision about a member that asks for its identity.
 struct LeaderDecision {
-  enum class Kind { kAlreadyBound, kBind, kReplace, kRefuse };
+  enum class Kind { kAlreadyBound, kBind, kReplace, kAdd, kRefuse };
   Kind kind = Kind::kRefuse;
   // The id of the member with these URLs.
   uint64_t member_id = 0;
   // kBind, kAlreadyBound: the member was added but has never run, so it has never voted.
   bool never_started = false;
-  // kReplace: the new member.
+  // kReplace, kAdd: the new member.
   Member by;
   // kRefuse: the reason.
   std::string why;
@@ -69,6 +71,8 @@ struct LeaderView {
   // --replace-wiped-members.
   bool replaces = true;
   std::function<bool(uint64_t id)> connected;
+  // --auto-members.
+  std::vector<std::string> admitted;
 };
 
 // This member has formed a new cluster with `founders`, and has not heard from them since. Returns
@@ -97,8 +101,9 @@ Seen SeenAs(const datum::peer::IntroduceResponse& answer);
 
 // Tells an operator what to do. Empty if waiting is enough. `others`: the other members by id.
 // `joins`: --initial-cluster-state is existing. `heard_living`: an existing cluster has answered
-// before.
-std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living);
+// before. `had_data`: backups or the archive may have data of the cluster.
+std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living,
+                      bool had_data = false);
 
 // True if this member is a learner that is promoted automatically, because it was added as a voter
 // or replaces one. In older logs, only the id of a replacement shows this.

@@ -169,7 +169,8 @@ void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus
     state_lost_ = status.state_lost;
     const char* const next =
         membership.members.size() == 1
-            ? " help=\"no other member has a copy: restore a backup (docs/operations/backup.md)\""
+            ? " help=\"no other member has a copy: move the directory aside, and restore a "
+              "backup (docs/operations/backup.md)\""
             : " action=\"gets the leader's state, and serves no requests until then\"";
     LOG(WARNING) << (state_lost_ ? "state missing" : "state restored") << " member=" << name_
                  << (state_lost_ ? next : "");

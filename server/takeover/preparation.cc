@@ -24,17 +24,6 @@ namespace {
 
 using Kind = MemberFolder::Kind;
 
-// The files with the member's data. Without them, the directory is that of a new member.
-std::vector<std::string> OwnData(const std::string& data_dir) {
-  std::vector<std::string> names = NamesIn(data_dir);
-  std::erase_if(names, [](const std::string& name) {
-    return name != "meta" && name != "meta-copy" && name != "log" && name != "leases" &&
-           !(absl::StartsWith(name, "state-") &&
-             name.find_first_not_of("0123456789", 6) == name.npos);
-  });
-  return names;
-}
-
 // The files go into a directory on which Datum can start. The mark is removed last, so the next
 // start completes what a crash has interrupted.
 absl::Status SetOwnDataAside(const MemberFolder& folder, const std::string& data_dir,

@@ -8,7 +8,7 @@
 
 #include "base/status.h"
 #include "rpc/typed.h"
-#include "server/members/introducer.h"
+#include "server/members/listed_members.h"
 #include "store/backup/first_state.h"
 
 namespace server {

@@ -45,7 +45,9 @@ class S3Store final : public ObjectStore {
 
   absl::Status Read(const std::string& name, uint64_t bytes_max,
                     const base::BytesSink& sink) override {
-    RETURN_IF_ERROR(CheckObjectName(name));
+    // People name the backups that they copy into a bucket.
+    if (name.find('/') != std::string::npos || name.empty() || name.starts_with('.'))
+      RETURN_IF_ERROR(CheckObjectName(name));
     uint64_t done = 0;
     absl::Status taken;
     for (int early_cuts = 0;;) {

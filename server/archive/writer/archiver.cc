@@ -228,7 +228,8 @@ absl::Status Archiver::TryClaim(bool force) {
   if (!force && log_.standing() == Standing::kFormerOwner) {
     return absl::FailedPreconditionError(
         absl::StrCat(owns.message(),
-                     ". To switch back, start a standby on an empty directory. --force goes on "
+                     ". To switch back, keep this directory, and start a standby on another one. "
+                     "--force goes on "
                      "without the writes of that timeline, and may use its revisions again"));
   }
   // A supervisor may have started the members on empty disks. The standby would drop the last copy.

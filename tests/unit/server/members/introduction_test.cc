@@ -47,6 +47,14 @@ TEST(IntroductionTest, AQuorumOfNewMembersFoundsACluster) {
       << "a joining member never founds a cluster";
 }
 
+TEST(IntroductionTest, AMemberThatMayHaveDataPreventsANewCluster) {
+  EXPECT_EQ(DecideStart(true, kInitial, {Founding(2)}, true).kind, StartKind::kWait);
+  IntroduceResponse third = Founding(3);
+  EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), third}, true).kind, StartKind::kFound);
+  third.set_had_data(true);
+  EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), third}).kind, StartKind::kWait);
+}
+
 TEST(IntroductionTest, NoClusterIsFoundedBesideAnExistingOne) {
   const auto answers = {Founding(2), Living(IntroduceResponse::UNDECIDED)};
   EXPECT_EQ(DecideStart(true, kInitial, answers).kind, StartKind::kWait);
@@ -66,7 +74,7 @@ TEST(IntroductionTest, AClusterIsFoundedOnTheAddressesOfAnother) {
   EXPECT_EQ(DecideStart(true, kInitial, {old, old}).kind, StartKind::kWait);
   EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), old}).kind, StartKind::kFound);
   const std::string help = WhatHelps({{2, Seen::kStranger}, {3, Seen::kStranger}}, false, false);
-  EXPECT_NE(help.find("restart them"), std::string::npos) << help;
+  EXPECT_NE(help.find("with their token"), std::string::npos) << help;
   old.add_members()->set_id(3);
   EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), old}).kind, StartKind::kWait)
       << "the old cluster lists member 3, so it is the same cluster";
@@ -124,7 +132,7 @@ TEST(IntroductionTest, TheHelpDependsOnTheOtherMembers) {
   EXPECT_TRUE(says(two_wiped, lost)) << two_wiped;
   EXPECT_FALSE(says(two_wiped, start)) << two_wiped;
   const std::string silent = WhatHelps({{2, Seen::kDown}, {3, Seen::kWaits}}, false, true);
-  EXPECT_TRUE(says(silent, lost) && says(silent, "empty this directory")) << silent;
+  EXPECT_TRUE(says(silent, lost) && says(silent, "a new --initial-cluster-token")) << silent;
   EXPECT_FALSE(says(WhatHelps({{2, Seen::kRefuses}, {3, Seen::kWaits}}, false, false), lost))
       << "the refusal shows that there is a leader";
 

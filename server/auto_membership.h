@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// auto_membership.h: the part of a running member that follows --auto-members. It removes others,
+// and notices when its own data directory is outdated.
+//
+// Threads: two of its own.
+
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "base/worker.h"
+#include "server/local_member.h"
+#include "server/members/listed_members.h"
+#include "server/members/member_remover.h"
+
+namespace server {
+
+class AutoMembership {
+ public:
+  // Null without the flag, and on a standby. `restart` makes the member start again.
+  static std::unique_ptr<AutoMembership> Of(LocalMember* member, std::function<void()> restart);
+
+  void Start();
+  void Stop();
+  // Requires: the node has stopped.
+  void Join();
+
+  // How long this member stays away after its removal. Empty if it must not come back.
+  std::optional<base::Duration> PauseAfterRemoval() const;
+
+ private:
+  AutoMembership(LocalMember* member, const UrlsByName& listed, std::function<void()> restart);
+
+  void FinishStart();
+  // False if the member restarts.
+  bool CheckDirectory();
+
+  LocalMember* const member_;
+  const size_t listed_count_;
+  const datum::disk::Identity identity_;
+  const std::function<void()> restart_;
+  MemberRemover remover_;
+  ListedMembers others_;
+  std::atomic<bool> has_served_{false};
+  int unrelated_looks_ = 0;
+  base::Worker removals_;
+  base::Worker looks_;
+};
+
+}  // namespace server

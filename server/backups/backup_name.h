@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// backup_name.h: the name of a scheduled backup, MEMBER-TIME-OWNER-NUMBER.db (backup_folder.h).
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace server {
+
+struct BackupName {
+  // Empty for any other file.
+  static std::optional<BackupName> Parse(const std::string& name);
+  std::string Text() const;
+
+  std::string member;
+  int64_t unix_seconds = 0;
+  std::string owner;
+  uint64_t number = 0;
+  bool is_encrypted = false;
+  bool is_unfinished = false;
+};
+
+}  // namespace server

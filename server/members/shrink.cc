@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/members/shrink.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/log_values.h"
+#include "base/pause.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "rpc/typed.h"
+#include "server/members/auto_members.h"
+#include "server/members/listed_members.h"
+#include "server/members/member_remover.h"
+
+namespace server {
+namespace {
+
+constexpr base::Duration kShrinkPause = std::chrono::milliseconds(200);
+// Both begin again with each removal.
+constexpr base::Duration kSilencePatience = std::chrono::seconds(5);
+constexpr base::Duration kShrinkPatience = std::chrono::seconds(20);
+constexpr base::Duration kShrinkCallTimeout = std::chrono::seconds(7);
+
+// The cluster, as one round of answers shows it.
+struct ClusterSight {
+  uint64_t cluster_id = 0;
+  bool has_leader = false;
+  bool will_be_restored = false;
+  std::vector<std::string> leaving;
+  size_t voters = 0;
+  size_t staying = 0;
+  // The addresses of the voters that stay and have answered, by id.
+  std::map<uint64_t, std::string> present;
+  // Why others have not answered.
+  std::vector<std::string> errors;
+
+  // Without a leader there is no quorum to lose, but one must stay possible.
+  bool keeps_quorum() const { return (has_leader ? present.size() : staying) > voters / 2; }
+};
+
+ClusterSight SightOf(const Config& config, const WantedMembers& wanted,
+                     const std::vector<ListedMembers::Answered>& answers) {
+  ClusterSight sight;
+  const datum::peer::IntroduceResponse* best = nullptr;
+  std::map<uint64_t, std::string> addresses;
+  for (const auto& [name, address, answer] : answers) {
+    if (!answer.ok()) {
+      sight.errors.emplace_back(answer.status().message());
+      continue;
+    }
+    // Older releases send no hash.
+    const bool is_ours = answer->token_hash().empty() || answer->token_hash() == TokenHash(config);
+    if (answer->members().empty() || !is_ours) continue;
+    addresses[answer->answerer()] = address;
+    if (best == nullptr || best->leader() == 0 || answer->leader() == answer->answerer())
+      best = &*answer;
+  }
+  if (best == nullptr) return sight;
+  sight.cluster_id = best->cluster_id();
+  sight.has_leader = best->leader() != 0;
+  sight.will_be_restored =
+      !config.restore.id.empty() && std::ranges::count(best->restore_ids(), config.restore.id) == 0;
+  for (const datum::peer::KnownMember& member : best->members()) {
+    const bool stays = wanted.Keeps({member.peer_urls().begin(), member.peer_urls().end()});
+    if (!stays) sight.leaving.push_back(member.name());
+    if (member.is_learner()) continue;
+    ++sight.voters;
+    sight.staying += stays ? 1 : 0;
+    if (stays && addresses.contains(member.id()))
+      sight.present[member.id()] = addresses[member.id()];
+  }
+  return sight;
+}
+
+absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::string>& urls,
+                           ListedMembers* listed) {
+  datum::peer::RemoveUnlistedRequest request;
+  request.set_cluster_id(sight.cluster_id);
+  request.mutable_peer_urls()->Assign(urls.begin(), urls.end());
+  absl::Status failure = absl::UnavailableError("no voter that would stay answers");
+  for (const auto& [id, address] : sight.present) {
+    const auto bytes = listed->ClientOf(address).CallAndWait(
+        kRemoveUnlistedMethod, {}, request.SerializeAsString(), kShrinkCallTimeout);
+    failure = bytes.status();
+    if (!bytes.ok()) continue;
+    ASSIGN_OR_RETURN(const auto response, rpc::Decode<datum::peer::RemoveUnlistedResponse>(*bytes));
+    if (response.removed_name().empty())
+      return absl::FailedPreconditionError(
+          "--auto-members of the running members does not match them");
+    LOG(INFO) << "member removed member=" << base::Quoted(response.removed_name());
+    return absl::OkStatus();
+  }
+  if (!absl::IsUnimplemented(failure)) return failure;
+  return absl::UnimplementedError(
+      "the members run without --auto-members; give them that flag and this release first");
+}
+
+absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
+  const std::string names = absl::StrJoin(sight.leaving, ", ");
+  if (!sight.keeps_quorum()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot remove ", names, ": ", cause.message(),
+                     ". Keep them running, because the quorum needs them"));
+  }
+  LOG(WARNING) << "members not removed members=" << base::Quoted(names)
+               << " error=" << base::Quoted(cause.message())
+               << " action=\"a voter removes them when it starts with the new list\"";
+  return absl::OkStatus();
+}
+
+bool AnyHostExists(const std::vector<std::string>& urls) {
+  return std::ranges::any_of(urls, [](const std::string& url) {
+    const absl::StatusOr<HostPort> parsed = ParseUrl(url);
+    return parsed.ok() && (parsed->is_file() || !Resolve(parsed->HostName()).empty());
+  });
+}
+
+}  // namespace
+
+absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& stop_asked) {
+  ASSIGN_OR_RETURN(const UrlsByName list, ListedIn(config));
+  const WantedMembers wanted = WantedMembers::Of(config.auto_members, list);
+  std::vector<std::string> urls;
+  for (const auto& [name, own] : list) urls.insert(urls.end(), own.begin(), own.end());
+  // Before a first install, the certificates may not exist either.
+  if (!AnyHostExists(urls)) {
+    LOG(INFO) << "nothing to remove cause=\"no member's name resolves\"";
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
+  const base::SystemClock clock;
+  ListedMembers listed(list, /*self=*/"", tls, &clock);
+  ClusterSight sight;
+  for (base::TimePoint since = clock.Now(); !stop_asked(); base::Pause(kShrinkPause)) {
+    ClusterSight seen = SightOf(config, wanted, listed.Look());
+    // A cluster that falls silent has still the members that it had.
+    if (seen.cluster_id != 0 || sight.cluster_id == 0) sight = std::move(seen);
+    if (sight.cluster_id == 0) {
+      if (clock.Now() < since + kSilencePatience) continue;
+      LOG(WARNING) << "nothing removed cause=\"no member with data answers\" errors="
+                   << base::Quoted(absl::StrJoin(sight.errors, "; "));
+      return absl::OkStatus();
+    }
+    if (sight.leaving.empty() || sight.will_be_restored) {
+      LOG(INFO) << "nothing to remove cause="
+                << base::Quoted(sight.will_be_restored ? "a restore will replace the cluster"
+                                                       : "all members are listed");
+      return absl::OkStatus();
+    }
+    const absl::Status removed = AskForRemoval(sight, urls, &listed);
+    if (removed.ok()) since = clock.Now();
+    if (absl::IsUnimplemented(removed) || clock.Now() > since + kShrinkPatience)
+      return GiveUp(sight, removed);
+  }
+  return absl::CancelledError("ended before the members were removed");
+}
+
+}  // namespace server

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// shrink.h: --remove-unlisted-members, which runs before the members that must leave are stopped.
+//
+// Threads: one.
+
+#pragma once
+
+#include <functional>
+
+#include "absl/status/status.h"
+#include "server/config/config.h"
+
+namespace server {
+
+// It must not block the change that would mend a broken cluster. So it fails only if it has seen
+// that stopping the unlisted members would cost the quorum. Errors: FailedPrecondition; Cancelled.
+absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& stop_asked);
+
+}  // namespace server

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/restoring/directory_swap.h"
+
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "base/status.h"
+#include "server/disk/directory_format.h"
+#include "server/disk/etcd_directory.h"
+#include "server/disk/lost_promises.h"
+#include "server/disk/member_folder.h"
+#include "server/takeover/takeover.h"
+
+namespace server {
+namespace {
+
+constexpr char kWork[] = "/restoring";
+constexpr char kNext[] = "/next";
+// In next/. It names the place for the old files, and is removed when all are there.
+constexpr char kAsideNote[] = "/aside";
+// In next/. It tells this from a folder that somebody else has made.
+constexpr char kSwapMark[] = "/swap";
+
+absl::Status SetOldFilesAside(const DataDir& directory, const std::string& aside) {
+  const std::string& path = directory.path();
+  std::vector<std::string> names = OwnData(path);
+  const bool has_data = Exists(aside) || Exists(directory.log()) || Exists(path + "/member") ||
+                        !directory.StateNumbers().empty();
+  names.insert(names.end(), {"member", kMemberMark, kVoteFile, kUnfinishedRestore});
+  if (!has_data) {
+    for (const std::string& name : names) DataDir::RemoveAll(absl::StrCat(path, "/", name));
+    return base::PosixFileSystem().SyncDirectory(path);
+  }
+  RETURN_IF_ERROR(directory.SetAside(names, aside));
+  // So it is a whole data directory, which older releases refuse as they did before.
+  ASSIGN_OR_RETURN(const auto old, DataDir::Open(aside));
+  return old->RaiseFormat(directory.format());
+}
+
+absl::Status AmendIdentity(const std::string& path, const datum::disk::Identity& more) {
+  base::PosixFileSystem files;
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(path));
+  ASSIGN_OR_RETURN(const auto promises, OpenPromises(&files, *directory));
+  datum::disk::Identity identity = promises->identity().value_or(datum::disk::Identity());
+  identity.MergeFrom(more);
+  promises->SaveIdentity(identity);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<datum::disk::Identity> ReadIdentity(const DataDir& directory) {
+  if (!Exists(directory.meta()) && !Exists(directory.path() + "/meta-copy"))
+    return datum::disk::Identity();
+  base::PosixFileSystem files;
+  const auto promises = OpenPromises(&files, directory);
+  if (absl::IsDataLoss(promises.status())) return datum::disk::Identity();
+  RETURN_IF_ERROR(promises.status());
+  return (*promises)->identity().value_or(datum::disk::Identity());
+}
+
+absl::StatusOr<std::string> ClearWorkDirectory(const DataDir& directory) {
+  const std::string work = directory.path() + kWork;
+  DataDir::RemoveAll(work);
+  RETURN_IF_ERROR(DataDir::Make(work));
+  RETURN_IF_ERROR(base::PosixFileSystem().Open(work + kSwapMark, /*create=*/true).status());
+  return work;
+}
+
+std::string StagedDirectory(const DataDir& directory) { return directory.path() + kWork + kNext; }
+
+absl::Status SwapDirectory(DataDir* directory, const datum::disk::Identity& more,
+                           const std::string& label) {
+  const std::string staged = StagedDirectory(*directory);
+  RETURN_IF_ERROR(AmendIdentity(staged, more));
+  std::string aside = "/set-aside-" + label;
+  for (int number = 2; Exists(directory->path() + aside); ++number)
+    aside = absl::StrCat("/set-aside-", label, "-", number);
+  base::PosixFileSystem files;
+  RETURN_IF_ERROR(files.Open(staged + kSwapMark, /*create=*/true).status());
+  RETURN_IF_ERROR(base::ReplaceFile(&files, staged + kAsideNote, aside).status());
+  RETURN_IF_ERROR(files.Rename(staged, directory->path() + kNext));
+  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
+  return FinishSwap(directory);
+}
+
+bool HasUnfinishedSwap(const std::string& data_dir) {
+  return Exists(data_dir + kNext + kSwapMark) || Exists(data_dir + kWork + kSwapMark);
+}
+
+absl::Status FinishSwap(DataDir* directory) {
+  const std::string& path = directory->path();
+  const std::string next = path + kNext;
+  if (Exists(path + kWork + kSwapMark)) DataDir::RemoveAll(path + kWork);
+  if (!Exists(next + kSwapMark)) return absl::OkStatus();
+  base::PosixFileSystem files;
+  if (Exists(next + kAsideNote)) {
+    ASSIGN_OR_RETURN(const auto note, files.Open(next + kAsideNote, /*create=*/false));
+    ASSIGN_OR_RETURN(const std::string aside, note->ReadAt(0, 256));
+    RETURN_IF_ERROR(SetOldFilesAside(*directory, path + aside));
+    RETURN_IF_ERROR(files.Remove(next + kAsideNote));
+  }
+  RETURN_IF_ERROR(files.SyncDirectory(next));
+  RETURN_IF_ERROR(directory->RaiseFormat(StatedFormat(next)));
+  for (const std::string& name : OwnData(next)) {
+    RETURN_IF_ERROR(files.Rename(absl::StrCat(next, "/", name), absl::StrCat(path, "/", name)));
+  }
+  RETURN_IF_ERROR(files.SyncDirectory(path));
+  // In one step, because a half-deleted next/ would block the next swap.
+  RETURN_IF_ERROR(files.Rename(next, path + kWork));
+  DataDir::RemoveAll(path + kWork);
+  return files.SyncDirectory(path);
+}
+
+}  // namespace server

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/restoring/source.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/archive/layout/sealed.h"
+#include "server/archive/objects/open_store.h"
+#include "server/archive/recovery/restore.h"
+#include "server/archive/recovery/survey.h"
+#include "server/backups/offline_state.h"
+#include "server/backups/stopped_member.h"
+#include "server/config/invalid.h"
+#include "server/disk/data_dir.h"
+#include "server/disk/directory_format.h"
+#include "server/disk/etcd_directory.h"
+#include "server/http_client/url_text.h"
+#include "server/moments/when.h"
+#include "store/kv_machine.h"
+
+namespace server {
+namespace {
+
+constexpr char kMemberSource[] = "member:";
+constexpr char kSourceFile[] = "/source.db";
+
+absl::Status OfRestoreFlag(const char* flag, const absl::Status& status) {
+  return status.ok() ? status : Invalid(flag, std::string(status.message()));
+}
+
+absl::StatusOr<archive::Target> RestoreTarget(const std::string& text) {
+  archive::Target target;
+  if (text.empty()) return target;
+  // The members may run in different time zones.
+  const auto moment = ParseMoment(text, absl::UTCTimeZone());
+  RETURN_IF_ERROR(OfRestoreFlag("restore-to", moment.status()));
+  if (moment->ago_ms() > 0)
+    return Invalid("restore-to", "write a date and time, because the restore may begin much later");
+  if (moment->has_revision()) target.revision = moment->revision();
+  if (moment->has_time_ms()) target.time_ms = moment->time_ms();
+  return target;
+}
+
+absl::Status RestoreFile(const std::string& path, RestoreOptions options) {
+  options.snapshot = path;
+  return RestoreSnapshot(options).status();
+}
+
+RestoreSource FileSource(const std::string& path, uint64_t rank) {
+  return {{rank}, "the backup " + path, std::bind_front(RestoreFile, path)};
+}
+
+RestoreSource EmptySource() {
+  const auto build = [](const store::ImportOptions&,
+                        const std::string& state) -> absl::StatusOr<store::Imported> {
+    ASSIGN_OR_RETURN(const auto machine, OpenOfflineState(state));
+    machine->Flush();
+    return store::Imported{.format = machine->format()};
+  };
+  return {{1}, "an empty store", [build](const RestoreOptions& options) {
+            return RestoreState(options, build).status();
+          }};
+}
+
+// The rank is Raft's: the highest term, and then the highest index, has all that the others have
+// acknowledged. Each restore begins with term 1 again.
+absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t restores,
+                                              const std::string& work) {
+  if (std::ranges::all_of(OwnData(path),
+                          [](const std::string& name) { return name.starts_with("meta"); })) {
+    return RestoreSource{.text = "no data in " + path};
+  }
+  RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + path, StatedFormat(path)));
+  const std::string copy = work + "/copy";
+  RETURN_IF_ERROR(DataDir::Make(copy));
+  std::string damage;
+  auto opened = OpenStoppedMember(path, copy, &damage);
+  if (absl::IsDataLoss(opened.status()))
+    return RestoreSource{.text = std::string(opened.status().message())};
+  ASSIGN_OR_RETURN(std::shared_ptr<store::KvMachine> machine, std::move(opened));
+  const uint64_t term = machine->applied().term.value();
+  const uint64_t index = machine->applied().index.value();
+  RestoreSource source = {
+      {restores, term, index},
+      absl::StrCat(path, " with revision ", machine->revision(), ", term ", term, ", index ", index,
+                   damage.empty() ? "" : ", but ", damage)};
+  source.restore = [machine = std::move(machine), copy,
+                    file = work + kSourceFile](const RestoreOptions& options) mutable {
+    RETURN_IF_ERROR(SaveMachine(*machine, {file}, [](uint64_t, uint64_t) {}).status());
+    machine = nullptr;
+    DataDir::RemoveAll(copy);
+    return RestoreFile(file, options);
+  };
+  return source;
+}
+
+absl::StatusOr<RestoreSource> NewestBackup(const BackupTraces& traces,
+                                           const archive::Target& target) {
+  if (target.revision)
+    return Invalid("restore-to", "a backup is chosen by a time, not by a revision");
+  if (traces.backups.empty()) return RestoreSource{.text = "no backups"};
+  const auto later = traces.backups.upper_bound(target.time_ms.value_or(INT64_MAX) / 1000);
+  if (later == traces.backups.begin())
+    return RestoreSource{.text = "no backup before " + later->second};
+  return FileSource(std::prev(later)->second, static_cast<uint64_t>(std::prev(later)->first));
+}
+
+absl::StatusOr<std::shared_ptr<archive::ObjectStore>> OpenSourceStore(const Config& config,
+                                                                      const std::string& url) {
+  auto store =
+      archive::OpenStore({url, config.archive.instance_credentials, config.min_free_bytes});
+  RETURN_IF_ERROR(OfRestoreFlag("restore-from", store.status()));
+  return *std::move(store);
+}
+
+absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::string& url,
+                                            const archive::Target& target) {
+  if (url.empty()) return Invalid("restore-from", "'archive' needs --archive-url");
+  ASSIGN_OR_RETURN(const auto store, OpenSourceStore(config, url));
+  ASSIGN_OR_RETURN(const archive::Survey survey, archive::ListArchive(store.get()));
+  if (survey.head.encrypted() && config.restore.identity_file.empty())
+    return Invalid("restore-identity-file", "the archive is encrypted");
+  const auto restore = [store, target](const RestoreOptions& options) -> absl::Status {
+    const auto count = [&](uint64_t done, uint64_t all) {
+      return options.on_progress(base::ShareOf(done, all));
+    };
+    Restored restored;
+    ASSIGN_OR_RETURN(
+        const archive::Recovered recovered,
+        archive::RestoreDirectory({store.get(), options.identities, target, count, count}, options,
+                                  &restored));
+    for (const absl::Status& fault : recovered.faults)
+      LOG(WARNING) << "restore passes over a backup error=" << base::Quoted(fault.message());
+    LOG(INFO) << "archive replayed to=" << base::Quoted(archive::MomentText(recovered.point));
+    return absl::OkStatus();
+  };
+  return RestoreSource{{1}, "the archive " + url, restore};
+}
+
+absl::StatusOr<RestoreSource> BucketSource(const Config& config, const std::string& url,
+                                           const std::string& work) {
+  const size_t end = std::min(url.find('?'), url.size());
+  const size_t slash = url.rfind('/', end);
+  const std::string name =
+      http_client::DecodePercent(url.substr(slash + 1, end - slash - 1)).value_or("");
+  ASSIGN_OR_RETURN(const auto store,
+                   OpenSourceStore(config, url.substr(0, slash) + url.substr(end)));
+  RETURN_IF_ERROR(store->Read(name, 1, [](std::string_view) { return absl::OkStatus(); }));
+  const auto restore = [store, name,
+                        path = work + kSourceFile](const RestoreOptions& options) -> absl::Status {
+    ASSIGN_OR_RETURN(const auto file, base::PosixFileSystem().Open(path, /*create=*/true));
+    uint64_t size = 0;
+    RETURN_IF_ERROR(store->Read(name, UINT64_MAX, [&](std::string_view bytes) {
+      RETURN_IF_ERROR(options.on_progress(0));
+      return file->WriteAt(std::exchange(size, size + bytes.size()), bytes);
+    }));
+    return RestoreFile(path, options);
+  };
+  return RestoreSource{{1}, "the backup " + url, restore};
+}
+
+absl::StatusOr<RestoreSource> PathSource(const Config& config, const std::string& given,
+                                         const std::string& work) {
+  const std::string path = std::filesystem::path(config.backup.directory) / given;
+  std::error_code error;
+  if (std::filesystem::is_directory(path, error)) return DirectorySource(path, 0, work);
+  return error ? RestoreSource{.text = absl::StrCat(path, ": ", error.message())}
+               : FileSource(path, 1);
+}
+
+}  // namespace
+
+absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
+                                                const datum::disk::Identity& identity,
+                                                const BackupTraces& traces,
+                                                const std::string& work) {
+  const std::string& from = config.restore.from;
+  ASSIGN_OR_RETURN(const archive::Target target, RestoreTarget(config.restore.to));
+  const bool is_url = from.find("://") != std::string::npos;
+  const std::string path = from.substr(0, from.find('?'));
+  if (from == "backups") return NewestBackup(traces, target);
+  if (from == "archive") return ArchiveSource(config, config.archive.url, target);
+  if (is_url && !path.ends_with(".db") && !path.ends_with(".age"))
+    return ArchiveSource(config, from, target);
+  if (!config.restore.to.empty())
+    return Invalid("restore-to", "it is only for 'backups' and archives");
+  if (from == kEmptySource) return EmptySource();
+  if (from == "members" || from == kMemberSource + config.name)
+    return DirectorySource(config.data_dir, identity.restore_ids().size(), work);
+  if (from.starts_with(kMemberSource)) return RestoreSource{.text = "another name"};
+  if (from.starts_with("file://"))
+    return Invalid("restore-from", "write the path of a backup without file://");
+  return is_url ? BucketSource(config, from, work) : PathSource(config, from, work);
+}
+
+}  // namespace server

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// source.h: finds what this member has for --restore-from.
+//
+// Threads: one.
+
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/disk.pb.h"
+#include "server/backups/restore.h"
+#include "server/config/config.h"
+#include "server/restoring/traces.h"
+
+namespace server {
+
+struct RestoreSource {
+  // See datum.peer.RestoreOffer.
+  std::vector<uint64_t> rank;
+  std::string text;
+  // Makes the data directory of the options. It works once. Empty without a rank.
+  std::function<absl::Status(RestoreOptions)> restore;
+};
+
+inline constexpr char kEmptySource[] = "empty";
+
+// `work` is an empty directory, which the result uses.
+// Errors: InvalidArgument if the flags are wrong. Others if it is unknown what this member has.
+absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
+                                                const datum::disk::Identity& identity,
+                                                const BackupTraces& traces,
+                                                const std::string& work);
+
+}  // namespace server

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/restoring/traces.h"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "glog/logging.h"
+#include "server/archive/layout/catalog.h"
+#include "server/archive/layout/chain.h"
+#include "server/backups/backup_name.h"
+#include "server/backups/disk_thread.h"
+
+namespace server {
+namespace {
+
+constexpr base::Duration kTracesPatience = std::chrono::seconds(10);
+
+// Hidden, because scripts take the newest file of the directory for a backup.
+std::string RestoreMark(const Config& config) {
+  return absl::StrCat(".", config.name, ".restored.", config.restore.id);
+}
+
+std::string InBackups(const Config* config) {
+  const absl::StatusOr<BackupTraces> traces = ReadBackupTraces(*config);
+  // The scheduled backups report a broken directory. It has never kept a member from starting.
+  if (!traces.ok() || traces->backups.empty()) return "";
+  return "backups of earlier data, the newest " + traces->backups.rbegin()->second;
+}
+
+std::string InArchive(archive::ObjectStore* store) {
+  if (store == nullptr) return "";
+  const auto log = store->List(archive::kLogFolder, "", 1);
+  archive::Catalog catalog(store);
+  const absl::Status read = log.ok() && log->empty() ? catalog.Refresh() : log.status();
+  if (!read.ok())
+    return absl::StrCat("an archive that may have data, and cannot be read: ", read.message());
+  return log->empty() && catalog.backups().empty() ? "" : "earlier data in the archive";
+}
+
+}  // namespace
+
+absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
+  const std::string& directory = config.backup.directory;
+  BackupTraces traces;
+  if (directory.empty()) return traces;
+  const auto names = std::make_shared<std::vector<std::string>>();
+  const absl::Status listed =
+      DiskThread(directory).Run(kTracesPatience, [directory, names]() -> absl::Status {
+        ASSIGN_OR_RETURN(*names, base::PosixFileSystem().List(directory));
+        return absl::OkStatus();
+      });
+  if (!absl::IsNotFound(listed)) RETURN_IF_ERROR(listed);
+  for (const std::string& name : *names) {
+    traces.has_restored |= name == RestoreMark(config);
+    const std::optional<BackupName> backup = BackupName::Parse(name);
+    if (!backup || backup->member != config.name || backup->is_unfinished) continue;
+    traces.backups.emplace(backup->unix_seconds, absl::StrCat(directory, "/", name));
+  }
+  return traces;
+}
+
+void NoteRestore(const Config& config) {
+  const std::string& directory = config.backup.directory;
+  if (directory.empty()) return;
+  const absl::Status noted =
+      DiskThread(directory).Run(kTracesPatience, [directory, mark = RestoreMark(config)] {
+        base::PosixFileSystem files;
+        RETURN_IF_ERROR(files.MakeDirectory(directory));
+        RETURN_IF_ERROR(files.Open(absl::StrCat(directory, "/", mark), /*create=*/true).status());
+        return files.SyncDirectory(directory);
+      });
+  LOG_IF(WARNING, !noted.ok()) << "restore not noted error=" << base::Quoted(noted.message());
+}
+
+FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive) {
+  return {std::bind_front(InBackups, config), std::bind_front(InArchive, archive)};
+}
+
+}  // namespace server

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// traces.h: what a cluster leaves outside of its data directories: in --backup-dir, and in its
+// archive. A member without data learns from them that it must not begin anew.
+//
+// Threads: any. A disk that hangs costs a few seconds.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/archive/objects/object_store.h"
+#include "server/config/config.h"
+#include "server/members/introducer.h"
+
+namespace server {
+
+struct BackupTraces {
+  // The paths of this member's backups from any data directory, by their time in Unix seconds.
+  std::multimap<int64_t, std::string> backups;
+  // The restore of --restore-id was done before.
+  bool has_restored = false;
+};
+
+// A missing directory has none. Errors: those of the disk.
+absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
+
+// Sets has_restored. A failure is only logged.
+void NoteRestore(const Config& config);
+
+// `archive` may be null. Both must outlive the result.
+FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive);
+
+}  // namespace server

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"datum.dev/tests/must"
+)
+
+const backups = "--backup-dir=backups"
+
+// backedUp waits for a backup that has begun after this call.
+func (s *set) backedUp(i int) {
+	s.t.Helper()
+	count := func() int { return strings.Count(s.pods[i].Log(), "backup written") }
+	before := count()
+	must.Happen(s.t, "two backups", func() bool { return count() >= before+2 })
+}
+
+func TestTwoMembersWithBackupsDoNotBeginAnew(t *testing.T) {
+	s := startSet(t, 3, backups)
+	s.said(1, "backup written")
+	s.stop(0)
+	s.lose(1, 2)
+	// The backups of one member stop the other too.
+	for _, file := range s.files("backups/p2-*") {
+		must.Succeed(t, os.Remove(file))
+	}
+	s.start(1, 2)
+	s.wait(`backups of earlier data.*--restore-from=members`, 1, 2)
+}
+
+func TestTwoMembersWaitForTheSurvivorAndGoOnFromIt(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.put("last")
+	s.has("last")
+	s.stop(1)
+	s.lose(0, 2)
+	s.start(0, 2)
+	s.wait(`all members to run without data.*start the members that are down`, 0, 2)
+	s.start(1)
+	s.wait(`may be the last copy.*--restore-from=members`, 0, 2)
+	s.restore("a", "members")
+	s.has("last")
+}
+
+func TestAllMembersGoOnFromTheNewestBackupButOnlyOnce(t *testing.T) {
+	s := startSet(t, 3, auto, backups, "--backup-interval=1s")
+	s.stop(0)
+	s.put("saved")
+	s.backedUp(2)
+	s.lose(0, 1, 2)
+	s.start(0, 1, 2)
+	s.wait(`backups of earlier data`, 0, 1, 2)
+	s.restore("a", "backups")
+	s.has("saved")
+
+	s.restore("b", "empty")
+	s.has("")
+	s.lose(0, 1, 2)
+	s.start(0, 1, 2)
+	s.wait(`this restore was done before`, 0, 1, 2)
+}
+
+func TestAMemberWithAnArchiveDoesNotBeginAnew(t *testing.T) {
+	s := startSet(t, 1, "--archive-url=file://"+t.TempDir())
+	s.said(0, "archive.*backup")
+	first := s.put("first")
+	s.put("last")
+	s.lose(0)
+	s.start(0)
+	s.wait(`earlier data in the archive.*--restore-from`, 0)
+	s.restore("a", "archive")
+	s.has("last")
+	s.said(0, "archive timeline begun timeline=2")
+
+	s.restore("b", "archive", fmt.Sprint("--restore-to=", first))
+	s.has("first")
+	s.said(0, "archive timeline begun timeline=3")
+	s.restore("c", "members")
+	s.said(0, "archive timeline begun timeline=4")
+}
+
+func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {
+	s := startSet(t, 3)
+	s.put("saved")
+	s.has("saved")
+	file := filepath.Join(s.home, "saved.db")
+	s.ctl("snapshot", "save", file)
+	s.lose(0, 1, 2)
+	for _, pod := range s.pods[:3] {
+		s.ctl("snapshot", "restore", file, "--name="+pod.Name, "--data-dir="+pod.DataDir(), s.list(),
+			"--initial-advertise-peer-urls="+pod.PeerURL, "--initial-cluster-token=restored")
+	}
+	s.start(0, 1, 2)
+	s.whole()
+	s.lose(2)
+	s.start(2)
+	s.whole()
+	s.has("saved")
+}

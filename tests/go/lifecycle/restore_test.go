@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"datum.dev/tests/must"
+	"datum.dev/tests/s3"
+)
+
+func TestARestoreActsOnceAndCanBeUndone(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.put("saved")
+	s.has("saved")
+	s.ctl("snapshot", "save", "saved.db")
+	s.put("before")
+	s.restore("a", "saved.db")
+	s.has("saved")
+	used := s.put("after a")
+	s.restore("b", "saved.db")
+	if revision := s.put("after b"); revision <= used {
+		t.Fatalf("revision %d follows %d", revision, used)
+	}
+
+	// A rollback of the flags, with a lost directory.
+	s.lose(2)
+	s.order("a", "saved.db")
+	s.start(2)
+	s.whole()
+	s.restore("a", "saved.db")
+	s.has("after b")
+
+	s.restore("undo", "p1.datum/set-aside-before-a")
+	s.has("before")
+}
+
+func TestABadSourceChangesNothing(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.put("kept")
+	s.order("a", "missing.db")
+	s.roll()
+	s.wait("a member that has the source.*No such file", 0, 1, 2)
+	must.Succeed(t, os.WriteFile(filepath.Join(s.home, "bad.db"), []byte("no backup"), 0o600))
+	s.order("a", "bad.db")
+	s.roll()
+	s.wait("bad.db has no SHA-256", 0, 1, 2)
+	s.stop(0, 1, 2)
+	s.flags = nil
+	s.start(0, 1, 2)
+	s.whole()
+	s.has("kept")
+	if left := append(s.files("*/set-aside-*"), s.files("*/restoring")...); len(left) > 0 {
+		t.Fatal(left)
+	}
+}
+
+// The two old directories are a quorum of the old cluster, and even start first.
+func TestDirectoriesFromBeforeARestoreJoinTheRestoredCluster(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.stop(0, 1, 2)
+	s.size = 1
+	s.restore("a", "members")
+	s.put("new")
+	s.stop(0)
+	s.size, s.flags = 3, nil
+	s.start(1, 2)
+	s.await(1, "/readyz")
+	s.start(0)
+	s.said(1, "the cluster was restored")
+	s.said(2, "the cluster was restored")
+	s.whole()
+	s.has("new")
+}
+
+func TestAnEncryptedBackupIsRestoredFromABucket(t *testing.T) {
+	s := startSet(t, 1)
+	server := must.Return[*s3.Server](t)(s3.Start())
+	defer server.Close()
+	s.put("saved")
+	s.run("age-keygen", "-o", "key")
+	s.run("age-keygen", "-y", "-o", "public", "key")
+	s.ctl("snapshot", "save", "saved.db.age", "--recipients-file=public")
+	content := must.Return[[]byte](t)(os.ReadFile(filepath.Join(s.home, "saved.db.age")))
+	const name = "copies/My_20260301T120000Z.db.age"
+	must.Return[string](t)(server.Do(t.Context(), "PUT", "/"+name, string(content)))
+	s.lose(0)
+	s.restore("a", server.URL(name), "--restore-identity-file=key")
+	s.has("saved")
+}

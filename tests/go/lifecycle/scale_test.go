@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+// underWrites writes through all members meanwhile. Afterwards each must have what was acknowledged.
+func (s *set) underWrites(change func()) {
+	s.t.Helper()
+	var endpoints, acknowledged []string
+	for _, pod := range s.pods {
+		endpoints = append(endpoints, pod.Endpoint())
+	}
+	client := must.Return[*clientv3.Client](s.t)(launcher.Connect(endpoints...))
+	defer client.Close()
+	writing, stop := context.WithCancel(context.Background())
+	defer stop()
+	first, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for ; writing.Err() == nil; time.Sleep(20 * time.Millisecond) {
+			key := fmt.Sprint("w", time.Now().UnixNano())
+			ctx, cancel := context.WithTimeout(writing, 2*time.Second)
+			if _, err := client.Put(ctx, key, "1"); err == nil {
+				if acknowledged = append(acknowledged, key); len(acknowledged) == 1 {
+					close(first)
+				}
+			}
+			cancel()
+		}
+	}()
+	select {
+	case <-first:
+	case <-time.After(must.Patience):
+		s.t.Fatal("no write succeeds")
+	}
+	change()
+	stop()
+	<-stopped
+	for _, i := range s.all() {
+		values := s.read(i)
+		for _, key := range acknowledged {
+			if values[key] == "" {
+				s.t.Fatalf("p%d lacks %s", i, key)
+			}
+		}
+	}
+}
+
+func TestScalingKeepsEveryWriteAndUsesOldDirectories(t *testing.T) {
+	s := startSet(t, 1, auto)
+	s.underWrites(func() {
+		for _, size := range []int{3, 5, 3, 5, 1} {
+			s.scale(size)
+		}
+	})
+	if log := s.pods[4].Log(); !strings.Contains(log, "older copy deleted") || len(s.files("*/set-aside-*")) > 0 {
+		t.Fatalf("older copies: %q", s.files("*/set-aside-*"))
+	}
+}
+
+func TestARestartedVoterRemovesAbsentUnlistedVotersBeforeItIsReady(t *testing.T) {
+	s := startSet(t, 5, auto)
+	s.size = 3
+	s.stop(4, 3, 2)
+	s.start(2)
+	s.whole()
+	s.stop(1)
+	s.put("with two of three")
+	s.stop(2)
+	s.start(2)
+	s.await(2, "/readyz")
+	if voters, _ := s.count(); voters != 3 {
+		t.Fatalf("%d voters, although the absent one is listed", voters)
+	}
+}
+
+func TestShrinkingIsRefusedIfTheRestWouldHaveNoQuorum(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.stop(1)
+	s.put("has a leader")
+	s.size = 2
+	if said, err := s.shrink(); err == nil || !strings.Contains(said, "only 1 of the 2 voters") {
+		t.Fatal(err, said)
+	}
+	if voters, _ := s.count(); voters != 3 {
+		t.Fatalf("%d voters are left", voters)
+	}
+}
+
+func TestAMemberOutsideOfThePatternsMustBeAddedByHand(t *testing.T) {
+	s := startSet(t, 1, "--auto-members=http://*.invalid:2380")
+	s.size = 2
+	s.start(1)
+	s.wait("to add it: etcdctl member add p1", 1)
+	s.ctl("member", "add", "p1", "--peer-urls="+s.pods[1].PeerURL)
+	s.whole()
+}
+
+func TestAReaderJoinsFollowsARestoreAndLeaves(t *testing.T) {
+	s := startSet(t, 1, auto)
+	s.put("old")
+	must.Succeed(t, s.pods[5].Launch(s.list(5), "--initial-cluster-state=existing", "--join-as-learner", "--learner-serves"))
+	s.await(5, "/readyz")
+	s.restore("a", "members")
+	s.put("new")
+	if value := s.read(5)["k"]; value != "new" {
+		t.Fatalf("the reader has %q", value)
+	}
+	for _, kept := range [][]int{{5}, {}} {
+		said, err := s.shrink(kept...)
+		if voters, learners := s.count(); err != nil || voters != 1 || learners != len(kept) {
+			t.Fatal(voters, learners, err, said)
+		}
+	}
+}
