@@ -130,6 +130,12 @@ void TellServiceManager(const std::string& state) {
                               << base::Quoted(told.message());
 }
 
+// Tools send it to a service to make it read its files again, which the server does by itself.
+// Elsewhere it still ends the server, so that none outlives its terminal.
+void IgnoreHangupAsService() {
+  if (!FromEnvironment("NOTIFY_SOCKET").value_or("").empty()) signal(SIGHUP, SIG_IGN);
+}
+
 // Some steps of a takeover take minutes, and the first state must then reach the other members.
 void AskForTime() { TellServiceManager("EXTEND_TIMEOUT_USEC=600000000"); }
 
@@ -226,6 +232,7 @@ std::optional<int> Serve(const server::Config& config, std::atomic<base::Duratio
 
 int main(int argc, char** argv) {
   BlockSignals();
+  IgnoreHangupAsService();
   ReturnToCallersDirectory();
   auto line = server::ParseCommandLine({argv + 1, argv + argc}, WholeEnvironment());
   if (!line.ok()) {
