@@ -67,7 +67,8 @@ absl::Status CheckSameFirstState(const std::string& who, const rpc::Call& call,
   if (first_state == 0 || !theirs || *theirs == base::Hex(first_state)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(who,
-                   " began with other data than the member that it calls: restore all members "
+                   " began with other data than the member that it calls: move the directories "
+                   "aside, and restore all members "
                    "from the same backup, with the same flags"));
 }
 
