@@ -87,7 +87,7 @@ class ClusterRestore {
     for (; !context_.stop_asked(); base::Pause(kRestoreRoundPause)) {
       ASSIGN_OR_RETURN(const bool is_done, Step());
       if (!is_done) continue;
-      NoteRestore(config_);
+      NoteRestore(config_, context_.archive);
       return absl::OkStatus();
     }
     return absl::CancelledError("ended while waiting for the restore");
@@ -121,7 +121,7 @@ class ClusterRestore {
 
   absl::StatusOr<RestoreSource> FindSource() const {
     ASSIGN_OR_RETURN(const BackupTraces traces, ReadBackupTraces(config_));
-    if (traces.has_restored) {
+    if (traces.has_restored || ArchiveHasRestore(config_, context_.archive)) {
       return absl::FailedPreconditionError(
           "this restore was done before, and the cluster may have newer data since. Start a member "
           "that has data, or choose a new --restore-id and check --restore-from");

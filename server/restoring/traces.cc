@@ -5,9 +5,11 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
 #include "base/log_values.h"
@@ -26,6 +28,10 @@ constexpr base::Duration kTracesPatience = std::chrono::seconds(10);
 // Hidden, because scripts take the newest file of the directory for a backup.
 std::string RestoreMark(const Config& config) {
   return absl::StrCat(".", config.name, ".restored.", config.restore.id);
+}
+
+std::string RestoreObject(const Config& config) {
+  return "restores/" + absl::BytesToHexString(config.restore.id);
 }
 
 std::string InBackups(const Config* config) {
@@ -67,7 +73,18 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
   return traces;
 }
 
-void NoteRestore(const Config& config) {
+bool ArchiveHasRestore(const Config& config, archive::ObjectStore* archive) {
+  return archive != nullptr &&
+         archive->Read(RestoreObject(config), 1, [](std::string_view) { return absl::OkStatus(); })
+             .ok();
+}
+
+void NoteRestore(const Config& config, archive::ObjectStore* archive) {
+  const absl::Status created = archive == nullptr
+                                   ? absl::OkStatus()
+                                   : archive->Create(RestoreObject(config), config.restore.id);
+  LOG_IF(WARNING, !created.ok() && !absl::IsAlreadyExists(created))
+      << "restore not noted error=" << base::Quoted(created.message());
   const std::string& directory = config.backup.directory;
   if (directory.empty()) return;
   const absl::Status noted =

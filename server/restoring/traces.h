@@ -27,8 +27,12 @@ struct BackupTraces {
 // A missing directory has none. Errors: those of the disk.
 absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
 
-// Sets has_restored. A failure is only logged.
-void NoteRestore(const Config& config);
+// `archive` may be null. False if it cannot be read, which must not prevent a restore from
+// elsewhere.
+bool ArchiveHasRestore(const Config& config, archive::ObjectStore* archive);
+
+// Leaves the name of the restore in both places. A failure is only logged.
+void NoteRestore(const Config& config, archive::ObjectStore* archive);
 
 // `archive` may be null. Both must outlive the result.
 FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive);

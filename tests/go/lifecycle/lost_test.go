@@ -84,6 +84,10 @@ func TestAMemberWithAnArchiveDoesNotBeginAnew(t *testing.T) {
 	s.said(0, "archive timeline begun timeline=3")
 	s.restore("c", "members")
 	s.said(0, "archive timeline begun timeline=4")
+	s.lose(0)
+	s.order("b", "archive")
+	s.start(0)
+	s.wait(`this restore was done before`, 0)
 }
 
 func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {

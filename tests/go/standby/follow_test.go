@@ -122,7 +122,11 @@ func TestAnOperatorsSlipsCostNoData(t *testing.T) {
 	must.Succeed(t, exec.Command("age-keygen", "-o", key).Run())
 	primary.refuses("replace the keys", "archive", "restore", primary.url(), "--identity-file="+key, "--output="+key)
 	must.Succeed(t, primary.Member(0).Kill9())
-	startSite(t, primary.folder, 1, "--archive-url").refuses("but the archive has revision 2", "archive", "claim")
+	// It has formed before it knew of this archive.
+	empty := startSite(t, t.TempDir(), 1, "--archive-url")
+	must.Succeed(t, empty.Member(0).Kill9())
+	must.Succeed(t, empty.Member(0).Restart("--archive-url="+primary.url()))
+	empty.refuses("but the archive has revision 2", "archive", "claim")
 }
 
 func TestAStandbyReplacesWhatItHasLost(t *testing.T) {
