@@ -41,7 +41,8 @@ std::string SimpleTokens::KeyOf(const store::AuthView& users, bool provisional) 
 absl::StatusOr<std::string> SimpleTokens::Issue(const std::string& user,
                                                 const TokenScope& scope) const {
   std::string content;
-  store::AppendFixed64(&content, static_cast<uint64_t>(scope.unix_seconds));
+  // Rounded up. The second may be nearly over, and the token must last for its whole TTL.
+  store::AppendFixed64(&content, static_cast<uint64_t>(scope.unix_seconds + 1));
   store::AppendFixed64(&content, scope.users.revision);
   content += user;
   const std::string signature = SignatureOf(content, KeyOf(scope.users, scope.provisional));

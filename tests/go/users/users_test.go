@@ -193,13 +193,15 @@ func TestATokenInUseIsValidOnAllMembers(t *testing.T) {
 // events, until its right is taken away.
 func TestAWatchLivesAsLongAsItsRight(t *testing.T) {
 	t.Parallel()
-	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--auth-token-ttl=1"))
+	// clientv3 logs in just before it opens a watch, and gives up if that token has expired. So the
+	// TTL must outlast the pauses of a busy machine.
+	g := guard(t, launcher.ForTest(t, 3, cheapPasswords, "--auth-token-ttl=4"))
 	client := g.as("limited", g.Endpoints()...)
 	watch := client.Watch(g.ctx, "both/", clientv3.WithPrefix(), clientv3.WithRev(1))
 	var last int64
 	for _, member := range append(g.Members[:2:2], nil) {
+		time.Sleep(5200 * time.Millisecond)
 		for i := 0; i < 3; i++ {
-			time.Sleep(1200 * time.Millisecond)
 			last = g.putDespiteKills(client, "both/a")
 		}
 		if member != nil {

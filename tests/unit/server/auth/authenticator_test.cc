@@ -68,6 +68,17 @@ TEST_F(AuthenticatorTest, AVerifiedPasswordIsNotHashedAgain) {
   EXPECT_FALSE(member_.LogIn("ann", "a").ok());
 }
 
+TEST_F(AuthenticatorTest, ALoginAtTheEndOfASecondGetsTheWholeTtl) {
+  const std::string token = member_.LogIn("ann", "a").value();
+  const std::string unused = member_.LogIn("root", "secret").value();
+  member_.clock.now += std::chrono::milliseconds(299'002);
+  member_.unix_seconds += 300;
+  EXPECT_TRUE(Read(token).ok());
+  member_.clock.now += std::chrono::seconds(1);
+  ++member_.unix_seconds;
+  EXPECT_EQ(Read(unused), invalid_);
+}
+
 TEST_F(AuthenticatorTest, UsePostponesTheEndOfAToken) {
   const std::string token = member_.LogIn("ann", "a").value();
   for (int i = 0; i < 3; ++i) {
