@@ -2,15 +2,18 @@
 
 #include "server/backups/backup_folder.h"
 
+#include <algorithm>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "base/log_values.h"
 #include "base/status.h"
-#include "server/backups/disk_reserve.h"
+#include "glog/logging.h"
 
 namespace server {
 namespace {
@@ -25,20 +28,24 @@ BackupFolder::BackupFolder(BackupFolderOptions options)
     : options_(std::move(options)),
       owner_(absl::BytesToHexString(options_.data_dir_uuid.substr(0, kOwnerBytes))) {}
 
-std::string BackupFolder::NameOf(int64_t unix_seconds, uint64_t number) const {
+std::string BackupFolder::NameOf(int64_t unix_seconds, const std::string& owner,
+                                 uint64_t number) const {
   const std::string time =
       absl::FormatTime(kTimeFormat, absl::FromUnixSeconds(unix_seconds), absl::UTCTimeZone());
-  return absl::StrCat(options_.member_name, "-", time, "-", owner_, "-", number, ".db");
+  return absl::StrCat(options_.member_name, "-", time, "-", owner, "-", number, ".db");
 }
 
-absl::StatusOr<std::multimap<uint64_t, BackupFolder::Backup>> BackupFolder::List(
+absl::StatusOr<std::map<std::string, BackupFolder::Backups>> BackupFolder::ListByOwner(
     std::string_view suffix) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
-  std::multimap<uint64_t, Backup> found;
+  std::map<std::string, Backups> found;
   for (const std::string& name : names) {
     const std::vector<std::string> parts = absl::StrSplit(name, '-');
     if (parts.size() < 4) continue;
     const std::string& date = parts[parts.size() - 3];
+    const std::string& owner = parts[parts.size() - 2];
+    if (owner.size() != owner_.size() || !std::ranges::all_of(owner, absl::ascii_isxdigit))
+      continue;
     uint64_t number = 0;
     absl::Time time;
     // absl's %E4Y does not parse a year that other digits follow.
@@ -49,12 +56,41 @@ absl::StatusOr<std::multimap<uint64_t, BackupFolder::Backup>> BackupFolder::List
       continue;
     }
     const int64_t unix_seconds = absl::ToUnixSeconds(time);
-    const std::string plain = NameOf(unix_seconds, number);
+    const std::string plain = NameOf(unix_seconds, owner, number);
     const std::string end(suffix);
     if (name != plain + end && name != absl::StrCat(plain, kEncryptedSuffix, end)) continue;
-    found.emplace(number, Backup{absl::StrCat(options_.directory, "/", name), unix_seconds});
+    found[owner].emplace(number, Backup{absl::StrCat(options_.directory, "/", name), unix_seconds});
   }
   return found;
+}
+
+absl::StatusOr<BackupFolder::Backups> BackupFolder::List(std::string_view suffix) {
+  ASSIGN_OR_RETURN(auto by_owner, ListByOwner(suffix));
+  return std::move(by_owner[owner_]);
+}
+
+absl::StatusOr<std::vector<std::string>> BackupFolder::SpareFiles() {
+  std::vector<std::string> spare;
+  ASSIGN_OR_RETURN(auto unfinished, ListByOwner(kPartSuffix));
+  unfinished.erase(owner_);
+  for (const auto& [owner, backups] : unfinished) {
+    for (const auto& [number, backup] : backups) spare.push_back(backup.path);
+  }
+  ASSIGN_OR_RETURN(const auto complete, ListByOwner(""));
+  std::multimap<int64_t, std::pair<std::string, std::string>> by_age;
+  for (const auto& [owner, backups] : complete) {
+    int64_t unix_seconds = 0;
+    for (const auto& [number, backup] : backups) {
+      // A higher number is newer, also if the calendar was set back.
+      unix_seconds = std::max(unix_seconds, backup.unix_seconds);
+      by_age.emplace(unix_seconds, std::pair(owner, backup.path));
+    }
+  }
+  for (; by_age.size() > options_.keep; by_age.erase(by_age.begin())) {
+    const auto& [owner, path] = by_age.begin()->second;
+    if (owner != owner_) spare.push_back(path);
+  }
+  return spare;
 }
 
 absl::StatusOr<int64_t> BackupFolder::Open() {
@@ -67,14 +103,29 @@ absl::StatusOr<int64_t> BackupFolder::Open() {
 }
 
 absl::Status BackupFolder::CheckRoom(uint64_t bytes) const {
-  return CheckReserve(options_.directory, bytes, options_.min_free_bytes);
+  return options_.check_reserve(options_.directory, bytes, options_.min_free_bytes);
+}
+
+absl::Status BackupFolder::MakeRoom(uint64_t bytes) {
+  absl::Status room = CheckRoom(bytes);
+  if (!absl::IsResourceExhausted(room)) return room;
+  ASSIGN_OR_RETURN(const std::vector<std::string> spare, SpareFiles());
+  for (const std::string& path : spare) {
+    const absl::Status removed = files_.Remove(path);
+    if (!removed.ok()) return {room.code(), absl::StrCat(room.message(), "; ", removed.message())};
+    LOG(WARNING) << "backup of an earlier data directory deleted path=" << base::Quoted(path)
+                 << " cause=" << base::Quoted(room.message());
+    room = CheckRoom(bytes);
+    if (!absl::IsResourceExhausted(room)) break;
+  }
+  return room;
 }
 
 absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
-  RETURN_IF_ERROR(CheckRoom(left));
+  RETURN_IF_ERROR(MakeRoom(left));
   ASSIGN_OR_RETURN(const auto backups, List(""));
   const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
-  path_ = absl::StrCat(options_.directory, "/", NameOf(unix_seconds, number));
+  path_ = absl::StrCat(options_.directory, "/", NameOf(unix_seconds, owner_, number));
   ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(options_.recipients_file));
   if (!recipients.empty()) path_ += kEncryptedSuffix;
   ASSIGN_OR_RETURN(file_, BackupFile::Create(path_, recipients));
@@ -83,7 +134,7 @@ absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
 
 absl::Status BackupFolder::Add(std::string_view bytes, uint64_t left) {
   // Others fill the disk too.
-  RETURN_IF_ERROR(CheckRoom(bytes.size() + left));
+  RETURN_IF_ERROR(MakeRoom(bytes.size() + left));
   return file_->Add(bytes);
 }
 

@@ -5,7 +5,10 @@
 // A file is named MEMBER-TIME-OWNER-NUMBER.db. OWNER comes from the uuid of the data directory.
 // Name and ids would not do: a member that begins again with an empty directory has the old ones,
 // and its empty backups would replace the last copies of the data. NUMBER gives the order, because
-// the calendar can be set back. An encrypted one ends with .db.age. All other files are left alone.
+// the calendar can be set back. An encrypted one ends with .db.age.
+//
+// Files with the same MEMBER and another OWNER are deleted only to make room. All other files are
+// left alone.
 //
 // Threads: one at a time. Each function may hang with the disk.
 // Errors:  those of BackupFile; ResourceExhausted if the disk would become too full.
@@ -13,16 +16,19 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/file.h"
 #include "server/backups/backup_file.h"
+#include "server/backups/disk_reserve.h"
 
 namespace server {
 
@@ -36,6 +42,8 @@ struct BackupFolderOptions {
   uint64_t min_free_bytes = 0;
   // Read for each backup, so that keys rotate. Empty: the backups are not encrypted.
   std::string recipients_file;
+  // Tests replace it.
+  std::function<decltype(CheckReserve)> check_reserve = CheckReserve;
 };
 
 class BackupFolder {
@@ -64,10 +72,18 @@ class BackupFolder {
     std::string path;
     int64_t unix_seconds = 0;
   };
-  // The files of this member whose names end with the further `suffix`, by their numbers.
-  absl::StatusOr<std::multimap<uint64_t, Backup>> List(std::string_view suffix);
-  std::string NameOf(int64_t unix_seconds, uint64_t number) const;
+  // By their numbers.
+  using Backups = std::multimap<uint64_t, Backup>;
+
+  // The files of this member whose names end with the further `suffix`, by their owners.
+  absl::StatusOr<std::map<std::string, Backups>> ListByOwner(std::string_view suffix);
+  // Only those of this data directory.
+  absl::StatusOr<Backups> List(std::string_view suffix);
+  // The paths that MakeRoom may delete, the least valuable first.
+  absl::StatusOr<std::vector<std::string>> SpareFiles();
+  std::string NameOf(int64_t unix_seconds, const std::string& owner, uint64_t number) const;
   absl::Status CheckRoom(uint64_t bytes) const;
+  absl::Status MakeRoom(uint64_t bytes);
 
   const BackupFolderOptions options_;
   const std::string owner_;

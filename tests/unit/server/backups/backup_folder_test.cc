@@ -58,10 +58,24 @@ class BackupFolderTest : public testing::Test {
   std::vector<std::string> Names() const {
     return base::PosixFileSystem().List(directory_).value();
   }
+  void Create(const std::vector<std::string>& names) const {
+    for (const std::string& name : names) std::ofstream(directory_ + "/" + name) << "x";
+  }
+  absl::Status CheckRoom() const {
+    const size_t begun = std::filesystem::exists(folder_.path() + ".part") ? 1 : 0;
+    return Names().size() - begun < files_max_ ? absl::OkStatus()
+                                               : absl::ResourceExhaustedError("full");
+  }
 
   const std::string directory_ = testing::TempDir() + "/backups";
+  // The disk is full with so many files.
+  size_t files_max_ = 100;
   BackupFolder folder_{
-      {.directory = directory_, .member_name = "a-1", .data_dir_uuid = "\xab", .keep = 2}};
+      {.directory = directory_,
+       .member_name = "a-1",
+       .data_dir_uuid = "\xab",
+       .keep = 2,
+       .check_reserve = [this](const std::string&, uint64_t, uint64_t) { return CheckRoom(); }}};
 };
 
 TEST_F(BackupFolderTest, KeepsTheLastBackupsAlsoIfTheCalendarGoesBack) {
@@ -83,13 +97,40 @@ TEST_F(BackupFolderTest, DeletesOnlyItsOwnFiles) {
                                            "a-1-yesterday-ab-1.db",
                                            "---",
                                            "notes.part"};
-  for (const std::string& name : others) std::ofstream(directory_ + "/" + name) << "x";
+  Create(others);
   std::ofstream(directory_ + "/a-1-20200101T000000Z-ab-1.db.part") << "x";
   EXPECT_EQ(folder_.Open().value(), 0);
   EXPECT_THAT(Names(), testing::UnorderedElementsAreArray(others));
   for (int i = 0; i < 3; ++i) ASSERT_EQ(BackUp(kTime + i), absl::OkStatus());
   EXPECT_THAT(Names(), testing::IsSupersetOf(others));
   EXPECT_EQ(Names().size(), others.size() + 2);
+}
+
+TEST_F(BackupFolderTest, FilesOfEarlierDirectoriesMakeRoomOneByOne) {
+  // The calendar was set back before the last one.
+  const std::vector<std::string> earlier = {
+      "a-1-20230101T000000Z-cd-3.db.part", "a-1-20210101T000000Z-ef-9.db.age",
+      "a-1-20220101T000000Z-cd-1.db", "a-1-20200101T000000Z-cd-2.db"};
+  Create(earlier);
+  int64_t time = kTime;
+  for (const std::string& name : earlier) {
+    files_max_ = Names().size();
+    EXPECT_THAT(Names(), testing::Contains(name));
+    ASSERT_EQ(BackUp(++time), absl::OkStatus());
+    EXPECT_THAT(Names(), testing::Not(testing::Contains(name)));
+  }
+}
+
+TEST_F(BackupFolderTest, TheNewestBackupsAndOtherFilesNeverMakeRoom) {
+  const std::vector<std::string> kept = {
+      "a-1-20210101T000000Z-cd-2.db", "a-1-20220101T000000Z-ef-1.db",
+      "a-2-20200101T000000Z-cd-1.db", "a-2-20200101T000000Z-cd-2.db.part",
+      "a-1-20200101T000000Z-my-1.db", "a-1-20200101T000000Z-cd-1.db.keep"};
+  Create(kept);
+  Create({"a-1-20200101T000000Z-cd-1.db"});
+  files_max_ = 0;
+  EXPECT_TRUE(absl::IsResourceExhausted(BackUp(kTime)));
+  EXPECT_THAT(Names(), testing::UnorderedElementsAreArray(kept));
 }
 
 TEST_F(BackupFolderTest, ABadFileGetsNoName) {
