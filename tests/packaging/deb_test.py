@@ -3,6 +3,7 @@
 
 import re
 import shutil
+import time
 import unittest
 
 import places
@@ -13,6 +14,7 @@ from processes import eventually, run
 GET = "datumctl get greeting --print-value-only"
 PID = "systemctl show --value -p MainPID datum"
 STATE = "systemctl show --value -p ActiveState datum"
+RESTARTS = "systemctl show --value -p NRestarts datum"
 DATA = "find /var/lib/datum /var/backups/datum -type f -exec sha256sum {} + | sort"
 
 
@@ -79,6 +81,41 @@ class DebTest(unittest.TestCase):
         machine.run(INSTALL.commands("Debian package") + "systemctl start datum")
         self.expect(GET, "hello")
 
+    def test_the_unit_neither_gives_up_nor_spins(self) -> None:
+        machine = self.machine
+        machine.run(INSTALL.commands("Start one member"))
+        self.check_hangup()
+        began = time.monotonic()
+        machine.run("""
+            echo 'election-timeout: wrong' >>/etc/datum/datum.yaml
+            systemctl restart --no-block datum""")
+        eventually(lambda: self.assertGreater(int(machine.run(RESTARTS)), 5))
+        self.assertGreater(time.monotonic() - began, 25)
+        machine.run("sed -i '$d' /etc/datum/datum.yaml")
+        self.expect_restart("0\n")
+
+    def test_policy_rc_d_decides_about_restart_and_stop(self) -> None:
+        machine = self.machine
+        machine.run(INSTALL.commands("Start one member"))
+        policy = machine.root / "usr/sbin/policy-rc.d"
+        policy.write_text("#!/bin/sh\nexit 104\n")
+        policy.chmod(0o755)
+        pid = machine.run(PID)
+        self.upgrade("+1")
+        self.expect_restart(pid)
+
+        policy.write_text("#!/bin/sh\nexit 101\n")
+        pid = machine.run(PID).strip()
+        self.upgrade("+2")
+        self.expect(f"{STATE}; {PID}", f"active\n{pid}")
+        machine.run(INSTALL.commands("Remove"))
+        machine.run(f"test -e /proc/{pid}")
+
+    def check_hangup(self) -> None:
+        pid = self.machine.run(PID).strip()
+        self.machine.run(f"kill -HUP {pid}")
+        self.expect(f"{GET}; {PID}", f"hello\n{pid}")
+
     def check_files(self) -> None:
         self.expect("dpkg --verify datum; systemd-analyze verify --man=no datum.service 2>&1", "")
         self.expect("""
@@ -124,3 +161,5 @@ class DebTest(unittest.TestCase):
         self.assertEqual(self.machine.run("datumctl member list"), members)
         self.expect(f"stat -c %U /proc/$({PID}); ls -A /var/lib/datum", "etcd")
         self.machine.run(": </dev/tcp/127.0.0.1/2381")
+        self.check_hangup()
+        self.expect("systemctl show --value -p StartLimitIntervalUSec datum", "0")
