@@ -102,7 +102,8 @@ absl::StatusOr<PreparedArchive> PrepareArchive(Config* config,
     return PreparedArchive{std::move(followed), std::move(state)};
   }
   LOG_IF(WARNING, followed != nullptr) << "standby was promoted action=\"runs as a member\" "
-                                          "help=\"a new standby needs an empty data directory\"";
+                                          "help=\"a new standby needs another data directory; keep "
+                                          "this one, which has the writes since the promotion\"";
   if (own == nullptr) flags.url = flags.standby_of;
   flags.standby_of.clear();
   return PreparedArchive{own != nullptr ? std::move(own) : std::move(followed)};

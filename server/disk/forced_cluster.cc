@@ -40,7 +40,8 @@ absl::StatusOr<bool> ForceNewCluster(Storage* storage) {
   }
   if (start.state_lost) {
     return absl::FailedPreconditionError(
-        "--force-new-cluster needs the state of this member, and that is lost; restore a backup");
+        "--force-new-cluster needs the state of this member, and that is lost. Use another member, "
+        "or move the directory aside and restore a backup");
   }
   const raft::NodeId self(identity.member_id());
   const bool has_data = start.last_index > raft::Index{} && !start.configurations.empty();

@@ -143,8 +143,9 @@ void ContinueAsOnlyVoter(const Remains& remains, store::Promises* promises) {
 // form another one.
 void JoinAsNewMember(const Remains& remains, const std::string& token, const std::string& aside,
                      store::Promises* promises) {
-  LOG(ERROR) << "promises lost action=\"joins its cluster as a new member\" old_data=" << aside
-             << " help=\"delete old_data when this member has caught up\"";
+  LOG(ERROR)
+      << "promises lost action=\"joins its cluster as a new member\" old_data=" << aside
+      << " help=\"delete old_data only when this member is ready, and the cluster has your keys\"";
   datum::disk::Identity identity;
   identity.set_heard_living_cluster(true);
   identity.set_cluster_token(token);

@@ -58,9 +58,10 @@ class Election {
         return WaitFor(other.member_id(), "runs twice, on copies of one directory; stop one");
       }
       if (BeganWithOtherData(other)) {
-        return WaitFor(other.member_id(),
-                       "began with other data. Stop all members, and restore them from the same "
-                       "backup. To join with that data instead, move member/ away");
+        return WaitFor(
+            other.member_id(),
+            "began with other data. Stop all members, move their directories aside, and restore "
+            "them from the same backup. To join with that data instead, move member/ away");
       }
     }
     if (const std::optional<ElectionStep> step = BesideServingMembers()) return *step;
@@ -84,8 +85,9 @@ class Election {
       if (member->first_state() == store::kEmptyFirstState ||
           Has(member->bound(), own_.member_id())) {
         return WaitFor(id,
-                       "serves other data in this cluster. To restore a backup, stop all members "
-                       "and give each its member/. To join with that data, move member/ away");
+                       "serves other data in this cluster. To restore a backup, stop all members, "
+                       "move each member/ aside, and put the restored one there. To join with that "
+                       "data, move member/ away");
       }
       if (Has(member->unbound(), own_.member_id())) step = {Kind::kFollow};
       if (!step.has_value()) step = WaitFor(id, "runs Datum, and does not know this member yet");

@@ -59,7 +59,8 @@ absl::Status Explained(const absl::Status& status, const std::string& data_dir) 
   const char* const help =
       absl::IsDataLoss(status)
           ? ". If a majority of the members is whole, they take over without this one; move "
-            "member/ away then, and this one joins them. Otherwise restore a backup"
+            "member/ away then, and this one joins them. Otherwise move the directory aside, and "
+            "restore a backup"
           : "";
   return {status.code(),
           absl::StrCat("cannot take over etcd's data in ", data_dir, ": ", status.message(), help)};
@@ -117,7 +118,7 @@ absl::Status CheckPlaceholder(const MemberFolder& folder, bool has_data) {
   return absl::FailedPreconditionError(absl::StrCat(
       folder.path, " comes from another data directory of Datum, and has no data. Copy that whole ",
       "directory, or restore a backup. To keep the data that is here, remove the file ",
-      kMemberMark, "; to begin without data, remove member/"));
+      kMemberMark, "; to begin without data, move member/ away"));
 }
 
 }  // namespace

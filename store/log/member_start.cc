@@ -16,8 +16,9 @@ namespace store {
 namespace {
 
 constexpr char kNobodyHasACopy[] =
-    "This member is the only voter, so no other member has a copy. Restore a backup. Or start a "
-    "new cluster from a snapshot of this member, without the lost data";
+    "This member is the only voter, so no other member has a copy. Move its directory aside and "
+    "keep it. Restore a backup. Or start a new cluster from a snapshot of this member, without the "
+    "lost data";
 
 // The first boot number of a member that may have had another data directory before. It must be
 // higher than the boot numbers of that directory. These are low, because the leader records the

@@ -78,8 +78,8 @@ absl::Status Follower::Realign(Chain* chain) {
   }
   if (chain->head().number() >= last_.number()) return absl::OkStatus();
   return absl::DataLossError(
-      "the archive has lost all that this standby has followed. To follow it again, empty the data "
-      "directory");
+      "the archive has lost all that this standby has followed, so this may be the last copy. Save "
+      "it with `datumctl snapshot save`. To follow again, start on another data directory");
 }
 
 absl::Status Follower::Take() {

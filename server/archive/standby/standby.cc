@@ -33,7 +33,9 @@ constexpr int64_t kBumpMin = 1'000'000'000;
 constexpr int64_t kBumpPerMs = 1000;
 
 absl::Status WithForceHint(const absl::Status& status) {
-  return {status.code(), absl::StrCat(status.message(), ". --force promotes what the standby has")};
+  return {status.code(),
+          absl::StrCat(status.message(),
+                       ". --force promotes what the standby has, without any later writes")};
 }
 
 absl::Status NotACluster() {
@@ -104,9 +106,11 @@ absl::Status Standby::LookAtHead() {
   if (head.archive_id() != state_.backup().archive_id()) {
     // This state may be the last copy.
     return absl::FailedPreconditionError(
-        head.number() == 0 ? "the archive is empty"
-                           : "another archive has replaced the one that this standby has followed. "
-                             "To follow it, empty the data directory");
+        head.number() == 0
+            ? "the archive is empty"
+            : "another archive has replaced the one that this standby has followed. "
+              "This may be the last copy of the old data. Save it with `datumctl snapshot save`. "
+              "To follow the new archive, start on another data directory");
   }
   RETURN_IF_ERROR(follower_.Realign(&chain_));
   follower_.Expect(head.number());

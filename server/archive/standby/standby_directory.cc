@@ -126,7 +126,8 @@ absl::StatusOr<StandbyState> NewState(const std::string& data_dir) {
       continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "data directory ", data_dir,
-        " is that of a member, but --standby-of needs an empty one; nothing was changed"));
+        " is that of a member, but --standby-of needs an empty one; nothing was changed. Name "
+        "another --data-dir, and keep this one: it may have writes that the archive lacks"));
   }
   StandbyState state;
   state.set_cluster_id(base::EntropySeed());
