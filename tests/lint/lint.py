@@ -13,6 +13,7 @@ import re
 import subprocess
 import sys
 
+import advice
 import build_files
 
 COLUMNS_MAX = 100
@@ -170,6 +171,10 @@ def check_lines(path, text):
 
 
 def check_file(path, text):
+    for finding in advice.check(path, text):
+        yield Offence(*finding)
+    if skipped(path):
+        return
     if is_code(path):
         yield from check_includes(path, text)
         yield from check_calls(path, text)
@@ -201,7 +206,7 @@ def files_of(root):
 def check_tree(root):
     texts = {}
     for path in sorted(files_of(root)):
-        if skipped(path):
+        if skipped(path) and not advice.covers(path):
             continue
         with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
             text = file.read()

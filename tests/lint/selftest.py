@@ -8,6 +8,10 @@ SPDX = "// SPDX-License-Identifier: Apache-2.0\n"
 
 # (expected rule, path, text after the licence line)
 PLANTED = [
+    ("last copy", "server/a.cc", 'auto help = "To follow it, empty the data "\n  "directory";\n'),
+    ("last copy", "server/a.cc", 'auto help = "restart them with empty directories";\n'),
+    ("last copy", "docs/operations/a.md", 'Stop it:\n\n```sh\nrm -rf "$DATA"\n```\n'),
+    ("last copy", "docs/operations/a.md", "* Delete its\n  volume.\n* Only if it helps, wait.\n"),
     ("layering", "store/a.cc", '#include "client/client.h"\n'),
     ("layering", "raft/node/a.cc", '#include "proto/etcd/rpc.pb.h"\n'),
     ("layering", "store/a.cc", '#include "../server/app.h"\n'),
@@ -37,6 +41,8 @@ PLANTED = [
 ]
 
 HARMLESS = [
+    ("server/a.cc", '// Delete the directory.\nauto text = "it has an empty data directory";\n'),
+    ("docs/operations/a.md", "Only when a backup works:\n\n```sh\ncd /srv\n\nrm -r old\n```\n"),
     ("store/a.cc", '// std::thread, assert(x), rand()\nconst char* text = "LOG(x) assert(x)";\n'),
     ("store/engine/rocks_engine.cc", '#include "rocksdb/db.h"\n'),
     ("store/a.cc", "static_assert(sizeof(int) == 4);\nint operand(int);\n"),
