@@ -34,5 +34,5 @@ def check(path: str, text: str) -> Iterator[tuple[str, int, str, str]]:
         found = DESTROYS.search(words)
         if found and not SAFEGUARD.search(words):
             yield (path, text.count("\n", 0, piece.start()) + 1, "last copy",
-                   f"`{found[0]}` may destroy the last copy; say to move it aside, or name the "
-                   "check with 'only if', 'only when', 'only after' or 'first save'")
+                   (f"`{found[0]}` may destroy the last copy; say to move it aside, or name the "
+                    "check with 'only if', 'only when', 'only after' or 'first save'"))
