@@ -3,23 +3,18 @@
 #include "server/backups/backup_folder.h"
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "absl/time/time.h"
-#include "base/log_values.h"
 #include "base/status.h"
-#include "glog/logging.h"
+#include "server/backups/backup_name.h"
 
 namespace server {
 namespace {
 
-constexpr char kTimeFormat[] = "%E4Y%m%dT%H%M%SZ";
-constexpr char kEncryptedSuffix[] = ".age";
 constexpr size_t kOwnerBytes = 8;
 
 }  // namespace
@@ -28,38 +23,20 @@ BackupFolder::BackupFolder(BackupFolderOptions options)
     : options_(std::move(options)),
       owner_(absl::BytesToHexString(options_.data_dir_uuid.substr(0, kOwnerBytes))) {}
 
-std::string BackupFolder::NameOf(int64_t unix_seconds, const std::string& owner,
-                                 uint64_t number) const {
-  const std::string time =
-      absl::FormatTime(kTimeFormat, absl::FromUnixSeconds(unix_seconds), absl::UTCTimeZone());
-  return absl::StrCat(options_.member_name, "-", time, "-", owner, "-", number, ".db");
-}
-
 absl::StatusOr<std::map<std::string, BackupFolder::Backups>> BackupFolder::ListByOwner(
     std::string_view suffix) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
   std::map<std::string, Backups> found;
   for (const std::string& name : names) {
-    const std::vector<std::string> parts = absl::StrSplit(name, '-');
-    if (parts.size() < 4) continue;
-    const std::string& date = parts[parts.size() - 3];
-    const std::string& owner = parts[parts.size() - 2];
+    const std::optional<BackupName> backup = BackupName::Parse(name);
+    if (!backup || backup->member != options_.member_name ||
+        backup->is_unfinished == suffix.empty())
+      continue;
+    const std::string& owner = backup->owner;
     if (owner.size() != owner_.size() || !std::ranges::all_of(owner, absl::ascii_isxdigit))
       continue;
-    uint64_t number = 0;
-    absl::Time time;
-    // absl's %E4Y does not parse a year that other digits follow.
-    if (date.size() < 8 ||
-        !absl::ParseTime("%Y-%m%dT%H%M%SZ", date.substr(0, 4) + "-" + date.substr(4), &time,
-                         nullptr) ||
-        !absl::SimpleAtoi(parts.back().substr(0, parts.back().find('.')), &number)) {
-      continue;
-    }
-    const int64_t unix_seconds = absl::ToUnixSeconds(time);
-    const std::string plain = NameOf(unix_seconds, owner, number);
-    const std::string end(suffix);
-    if (name != plain + end && name != absl::StrCat(plain, kEncryptedSuffix, end)) continue;
-    found[owner].emplace(number, Backup{absl::StrCat(options_.directory, "/", name), unix_seconds});
+    found[owner].emplace(backup->number,
+                         Backup{absl::StrCat(options_.directory, "/", name), backup->unix_seconds});
   }
   return found;
 }
@@ -113,8 +90,7 @@ absl::Status BackupFolder::MakeRoom(uint64_t bytes) {
   for (const std::string& path : spare) {
     const absl::Status removed = files_.Remove(path);
     if (!removed.ok()) return {room.code(), absl::StrCat(room.message(), "; ", removed.message())};
-    LOG(WARNING) << "backup of an earlier data directory deleted path=" << base::Quoted(path)
-                 << " cause=" << base::Quoted(room.message());
+    deleted_.push_back(path);
     room = CheckRoom(bytes);
     if (!absl::IsResourceExhausted(room)) break;
   }
@@ -125,9 +101,9 @@ absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
   RETURN_IF_ERROR(MakeRoom(left));
   ASSIGN_OR_RETURN(const auto backups, List(""));
   const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
-  path_ = absl::StrCat(options_.directory, "/", NameOf(unix_seconds, owner_, number));
   ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(options_.recipients_file));
-  if (!recipients.empty()) path_ += kEncryptedSuffix;
+  const BackupName name = {options_.member_name, unix_seconds, owner_, number, !recipients.empty()};
+  path_ = absl::StrCat(options_.directory, "/", name.Text());
   ASSIGN_OR_RETURN(file_, BackupFile::Create(path_, recipients));
   return absl::OkStatus();
 }

@@ -67,6 +67,9 @@ class BackupFolder {
   // The path of the backup that was last begun.
   const std::string& path() const { return path_; }
 
+  // The files of earlier directories that had to make room since the last call.
+  std::vector<std::string> TakeDeleted() { return std::exchange(deleted_, {}); }
+
  private:
   struct Backup {
     std::string path;
@@ -81,7 +84,6 @@ class BackupFolder {
   absl::StatusOr<Backups> List(std::string_view suffix);
   // The paths that MakeRoom may delete, the least valuable first.
   absl::StatusOr<std::vector<std::string>> SpareFiles();
-  std::string NameOf(int64_t unix_seconds, const std::string& owner, uint64_t number) const;
   absl::Status CheckRoom(uint64_t bytes) const;
   absl::Status MakeRoom(uint64_t bytes);
 
@@ -89,6 +91,7 @@ class BackupFolder {
   const std::string owner_;
   base::PosixFileSystem files_;
   std::string path_;
+  std::vector<std::string> deleted_;
   std::unique_ptr<BackupFile> file_;
 };
 

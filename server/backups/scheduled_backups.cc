@@ -6,6 +6,7 @@
 #include <future>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/calendar.h"
 #include "base/log_values.h"
@@ -54,6 +55,7 @@ void ScheduledBackups::Stop() {
 
 base::Duration ScheduledBackups::Step() {
   const absl::StatusOr<base::Duration> pause = BackUpIfDue();
+  LogDeleted();
   if (pause.ok()) return *pause;
   if (worker_.StopsWithin(base::Duration::zero())) return base::Duration::zero();
   // If the disk hangs, the next OpenFolder deletes the file.
@@ -68,6 +70,20 @@ base::Duration ScheduledBackups::Step() {
   LOG(ERROR) << "backup failed error=" << base::Quoted(pause.status().message());
   return std::min(options_.interval,
                   std::max(kRetryPauseMin, options_.interval / kRetriesPerInterval));
+}
+
+// The disk's thread must not log.
+void ScheduledBackups::LogDeleted() {
+  const auto paths = std::make_shared<std::vector<std::string>>();
+  const absl::Status taken = disk_.Run(kDiskPatience, [folder = folder_, paths] {
+    *paths = folder->TakeDeleted();
+    return absl::OkStatus();
+  });
+  if (!taken.ok()) return;
+  for (const std::string& path : *paths) {
+    LOG(WARNING) << "backup of an earlier data directory deleted path=" << base::Quoted(path)
+                 << " cause=\"the disk had no room for a new one\"";
+  }
 }
 
 absl::StatusOr<int64_t> ScheduledBackups::OpenFolder() {

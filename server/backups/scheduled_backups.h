@@ -53,6 +53,7 @@ class ScheduledBackups {
  private:
   // Returns the pause before the next step.
   base::Duration Step();
+  void LogDeleted();
   // Returns the time until the next backup is due.
   absl::StatusOr<base::Duration> BackUpIfDue();
   // Returns BackupFolder::Open's result.

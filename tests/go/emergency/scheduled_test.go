@@ -103,8 +103,9 @@ func TestTheScheduleSurvivesKillsAndTheBackupsSurviveAWipe(t *testing.T) {
 		t.Fatalf("after a restart the files are %v, and not %v", all, first)
 	}
 
-	// The empty member has the same name and ids.
+	// The empty member has the same name and ids. It forms only while it does not see the backups.
 	must.Succeed(s, member.Wipe())
+	must.Succeed(s, member.Restart())
 	must.Succeed(s, member.Restart(hourly...))
 	s.logs(member, "backup written")
 	must.Succeed(s, member.Stop())
