@@ -81,6 +81,14 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
   return face;
 }
 
+HealthSources ProbesOf(LocalMember* member, const AutoMembership* automatic) {
+  HealthSources sources = HealthOf(&member->replica, &member->state, &member->clock,
+                                   &member->start_tasks, member->config.learner_serves);
+  if (automatic != nullptr)
+    sources.waits_for_restarts = [=] { return automatic->waits_for_restarts(); };
+  return sources;
+}
+
 }  // namespace
 
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
@@ -93,19 +101,19 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
                  std::bind_front(signals.restart, base::Duration::zero())),
       nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
       reports_(&member_, &calls_, &services_, nacos_.get()),
-      probes_(HealthOf(&member_.replica, &member_.state, &member_.clock, &member_.start_tasks,
-                       member_.config.learner_serves)),
+      auto_membership_(
+          AutoMembership::Of(&member_, std::bind_front(signals.restart, base::Duration::zero()))),
+      probes_(ProbesOf(&member_, auto_membership_.get())),
       gateway_(GatewayOptionsOf(config, &member_.state, &calls_.long_work), &calls_.registry,
                &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
               config.enable_grpc_gateway ? &gateway_ : nullptr),
-      announcer_(&member_, &calls_, &services_, std::move(signals.ready)),
-      auto_membership_(
-          AutoMembership::Of(&member_, std::bind_front(signals.restart, base::Duration::zero()))) {
+      announcer_(&member_, &calls_, &services_, std::move(signals.ready)) {
   // The parts have taken what they need of it, and the log's tail can be large.
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.Seal();
+  if (auto_membership_ != nullptr) auto_membership_->Guard(&calls_.registry);
   RegisterStanding(&member_.peer_registry, [this] {
     const PeerIdentity& self = member_.peers.identity();
     return StandingOfServing(self.cluster_id, self.self, member_.state.membership(),

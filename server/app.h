@@ -75,13 +75,13 @@ class App {
   // Null without --nacos-listen-urls.
   const std::unique_ptr<nacos::Face> nacos_;
   ConsoleReports reports_;
+  // Null without --auto-members.
+  const std::unique_ptr<AutoMembership> auto_membership_;
   HealthHandlers probes_;
   Gateway gateway_;
   Router router_;
   Listeners listeners_;
   Announcer announcer_;
-  // Null without --auto-members.
-  const std::unique_ptr<AutoMembership> auto_membership_;
 
   bool stopped_ = false;
 };

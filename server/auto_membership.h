@@ -11,11 +11,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "base/worker.h"
 #include "server/local_member.h"
 #include "server/members/listed_members.h"
 #include "server/members/member_remover.h"
+#include "server/methods/method_registry.h"
 
 namespace server {
 
@@ -23,6 +25,11 @@ class AutoMembership {
  public:
   // Null without the flag, and on a standby. `restart` makes the member start again.
   static std::unique_ptr<AutoMembership> Of(LocalMember* member, std::function<void()> restart);
+
+  // Keeps a restored member from taking writes as the only copy.
+  void Guard(MethodRegistry* registry) const;
+  // See HealthSources::waits_for_restarts. That is so if a restore is cancelled. Threads: any.
+  bool waits_for_restarts() const { return waits_for_restarts_; }
 
   void Start();
   void Stop();
@@ -38,14 +45,19 @@ class AutoMembership {
   void FinishStart();
   // False if the member restarts.
   bool CheckDirectory();
+  void LogUnrelated(const std::string& other);
 
   LocalMember* const member_;
   const size_t listed_count_;
+  const bool is_listed_first_;
   const datum::disk::Identity identity_;
   const std::function<void()> restart_;
   MemberRemover remover_;
   ListedMembers others_;
-  std::atomic<bool> has_served_{false};
+  std::atomic<bool> has_had_leader_{false};
+  std::atomic<bool> must_grow_{false};
+  std::atomic<bool> waits_for_restarts_{false};
+  bool has_served_ = false;
   int unrelated_looks_ = 0;
   base::Worker removals_;
   base::Worker looks_;

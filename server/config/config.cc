@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "base/sha1.h"
 #include "base/status.h"
 #include "server/config/auto_compaction.h"
@@ -107,6 +108,11 @@ absl::Status CheckRestore(const Config& config) {
                    "it cannot be used with --standby-of, --force-new-cluster or --join-as-learner");
   }
   ASSIGN_OR_RETURN(const UrlsByName listed, ListedIn(config));
+  if (absl::string_view named = restore.from; absl::ConsumePrefix(&named, "member:") &&
+                                              named != config.name &&
+                                              !listed.contains(std::string(named))) {
+    return Invalid("restore-from", absl::StrCat(named, " is not in --initial-cluster"));
+  }
   for (const auto& [name, urls] : listed) {
     if (listed.size() == 1 || MatchesPatterns(config.auto_members, urls)) continue;
     return Invalid("restore-id", absl::StrCat("the members join the restored one, so "

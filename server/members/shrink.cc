@@ -11,8 +11,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "base/log_values.h"
 #include "base/pause.h"
 #include "base/status.h"
@@ -107,7 +109,7 @@ absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::str
 
 absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
   const std::string names = absl::StrJoin(sight.leaving, ", ");
-  if (!sight.keeps_quorum()) {
+  if (!sight.keeps_quorum() && !sight.will_be_restored) {
     return absl::FailedPreconditionError(
         absl::StrCat("cannot remove ", names, ": ", cause.message(),
                      ". Keep them running, because the quorum needs them"));
@@ -118,11 +120,27 @@ absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
   return absl::OkStatus();
 }
 
-bool AnyHostExists(const std::vector<std::string>& urls) {
-  return std::ranges::any_of(urls, [](const std::string& url) {
-    const absl::StatusOr<HostPort> parsed = ParseUrl(url);
-    return parsed.ok() && (parsed->is_file() || !Resolve(parsed->HostName()).empty());
-  });
+bool HostExists(const std::string& url) {
+  const absl::StatusOr<HostPort> parsed = ParseUrl(url);
+  return parsed.ok() && (parsed->is_file() || !Resolve(parsed->HostName()).empty());
+}
+
+// If the listed members are down, only those that leave can show that there is a cluster. Where
+// hosts are numbered, as in a StatefulSet, those are the next ones.
+UrlsByName WithSuccessors(const UrlsByName& list, const WantedMembers& wanted) {
+  UrlsByName asked = list;
+  for (const auto& [name, urls] : list) {
+    const size_t digits = name.rfind('-') + 1;
+    uint32_t number = 0;
+    if (digits == 0 || !absl::SimpleAtoi(name.substr(digits), &number)) continue;
+    for (const uint32_t next : {number + 1, number + 2}) {
+      const std::string successor = absl::StrCat(name.substr(0, digits), next);
+      const std::string url =
+          absl::StrReplaceAll(urls.front(), {{"//" + name + ".", "//" + successor + "."}});
+      if (!wanted.Keeps({url})) asked.try_emplace(successor, std::vector{url});
+    }
+  }
+  return asked;
 }
 
 }  // namespace
@@ -133,13 +151,21 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
   std::vector<std::string> urls;
   for (const auto& [name, own] : list) urls.insert(urls.end(), own.begin(), own.end());
   // Before a first install, the certificates may not exist either.
-  if (!AnyHostExists(urls)) {
+  const UrlsByName asked = WithSuccessors(list, wanted);
+  if (std::ranges::none_of(
+          asked, [](const auto& one) { return std::ranges::any_of(one.second, HostExists); })) {
     LOG(INFO) << "nothing to remove cause=\"no member's name resolves\"";
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
+  const absl::StatusOr<TlsContexts> tls = LoadTls(config);
+  // A restore is how a cluster gets its first certificates for members.
+  if (!tls.ok() && !config.restore.id.empty()) {
+    LOG(WARNING) << "nothing removed error=" << base::Quoted(tls.status().message());
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(tls.status());
   const base::SystemClock clock;
-  ListedMembers listed(list, /*self=*/"", tls, &clock);
+  ListedMembers listed(asked, /*self=*/"", *tls, &clock);
   ClusterSight sight;
   for (base::TimePoint since = clock.Now(); !stop_asked(); base::Pause(kShrinkPause)) {
     ClusterSight seen = SightOf(config, wanted, listed.Look());
@@ -151,9 +177,9 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
                    << base::Quoted(absl::StrJoin(sight.errors, "; "));
       return absl::OkStatus();
     }
-    if (sight.leaving.empty() || sight.will_be_restored) {
+    if (sight.leaving.empty() || (sight.will_be_restored && !sight.has_leader)) {
       LOG(INFO) << "nothing to remove cause="
-                << base::Quoted(sight.will_be_restored ? "a restore will replace the cluster"
+                << base::Quoted(!sight.leaving.empty() ? "a restore will replace the cluster"
                                                        : "all members are listed");
       return absl::OkStatus();
     }

@@ -25,6 +25,10 @@ RestoreDecision DecideRestore(const std::string& self,
     highest.assign(offer.rank().begin(), offer.rank().end());
     best = {name == self ? Kind::kRestore : Kind::kWaitForSource, name};
   }
+  for (const auto& [name, offer] : offers) {
+    if (offer.rank().empty() || offer.rank(0) != highest[0]) continue;
+    if (offer.cluster_id() != offers.at(best.member).cluster_id()) return {Kind::kAmbiguous, name};
+  }
   return best;
 }
 

@@ -21,6 +21,8 @@ struct RestoreDecision {
     kWaitForRestarts,
     kBlocked,
     kNoSource,
+    // The terms of different clusters cannot be compared.
+    kAmbiguous,
     kWaitForSource,
     kRestore,
   };

@@ -57,6 +57,8 @@ std::string AwaitedBy(const RestoreDecision& decision) {
              " to start with the same --initial-cluster and --restore flags, with or without data";
     case RestoreDecision::Kind::kBlocked:
       return "an end of the error of " + decision.member;
+    case RestoreDecision::Kind::kAmbiguous:
+      return "your choice by --restore-from=member:NAME, because the data is of different clusters";
     case RestoreDecision::Kind::kNoSource:
       return "a member that has the source";
     case RestoreDecision::Kind::kWaitForSource:
@@ -80,6 +82,7 @@ class ClusterRestore {
         revision_floor_(identity.restored_revision()) {}
 
   absl::Status Run() {
+    if (identity_.cluster_id() != 0) cluster_ids_.insert(identity_.cluster_id());
     WaitingPort port;
     if (!others_.empty())
       RETURN_IF_ERROR(port.Open(config_, context_.tls, context_.clock,
@@ -99,6 +102,7 @@ class ClusterRestore {
   IntroduceResponse Answer() const {
     IntroduceResponse answer = AnswerAbout(config_, identity_);
     answer.set_waits(true);
+    answer.set_cluster_id(identity_.cluster_id());
     answer.set_had_data(true);
     answer.set_outcome(IntroduceResponse::REFUSED);
     answer.set_why("waits for the restore " + config_.restore.id);
@@ -115,13 +119,17 @@ class ClusterRestore {
     source_ = found.ok() ? *std::move(found)
                          : RestoreSource{.text = std::string(found.status().message())};
     offer_.set_text(source_.text);
+    offer_.set_cluster_id(config_.restore.from == "members" ? identity_.cluster_id() : 0);
     offer_.mutable_rank()->Assign(source_.rank.begin(), source_.rank.end());
     source_due_ = source_.rank.empty() ? context_.clock->Now() + kRestorePause : base::kForever;
   }
 
   absl::StatusOr<RestoreSource> FindSource() const {
     ASSIGN_OR_RETURN(const BackupTraces traces, ReadBackupTraces(config_));
-    if (traces.has_restored || ArchiveHasRestore(config_, context_.archive)) {
+    const absl::StatusOr<bool> in_archive = ArchiveHasRestore(config_, context_.archive);
+    // A member with data would remember the restore too. Otherwise only the archive can tell.
+    if (cluster_ids_.empty()) RETURN_IF_ERROR(in_archive.status());
+    if (traces.has_restored || in_archive.value_or(false)) {
       return absl::FailedPreconditionError(
           "this restore was done before, and the cluster may have newer data since. Start a member "
           "that has data, or choose a new --restore-id and check --restore-from");
@@ -140,6 +148,9 @@ class ClusterRestore {
       if (!answer.ok() || answer->token_hash() != TokenHash(config_)) continue;
       if (std::ranges::count(answer->restore_ids(), config_.restore.id) > 0) return Join(*answer);
       if (answer->restore_offer().order() == order_) offer = answer->restore_offer();
+      if (answer->has_restore_offer() || !answer->waits())
+        cluster_ids_.insert(answer->cluster_id());
+      cluster_ids_.erase(0);
       restore_ids_.insert(answer->restore_ids().begin(), answer->restore_ids().end());
       revision_floor_ = std::max(revision_floor_, answer->restored_revision());
     }
@@ -169,10 +180,12 @@ class ClusterRestore {
     lines.reserve(offers.size());
     for (const auto& [name, offer] : offers)
       lines.push_back(absl::StrCat(name, ": ", offer.text()));
-    LOG(WARNING)
-        << "waiting to restore id=" << config_.restore.id << " for=" << base::Quoted(awaited)
-        << " members=" << base::Quoted(absl::StrJoin(lines, "; "))
-        << " help=\"no data is changed yet; to cancel, restart all members without --restore-id\"";
+    const bool has_begun = decision.kind == Kind::kRestore || decision.kind == Kind::kWaitForSource;
+    LOG(WARNING) << "waiting to restore id=" << config_.restore.id
+                 << " for=" << base::Quoted(awaited)
+                 << " members=" << base::Quoted(absl::StrJoin(lines, "; "))
+                 << (has_begun ? ""
+                               : " help=\"to cancel, restart all members without --restore-id\"");
   }
 
   absl::StatusOr<bool> Join(const IntroduceResponse& restored) {
@@ -184,14 +197,29 @@ class ClusterRestore {
     return true;
   }
 
+  // Others may have cancelled meanwhile, and may serve the old cluster again.
+  bool AllStillWait() {
+    std::map<std::string, bool> waits;
+    for (const auto& [name, address, answer] : others_.Look())
+      waits[name] |= answer.ok() && answer->restore_offer().order() == order_;
+    return std::ranges::all_of(waits, [](const auto& one) { return one.second; });
+  }
+
   absl::StatusOr<bool> Restore() {
     const std::string from = source_.text;
-    const absl::StatusOr<int64_t> revision =
-        MakeFirstMember(context_, source_, revision_floor_, StagedDirectory(*directory_));
+    const absl::StatusOr<int64_t> revision = MakeFirstMember(
+        context_, source_, {revision_floor_, cluster_ids_}, StagedDirectory(*directory_));
     if (!revision.ok()) {
       LOG(ERROR) << "restore failed from=" << base::Quoted(from)
                  << " error=" << base::Quoted(revision.status().message());
       Offer(revision.status());
+      return false;
+    }
+    // One that only restarts need not cost the work.
+    for (const base::TimePoint until = context_.clock->Now() + kRestorePause; !AllStillWait();
+         base::Pause(kRestoreRoundPause)) {
+      if (context_.clock->Now() < until && !context_.stop_asked()) continue;
+      Offer(absl::AbortedError("a member has stopped waiting for the restore"));
       return false;
     }
     datum::disk::Identity more;
@@ -214,6 +242,8 @@ class ClusterRestore {
   // What any member knows of earlier restores.
   std::set<std::string> restore_ids_;
   int64_t revision_floor_;
+  // Those of the data directories.
+  std::set<uint64_t> cluster_ids_;
   RestoreSource source_;
   base::TimePoint source_due_ = base::TimePoint::min();
   std::string logged_;

@@ -28,10 +28,19 @@ archive::Link HeadOfArchive(archive::ObjectStore* store) {
   return {};
 }
 
+// Standbys drop their data for a new timeline. That must not be an empty store, or the data of a
+// site that another one has replaced.
+bool Inherits(const Config& config, const Replaced& replaced, const archive::Link& head) {
+  const std::string& from = config.restore.from;
+  if (from == "archive" || from == config.archive.url) return true;
+  return from != kEmptySource &&
+         (replaced.cluster_ids.empty() || replaced.cluster_ids.contains(head.owner().cluster_id()));
+}
+
 }  // namespace
 
 absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const RestoreSource& source,
-                                        int64_t revision_floor, const std::string& data_dir) {
+                                        const Replaced& replaced, const std::string& data_dir) {
   const Config& config = context.config;
   RestoreOptions options;
   options.name = config.name;
@@ -51,13 +60,12 @@ absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const Res
                       const std::string& state) -> absl::StatusOr<store::Imported> {
     const archive::Link head = HeadOfArchive(context.archive);
     datum::archive::Lineage lineage;
-    // Standbys would drop their data for an empty store.
-    if (config.restore.from != kEmptySource) lineage.set_timeline_id(head.timeline_id());
+    if (Inherits(config, replaced, head)) lineage.set_timeline_id(head.timeline_id());
     ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(state));
     ASSIGN_OR_RETURN(const store::AppliedRecord numbers, store::ReadAppliedRecord(*engine));
     if (config.restore.bump_revision > 0) {
-      const int64_t used = std::max(
-          {numbers.revision, revision_floor, head.highest_revision(), head.end().revision()});
+      const int64_t used = std::max({numbers.revision, replaced.revision_floor,
+                                     head.highest_revision(), head.end().revision()});
       import.bump_revision = static_cast<int64_t>(
           std::min<uint64_t>(config.restore.bump_revision + (used - numbers.revision), INT64_MAX));
       import.mark_compacted = true;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -16,9 +17,16 @@
 
 namespace server {
 
-// Returns the revision of the new cluster. Its bump begins at `revision_floor` or above, so that
-// two restores of one backup do not use the same revisions. Errors: those of the source; Cancelled.
+// What the members know of the cluster that is replaced.
+struct Replaced {
+  // The bump begins here or above, so that two restores of one backup use different revisions.
+  int64_t revision_floor = 0;
+  // Empty if all data directories are lost.
+  std::set<uint64_t> cluster_ids;
+};
+
+// Returns the revision of the new cluster. Errors: those of the source; Cancelled.
 absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const RestoreSource& source,
-                                        int64_t revision_floor, const std::string& data_dir);
+                                        const Replaced& replaced, const std::string& data_dir);
 
 }  // namespace server

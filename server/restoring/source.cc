@@ -77,7 +77,12 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
                                               const std::string& work) {
   if (std::ranges::all_of(OwnData(path),
                           [](const std::string& name) { return name.starts_with("meta"); })) {
-    return RestoreSource{.text = "no data in " + path};
+    RestoreSource none = {.text = "no data in " + path};
+    for (const std::string& name : NamesIn(path)) {
+      if (name.starts_with("set-aside-"))
+        absl::StrAppend(&none.text, ", but older data in ", path, "/", name);
+    }
+    return none;
   }
   RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + path, StatedFormat(path)));
   const std::string copy = work + "/copy";

@@ -73,10 +73,12 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
   return traces;
 }
 
-bool ArchiveHasRestore(const Config& config, archive::ObjectStore* archive) {
-  return archive != nullptr &&
-         archive->Read(RestoreObject(config), 1, [](std::string_view) { return absl::OkStatus(); })
-             .ok();
+absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStore* archive) {
+  if (archive == nullptr) return false;
+  const absl::Status read =
+      archive->Read(RestoreObject(config), 1, [](std::string_view) { return absl::OkStatus(); });
+  if (!absl::IsNotFound(read)) RETURN_IF_ERROR(read);
+  return read.ok();
 }
 
 void NoteRestore(const Config& config, archive::ObjectStore* archive) {

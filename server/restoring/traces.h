@@ -27,9 +27,8 @@ struct BackupTraces {
 // A missing directory has none. Errors: those of the disk.
 absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
 
-// `archive` may be null. False if it cannot be read, which must not prevent a restore from
-// elsewhere.
-bool ArchiveHasRestore(const Config& config, archive::ObjectStore* archive);
+// `archive` may be null. Errors: those of the archive.
+absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStore* archive);
 
 // Leaves the name of the restore in both places. A failure is only logged.
 void NoteRestore(const Config& config, archive::ObjectStore* archive);

@@ -47,14 +47,24 @@ func TestABadSourceChangesNothing(t *testing.T) {
 	s.order("a", "bad.db")
 	s.roll()
 	s.wait("bad.db has no SHA-256", 0, 1, 2)
-	s.stop(0, 1, 2)
 	s.flags = nil
-	s.start(0, 1, 2)
+	s.roll()
 	s.whole()
 	s.has("kept")
 	if left := append(s.files("*/set-aside-*"), s.files("*/restoring")...); len(left) > 0 {
 		t.Fatal(left)
 	}
+}
+
+func TestAFencedSiteDoesNotTakeTheArchiveBackByARestore(t *testing.T) {
+	s := startSet(t, 1, "--archive-url=file://"+t.TempDir())
+	s.said(0, "archive backup written")
+	s.stop(0)
+	must.Succeed(t, s.pods[1].Launch("--restore-id=elsewhere", "--restore-from=archive"))
+	s.said(1, "archive timeline begun")
+	s.stop(1)
+	s.restore("a", "members")
+	s.said(0, "belongs to another cluster")
 }
 
 // The two old directories are a quorum of the old cluster, and even start first.

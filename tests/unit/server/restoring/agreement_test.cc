@@ -60,6 +60,10 @@ TEST(AgreementTest, TheHighestRankWinsWhenAllHaveOffered) {
   for (const uint64_t part : {3, 80}) offers["b"].add_rank(part);
   EXPECT_EQ(DecideRestore("a", offers).kind, Kind::kWaitForSource);
   EXPECT_EQ(DecideRestore("b", offers).kind, Kind::kRestore);
+  offers["a"].set_cluster_id(7);
+  EXPECT_EQ(DecideRestore("b", offers).kind, Kind::kRestore) << "it is from a later restore";
+  offers["a"].set_rank(0, 3);
+  EXPECT_EQ(DecideRestore("a", offers).kind, Kind::kAmbiguous);
   offers["a"].set_blocks(true);
   EXPECT_EQ(DecideRestore("b", offers).kind, Kind::kBlocked);
 }
