@@ -3,8 +3,6 @@
 #
 # The verbs of tools/dev that make and check a release. tools/dev sources this file.
 
-readonly HELM_VERSION=4.2.0 KUBECTL_VERSION=1.34.3
-
 # --- package --------------------------------------------------------------------------------
 
 package_usage() {
@@ -16,25 +14,14 @@ usage: tools/dev package [--output DIRECTORY] [--quick]
   --output DIRECTORY  where they go, from the root of the checkout (dist)
   --quick             compress less
   --test              build with --quick, then install and run each package (tests/packaging).
-                      Needs root, and micromamba to get helm and kubectl. Keeps these and a Debian
-                      root in ~/.cache/datum-tools
+                      Needs root. Keeps a Debian root in ~/.cache/datum-tools. The chart has
+                      `tools/dev kubernetes`
   --tests PATTERN     only the tests whose names have this part
 END
 }
 
-# Debian 12 has no helm.
-kubernetes_tools() {
-  local directory=$TOOLS_DIRECTORY/helm-$HELM_VERSION-kubectl-$KUBECTL_VERSION
-  if [ ! -x "$directory/bin/helm" ] || [ ! -x "$directory/bin/kubectl" ]; then
-    command -v micromamba >/dev/null || fail "package --test needs micromamba in PATH"
-    micromamba create --quiet --yes --prefix "$directory" --override-channels -c conda-forge \
-      "kubernetes-helm=$HELM_VERSION" "kubernetes-client=$KUBECTL_VERSION" >&2 || return
-  fi
-  printf '%s' "$directory/bin"
-}
-
 run_package() {
-  local output=dist options=() test=no tests='' tools
+  local output=dist options=() test=no tests=''
   while [ $# -gt 0 ]; do
     case "$1" in
       --output) output=$(value_of "$@") || exit 2; shift ;;
@@ -47,16 +34,13 @@ run_package() {
   done
   [ $test = yes ] || [ -z "$tests" ] || fail "--tests needs --test"
   [[ $output = /* ]] || output=$PWD/$output
-  if [ $test = yes ]; then
-    [ "$(id -u)" = 0 ] || fail "package --test needs root"
-    tools=$(kubernetes_tools)
-  fi
+  [ $test = no ] || [ "$(id -u)" = 0 ] || fail "package --test needs root"
   export PYTHONDONTWRITEBYTECODE=1
   DATUM_MORE_PACKAGES=packaging/debian_packages.txt \
     bazelw run //packaging:build -- "--output=$output" "${options[@]}"
   [ $test = yes ] || return 0
   DATUM_MORE_PACKAGES=tests/packaging/debian_packages.txt bazelw run //tests/packaging:run -- \
-    "--packages=$output" "--tools=$tools" "--cache=$TOOLS_DIRECTORY" "--tests=$tests"
+    "--packages=$output" "--cache=$TOOLS_DIRECTORY" "--tests=$tests"
 }
 
 # --- upgrade, record-release ----------------------------------------------------------------

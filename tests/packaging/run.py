@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the tests of the packages. It uses Debian's Python, which has the module yaml."""
+"""Runs the tests of the packages."""
 
 import argparse
 import os
@@ -15,15 +15,13 @@ import places
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--packages", type=Path, required=True, help="as built")
-    parser.add_argument("--tools", required=True, help="the directory with helm and kubectl")
     parser.add_argument("--cache", type=Path, required=True, help="keeps the Debian root")
     parser.add_argument("--tests", default="", help="only the tests whose names have this part")
     options = parser.parse_args()
     places.packages, places.cache = options.packages, options.cache
     # Variables such as ETCDCTL_ENDPOINTS would send the tests' requests elsewhere.
-    for name in [name for name in os.environ if name.startswith(("ETCD", "HELM", "KUBE"))]:
+    for name in [name for name in os.environ if name.startswith("ETCD")]:
         del os.environ[name]
-    os.environ.update(KUBECONFIG=os.devnull, DATUM_KUBERNETES_TOOLS=options.tools)
     loader = unittest.TestLoader()
     loader.testNamePatterns = [f"*{options.tests}*"]
     tests = loader.discover(str(Path(__file__).resolve().parent), "*_test.py")

@@ -1,9 +1,11 @@
+{{- $cluster := include "datum.cluster" . | fromYaml }}
+{{- range $cluster.groups }}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "datum.labels" . | nindent 4 }}
+metadata: {{- include "datum.metadata" (list $ .app (last .services)) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "datum.selector" . | nindent 6 }}
+    matchLabels: {{- include "datum.selector" (list $ .app) | nindent 6 }}
+{{- end }}

@@ -1,31 +1,37 @@
-{{- $secrets := dict "client" .Values.tls.clientSecret "peer" .Values.tls.peerSecret -}}
+{{- $cluster := include "datum.cluster" . | fromYaml }}
+{{- range $cluster.groups }}
+{{- $member := dict "Values" $.Values "cluster" $cluster "group" . }}
+{{- $inputs := include "datum.inputs" $member | fromYaml }}
+{{- $selector := include "datum.selector" (list $ .app) }}
+{{- $backups := and .votes $.Values.backup.enabled }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "datum.labels" . | nindent 4 }}
+metadata: {{- include "datum.metadata" (list $ .app .set) | nindent 2 }}
 spec:
-  serviceName: {{ .Release.Name }}-members
-  replicas: {{ int .Values.members }}
+  serviceName: {{ .headless }}
+  replicas: {{ .count }}
   # No member is ready before a quorum runs, so the pods must start together.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{- include "datum.selector" . | nindent 6 }}
+    matchLabels: {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "datum.labels" . | nindent 8 }}
-      annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
+      labels: {{- include "datum.podLabels" (list $ .app) | nindent 8 }}
+      {{- with $.Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # A service with the name etcd would set ETCD_ variables, which the server reads.
-      enableServiceLinks: false
-      imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      {{- include "datum.podSettings" $ | nindent 6 }}
+      {{- with $.Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- with $.Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- end }}
       affinity:
-        {{- if .Values.affinity }}
-        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- if $.Values.affinity }}
+        {{- toYaml $.Values.affinity | nindent 8 }}
         {{- else }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -33,22 +39,21 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
-                  matchLabels: {{- include "datum.selector" . | nindent 20 }}
+                  matchLabels: {{- $selector | nindent 20 }}
         {{- end }}
       containers:
         - name: datum
-          {{- $repository := required "set image.repository" .Values.image.repository }}
-          image: "{{ $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [datum-server]
-          args: {{- include "datum.flags" . | nindent 12 }}
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
+          {{- include "datum.containerSettings" $member | nindent 10 }}
+          args: {{- include "datum.flags" $member | nindent 12 }}
+          env: {{- include "datum.environment" $member | nindent 12 }}
+          {{- with ($.Values.s3).credentialsSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           ports:
-            - {name: client, containerPort: 2379}
+            {{- range $name, $port := $cluster.clientPorts }}
+            - {name: {{ $name }}, containerPort: {{ $port }}}
+            {{- end }}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
           # A restart does not help a member that waits for a quorum, so only readiness asks for one.
@@ -63,40 +68,44 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
+            {{- if and .votes $cluster.restoreId }}
+            # A restore waits for all members, and Kubernetes restarts one only after a ready one.
+            httpGet: {path: "/readyz?rollout=true", port: metrics}
+            {{- else }}
             httpGet: {path: /readyz, port: metrics}
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          resources: {{- toYaml $.Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/datum}
-            {{- if .Values.backup.enabled }}
+            {{- if $backups }}
             - {name: backups, mountPath: /var/backups/datum}
             {{- end }}
-            {{- range $port, $secret := $secrets }}
-            {{- if $secret }}
-            - {name: {{ $port }}-tls, mountPath: /etc/datum/{{ $port }}, readOnly: true}
+            {{- range $name, $input := $inputs }}
+            - {name: {{ $name }}, mountPath: {{ $input.path }}, readOnly: true}
             {{- end }}
+            {{- with $.Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
+      {{- if or $inputs $.Values.extraVolumes }}
       volumes:
-        {{- range $port, $secret := $secrets }}
-        {{- if $secret }}
-        - name: {{ $port }}-tls
-          secret:
-            secretName: {{ quote $secret }}
+        {{- range $name, $input := $inputs }}
+        - name: {{ $name }}
+          {{- omit $input "path" | toYaml | nindent 10 }}
         {{- end }}
+        {{- with $.Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
-      spec: {{- include "datum.claim" .Values.storage | nindent 8 }}
-    {{- if .Values.backup.enabled }}
+      spec: {{- include "datum.claim" $.Values.storage | nindent 8 }}
+    {{- if $backups }}
     - metadata:
         name: backups
-      spec: {{- include "datum.claim" .Values.backup | nindent 8 }}
+      spec: {{- include "datum.claim" $.Values.backup | nindent 8 }}
     {{- end }}
+{{- end }}

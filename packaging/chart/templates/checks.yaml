@@ -1,0 +1,67 @@
+{{- /* Refuses values that would be ignored or do harm. It renders nothing. */}}
+{{- $cluster := include "datum.cluster" . | fromYaml }}
+{{- $faults := list }}
+
+{{- range $path, $advice := .Files.Get "foreign-values.yaml" | fromYaml }}
+{{- $keys := splitList "." $path }}
+{{- $parent := $.Values }}
+{{- range initial $keys }}
+{{- $parent = get $parent . | default dict }}
+{{- end }}
+{{- if not (kindIs "invalid" (index $parent (last $keys))) }}
+{{- $faults = append $faults (printf "%s is not a value of this chart. Use %s." $path $advice) }}
+{{- end }}
+{{- end }}
+
+{{- $restore := .Values.restore | default dict }}
+{{- if ne (empty $cluster.restoreId) (empty $restore.from) }}
+{{- $faults = append $faults "Set both restore.id and restore.from, or neither." }}
+{{- end }}
+{{- if and (eq (toString $restore.from) "backups") (not .Values.backup.enabled) }}
+{{- $faults = append $faults "restore.from=backups needs backup.enabled." }}
+{{- end }}
+{{- if and (eq (toString $restore.from) "archive") (not (.Values.archive).url) }}
+{{- $faults = append $faults "restore.from=archive needs archive.url." }}
+{{- end }}
+{{- if and (.Values.standby).of (or (ne (int .Values.members) 1) .Values.readers $restore.from) }}
+{{- $faults = append $faults "standby.of needs members=1, no readers and no restore. Remove it after the promotion." }}
+{{- end }}
+{{- if and (.Values.ingress).host (not (or (.Values.auth).rootPasswordSecret (.Values.ingress).allowWithoutRootPassword)) }}
+{{- $faults = append $faults "ingress.host would let everybody edit. Set auth.rootPasswordSecret or ingress.allowWithoutRootPassword." }}
+{{- end }}
+{{- range $port := list "client" "peer" }}
+{{- $issuer := (get $cluster $port).issuer }}
+{{- if and (or $issuer.kind $issuer.group) (not $issuer.name) }}
+{{- $faults = append $faults (printf "tls.%sIssuer needs a name." $port) }}
+{{- end }}
+{{- end }}
+{{- if and $cluster.imageIsOld (or .Values.readers $restore.from (.Values.auth).rootPasswordSecret (.Values.archive).url (.Values.standby).of) }}
+{{- $faults = append $faults "readers, restore, auth, archive and standby need an image.tag from 0.3.0 on." }}
+{{- end }}
+
+{{- /* `helm template` cannot make the checks below. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $cluster.voters.set }}
+{{- $containers := toJson .spec.template.spec.containers }}
+{{- $peerUrl := printf "%s://$(POD_NAME).%s:2380" $cluster.peer.scheme $cluster.voters.domain }}
+{{- $restores := and $cluster.restoreId (not (contains (print "--restore-id=" $cluster.restoreId | quote) $containers)) }}
+{{- if not (or $restores (contains $peerUrl $containers)) }}
+{{- $faults = append $faults "TLS for peers and clusterDomain change the peer URLs. Also set a new restore.id, and restore.from=members." }}
+{{- end }}
+{{- $resizes := not (has (int .spec.replicas) (list 0 (int $.Values.members))) }}
+{{- if and $resizes (not $restores) (or $cluster.imageIsOld (not (contains "ETCD_AUTO_MEMBERS" $containers))) }}
+{{- $faults = append $faults "Upgrade the chart and the image first, and change members afterwards." }}
+{{- end }}
+{{- else }}
+{{- if and .Release.IsUpgrade (not (contains "/charts/" .Template.BasePath)) }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $ours := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+{{- if and $ours (ne .metadata.name $cluster.readers.set) }}
+{{- $faults = append $faults (printf "Another clusterName would replace %s by an empty cluster." .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- if $faults }}
+{{- fail (print "\n" (join "\n" $faults)) }}
+{{- end }}
