@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Alerts for Prometheus. Load them with `rule_files`. The job of Datum's members must be "datum".
+# The labels namespace and service tell clusters apart, and datum_role="reader" marks a member that
+# does not vote. All three are optional. The chart's ServiceMonitor sets them.
 #
 # The alerts that come with etcd work too: the metrics that they use have the same names here.
 groups:
@@ -13,7 +15,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
       - alert: DatumQuorumLost
-        expr: sum by (job) (up{job="datum"}) < floor(count by (job) (up{job="datum"}) / 2) + 1
+        expr: >
+          sum by (job, namespace, service) (up{job="datum", datum_role!="reader"})
+          <= count by (job, namespace, service) (up{job="datum", datum_role!="reader"}) / 2
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -38,9 +42,10 @@ groups:
           summary: "Commits are delayed. Reason: {{ $labels.reason }}."
       - alert: DatumRequestsFail
         expr: >
-          sum by (job, grpc_service, grpc_method) (rate(grpc_server_handled_total{job="datum",
+          sum by (job, namespace, service, grpc_service, grpc_method)
+          (rate(grpc_server_handled_total{job="datum",
           grpc_code=~"Unknown|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
-          / sum by (job, grpc_service, grpc_method)
+          / sum by (job, namespace, service, grpc_service, grpc_method)
           (rate(grpc_server_handled_total{job="datum"}[5m])) > 0.05
         for: 5m
         labels: {severity: critical}
@@ -48,7 +53,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of {{ $labels.grpc_method }} requests fail."
       - alert: DatumLogSyncSlow
         expr: >
-          histogram_quantile(0.99, sum by (job, instance, le)
+          histogram_quantile(0.99, sum by (job, namespace, instance, le)
           (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="datum"}[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
@@ -56,7 +61,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow: a sync takes {{ $value }} s."
       - alert: DatumPeerSlow
         expr: >
-          histogram_quantile(0.99, sum by (job, instance, To, le)
+          histogram_quantile(0.99, sum by (job, namespace, instance, To, le)
           (rate(etcd_network_peer_round_trip_time_seconds_bucket{job="datum"}[10m]))) > 0.15
         for: 10m
         labels: {severity: warning}

@@ -35,6 +35,22 @@ tests:
           - exp_labels: {job: datum, instance: n2, severity: critical}
             exp_annotations: {summary: "n2 knows no leader."}
 
+  # Neither another cluster nor read replicas count for a quorum.
+  - interval: 1m
+    input_series:
+      - series: up{job="datum", namespace="a", service="voters", instance="n1"}
+        values: 0x30
+      - series: up{job="datum", namespace="b", service="voters", instance="n1"}
+        values: 1x30
+      - series: up{job="datum", namespace="b", service="readers", instance="r1", datum_role="reader"}
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: DatumQuorumLost
+        exp_alerts:
+          - exp_labels: {job: datum, namespace: a, service: voters, severity: critical}
+            exp_annotations: {summary: "Only 0 members answer. That is no quorum, so writes fail."}
+
   # Two of four members are no quorum.
   - interval: 1m
     input_series:
