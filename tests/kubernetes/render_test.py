@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The chart's names and values, under `helm template`."""
+
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+import manifests
+import yaml
+from commands import CHECKOUT, refused, run
+
+CHART = CHECKOUT / "packaging/chart"
+EVERYTHING = (
+    "readers=1,auth.rootPasswordSecret=a,tls.clientIssuer.name=a,tls.peerIssuer.name=b,"
+    "archive.url=s3://a/b,restore.id=1,restore.from=archive,encryption.recipients={age1a},"
+    "ingress.host=a,serviceMonitor.enabled=true,networkPolicy.enabled=true")
+
+
+def render(*values, name="datum", chart=CHART, prefix=""):
+    values = ",".join(("image.repository=datum", *values)).split(",")
+    return manifests.render(name, chart, *(f"--set={prefix}{value}" for value in values))
+
+
+def of_kind(objects, *kinds):
+    return [one for one in objects.values() if one["kind"] in kinds]
+
+
+def flags_of(one):
+    return one["spec"]["template"]["spec"]["containers"][0]["args"]
+
+
+class RenderTest(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def parent(self):
+        run("helm", "create", self.work / "shop")
+        shutil.copytree(CHART, self.work / "shop/charts/datum")
+        return {"chart": self.work / "shop", "prefix": "datum."}
+
+    def test_lint(self):
+        for values in ("members=3", EVERYTHING):
+            run("helm", "lint", "--strict", CHART, f"--set=image.repository=a,{values}")
+
+    def test_what_cannot_change_is_as_in_the_first_chart(self):
+        for place in ({}, self.parent()):
+            for name in ("shop", "prod", "x" * 52):
+                members = render(name=name, **place)[f"StatefulSet/{name}"]
+                self.assertIn(f"--initial-cluster-token={name}.default", flags_of(members))
+                del members["spec"]["template"]
+                self.assertEqual(members["spec"], {
+                    "serviceName": f"{name}-members", "replicas": 3,
+                    "podManagementPolicy": "Parallel",
+                    "selector": {"matchLabels": {"app.kubernetes.io/name": "datum",
+                                                 "app.kubernetes.io/instance": name}},
+                    "volumeClaimTemplates": [
+                        {"metadata": {"name": claim}, "spec": {
+                            "accessModes": ["ReadWriteOnce"],
+                            "resources": {"requests": {"storage": size}}}}
+                        for claim, size in (("data", "8Gi"), ("backups", "16Gi"))]})
+
+    def test_reused_values_of_the_first_chart(self):
+        chart = shutil.copytree(CHART, self.work / "datum")
+        shutil.copy(CHECKOUT / "tests/kubernetes/testdata/values-0.2.0.yaml", chart / "values.yaml")
+        for values in ("podSecurityContext=null,resources=null,image.tag=7", EVERYTHING):
+            self.assertEqual(render(values, chart=chart), render(values))
+
+    def test_subchart_leaves_the_parent_its_service(self):
+        parent = self.parent()
+        for name, owner in (("shop", "shop"), ("my-shop", "shop"), ("prod", "datum")):
+            objects = render("enabled=true,global.a=b", EVERYTHING, name=name, **parent)
+            self.assertIn(f"Service/{name}-datum", objects)
+            selector = objects[f"Service/{name}"]["spec"]["selector"]
+            self.assertEqual(selector["app.kubernetes.io/name"], owner)
+        self.assertNotIn("Service/a", render("service.releaseAlias=false", name="a", **parent))
+
+    def test_names_are_valid_and_differ_between_releases(self):
+        seen = set()
+        for name in ("a.b", "a-b", "7", "1e3", "0x1", "true", "null", "no", "x" * 52, "x" * 53,
+                     "x" * 52 + "y", "1" * 52, "a." * 26 + "a"):
+            objects = render(EVERYTHING, name=name)
+            self.assertFalse(seen & objects.keys())
+            seen |= objects.keys()
+            for one in objects.values():
+                self.assertRegex(one["metadata"]["name"], r"^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$")
+                for label in one["metadata"]["labels"].values():
+                    self.assertRegex(label, r"^\w([-.\w]{0,61}\w)?$")
+            for one in of_kind(objects, "Service"):
+                self.assertRegex(one["metadata"]["name"], "^[a-z]")
+            for one in of_kind(objects, "StatefulSet"):
+                self.assertLessEqual(len(one["metadata"]["name"]), 52)
+                self.assertIn(f"Service/{one['spec']['serviceName']}", objects)
+
+    def test_cluster_name_is_taken_as_it_is(self):
+        for name in ("other", "1a", "x" * 53):
+            members = render(f"clusterName={name}")[f"StatefulSet/{name}"]
+            self.assertEqual(members["spec"]["serviceName"], f"{name}-members")
+
+    def test_selectors(self):
+        objects = render(EVERYTHING, r"podLabels.app\.kubernetes\.io/name=other")
+        pods = [one["spec"]["template"]["metadata"]["labels"]
+                for one in of_kind(objects, "StatefulSet", "Job")]
+
+        def apps(selector):
+            return [labels["app.kubernetes.io/name"] for labels in pods
+                    if selector.get("matchLabels", selector).items() <= labels.items()]
+
+        for one in of_kind(objects, "Service", "PodDisruptionBudget", "NetworkPolicy"):
+            self.assertEqual(apps(one["spec"].get("selector") or one["spec"]["podSelector"]),
+                             ["datum-reader" if "readers" in one["metadata"]["name"] else "datum"])
+        own, *others = objects["NetworkPolicy/datum"]["spec"]["ingress"]
+        self.assertEqual([apps(source["podSelector"]) for source in own["from"]],
+                         [["datum"], ["datum-reader"], ["datum-scale-down"]])
+        self.assertEqual([rule["ports"] for rule in others], [[{"port": 2379}], [{"port": 2381}]])
+
+    def test_values_that_no_scenario_sets_have_an_effect(self):
+        for value in (
+                "image.pullSecrets[0]", "image.pullSecrets[0].name", "clusterDomain",
+                "tls.extraHosts[0]", "tls.peerIssuer.kind", "storage.className", "backup.className",
+                "service.annotations.a", "ingress.className", "ingress.tlsSecret",
+                "ingress.annotations.a", "serviceMonitor.labels.a", "networkPolicy.clients[0].a",
+                "networkPolicy.metrics[0].a", "scaleDownJob.podAnnotations.a", "extraArgs[0]",
+                "scaleDownJob.resources.a", "extraEnv[0].name", "extraVolumes[0].name",
+                "extraVolumeMounts[0].name", "serviceAccountName", "priorityClassName",
+                "podLabels.a", "podAnnotations.a", "topologySpreadConstraints[0].a",
+                "nodeSelector.a", "tolerations[0].key", "affinity.nodeAffinity.a"):
+            self.assertTrue("marker" in str(render(EVERYTHING, f"{value}=marker")), value)
+
+    def test_numbers_from_a_file_stay_whole(self):
+        file = self.work / "values.yaml"
+        file.write_text("image: {repository: a}\n"
+                        "restore: {id: 20260301, from: 's3://a', to: 1000000007, bumpRevision: 0}")
+        self.assertLess(
+            {"--restore-id=20260301", "--restore-to=1000000007", "--restore-bump-revision=0"},
+            set(flags_of(manifests.render("a", CHART, "-f", file)["StatefulSet/a"])))
+
+    def test_no_hook_where_it_cannot_work(self):
+        for values in ("image.tag=0.2.0", "scaleDownJob.enabled=false",
+                       "members=1,standby.of=s3://a"):
+            self.assertEqual(of_kind(render(values), "Job"), [])
+
+    def test_values_of_other_charts_get_advice(self):
+        for path, advice in yaml.safe_load((CHART / "foreign-values.yaml").read_text()).items():
+            with refused(f"{path} is not a value of this chart. Use {advice}."):
+                render(f"{path}=false")
+
+    def test_wrong_values(self):
+        for values, reason in (
+                ("image.repository=", "set image.repository"), ("members=0", "members"),
+                ("memebrs=5", "memebrs"), ("tls.secret=a", "secret"), ("restore.id=a", "Set both"),
+                ("restore.from=members", "Set both"), ("restore.id=a/b,restore.from=a", "pattern"),
+                ("restore.id=a,restore.from=archive", "needs archive.url"),
+                ("restore.id=a,restore.from=backups,backup.enabled=false", "needs backup.enabled"),
+                ("standby.of=s3://a", "members=1"), ("ingress.host=a", "everybody"),
+                ("tls.peerIssuer.kind=Issuer", "needs a name"),
+                ("image.tag=0.2.0,readers=1", "from 0.3.0 on")):
+            with refused(reason):
+                render(values)
+
+
+if __name__ == "__main__":
+    unittest.main()
