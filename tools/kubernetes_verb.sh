@@ -12,7 +12,7 @@ readonly FIRST_CHART=852a2f5164b280c81499a3f67d1163d69ac778e7
 
 kubernetes_usage() {
   cat <<'END'
-usage: tools/dev kubernetes [PART...] [--jobs N] [--packages DIRECTORY]
+usage: tools/dev kubernetes [PART...] [--jobs N] [--packages DIRECTORY] [--feature-gates LIST]
        tools/dev kubernetes --list
 
   Runs the jobs of docs/operations/kubernetes.md under a writing client, with Helm and Kubernetes's
@@ -22,6 +22,7 @@ usage: tools/dev kubernetes [PART...] [--jobs N] [--packages DIRECTORY]
   --list                print the names
   --jobs N              scenarios that run at the same time (4)
   --packages DIRECTORY  use these packages, and build none
+  --feature-gates LIST  for the API server and the controller manager
 END
 }
 
@@ -51,7 +52,6 @@ run_kubernetes() {
     case "$1" in
       --list) exec python3 -B tests/kubernetes/run.py --list ;;
       --packages) packages=$(value_of "$@") || exit 2; shift ;;
-      --jobs) arguments=("--jobs=$(number_of "$@")" "${arguments[@]}") || exit 2; shift ;;
       *) arguments+=("$1") ;;
     esac
     shift

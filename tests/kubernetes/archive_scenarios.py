@@ -42,7 +42,7 @@ def archive(release: Release) -> None:
     # A clean stop leaves all writes in the archive. The old restore is still in the values.
     release.sh("kubectl delete statefulset datum; kubectl delete pvc --all")
     release.upgrade()
-    check_waiting(release, *PODS)
+    check_waiting(release, *PODS, advice="done before")
     release.upgrade("restore.id=lost", "restore.to=")
     release.check(downtime=True)
 

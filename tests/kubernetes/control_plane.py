@@ -30,7 +30,7 @@ cluster.local {
 """
 
 
-def launch(work: Path, store: Path, definitions: list[Path]) -> Api:
+def launch(work: Path, store: Path, definitions: list[Path], gates: str) -> Api:
     """`store` is the datum-server that holds Kubernetes's objects."""
     files = Authority(work / "api-ca").issue(["IP:127.0.0.1"])
     api = Api(files / "ca.crt")
@@ -42,7 +42,7 @@ def launch(work: Path, store: Path, definitions: list[Path]) -> Api:
           f"--tls-cert-file={files}/tls.crt", f"--tls-private-key-file={files}/tls.key",
           "--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-account-issuer=test",
           f"--service-account-key-file={files}/tls.crt", "--service-cluster-ip-range=10.96.0.0/16",
-          f"--service-account-signing-key-file={files}/tls.key")
+          f"--service-account-signing-key-file={files}/tls.key", f"--feature-gates={gates}")
     until("the API server is ready", lambda: api.send("GET", "/readyz").status == 200)
     for definition in definitions:
         run("kubectl", f"--kubeconfig={config}", "create", "-f", definition)
@@ -52,7 +52,8 @@ def launch(work: Path, store: Path, definitions: list[Path]) -> Api:
     # The node sends no heartbeats.
     start(work / "controllers.log", "kube-controller-manager", f"--kubeconfig={config}",
           "--leader-elect=false", "--secure-port=0", "--controllers=*,-node-lifecycle-controller",
-          f"--flex-volume-plugin-dir={work}/plugins", "--pvclaimbinder-sync-period=2s")
+          f"--flex-volume-plugin-dir={work}/plugins", "--pvclaimbinder-sync-period=2s",
+          f"--feature-gates={gates}")
     # The size of the table of connections is a setting of the whole machine. 0 leaves it alone.
     start(work / "proxy.log", "kube-proxy", f"--kubeconfig={config}", "--hostname-override=node",
           "--conntrack-max-per-core=0")

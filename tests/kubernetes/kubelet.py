@@ -60,9 +60,10 @@ class PodWorker(threading.Thread):
         return all(self.kubelet.volumes.prepare(self.namespace, volume, self.bundle)
                    for volume in self.pod["spec"].get("volumes", []))
 
-    def tell(self, method: str, part: str, body: Object) -> None:
-        # The pod may be gone, or be replaced by one with its name.
-        self.kubelet.api.call(method, path_of("pods", self.pod) + part, body, (404, 409))
+    def tell(self, method: str, part: str, body: Object) -> bool:
+        """Returns false if the pod is gone, or was replaced by one with its name."""
+        answer = self.kubelet.api.call(method, path_of("pods", self.pod) + part, body, (404, 409))
+        return bool(answer["status"] != "Failure")
 
     def report(self, phase: str, ready: bool = False) -> None:
         if self.reported != (phase, ready):
@@ -83,8 +84,9 @@ class PodWorker(threading.Thread):
             if self.deleted():
                 return
             time.sleep(0.2)
-        self.tell("POST", "/binding", {"metadata": {"name": self.key[1], "uid": self.uid},
-                                       "target": {"name": "node"}})
+        binding = {"metadata": {"name": self.key[1], "uid": self.uid}, "target": {"name": "node"}}
+        if not self.tell("POST", "/binding", binding):
+            return
         with network.pod_network() as (namespace, self.address):
             image = self.kubelet.images[self.container["image"]]
             container.write_bundle(self.bundle, self.pod, image, namespace, self.kubelet.volumes)

@@ -79,8 +79,19 @@ def restore_bad_source(release: Release) -> None:
         release.upgrade("restore.id=one", "restore.from=missing.db")
         check_waiting(release, *PODS, advice="missing.db")
         release.upgrade(remedy)
-        release.delete("pods", *PODS)
+        if "members" not in remedy:
+            release.follow("If pods do not restart")
         release.check(downtime=True)
+
+
+@scenario("helm")
+def restore_rollback(release: Release) -> None:
+    release.install()
+    release.check()
+    release.upgrade("restore.id=one", "restore.from=missing.db")
+    check_waiting(release, *PODS, advice="missing.db")
+    release.sh("helm rollback datum")
+    release.check(downtime=True)
 
 
 @scenario("helm")

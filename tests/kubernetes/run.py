@@ -59,9 +59,10 @@ def main() -> int:
     parser.add_argument("--old-packages", type=Path, help="those of 0.2.0")
     parser.add_argument("--definition", type=Path, action="append", help="a CRD")
     parser.add_argument("--jobs", type=int, default=4, help="scenarios that run at the same time")
+    parser.add_argument("--feature-gates", default="", help="for the control plane")
     parser.add_argument("--list", action="store_true", help="only print the names")
     parser.add_argument("parts", nargs="*", default=[""], help="parts of the scenarios' names")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
     for part in options.parts:
         if not any(part in name for name in scenario.ALL):
             parser.error(f"no scenario has '{part}' in its name")
@@ -79,7 +80,8 @@ def main() -> int:
     os.environ.clear()
     os.environ.update(PATH=path, HOME=str(work), KUBECONFIG=os.devnull)
     os.umask(0o022)
-    with closing(World(work, options.packages, options.old_packages, options.definition)) as world:
+    with closing(World(work, options.packages, options.old_packages, options.definition,
+                       options.feature_gates)) as world:
         if not run_all(world, names, options.jobs):
             return 1
     shutil.rmtree(work, ignore_errors=True)

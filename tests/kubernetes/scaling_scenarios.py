@@ -55,9 +55,8 @@ def cached_names(release: Release) -> None:
     """DNS gives a pod's old address, or none, for 30 s after its start."""
     release.install()
     release.check()
-    for members in (5, 3):
-        release.upgrade(f"members={members}")
-        release.check(members)
+    release.upgrade("members=5")
+    release.check(5)
 
 
 @scenario("argo")

@@ -33,7 +33,8 @@ def commands_of_manual() -> dict[str, str]:
 
 
 class World:
-    def __init__(self, work: Path, new: Path, old: Path, definitions: list[Path]) -> None:
+    def __init__(self, work: Path, new: Path, old: Path, definitions: list[Path],
+                 gates: str) -> None:
         self.work = work
         self.manual = commands_of_manual()
         self.headings_left = set(self.manual)
@@ -41,7 +42,7 @@ class World:
         network.create(work)
         self.s3 = S3(work / "s3")
         store = self.new.image / "rootfs/usr/local/bin/datum-server"
-        self.api = control_plane.launch(work, store, definitions)
+        self.api = control_plane.launch(work, store, definitions, gates)
         images = {f"datum:{one.version}": one.image for one in (self.old, self.new)}
         self.kubelet = Kubelet(self.api, work, images)
         self.cert_manager = CertManager(self.api, work / "issuers", self.kubelet.volumes.secrets)

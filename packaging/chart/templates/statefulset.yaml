@@ -68,12 +68,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            {{- if and .votes $cluster.restoreId }}
             # A restore waits for all members, and Kubernetes restarts one only after a ready one.
             httpGet: {path: "/readyz?rollout=true", port: metrics}
-            {{- else }}
-            httpGet: {path: /readyz, port: metrics}
-            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
