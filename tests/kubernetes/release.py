@@ -107,6 +107,7 @@ class Release:
 
     def rolled_out(self, pods: int) -> bool:
         time.sleep(0.5)
+        assert not self.kubelet.crashes[self.namespace], self.kubelet.crashes[self.namespace]
         return all(
             one["status"].get("observedGeneration") == one["metadata"]["generation"]
             and all(one["status"].get(count) == one["spec"]["replicas"]

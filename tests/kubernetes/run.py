@@ -5,6 +5,7 @@ import argparse
 import importlib
 import os
 import shutil
+import signal
 import sys
 import tempfile
 import threading
@@ -73,6 +74,8 @@ def main() -> int:
     if os.getpid() != 1:
         parser.error("it needs its own namespaces; use tools/dev kubernetes")
 
+    # The first process of a namespace gets only the signals that it handles.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     work = Path(tempfile.mkdtemp(prefix="datum-kubernetes-"))
     print(f"The logs are in {work}. They stay after a failure.")
     # The user's proxies, clusters and credentials must not count.
