@@ -62,7 +62,7 @@ standby:
 restore:
   # A new id replaces the cluster's data, once. The old data stays on the volumes.
   id: ""
-  # members, backups, archive, empty, a URL, or a path.
+  # members, member:NAME, backups, archive, empty, a URL, or a path.
   from: ""
   # A time, or a revision of an archive. The default is the newest.
   to: ""

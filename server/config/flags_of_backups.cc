@@ -54,7 +54,8 @@ std::vector<Flag> BackupFlags() {
        "--restore-from. Each name acts once. The old data is set aside.",
        SetText({&Config::restore, &RestoreConfig::id})},
       {"restore-from", group, "source", "none",
-       "'members', 'backups', 'archive', 'empty', the path of a backup or of a data directory, or "
+       "'members', 'member:NAME', 'backups', 'archive', 'empty', the path of a backup or of a data "
+       "directory, or "
        "the URL of a backup or of an archive.",
        SetText({&Config::restore, &RestoreConfig::from})},
       {"restore-to", group, "moment", "the newest",

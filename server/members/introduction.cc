@@ -19,12 +19,6 @@ using datum::peer::IntroduceResponse;
 
 constexpr char kQuorumLostPage[] = "docs/operations/emergencies.md, \"A lost quorum\"";
 
-constexpr char kHowToRestore[] =
-    "to go on, restart all members with --auto-members, a new --restore-id, and "
-    "--restore-from=members "
-    "(the newest survivor), backups or archive. The Helm chart needs only restore.id and "
-    "restore.from. "
-    "That deletes nothing";
 constexpr size_t kAutoMembersMax = 64;
 
 uint64_t ReplacementId(std::vector<std::string> peer_urls, uint64_t cluster_id,
@@ -257,7 +251,12 @@ std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool h
                                  "no leader can be elected: ",
                                  kQuorumLostPage));
     if (with_data > 0) lines.push_back("keep those directories, which may be the last copy");
-    lines.push_back(kHowToRestore);
+    lines.push_back(
+        absl::StrCat("to go on, restart all members with --auto-members, a new --restore-id, and "
+                     "--restore-from=",
+                     with_data > 0 ? "members (the newest survivor), " : "",
+                     "archive or backups. The Helm chart needs only restore.id and restore.from. "
+                     "That deletes nothing"));
   } else if (count[Seen::kDown] > 0) {
     lines.push_back("start the members that are down");
   }
@@ -272,11 +271,12 @@ std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool h
         "to form a new cluster, start all its members with --initial-cluster-state=new");
   }
   if (count[Seen::kLives] + count[Seen::kRefuses] == 0 && (heard_living || had_data)) {
-    lines.push_back(absl::StrCat(
-        "to begin without the old data, use --restore-from=empty, or give all members ",
-        heard_living ? "a new --initial-cluster-token" : "",
-        heard_living && had_data ? " and " : "",
-        had_data ? "an unused --backup-dir and --archive-url" : ""));
+    lines.push_back(
+        absl::StrCat("to begin without the old data, copy its backups away. Then use "
+                     "--restore-from=empty, or give all members ",
+                     heard_living ? "a new --initial-cluster-token" : "",
+                     heard_living && had_data ? " and " : "",
+                     had_data ? "an unused --backup-dir and --archive-url" : ""));
   }
   return absl::StrJoin(lines, "; ");
 }

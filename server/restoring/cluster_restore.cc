@@ -90,7 +90,7 @@ class ClusterRestore {
     for (; !context_.stop_asked(); base::Pause(kRestoreRoundPause)) {
       ASSIGN_OR_RETURN(const bool is_done, Step());
       if (!is_done) continue;
-      NoteRestore(config_, context_.archive);
+      NoteRestore(config_, revision_floor_, context_.archive);
       return absl::OkStatus();
     }
     return absl::CancelledError("ended while waiting for the restore");
@@ -124,8 +124,9 @@ class ClusterRestore {
     source_due_ = source_.rank.empty() ? context_.clock->Now() + kRestorePause : base::kForever;
   }
 
-  absl::StatusOr<RestoreSource> FindSource() const {
+  absl::StatusOr<RestoreSource> FindSource() {
     ASSIGN_OR_RETURN(const BackupTraces traces, ReadBackupTraces(config_));
+    revision_floor_ = std::max(revision_floor_, traces.restored_revision);
     const absl::StatusOr<bool> in_archive = ArchiveHasRestore(config_, context_.archive);
     // A member with data would remember the restore too. Otherwise only the archive can tell.
     if (cluster_ids_.empty()) RETURN_IF_ERROR(in_archive.status());
@@ -191,6 +192,7 @@ class ClusterRestore {
   absl::StatusOr<bool> Join(const IntroduceResponse& restored) {
     Offer(absl::UnavailableError("joins the restored cluster"));
     context_.set_waits_for_restarts(false);
+    revision_floor_ = restored.restored_revision();
     // It has joined through a leader of an older release, which does not pass the ids on.
     if (identity_.member_id() != 0 && identity_.cluster_id() == restored.cluster_id()) return true;
     RETURN_IF_ERROR(PrepareToJoin(config_, directory_, restored, "before-" + config_.restore.id));
@@ -226,7 +228,8 @@ class ClusterRestore {
     more.set_cluster_token(config_.initial_cluster_token);
     more.mutable_restore_ids()->Assign(restore_ids_.begin(), restore_ids_.end());
     more.add_restore_ids(config_.restore.id);
-    more.set_restored_revision(std::max(*revision, revision_floor_));
+    revision_floor_ = std::max(*revision, revision_floor_);
+    more.set_restored_revision(revision_floor_);
     RETURN_IF_ERROR(SwapDirectory(directory_, more, "before-" + config_.restore.id));
     LOG(WARNING) << "cluster restored id=" << config_.restore.id << " from=" << base::Quoted(from)
                  << " revision=" << *revision;

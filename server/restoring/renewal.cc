@@ -24,8 +24,8 @@ absl::Status RenewDataDirectory(const RestoreContext& context) {
   if (!config.restore.id.empty()) {
     if (std::ranges::count(identity.restore_ids(), config.restore.id) == 0)
       return RestoreCluster(context, directory.get(), identity);
-    LOG(INFO) << "restore already done id=" << config.restore.id
-              << " help=\"another restore needs a new --restore-id\"";
+    LOG(WARNING) << "restore already done id=" << config.restore.id
+                 << " help=\"another restore needs a new --restore-id\"";
   }
   if (!rejoins) return absl::OkStatus();
   ASSIGN_OR_RETURN(const UrlsByName listed, ListedIn(config));

@@ -148,7 +148,11 @@ absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::str
     LOG(INFO) << "archive replayed to=" << base::Quoted(archive::MomentText(recovered.point));
     return absl::OkStatus();
   };
-  return RestoreSource{{1}, "the archive " + url, restore};
+  return RestoreSource{
+      {1},
+      absl::StrCat("the archive ", url, ", which ends at ", archive::MomentText(survey.head.end()),
+                   config.restore.to.empty() ? "" : ", but only up to " + config.restore.to),
+      restore};
 }
 
 absl::StatusOr<RestoreSource> BucketSource(const Config& config, const std::string& url,

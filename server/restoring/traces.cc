@@ -2,6 +2,7 @@
 
 #include "server/restoring/traces.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -10,7 +11,9 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/file.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -25,9 +28,10 @@ namespace {
 
 constexpr base::Duration kTracesPatience = std::chrono::seconds(10);
 
-// Hidden, because scripts take the newest file of the directory for a backup.
+// "=ID=REVISION" follows. Hidden, because scripts take the newest file of the directory for a
+// backup.
 std::string RestoreMark(const Config& config) {
-  return absl::StrCat(".", config.name, ".restored.", config.restore.id);
+  return absl::StrCat(".", config.name, ".restored");
 }
 
 std::string RestoreObject(const Config& config) {
@@ -65,7 +69,12 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
       });
   if (!absl::IsNotFound(listed)) RETURN_IF_ERROR(listed);
   for (const std::string& name : *names) {
-    traces.has_restored |= name == RestoreMark(config);
+    const std::vector<std::string> mark = absl::StrSplit(name, '=');
+    if (int64_t revision = 0; mark.size() == 3 && mark[0] == RestoreMark(config) &&
+                              absl::SimpleAtoi(mark[2], &revision)) {
+      traces.has_restored |= mark[1] == config.restore.id;
+      traces.restored_revision = std::max(traces.restored_revision, revision);
+    }
     const std::optional<BackupName> backup = BackupName::Parse(name);
     if (!backup || backup->member != config.name || backup->is_unfinished) continue;
     traces.backups.emplace(backup->unix_seconds, absl::StrCat(directory, "/", name));
@@ -81,7 +90,7 @@ absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStor
   return read.ok();
 }
 
-void NoteRestore(const Config& config, archive::ObjectStore* archive) {
+void NoteRestore(const Config& config, int64_t revision, archive::ObjectStore* archive) {
   const absl::Status created = archive == nullptr
                                    ? absl::OkStatus()
                                    : archive->Create(RestoreObject(config), config.restore.id);
@@ -89,8 +98,9 @@ void NoteRestore(const Config& config, archive::ObjectStore* archive) {
       << "restore not noted error=" << base::Quoted(created.message());
   const std::string& directory = config.backup.directory;
   if (directory.empty()) return;
-  const absl::Status noted =
-      DiskThread(directory).Run(kTracesPatience, [directory, mark = RestoreMark(config)] {
+  const absl::Status noted = DiskThread(directory).Run(
+      kTracesPatience,
+      [directory, mark = absl::StrCat(RestoreMark(config), "=", config.restore.id, "=", revision)] {
         base::PosixFileSystem files;
         RETURN_IF_ERROR(files.MakeDirectory(directory));
         RETURN_IF_ERROR(files.Open(absl::StrCat(directory, "/", mark), /*create=*/true).status());

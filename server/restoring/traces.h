@@ -22,6 +22,8 @@ struct BackupTraces {
   std::multimap<int64_t, std::string> backups;
   // The restore of --restore-id was done before.
   bool has_restored = false;
+  // The highest revision at which a restored cluster has begun.
+  int64_t restored_revision = 0;
 };
 
 // A missing directory has none. Errors: those of the disk.
@@ -31,7 +33,7 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
 absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStore* archive);
 
 // Leaves the name of the restore in both places. A failure is only logged.
-void NoteRestore(const Config& config, archive::ObjectStore* archive);
+void NoteRestore(const Config& config, int64_t revision, archive::ObjectStore* archive);
 
 // `archive` may be null. Both must outlive the result.
 FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive);

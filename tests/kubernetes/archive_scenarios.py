@@ -43,6 +43,9 @@ def archive(release: Release) -> None:
     release.sh("kubectl delete statefulset datum; kubectl delete pvc --all")
     release.upgrade()
     check_waiting(release, *PODS, advice="done before")
+    if not release.argo:
+        assert "left from the last restore" in release.sh(
+            '! helm upgrade datum "$CHART" --reuse-values --set restore.id=lost 2>&1')
     release.upgrade("restore.id=lost", "restore.to=")
     release.check(downtime=True)
 

@@ -23,6 +23,21 @@
 {{- if and (eq (toString $restore.from) "archive") (not (.Values.archive).url) }}
 {{- $faults = append $faults "restore.from=archive needs archive.url." }}
 {{- end }}
+{{- $from := toString $restore.from }}
+{{- $to := include "datum.text" $restore.to }}
+{{- $hasMoments := and (regexMatch "^(backups|archive)$|://" $from) (not (regexMatch "^[^?]*[.](db|age)([?]|$)" $from)) }}
+{{- if and $restore.from $to (not $hasMoments) }}
+{{- $faults = append $faults "restore.to is only for backups and archives. Set it to \"\"." }}
+{{- end }}
+{{- if and $restore.from (not (regexMatch "^(members|backups|archive|empty)$|[./:]" $from)) }}
+{{- $faults = append $faults "restore.from must be members, member:NAME, backups, archive, empty, a URL or a path." }}
+{{- end }}
+{{- if hasPrefix "member:" $from }}
+{{- $number := trimPrefix (printf "member:%s-" $cluster.voters.set) $from }}
+{{- if not (has $number (int .Values.members | until | toStrings)) }}
+{{- $faults = append $faults "restore.from names no pod of the voters." }}
+{{- end }}
+{{- end }}
 {{- if and (.Values.standby).of (or (ne (int .Values.members) 1) .Values.readers $restore.from) }}
 {{- $faults = append $faults "standby.of needs members=1, no readers and no restore. Remove it after the promotion." }}
 {{- end }}
@@ -46,6 +61,9 @@
 {{- $restores := and $cluster.restoreId (not (contains (print "--restore-id=" $cluster.restoreId | quote) $containers)) }}
 {{- if not (or $restores (contains $peerUrl $containers)) }}
 {{- $faults = append $faults "TLS for peers and clusterDomain change the peer URLs. Also set a new restore.id, and restore.from=members." }}
+{{- end }}
+{{- if and $restores $to (contains (print "--restore-to=" $to | quote) $containers) }}
+{{- $faults = append $faults "restore.to is left from the last restore, and would drop all later writes. Set it to \"\". For that moment again, first upgrade with an empty restore.id and restore.from." }}
 {{- end }}
 {{- $resizes := not (has (int .spec.replicas) (list 0 (int $.Values.members))) }}
 {{- if and $resizes (not $restores) (or $cluster.imageIsOld (not (contains "ETCD_AUTO_MEMBERS" $containers))) }}

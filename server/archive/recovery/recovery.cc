@@ -233,7 +233,8 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
   if (absl::IsOutOfRange(log_fault) && options.target.timeline == 0 &&
       catalog.backups()[0].timeline() != backups[0].timeline()) {
     log_fault = absl::OutOfRangeError(
-        absl::StrCat(log_fault.message(), ". --timeline chooses an older timeline"));
+        absl::StrCat(log_fault.message(),
+                     ". --timeline of `datumctl archive restore` chooses an older timeline"));
   }
   if (faults.empty()) return log_fault;
   if (!log_fault.ok())

@@ -60,9 +60,9 @@ absl::Status LogArchiver::CheckOwner() const {
     case Standing::kStranger:
       return absl::FailedPreconditionError(
           absl::StrCat("the archive belongs to another cluster (", owner,
-                       ") with other data directories. If its disks are lost, use `datumctl "
-                       "archive restore` or promote a standby. Otherwise use another "
-                       "--archive-url, or replace that cluster with `datumctl archive claim`"));
+                       ") with other data directories. If the archive has the right data, restore "
+                       "it, or promote a standby. If this cluster has, run `datumctl archive "
+                       "claim`. If both must go on, use another --archive-url"));
     case Standing::kOwner:
       break;
   }

@@ -60,8 +60,13 @@ func TestAllMembersGoOnFromTheNewestBackupButOnlyOnce(t *testing.T) {
 	s.restore("a", "backups")
 	s.has("saved")
 
+	used := s.put("later")
+	s.lose(0, 1, 2)
 	s.restore("b", "empty")
 	s.has("")
+	if revision := s.put("new"); revision <= used {
+		t.Fatalf("revision %d follows %d", revision, used)
+	}
 	s.lose(0, 1, 2)
 	s.start(0, 1, 2)
 	s.wait(`this restore was done before`, 0, 1, 2)
