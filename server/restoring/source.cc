@@ -18,6 +18,7 @@
 #include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/survey.h"
 #include "server/backups/offline_state.h"
+#include "server/backups/plain_backup.h"
 #include "server/backups/stopped_member.h"
 #include "server/config/invalid.h"
 #include "server/disk/data_dir.h"
@@ -108,7 +109,8 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
   return source;
 }
 
-absl::StatusOr<RestoreSource> NewestBackup(const BackupTraces& traces,
+absl::StatusOr<RestoreSource> NewestBackup(const Config& config, const std::string& work,
+                                           const BackupTraces& traces,
                                            const archive::Target& target) {
   if (target.revision)
     return Invalid("restore-to", "a backup is chosen by a time, not by a revision");
@@ -116,7 +118,21 @@ absl::StatusOr<RestoreSource> NewestBackup(const BackupTraces& traces,
   const auto later = traces.backups.upper_bound(target.time_ms.value_or(INT64_MAX) / 1000);
   if (later == traces.backups.begin())
     return RestoreSource{.text = "no backup before " + later->second};
-  return FileSource(std::prev(later)->second, static_cast<uint64_t>(std::prev(later)->first));
+  const auto& [seconds, path] = *std::prev(later);
+  RestoreSource source = FileSource(path, static_cast<uint64_t>(seconds));
+  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(config.restore.identity_file));
+  // Members that have started together write their backups in the same second.
+  const absl::Status read = WithPlainBackup(path, identities, work, [&](const std::string& plain) {
+    ASSIGN_OR_RETURN(const SnapshotStatus status, ReadSnapshotStatus(plain));
+    source.rank.push_back(static_cast<uint64_t>(status.summary.revision));
+    absl::StrAppend(&source.text, " with revision ", status.summary.revision);
+    return absl::OkStatus();
+  });
+  if (absl::IsDataLoss(read))
+    return RestoreSource{
+        .text = absl::StrCat(read.message(), ". --restore-to chooses an earlier backup")};
+  RETURN_IF_ERROR(read);
+  return source;
 }
 
 absl::StatusOr<std::shared_ptr<archive::ObjectStore>> OpenSourceStore(const Config& config,
@@ -139,10 +155,13 @@ absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::str
       return options.on_progress(base::ShareOf(done, all));
     };
     Restored restored;
-    ASSIGN_OR_RETURN(
-        const archive::Recovered recovered,
-        archive::RestoreDirectory({store.get(), options.identities, target, count, count}, options,
-                                  &restored));
+    auto replayed = archive::RestoreDirectory(
+        {store.get(), options.identities, target, count, count}, options, &restored);
+    if (absl::IsOutOfRange(replayed.status())) {
+      return absl::OutOfRangeError(absl::StrCat(
+          replayed.status().message(), ". Without --restore-to, the newest moment is restored"));
+    }
+    ASSIGN_OR_RETURN(const archive::Recovered recovered, std::move(replayed));
     for (const absl::Status& fault : recovered.faults)
       LOG(WARNING) << "restore passes over a backup error=" << base::Quoted(fault.message());
     LOG(INFO) << "archive replayed to=" << base::Quoted(archive::MomentText(recovered.point));
@@ -196,7 +215,7 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
   ASSIGN_OR_RETURN(const archive::Target target, RestoreTarget(config.restore.to));
   const bool is_url = from.find("://") != std::string::npos;
   const std::string path = from.substr(0, from.find('?'));
-  if (from == "backups") return NewestBackup(traces, target);
+  if (from == "backups") return NewestBackup(config, work, traces, target);
   if (from == "archive") return ArchiveSource(config, config.archive.url, target);
   if (is_url && !path.ends_with(".db") && !path.ends_with(".age"))
     return ArchiveSource(config, from, target);

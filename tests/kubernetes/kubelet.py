@@ -127,11 +127,12 @@ class PodWorker(threading.Thread):
             self.report("Running", bool(started and readiness.look()))
             time.sleep(0.2)
         due = time.monotonic() + self.pod["spec"]["terminationGracePeriodSeconds"]
-        if not self.held():
-            process.terminate()  # runc passes it on
         while process.poll() is None:
             if self.held() or time.monotonic() > due:
                 subprocess.run([*self.kubelet.runc, "kill", self.id, "KILL"], check=False,
                                capture_output=True)
+            else:
+                # runc passes it on. Linux drops it for a process 1 that is still being loaded.
+                process.terminate()
             time.sleep(0.1)
         return process.returncode

@@ -72,6 +72,20 @@ func TestAllMembersGoOnFromTheNewestBackupButOnlyOnce(t *testing.T) {
 	s.wait(`this restore was done before`, 0, 1, 2)
 }
 
+func TestOfBackupsOfOneSecondTheNewestWholeOneIsRestored(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.run("mkdir", "backups")
+	name := func(i int) string { return fmt.Sprintf("backups/p%d-20260301T120000Z-0123456789abcdef-1.db", i) }
+	for i := range 3 {
+		s.put(name(i))
+		s.has(name(i))
+		s.ctl("snapshot", "save", name(i))
+	}
+	s.run("truncate", "--size=-1", name(2))
+	s.restore("a", "backups", backups)
+	s.has(name(1))
+}
+
 func TestAMemberWithAnArchiveDoesNotBeginAnew(t *testing.T) {
 	s := startSet(t, 1, "--archive-url=file://"+t.TempDir())
 	s.said(0, "archive.*backup")
