@@ -2,6 +2,7 @@
 
 #include "server/app.h"
 
+#include <cstdint>
 #include <optional>
 #include <utility>
 
@@ -73,10 +74,14 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .run_long = [calls](const std::string& peer,
                           auto job) { calls->long_work.Post(peer, std::move(job)); },
       .token_ttl = std::chrono::ceil<std::chrono::seconds>(ttl),
-      .check_open = [calls] { return calls->CheckOpen(); }});
-  nacos::Listening* const listening = &face->listening();
-  member->Observe({.on_commit = [listening](auto batch) { listening->OnCommit(batch); },
-                   .on_installed = [listening] { listening->OnInstalled(); }});
+      .check_open = [calls] { return calls->CheckOpen(); },
+      .leases = &member->leases,
+      .cache_bytes = member->config.queue_bytes,
+      .quota_bytes = member->config.auto_compaction_retention.empty()
+                         ? static_cast<int64_t>(member->config.quota_backend_bytes)
+                         : 0});
+  member->Observe({.on_commit = std::bind_front(&nacos::Face::OnCommit, face.get()),
+                   .on_installed = std::bind_front(&nacos::Face::OnInstalled, face.get())});
   calls->AddCheck([checked = face.get()] { checked->Check(); });
   return face;
 }

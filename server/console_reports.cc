@@ -63,7 +63,7 @@ HealthReport::Sources HealthSourcesOf(const LocalMember* member, const Services*
 
 WatchersReport::AddOthers ListenersOf(nacos::Face* nacos) {
   if (nacos == nullptr) return nullptr;
-  return std::bind_front(&nacos::Listening::List, &nacos->listening());
+  return std::bind_front(&nacos::Face::ListListeners, nacos);
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "server/nacos/admin/admin.h"
 #include "server/nacos/config_routes.h"
-#include "server/nacos/naming.h"
+#include "server/nacos/naming/naming.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 
@@ -36,14 +36,42 @@ Face::Face(const Parts& parts)
                .run_long = parts.run_long,
                .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); }},
       listening_(gate_, state_, parts.methods),
-      sessions_(&backend_, &listening_),
+      naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases},
+                                       parts.cache_bytes, parts.quota_bytes)),
+      sessions_(&backend_,
+                [this](const std::shared_ptr<Session>& closed) {
+                  listening_.Drop(closed);
+                  naming_->Drop(closed);
+                }),
       http_(&backend_),
       grpc_(&backend_, &sessions_),
       threads_("nacos", kBlockingThreads, kBlockingJobsMax) {
   AddConfigRoutes(&listening_, parts.token_ttl, &http_);
   AddAdminRoutes(&http_);
   AddConfigMessages(&listening_, &grpc_);
-  AddNaming(&listening_, &http_, &grpc_);
+  AddNamingMessages(naming_.get(), &grpc_);
+  for (const auto add :
+       {AddInstanceRoutes, AddOverlayRoutes, AddServiceRoutes, AddPrometheusRoutes})
+    add(naming_.get(), &http_);
+}
+
+Face::~Face() = default;
+
+void Face::ListListeners(std::string key, int entries_max, datum::console::MemberWatchers list,
+                         const std::function<void(const datum::console::MemberWatchers&)>& done) {
+  if (!key.starts_with(kServicePrefix))
+    return listening_.List(std::move(key), entries_max, std::move(list), done);
+  naming_->subscriptions.List(std::move(key), entries_max, std::move(list), done);
+}
+
+void Face::OnCommit(std::span<const store::WriteOperation> batch) {
+  listening_.OnCommit(batch);
+  naming_->OnCommit(batch);
+}
+
+void Face::OnInstalled() {
+  listening_.OnInstalled();
+  naming_->OnInstalled();
 }
 
 // Clients stay with a silent member for many seconds, but leave one that refuses them at once.
@@ -64,6 +92,7 @@ void Face::Check() {
 void Face::BeginStop() {
   sessions_.Check(ErrorStatus(WireError::kStopped));
   listening_.Stop();
+  naming_->Stop();
 }
 
 void Face::AddRetentionRule() {

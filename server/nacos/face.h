@@ -8,13 +8,16 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "base/thread_pool.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
+#include "server/api/lease_clock.h"
 #include "server/nacos/client.h"
 #include "server/nacos/grpc_face.h"
 #include "server/nacos/http_face.h"
@@ -23,6 +26,8 @@
 #include "server/replica/gate.h"
 
 namespace server::nacos {
+
+struct Naming;
 
 class Face {
  public:
@@ -38,9 +43,14 @@ class Face {
     std::chrono::seconds token_ttl{};
     // Fails while the member serves no client at all.
     std::function<absl::Status()> check_open = absl::OkStatus;
+    LeaseClock* leases = nullptr;
+    // Those of Naming.
+    size_t cache_bytes = 0;
+    int64_t quota_bytes = 0;
   };
 
   explicit Face(const Parts& parts);
+  ~Face();
 
   // Call it several times in each election timeout, from one thread.
   void Check();
@@ -54,7 +64,14 @@ class Face {
         [this](const std::shared_ptr<rpc::HttpExchange>& exchange) { return http_.Open(exchange); };
   }
   const rpc::Registry& grpc() const { return grpc_.methods(); }
-  Listening& listening() { return listening_; }
+
+  // Adds the listeners of a configuration's key, or of a service's prefix, to `list`.
+  void ListListeners(std::string key, int entries_max, datum::console::MemberWatchers list,
+                     const std::function<void(const datum::console::MemberWatchers&)>& done);
+
+  // For the apply thread.
+  void OnCommit(std::span<const store::WriteOperation> batch);
+  void OnInstalled();
 
  private:
   enum class Rule { kUnknown, kAsked, kExists };
@@ -69,6 +86,7 @@ class Face {
   KnownPasswords passwords_;
   const Backend backend_;
   Listening listening_;
+  const std::unique_ptr<Naming> naming_;
   Sessions sessions_;
   HttpRoutes http_;
   GrpcRoutes grpc_;

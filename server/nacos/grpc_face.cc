@@ -25,6 +25,13 @@ void GrpcRequest::Answer(absl::StatusOr<JsonObject> fields) const {
   Fail(CodeOf(fields.status()), std::string(fields.status().message()));
 }
 
+void GrpcRequest::AnswerRepeatable(absl::StatusOr<JsonObject> fields) const {
+  if (fields.ok() || absl::IsUnavailable(fields.status()) || CodeOf(fields.status()) != 500)
+    return Answer(std::move(fields));
+  JsonObject none;
+  Send("ErrorResponse", 500, std::string(fields.status().message()), &none);
+}
+
 void GrpcRequest::Fail(int code, const std::string& message, JsonObject fields) const {
   Send(code == kNoSession ? "ErrorResponse" : response_type_, code, message, &fields);
 }
@@ -50,8 +57,10 @@ GrpcRoutes::GrpcRoutes(const Backend* backend, Sessions* sessions)
         backend_.run_long(call.peer(), [this, &call, bytes = std::move(bytes),
                                         done = std::move(done)] { Dispatch(call, bytes, done); });
       });
-  Add("HealthCheckRequest", "HealthCheckResponse",
-      [](const Request& request) { request->Answer(JsonObject()); });
+  Add("HealthCheckRequest", "HealthCheckResponse", [sessions](const Request& request) {
+    if (const auto session = sessions->Find(request->client())) session->Hear();
+    request->Answer(JsonObject());
+  });
   Add("ServerCheckRequest", "ServerCheckResponse", [](const Request& request) {
     JsonObject json;
     // With false, Java's client sleeps 100 ms at each connect. Its calls use up their retries in

@@ -45,6 +45,8 @@ class GrpcRequest {
 
   // Call one of these, once.
   void Answer(absl::StatusOr<JsonObject> fields) const;
+  // For a request that is safe to repeat. Go's client repeats it only after an ErrorResponse.
+  void AnswerRepeatable(absl::StatusOr<JsonObject> fields) const;
   void Fail(int code, const std::string& message, JsonObject fields = {}) const;
 
  private:

@@ -199,8 +199,13 @@ void HttpRoutes::Dispatch(const std::shared_ptr<HttpRequest>& request) const {
   const absl::Status parsed = request->Parse();
   if (!parsed.ok()) return request->Answer(parsed);
   const rpc::HttpRequest& head = request->exchange().request();
-  const auto found = routes_.find(absl::StrCat(head.method == "HEAD" ? "GET" : head.method, " ",
-                                               absl::StripSuffix(head.path, "/")));
+  std::string route = absl::StrCat(head.method == "HEAD" ? "GET" : head.method, " ",
+                                   absl::StripSuffix(head.path, "/"));
+  auto found = routes_.find(route);
+  for (int parts = 0; parts < 3 && found == routes_.end(); ++parts) {
+    route = route.substr(0, route.rfind('/'));
+    found = routes_.find(route + "/*");
+  }
   if (found != routes_.end()) {
     for (const auto& [parameter, handler] : found->second) {
       if (parameter.empty() || FlagOf((*request)[parameter], false)) return handler(request);

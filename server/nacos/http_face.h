@@ -88,7 +88,8 @@ class HttpRoutes {
   explicit HttpRoutes(const Backend* backend) : backend_(*backend) {}
 
   // `route` is "GET /nacos/v1/cs/configs". With "?search" at its end, it takes only requests that
-  // have this parameter, and not as false (FlagOf). Those routes come first.
+  // have this parameter, and not as false (FlagOf). Those routes come first. A last "/*" stands
+  // for up to three more parts of the path.
   void Add(const std::string& route, Handler handler);
   void AddBlocking(const std::string& route, BlockingHandler handler);
 

@@ -7,7 +7,7 @@
 //   /nacos/config/NAMESPACE/GROUP/DATA_ID+beta      JSON: the content, and who gets it
 //   /nacos/config/NAMESPACE/GROUP/DATA_ID+tag.TAG   JSON: the content
 //   /nacos/namespace/NAMESPACE                      JSON: name and description
-//   /nacos/service/NAMESPACE/GROUP/SERVICE/...      JSON: one persistent instance
+//   /nacos/service/NAMESPACE/GROUP/SERVICE/...      see naming/instance.h
 //
 // "+" sorts before all characters of names. So one range has a configuration with its companions,
 // and one permission on a prefix covers them too.

@@ -4,12 +4,10 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <utility>
 
 #include "base/status.h"
 #include "base/utf8.h"
-#include "server/nacos/instances.h"
 #include "server/replica/errors.h"
 #include "store/format/keys.h"
 
@@ -39,7 +37,6 @@ struct Listener::Topic {
   Topic(std::string name, std::shared_ptr<rpc::MemoryAccount> account)
       : key(std::move(name)), memory(std::move(account)) {}
 
-  bool is_service() const { return key.ends_with('/'); }
   std::string_view Md5For(const Audience& audience) const {
     const Release* const release = stored.For(audience);
     return release == nullptr ? std::string_view() : release->md5;
@@ -65,7 +62,6 @@ struct Listener::Topic {
       if (added != stored.releases.end()) std::string().swap(added->second.content);
       return true;
     };
-    if (!is_service())
       RETURN_IF_ERROR(view.keys().Scan({key, EndOfTopic(key)}, store::kNewest, add));
     size_t bytes = kTopicBytes + key.size();
     for (const auto& [suffix, release] : stored.releases)
@@ -90,12 +86,18 @@ ConfigId IdOf(const Interest& interest) {
 }
 
 std::string_view TopicOf(std::string_view key) {
-  if (key.starts_with(kConfigPrefix)) return ContentKeyOf(key);
-  return key.starts_with(kServicePrefix) ? key.substr(0, key.rfind('/') + 1) : std::string_view();
+  return key.starts_with(kConfigPrefix) ? ContentKeyOf(key) : std::string_view();
 }
 
 std::string EndOfTopic(std::string_view topic) {
   return topic.ends_with('/') ? store::EndOfPrefix(topic) : EndOfConfig(topic);
+}
+
+void DescribeListener(const Listener::Identity& who, const store::Caller& caller,
+                      datum::console::Watcher* watcher) {
+  watcher->set_client(base::Printable(who.peer));
+  watcher->set_user(base::Printable(caller.user));
+  watcher->set_user_agent(base::Printable(who.user_agent.substr(0, kAgentBytesMax)));
 }
 
 ListenerIndex::ListenerIndex() = default;
@@ -182,27 +184,10 @@ absl::Status ListenerIndex::Refresh(const store::View& view, Topic* topic) {
       topic->Md5For({}) == md5_before) {
     return absl::OkStatus();
   }
-  std::vector<std::string> instances;
-  const auto add = [&instances](std::string_view, const store::Datum& datum) {
-    instances.emplace_back(datum.value);
-    return instances.size() < kInstancesMax;
-  };
-  if (topic->is_service())
-    RETURN_IF_ERROR(view.keys().Scan({topic->key, end}, store::kNewest, add));
-  // Most subscribers ask for the same clusters.
-  std::map<std::string, std::string> infos;
-  const auto info = [&](const std::string& clusters) -> const std::string& {
-    std::string& json = infos[clusters];
-    if (json.empty())
-      json = ServiceInfo(ServiceId::OfPrefix(topic->key), {clusters}, instances, topic->revision);
-    return json;
-  };
   for (Listener* const listener : topic->listeners) {
     const absl::Status allowed = view.auth->CheckRead(listener->caller_, topic->key, end);
     if (!allowed.ok()) {
       listener->OnEnd(FromStore(allowed));
-    } else if (topic->is_service()) {
-      listener->OnService(topic->key, info);
     } else {
       Tell(*topic, listener, &listener->entries_.at(topic));
     }
@@ -228,10 +213,7 @@ void ListenerIndex::List(std::string_view topic, int entries_max,
     const std::string_view md5 = known->Md5For(listener->identity_.audience);
     const bool is_current = listener->entries_.at(known).md5_hash == HashOf(md5);
     datum::console::Watcher* const watcher = list->add_watchers();
-    watcher->set_client(base::Printable(listener->identity_.peer));
-    watcher->set_user(base::Printable(listener->caller_.user));
-    watcher->set_user_agent(
-        base::Printable(listener->identity_.user_agent.substr(0, kAgentBytesMax)));
+    DescribeListener(listener->identity_, listener->caller_, watcher);
     watcher->mutable_range()->set_key(known->key);
     // A write of the same content is not told, so the revision is that of the last look.
     watcher->set_sent_revision(is_current ? known->revision : 0);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// listener_index.h: who listens to which configuration or service on this member.
+// listener_index.h: who listens to which configuration on this member.
 //
-// A topic is the key of a configuration, or the prefix of a service, that somebody listens to. It
+// A topic is the key of a configuration that somebody listens to. It
 // has the md5 of each release, so a listener is compared without reading the store. Entering and
 // comparing are one step, and changes come in the same queue. So no change falls between them.
 //
@@ -19,7 +19,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "proto/console.pb.h"
 #include "rpc/client_memory.h"
@@ -27,9 +26,6 @@
 #include "store/kv/view.h"
 
 namespace server::nacos {
-
-// A list of instances has no more.
-inline constexpr size_t kInstancesMax = 10'000;
 
 // What a client asks to hear of.
 struct Interest {
@@ -44,7 +40,7 @@ struct Interest {
 ConfigId IdOf(const Interest& interest);
 // The topic that a key belongs to. Empty for other keys.
 std::string_view TopicOf(std::string_view key);
-// The end of a topic's range of keys.
+// The end of the keys of a configuration, or of a service's prefix.
 std::string EndOfTopic(std::string_view topic);
 
 class Listener {
@@ -64,12 +60,10 @@ class Listener {
 
   // These must not call the index.
   virtual void OnConfig(const Interest& changed) = 0;
-  // `info` returns Nacos's ServiceInfo for a list of clusters.
-  using ServiceInfoOf = absl::FunctionRef<const std::string&(const std::string& clusters)>;
-  virtual void OnService(const std::string& prefix, ServiceInfoOf info) {}
   // It will hear nothing more.
   virtual void OnEnd(const absl::Status& why) = 0;
 
+  const Identity& identity() const { return identity_; }
   const Audience& audience() const { return identity_.audience; }
 
  private:
@@ -90,6 +84,9 @@ class Listener {
   bool is_dropped_ = false;
   absl::flat_hash_map<Topic*, Entry> entries_;
 };
+
+void DescribeListener(const Listener::Identity& who, const store::Caller& caller,
+                      datum::console::Watcher* watcher);
 
 class ListenerIndex {
  public:

@@ -14,7 +14,6 @@ namespace {
 using datum::nacos::ListenRequest;
 using datum::nacos::ListenResponse;
 
-constexpr char kListenMethod[] = "/datum.nacos.Nacos/Listen";
 // If more changes wait, all topics are read again instead.
 constexpr size_t kChangedBytesMax = 8 << 20;
 constexpr size_t kChangeBytes = 64;

@@ -3,12 +3,12 @@
 #include "server/nacos/session.h"
 
 #include <array>
+#include <cstdint>
 #include <utility>
 
-#include "base/status.h"
+#include "absl/strings/numbers.h"
 #include "proto/nacos.pb.h"
 #include "server/http/respond.h"
-#include "server/nacos/instances.h"
 
 namespace server::nacos {
 namespace {
@@ -18,11 +18,19 @@ constexpr base::Duration kSetupWait = std::chrono::seconds(3);
 constexpr size_t kUnreadBytesMax = 8 << 20;
 // Later messages only acknowledge pushes.
 constexpr size_t kSetupBytesMax = 32 << 10;
-constexpr size_t kSubscriptionBytes = 128;
 constexpr size_t kUnansweredBytes = 256;
 // Counted from the first push.
 constexpr std::array<base::Duration, 3> kRepeatAfter = {
     std::chrono::milliseconds(500), std::chrono::seconds(2), std::chrono::seconds(6)};
+
+// 0 if it is no acknowledgement.
+int64_t AcknowledgedIn(const std::string& message) {
+  datum::nacos::Payload payload;
+  if (message.size() > kSetupBytesMax || !rpc::Parse(message, &payload)) return 0;
+  const Json json = Json::Parse(payload.body().value()).value_or(Json());
+  int64_t push = 0;
+  return absl::SimpleAtoi(json["requestId"].text, &push) ? push : 0;
+}
 
 }  // namespace
 
@@ -31,21 +39,6 @@ std::string PayloadOf(const std::string& type, std::string json) {
   payload.mutable_metadata()->set_type(type);
   payload.mutable_body()->set_value(std::move(json));
   return payload.SerializeAsString();
-}
-
-absl::StatusOr<size_t> Session::Subscribe(const std::string& prefix, const std::string& clusters,
-                                          bool on) {
-  const size_t bytes = kSubscriptionBytes + prefix.size() + clusters.size();
-  const std::lock_guard lock(mutex_);
-  if (on && !subscriptions_.contains({prefix, clusters})) {
-    RETURN_IF_ERROR(subscription_memory_.TrySet(subscription_bytes_ + bytes));
-    subscription_bytes_ += bytes;
-    subscriptions_.emplace(prefix, clusters);
-  } else if (!on && subscriptions_.erase({prefix, clusters}) > 0) {
-    subscription_memory_.Set(subscription_bytes_ -= bytes);
-  }
-  const auto first = subscriptions_.lower_bound({prefix, ""});
-  return std::distance(first, subscriptions_.lower_bound({prefix + '\0', ""}));
 }
 
 void Session::AcknowledgeSetup() {
@@ -91,29 +84,41 @@ void Session::PushConfig(const Interest& changed) {
   Push("ConfigChangeNotifyRequest", &json.Text("module", "config"));
 }
 
-void Session::OnService(const std::string& prefix, ServiceInfoOf info) {
+int64_t Session::PushService(JsonObject json) {
+  has_service_pushes_ = true;
   const std::lock_guard lock(mutex_);
-  for (auto next = subscriptions_.lower_bound({prefix, ""});
-       next != subscriptions_.end() && next->first == prefix; ++next) {
-    PushService(prefix, info(next->second));
-  }
+  return *unacknowledged_.insert(Push("NotifySubscriberRequest", &json.Text("module", "naming")))
+              .first;
 }
 
-void Session::PushService(const std::string& prefix, const std::string& info) {
-  const ServiceId id = ServiceId::OfPrefix(prefix);
+bool Session::TakeUnacknowledged(int64_t push) {
+  const std::lock_guard lock(mutex_);
+  return unacknowledged_.erase(push) > 0;
+}
+
+void Session::Probe() {
   JsonObject json;
-  json.Text("namespace", id.tenant).Text("groupName", id.group).Text("serviceName", id.name);
-  Push("NotifySubscriberRequest", &json.Raw("serviceInfo", info).Text("module", "naming"));
+  Push("ClientDetectionRequest", &json.Text("module", "internal"));
 }
 
-void Session::Push(const char* type, JsonObject* json) {
-  json->Text("requestId", std::to_string(++last_push_)).Raw("headers", "{}");
+void Session::Hear(int64_t push) {
+  heard_at_ = clock_->Now();
+  TakeUnacknowledged(push);
+}
+
+int64_t Session::Push(const char* type, JsonObject* json) {
+  const int64_t number = ++last_push_;
+  json->Text("requestId", std::to_string(number)).Raw("headers", "{}");
   if (stream_->Write(PayloadOf(type, json->Finish())) > kUnreadBytesMax) {
     OnEnd(absl::ResourceExhaustedError("datum: the client does not read its pushes"));
   }
+  return number;
 }
 
-void Session::OnEnd(const absl::Status& why) { stream_->Abort(why); }
+void Session::OnEnd(const absl::Status& why) {
+  was_dismissed_ = true;
+  stream_->Abort(why);
+}
 
 class Sessions::Reader final : public rpc::StreamHandler {
  public:
@@ -121,7 +126,7 @@ class Sessions::Reader final : public rpc::StreamHandler {
       : sessions_(*sessions), stream_(std::move(stream)) {}
 
   void OnMessage(std::string message) override {
-    if (session_ != nullptr) return;
+    if (session_ != nullptr) return session_->Hear(AcknowledgedIn(message));
     datum::nacos::Payload payload;
     if (message.size() > kSetupBytesMax || !rpc::Parse(message, &payload) ||
         payload.metadata().type() != "ConnectionSetupRequest") {
@@ -193,7 +198,8 @@ void Sessions::Add(Connection connection, const std::shared_ptr<Session>& sessio
 }
 
 void Sessions::Remove(Connection connection, const std::shared_ptr<Session>& session) {
-  listening_->Drop(session);
+  session->is_closed_ = true;
+  on_closed_(session);
   const std::lock_guard lock(mutex_);
   // A later stream of the connection may have taken its place.
   const auto found = sessions_.find(connection);

@@ -30,10 +30,6 @@ class Session final : public Listener {
   Session(Identity identity, std::shared_ptr<rpc::Stream> stream, const base::Clock* clock)
       : Listener(std::move(identity)), stream_(std::move(stream)), clock_(clock) {}
 
-  // A client subscribes to a service once for each list of clusters. Returns how many are left.
-  // Errors: ResourceExhausted.
-  absl::StatusOr<size_t> Subscribe(const std::string& prefix, const std::string& clusters, bool on);
-
   // A client that has named its abilities waits for those of the server.
   void AcknowledgeSetup();
 
@@ -41,36 +37,52 @@ class Session final : public Listener {
   // forget it. So a push is repeated a few times, until a listen names its configuration.
   void OnListen(const std::vector<Interest>& interests);
   void RepeatPushes();
-  // `info` is Nacos's ServiceInfo.
-  void PushService(const std::string& prefix, const std::string& info);
+  // Returns the number for TakeUnacknowledged, which must be called for it once.
+  int64_t PushService(JsonObject json);
+  bool TakeUnacknowledged(int64_t push);
+
+  // Asks for a sign of life.
+  void Probe();
+  // Notes one. It may acknowledge a push.
+  void Hear(int64_t push = 0);
+
+  base::TimePoint opened_at() const { return opened_at_; }
+  base::TimePoint heard_at() const { return heard_at_; }
+  // The server has ended the stream, so the client may well be alive.
+  bool was_dismissed() const { return was_dismissed_; }
+  bool is_closed() const { return is_closed_; }
+  bool has_service_pushes() const { return has_service_pushes_; }
 
   void OnConfig(const Interest& changed) override;
-  void OnService(const std::string& prefix, ServiceInfoOf info) override;
   // The client then connects again, and listens to everything again.
   void OnEnd(const absl::Status& why) override;
 
  private:
+  friend class Sessions;
+
   struct Unanswered {
     base::TimePoint pushed_at;
     size_t repeats = 0;
   };
 
   void PushConfig(const Interest& changed);
-  void Push(const char* type, JsonObject* json);
+  int64_t Push(const char* type, JsonObject* json);
   // Requires: mutex_ is held.
   void ClaimUnanswered();
 
   const std::shared_ptr<rpc::Stream> stream_;
   const base::Clock* const clock_;
   std::atomic<int64_t> last_push_ = 0;
+  const base::TimePoint opened_at_ = clock_->Now();
+  std::atomic<base::TimePoint> heard_at_ = opened_at_;
+  std::atomic<bool> was_dismissed_ = false;
+  std::atomic<bool> is_closed_ = false;
+  std::atomic<bool> has_service_pushes_ = false;
   std::mutex mutex_;
   // The fields below are guarded by mutex_. This one is by key and Interest::omits_namespace.
   std::map<std::pair<std::string, bool>, Unanswered> unanswered_;
   rpc::MemoryClaim unanswered_memory_{stream_->account()};
-  // Prefixes and clusters.
-  std::set<std::pair<std::string, std::string>> subscriptions_;
-  size_t subscription_bytes_ = 0;
-  rpc::MemoryClaim subscription_memory_{stream_->account()};
+  std::set<int64_t> unacknowledged_;
 };
 
 class Sessions {
@@ -78,9 +90,9 @@ class Sessions {
   // Gets null if the client has opened no stream in time.
   using Found = std::function<void(std::shared_ptr<Session> session)>;
 
-  // Both must outlive this object.
-  Sessions(const Backend* backend, Listening* listening)
-      : backend_(*backend), listening_(listening) {}
+  // `backend` must outlive this object. `on_closed` gets each session whose stream has ended.
+  Sessions(const Backend* backend, Found on_closed)
+      : backend_(*backend), on_closed_(std::move(on_closed)) {}
 
   // An rpc::StreamOpener.
   std::unique_ptr<rpc::StreamHandler> Open(std::shared_ptr<rpc::Stream> stream);
@@ -106,7 +118,7 @@ class Sessions {
   void Remove(Connection connection, const std::shared_ptr<Session>& session);
 
   const Backend& backend_;
-  Listening* const listening_;
+  const Found on_closed_;
   mutable std::mutex mutex_;
   // Guarded by mutex_.
   std::map<Connection, std::shared_ptr<Session>> sessions_;

@@ -21,9 +21,9 @@
 #include "server/nacos/archive/archive.h"
 #include "server/nacos/archive/metadata.h"
 #include "server/nacos/archive/zip_file.h"
-#include "server/nacos/instances.h"
 #include "server/nacos/json.h"
 #include "server/nacos/layout.h"
+#include "server/nacos/naming/instance.h"
 
 namespace server::nacos {
 namespace {

@@ -203,6 +203,10 @@ func BenchmarkListeners(b *testing.B) {
 			b.Errorf("%s: p99 is above %v", protocol, delayMax)
 		}
 	}
+	checkMemory(b, cluster)
+}
+
+func checkMemory(b *testing.B, cluster *launcher.Cluster) {
 	fmt.Println()
 	for _, member := range cluster.Members {
 		peak := memoryOf(b, member, "VmHWM")

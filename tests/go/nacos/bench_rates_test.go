@@ -233,6 +233,11 @@ func BenchmarkRates(b *testing.B) {
 		}
 	}
 	var loads []*load
+	for system, members := range systems {
+		registerForQueries(b, members)
+		loads = append(loads, &load{name: "query, gRPC | " + names[system], members: members, connect: queriesByGRPC},
+			&load{name: "query, HTTP | " + names[system], members: members, connect: queriesByHTTP})
+	}
 	for _, verb := range []string{"read", "publish"} {
 		add := func(way string, system int, connect func(*testing.B, *launcher.Member) (operation, func())) {
 			loads = append(loads, &load{name: verb + ", " + way + " | " + names[system],

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,9 @@ type GRPC struct {
 	Token string // sent as the header accessToken
 	// Has each push, after it was acknowledged. It is closed when the stream ends.
 	Pushes chan Payload
+
+	// The client acknowledges nothing any more, like a frozen one.
+	Mute atomic.Bool
 
 	connection *grpc.ClientConn
 }
@@ -100,8 +104,10 @@ func (g *GRPC) acknowledge(stream grpc.ClientStream) {
 			return
 		}
 		// If this fails, RecvMsg fails too.
-		_ = stream.SendMsg(&Payload{Type: strings.TrimSuffix(push.Type, "Request") + "Response",
-			Body: fmt.Appendf(nil, `{"resultCode":200,"requestId":%q}`, request.RequestID)})
+		if !g.Mute.Load() {
+			_ = stream.SendMsg(&Payload{Type: strings.TrimSuffix(push.Type, "Request") + "Response",
+				Body: fmt.Appendf(nil, `{"resultCode":200,"requestId":%q}`, request.RequestID)})
+		}
 		if push.Type != "ClientDetectionRequest" {
 			g.Pushes <- push
 		}
@@ -179,6 +185,23 @@ func (g *GRPC) NextPush(kind string, result any) error {
 
 // ErrStreamEnded means that no more pushes will come.
 var ErrStreamEnded = errors.New("the stream has ended")
+
+// Register replaces the ephemeral instances that this connection has in a service of the default group.
+func (g *GRPC) Register(service string, instances ...Fields) error {
+	fields := Fields{"namespace": "public", "groupName": "DEFAULT_GROUP", "serviceName": service}
+	if len(instances) == 1 {
+		fields["type"], fields["instance"] = "registerInstance", instances[0]
+		return g.Call("InstanceRequest", fields, nil)
+	}
+	fields["type"], fields["instances"] = "batchRegisterInstance", instances
+	return g.Call("BatchInstanceRequest", fields, nil)
+}
+
+// At returns an ephemeral instance on port 80.
+func At(ip string, metadata Fields) Fields {
+	return Fields{"ip": ip, "port": 80, "weight": 1.0, "healthy": true, "enabled": true, "ephemeral": true,
+		"clusterName": "DEFAULT", "metadata": metadata}
+}
 
 // Publish implements Client.
 func (g *GRPC) Publish(config Config, content string, with With) error {

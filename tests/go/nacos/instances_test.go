@@ -24,7 +24,12 @@ type instance struct {
 	Metadata  map[string]string
 }
 
-type service struct{ Hosts []instance }
+type service struct {
+	Name                     string
+	Hosts                    []instance
+	LastRefTime              int64
+	ReachProtectionThreshold bool
+}
 
 func (s service) addresses() string {
 	var all []string
@@ -128,21 +133,4 @@ func TestASubscriberFollowsTheInstancesOfItsService(t *testing.T) {
 
 	must.Succeed(t, changeByGRPC(connection, "PersistentInstanceRequest", "deregisterInstance", "10.0.0.2", false))
 	wantPushed("")
-}
-
-func TestEphemeralInstancesAreRefusedWithTheReason(t *testing.T) {
-	t.Parallel()
-	cluster := Start(t, 1)
-	web := HTTP{Address: cluster.Member(0).NacosAddress}
-	connection := Connect(t, web.Address, clientIP)
-	for i, err := range []error{
-		changeByHTTP(web, "POST", "10.0.0.1", "ephemeral=true"),
-		changeByHTTP(web, "POST", "10.0.0.1", ""), // ephemeral is Nacos's default
-		changeByGRPC(connection, "InstanceRequest", "registerInstance", "10.0.0.1", true),
-	} {
-		if CodeOf(err) != 400 || !strings.Contains(err.Error(), "ephemeral") {
-			t.Errorf("request %d: %v", i, err)
-		}
-	}
-	wantNoKeys(t, cluster)
 }

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/beats.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/numbers.h"
+#include "base/status.h"
+#include "server/nacos/configs.h"
+#include "server/nacos/naming/service_cache.h"
+#include "server/replica/errors.h"
+#include "store/kv/view.h"
+
+namespace server::nacos {
+namespace {
+
+constexpr int64_t kBeatTimeMaxMs = int64_t{24} * 3600 * 1000;
+
+std::chrono::seconds TtlOf(int64_t ms) {
+  return std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(ms));
+}
+
+// Reads both keys, gives each a living lease, and writes what has changed.
+class BeatCall : public std::enable_shared_from_this<BeatCall> {
+ public:
+  BeatCall(const NamingParts& parts, const Client& client, ServiceId service, Instance instance,
+           BeatKind kind, Client::Done<BeatTimes> done)
+      : parts_(parts),
+        client_(client.shared_from_this()),
+        service_(std::move(service)),
+        instance_(std::move(instance)),
+        kind_(kind),
+        done_(std::move(done)) {}
+
+  void Begin() {
+    if (++attempts_ > kAttemptsMax)
+      return done_(absl::AbortedError("datum: others keep changing this instance"));
+    PermitRead(*client_, service_.Prefix(), [self = shared_from_this()](const auto& caller) {
+      const absl::Status planned = caller.ok() ? self->Plan(*caller) : caller.status();
+      if (!planned.ok()) return self->done_(planned);
+      self->Lease(0);
+    });
+  }
+
+ private:
+  struct Leased {
+    std::string key;
+    std::string value;
+    int64_t revision = 0;
+    int64_t lease = 0;
+    std::chrono::seconds ttl{};
+    bool is_wanted = true;
+    bool is_new = false;
+  };
+
+  absl::Status Read(const store::Caller& caller) {
+    keys_ = {{{instance_.Key(service_) + kBeatSuffix}, {instance_.Key(service_) + kHealthySuffix}}};
+    return FromStore(parts_.state->WithView([&](const std::shared_ptr<const store::View>& view) {
+      for (Leased& one : keys_) {
+        RETURN_IF_ERROR(store::Access(*view->auth, caller).CheckWrite(one.key, ""));
+        RETURN_IF_ERROR(view->keys()
+                            .Get(one.key, store::kNewest,
+                                 [&](const store::Datum& datum) {
+                                   one = {one.key, std::string(datum.value),
+                                          datum.mod_revision.main, datum.lease};
+                                 })
+                            .status());
+      }
+      return absl::OkStatus();
+    }));
+  }
+
+  absl::Status Plan(const store::Caller& caller) {
+    RETURN_IF_ERROR(Read(caller));
+    auto& [beat, healthy] = keys_;
+    const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
+    const bool is_known = beat.lease != 0 && stored.ok();
+    if (kind_ == BeatKind::kLight && !is_known) return absl::NotFoundError("no matched ip found");
+    const Instance& wanted = is_known && kind_ != BeatKind::kRegister ? *stored : instance_;
+    ASSIGN_OR_RETURN(times_, BeatTimes::Of(wanted.metadata));
+    ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
+    // Its times may have changed too.
+    if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
+    beat.ttl = TtlOf(times_.delete_ms);
+    healthy.ttl = TtlOf(times_.unhealthy_ms);
+    healthy.is_wanted = wanted.healthy || kind_ != BeatKind::kRegister;
+    return absl::OkStatus();
+  }
+
+  void Lease(size_t index) {
+    if (index == keys_.size() || !keys_[index].is_wanted) return Write();
+    Leased& one = keys_[index];
+    if (one.lease == 0) {
+      return GrantLease(
+          *client_, one.ttl,
+          [self = shared_from_this(), &one, index](const absl::StatusOr<int64_t>& lease) {
+            if (!lease.ok()) return self->done_(lease.status());
+            one.lease = *lease;
+            one.is_new = true;
+            self->Lease(index + 1);
+          });
+    }
+    parts_.leases->KeepAlive(
+        one.lease, parts_.gate->Now() + parts_.gate->options().request_timeout,
+        [self = shared_from_this(), index](const absl::StatusOr<int64_t>& ttl) {
+          if (!ttl.ok()) return self->done_(ttl.status());
+          *ttl == 0 ? self->Begin() : self->Lease(index + 1);
+        });
+  }
+
+  void Write() {
+    etcdserverpb::TxnRequest txn;
+    for (const Leased& one : keys_) {
+      if (one.is_new) *txn.add_success() = PutOp(one.key, one.value, one.lease);
+      if (!one.is_wanted && one.revision != 0) *txn.add_success() = DeleteOp(one.key);
+    }
+    if (txn.success().empty()) return done_(times_);
+    // A beat must not undo a registration or its end.
+    if (kind_ != BeatKind::kRegister || !keys_[0].is_new)
+      RequireRevision(keys_[0].key, keys_[0].revision, &txn);
+    client_->Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, txn, [self = shared_from_this()](const auto& written) {
+          if (IsLeaseGone(written.status()) || (written.ok() && !written->succeeded()))
+            return self->Begin();
+          if (!written.ok()) return self->done_(written.status());
+          self->done_(self->times_);
+        });
+  }
+
+  const NamingParts& parts_;
+  const std::shared_ptr<const Client> client_;
+  const ServiceId service_;
+  const Instance instance_;
+  const BeatKind kind_;
+  const Client::Done<BeatTimes> done_;
+  int attempts_ = 0;
+  BeatTimes times_;
+  // Those with kBeatSuffix and with kHealthySuffix.
+  std::array<Leased, 2> keys_;
+};
+
+}  // namespace
+
+absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
+  BeatTimes times;
+  const auto read = [&metadata](const char* name, int64_t* field) {
+    const auto found = metadata.find(name);
+    int64_t ms = 0;
+    // Nacos ignores what is no number.
+    if (found != metadata.end() && absl::SimpleAtoi(found->second, &ms) && ms > 0)
+      *field = std::min(ms, kBeatTimeMaxMs);
+  };
+  read("preserved.heart.beat.interval", &times.interval_ms);
+  read("preserved.heart.beat.timeout", &times.unhealthy_ms);
+  read("preserved.ip.delete.timeout", &times.delete_ms);
+  if (times.interval_ms <= std::min(times.unhealthy_ms, times.delete_ms)) return times;
+  return absl::InvalidArgumentError(
+      "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");
+}
+
+void Beat(const NamingParts& parts, const Client& client, const ServiceId& service,
+          Instance instance, BeatKind kind, Client::Done<BeatTimes> done) {
+  if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
+    return done(format);
+  instance.ephemeral = true;
+  std::make_shared<BeatCall>(parts, client, service, std::move(instance), kind, std::move(done))
+      ->Begin();
+}
+
+void EndBeats(const Client& client, const ServiceId& service, const Instance& instance,
+              const StatusDone& done) {
+  const std::string key = instance.Key(service);
+  client.Call<etcdserverpb::TxnResponse>(
+      kTxnMethod, TxnOf({DeleteOp(key + kBeatSuffix), DeleteOp(key + kHealthySuffix)}),
+      [done](const auto& deleted) { done(deleted.status()); });
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// instance.h: services and their instances, as datums and in Nacos's JSON.
+//
+//   PREFIX = /nacos/service/NAMESPACE/GROUP/SERVICE/      ADDRESS = CLUSTER#IP#PORT
+//
+//   PREFIX ADDRESS            a persistent instance
+//   PREFIX ADDRESS +session   a list of instances, on the lease of a gRPC connection
+//   PREFIX ADDRESS +beat      an instance that beats by HTTP, on a lease of its own
+//   PREFIX ADDRESS +healthy   exists while its beats are in time, on a shorter lease
+//   PREFIX ADDRESS +overlay   what an operator has changed
+//   PREFIX +service           the settings of the service
+//
+// Anybody with the right may write these keys, so what cannot be read is left out.
+
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "server/nacos/json.h"
+
+namespace server::nacos {
+
+inline constexpr char kSessionSuffix[] = "+session";
+inline constexpr char kBeatSuffix[] = "+beat";
+inline constexpr char kHealthySuffix[] = "+healthy";
+inline constexpr char kOverlaySuffix[] = "+overlay";
+inline constexpr char kSettingsSuffix[] = "+service";
+
+struct ServiceId {
+  // `name` may be "GROUP@@NAME". Errors: InvalidArgument.
+  static absl::StatusOr<ServiceId> Of(const std::string& tenant, const std::string& group,
+                                      const std::string& name);
+  // Requires: it has the slashes of a result of Prefix.
+  static ServiceId OfPrefix(const std::string& prefix);
+
+  std::string Prefix() const;
+  std::string FullName() const { return group + "@@" + name; }
+
+  std::string tenant;
+  std::string group;
+  std::string name;
+};
+
+// The parts of a key below kServicePrefix.
+struct InstanceKey {
+  static InstanceKey Of(std::string_view key);
+
+  std::string_view prefix;
+  std::string_view address;
+  std::string_view suffix;
+};
+
+using Metadata = std::map<std::string, std::string>;
+
+// Errors: InvalidArgument.
+absl::StatusOr<Metadata> MetadataOf(const Json& json);
+std::string EncodeMetadata(const Metadata& metadata);
+
+// Errors: InvalidArgument if a value has over 16 KiB.
+absl::StatusOr<std::string> WithinLimit(std::string value);
+
+struct Instance {
+  // Reads a stored value or Nacos's form. Errors: InvalidArgument.
+  static absl::StatusOr<Instance> Of(const Json& json);
+
+  std::string Address() const;
+  // Without a suffix.
+  std::string Key(const ServiceId& service) const { return service.Prefix() + Address(); }
+  // Both the stored value and Nacos's form.
+  std::string Encode(const ServiceId& service) const;
+
+  std::string ip;
+  int port = 0;
+  std::string cluster;
+  double weight = 1;
+  bool healthy = true;
+  bool enabled = true;
+  bool ephemeral = false;
+  // Only of an ephemeral instance, if its client has chosen one.
+  std::string id;
+  Metadata metadata;
+};
+
+struct Overlay {
+  static Overlay Decode(std::string_view value);
+  std::string Encode() const;
+  void ApplyTo(Instance* instance) const;
+
+  std::optional<double> weight;
+  std::optional<bool> enabled;
+  Metadata metadata;
+};
+
+struct ServiceSettings {
+  static ServiceSettings Decode(std::string_view value);
+  std::string Encode() const;
+
+  double protect_threshold = 0;
+  Metadata metadata;
+};
+
+std::string JsonNumber(double number);
+
+}  // namespace server::nacos

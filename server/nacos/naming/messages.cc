@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The gRPC calls for services.
+
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/status.h"
+#include "server/nacos/naming/naming.h"
+#include "server/nacos/naming/persistent.h"
+#include "server/nacos/naming/service_list.h"
+#include "server/replica/errors.h"
+
+namespace server::nacos {
+namespace {
+
+using Message = GrpcRoutes::Request;
+
+absl::StatusOr<ServiceId> ServiceOf(const GrpcRequest& request) {
+  return ServiceId::Of(request["namespace"], request["groupName"], request["serviceName"]);
+}
+
+StatusDone AnswerWithType(const Message& request) {
+  return [request](const absl::Status& status) {
+    if (!status.ok()) return request->AnswerRepeatable(status);
+    request->Answer(JsonObject().Text("type", (*request)["type"]));
+  };
+}
+
+absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
+                                            std::span<const Json> instances) {
+  if (instances.size() > kBatchMax)
+    return absl::InvalidArgumentError("datum: a batch can have 1000 instances");
+  // Dubbo repeats an address with other metadata.
+  std::map<std::string, std::set<std::string>> by_key;
+  for (const Json& json : instances) {
+    ASSIGN_OR_RETURN(const Instance instance, Instance::Of(json));
+    if (!instance.ephemeral)
+      return absl::InvalidArgumentError("datum: a batch can have only ephemeral instances");
+    ASSIGN_OR_RETURN(std::string value, WithinLimit(instance.Encode(service)));
+    by_key[instance.Key(service) + kSessionSuffix].insert(std::move(value));
+  }
+  Registration registration = {service.Prefix()};
+  for (const auto& [key, values] : by_key)
+    registration.values[key] = JsonList({values.begin(), values.end()});
+  return registration;
+}
+
+absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, const Message& request) {
+  ASSIGN_OR_RETURN(const ServiceId service, ServiceOf(*request));
+  const std::string& type = (*request)["type"];
+  const Json& one = request->json()["instance"];
+  Registration registration = {service.Prefix()};
+  if (type == "batchRegisterInstance") {
+    ASSIGN_OR_RETURN(registration, RegistrationOf(service, request->json()["instances"].children));
+  } else if (type != "registerInstance" && type != "deregisterInstance") {
+    return absl::InvalidArgumentError("Param 'type' is illegal");
+  } else if (!FlagOf(one["ephemeral"].text, true)) {
+    ASSIGN_OR_RETURN(const Instance instance, Instance::Of(one));
+    ChangePersistent(request->client(), service, instance, type == "registerInstance",
+                     AnswerWithType(request));
+    return absl::OkStatus();
+  } else if (type == "registerInstance") {
+    ASSIGN_OR_RETURN(registration, RegistrationOf(service, {&one, 1}));
+  } else if (const absl::StatusOr<Instance> named = Instance::Of(one); named.ok()) {
+    registration.left_key = named->Key(service) + kSessionSuffix;
+  }
+  RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
+  registration.client = request->client().shared_from_this();
+  registration.done = AnswerWithType(request);
+  sessions->Await(request->client(), [naming, request, registration = std::move(registration)](
+                                         const std::shared_ptr<Session>& session) mutable {
+    if (session == nullptr)
+      return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
+    naming->registrar.Change(session, std::move(registration));
+  });
+  return absl::OkStatus();
+}
+
+void ServeList(Naming* naming, const Message& request, std::shared_ptr<Session> session,
+               Subscriptions::Wish wish) {
+  const absl::StatusOr<ServiceId> service = ServiceOf(*request);
+  if (!service.ok()) return request->Answer(service.status());
+  // A query has the one field, and a subscription the other.
+  InstanceFilter filter = {
+      (*request)["cluster"] + (*request)["clusters"],
+      wish == Subscriptions::Wish::kQuery && FlagOf((*request)["healthyOnly"], false)};
+  naming->subscriptions.Serve(request->client(), std::move(session), *service, std::move(filter),
+                              wish, [request](const absl::StatusOr<std::string>& info) {
+                                if (!info.ok()) return request->AnswerRepeatable(info.status());
+                                JsonObject json;
+                                json.Raw("serviceInfo", *info);
+                                request->Answer(std::move(json));
+                              });
+}
+
+void ListByMessage(const Message& request) {
+  const bool runs = request->client().backend().run_blocking([request] {
+    const GrpcRequest& asked = *request;
+    asked.AnswerRepeatable(ListServices(asked.client(), asked["namespace"], asked["groupName"],
+                                        asked["pageNo"], asked["pageSize"], "serviceNames"));
+  });
+  if (!runs) request->AnswerRepeatable(ErrorStatus(WireError::kTooManyRequests));
+}
+
+}  // namespace
+
+void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
+  using Wish = Subscriptions::Wish;
+  Sessions* const sessions = &routes->sessions();
+  const auto change = [=](const Message& request) {
+    const absl::Status begun = ChangeByMessage(naming, sessions, request);
+    if (!begun.ok()) request->Answer(begun);
+  };
+  routes->Add("InstanceRequest", "InstanceResponse", change);
+  routes->Add("PersistentInstanceRequest", "InstanceResponse", change);
+  routes->Add("BatchInstanceRequest", "BatchInstanceResponse", change);
+  routes->Add("ServiceListRequest", "ServiceListResponse", ListByMessage);
+  routes->Add("ServiceQueryRequest", "QueryServiceResponse", [=](const Message& request) {
+    ServeList(naming, request, sessions->Find(request->client()), Wish::kQuery);
+  });
+  routes->AddWithSession(
+      "SubscribeServiceRequest", "SubscribeServiceResponse",
+      [=](const Message& request, const std::shared_ptr<Session>& session) {
+        ServeList(naming, request, session,
+                  (*request)["subscribe"] == "true" ? Wish::kSubscribe : Wish::kUnsubscribe);
+      });
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// naming.h: Nacos's service discovery (docs/design/nacos.md). It is the list of its parts.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "server/nacos/grpc_face.h"
+#include "server/nacos/http_face.h"
+#include "server/nacos/naming/janitor.h"
+#include "server/nacos/naming/registrar.h"
+#include "server/nacos/naming/service_cache.h"
+#include "server/nacos/naming/subscriptions.h"
+#include "store/engine/engine.h"
+
+namespace server::nacos {
+
+struct Naming {
+  // `quota_bytes` is that of Janitor.
+  Naming(const NamingParts& given, size_t cache_bytes, int64_t quota_bytes);
+
+  void Drop(const std::shared_ptr<Session>& session);
+  void Stop();
+
+  // For the apply thread.
+  void OnCommit(std::span<const store::WriteOperation> batch);
+  void OnInstalled();
+
+  const NamingParts parts;
+  ServiceCache cache;
+  Subscriptions subscriptions;
+  Registrar registrar;
+  Janitor janitor;
+};
+
+// `naming` must outlive the routes.
+void AddNamingMessages(Naming* naming, GrpcRoutes* routes);
+void AddInstanceRoutes(Naming* naming, HttpRoutes* routes);
+void AddOverlayRoutes(Naming* naming, HttpRoutes* routes);
+void AddServiceRoutes(Naming* naming, HttpRoutes* routes);
+void AddPrometheusRoutes(Naming* naming, HttpRoutes* routes);
+
+}  // namespace server::nacos

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The HTTP routes by which operators change instances.
+
+#include <array>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "server/nacos/configs.h"
+#include "server/nacos/naming/naming.h"
+#include "server/nacos/naming/parameters.h"
+
+namespace server::nacos {
+namespace {
+
+// The keys of one address that operators change. A value is empty if its key is missing.
+struct Editable {
+  std::string persistent;
+  std::string overlay;
+};
+
+// It must neither undo another update nor bring back an instance that was deregistered meanwhile.
+absl::Status Edit(const Client& client, const std::string& key,
+                  absl::FunctionRef<absl::Status(Editable*)> change) {
+  const std::array fields = {std::pair(key, &Editable::persistent),
+                             std::pair(key + kOverlaySuffix, &Editable::overlay)};
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    Editable old;
+    etcdserverpb::TxnRequest txn;
+    for (const auto& [name, field] : fields) {
+      etcdserverpb::RangeRequest range;
+      range.set_key(name);
+      ASSIGN_OR_RETURN(const auto found,
+                       client.Ask<etcdserverpb::RangeResponse>(kRangeMethod, range));
+      if (!found.kvs().empty()) old.*field = found.kvs(0).value();
+      RequireRevision(name, found.kvs().empty() ? 0 : found.kvs(0).mod_revision(), &txn);
+    }
+    Editable edited = old;
+    RETURN_IF_ERROR(change(&edited));
+    for (const auto& [name, field] : fields) {
+      RETURN_IF_ERROR(WithinLimit(edited.*field).status());
+      // The delete of a missing key makes no revision, but checks the right to write.
+      if ((edited.*field).empty())
+        *txn.add_success() = DeleteOp(name);
+      else if (edited.*field != old.*field)
+        *txn.add_success() = PutOp(name, edited.*field);
+    }
+    ASSIGN_OR_RETURN(const auto response, client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn));
+    if (response.succeeded()) return absl::OkStatus();
+  }
+  return absl::AbortedError("datum: others keep changing this instance");
+}
+
+// A persistent instance has no client that could undo the change, so it takes its overlay in.
+absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
+                              Editable* keys) {
+  if (keys->persistent.empty()) return absl::NotFoundError("no matched ip found");
+  ASSIGN_OR_RETURN(Json json, Json::Parse(keys->persistent));
+  ASSIGN_OR_RETURN(Instance instance, Instance::Of(json));
+  Overlay::Decode(std::exchange(keys->overlay, {})).ApplyTo(&instance);
+  ASSIGN_OR_RETURN(json, Json::Parse(instance.Encode(service)));
+  ASSIGN_OR_RETURN(instance, InstanceOf(request, json));
+  instance.ephemeral = false;
+  keys->persistent = instance.Encode(service);
+  return absl::OkStatus();
+}
+
+// PUT resets what it does not name, and PATCH keeps it.
+absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
+                                          const HttpRequest& request) {
+  ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
+  ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
+  ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
+  const auto place = service->Find(given.Address());
+  if (!(place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral)) {
+    RETURN_IF_ERROR(Edit(request.client(), given.Key(id),
+                         [&](Editable* keys) { return UpdatePersistent(request, id, keys); }));
+    return OkFor(request);
+  }
+  if (is_patch && place == nullptr) return absl::NotFoundError("no matched ip found");
+  if (!service->exists()) return absl::InvalidArgumentError("service not found: " + id.FullName());
+  RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
+  RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
+    Overlay overlay = Overlay::Decode(keys->overlay);
+    if (!is_patch || !request["weight"].empty()) overlay.weight = given.weight;
+    if (!is_patch || !request["enabled"].empty()) overlay.enabled = given.enabled;
+    if (!is_patch || !request["metadata"].empty()) overlay.metadata = given.metadata;
+    keys->overlay = overlay.Encode();
+    return absl::OkStatus();
+  }));
+  return OkFor(request);
+}
+
+absl::StatusOr<HttpAnswer> SetHealth(const HttpRequest& request) {
+  if (request["healthy"].empty()) return MissingParameter("healthy");
+  ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
+  ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
+  RETURN_IF_ERROR(Edit(request.client(), given.Key(id),
+                       [&](Editable* keys) { return UpdatePersistent(request, id, keys); }));
+  return OkFor(request);
+}
+
+// Without the parameter `instances`, it changes all of the service.
+absl::StatusOr<HttpAnswer> ChangeMetadata(Naming* naming, bool adds, const HttpRequest& request) {
+  if (request["metadata"].empty()) return MissingParameter("metadata");
+  RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
+  ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
+  ASSIGN_OR_RETURN(const Metadata metadata, MetadataOf(request));
+  ASSIGN_OR_RETURN(const Json named,
+                   Json::Parse(request["instances"].empty() ? "[]" : request["instances"]));
+  std::set<std::string> addresses;
+  for (const Json& json : named.children) {
+    ASSIGN_OR_RETURN(const Instance instance, Instance::Of(json));
+    addresses.insert(instance.Address());
+  }
+  ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
+  std::vector<std::string> updated;
+  for (const auto& place : service->places) {
+    if (!addresses.empty() && !addresses.contains(place->address)) continue;
+    RETURN_IF_ERROR(Edit(request.client(), id.Prefix() + place->address, [&](Editable* keys) {
+      Overlay overlay = Overlay::Decode(keys->overlay);
+      for (const auto& [name, value] : metadata) overlay.metadata.erase(name);
+      if (adds) overlay.metadata.insert(metadata.begin(), metadata.end());
+      keys->overlay = overlay.Encode();
+      return absl::OkStatus();
+    }));
+    const Instance instance = place->hosts.front().Decode();
+    updated.push_back(
+        JsonText(absl::StrCat(instance.ip, ":", instance.port, ":unknown:", instance.cluster,
+                              instance.ephemeral ? ":ephemeral" : ":persist")));
+  }
+  return JsonFor(request, JsonObject().Raw("updated", JsonList(updated)).Finish());
+}
+
+}  // namespace
+
+void AddOverlayRoutes(Naming* naming, HttpRoutes* routes) {
+  for (const std::string root : kNamingRoots) {
+    routes->AddBlocking("PUT" + root + "/instance", std::bind_front(UpdateInstance, naming, false));
+    routes->AddBlocking("PATCH" + root + "/instance",
+                        std::bind_front(UpdateInstance, naming, true));
+    routes->AddBlocking("PUT" + root + "/health/instance", SetHealth);
+    routes->AddBlocking("PUT" + root + "/instance/metadata/batch",
+                        std::bind_front(ChangeMetadata, naming, true));
+    routes->AddBlocking("DELETE" + root + "/instance/metadata/batch",
+                        std::bind_front(ChangeMetadata, naming, false));
+  }
+}
+
+}  // namespace server::nacos

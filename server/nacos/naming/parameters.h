@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// parameters.h: reads services and instances from HTTP requests, and wraps their answers.
+//
+// Errors: InvalidArgument.
+
+#pragma once
+
+#include <array>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/nacos/http_face.h"
+#include "server/nacos/naming/instance.h"
+
+namespace server::nacos {
+
+// The routes that operators use have the same paths below each of these.
+inline constexpr std::array<const char*, 3> kNamingRoots = {" /nacos/v1/ns", " /nacos/v2/ns",
+                                                            " /nacos/v3/admin/ns"};
+
+absl::StatusOr<ServiceId> ServiceOf(const HttpRequest& request);
+absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
+// A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.
+absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old = {},
+                                    Json first = {});
+
+// In the form of the request's version of the API.
+HttpAnswer OkFor(const HttpRequest& request);
+HttpAnswer JsonFor(const HttpRequest& request, std::string json);
+
+}  // namespace server::nacos

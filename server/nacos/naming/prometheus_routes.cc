@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Prometheus's discovery by HTTP: /nacos/prometheus[/namespaceId/NAMESPACE[/service/SERVICE]].
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/status.h"
+#include "server/nacos/naming/naming.h"
+#include "server/nacos/naming/service_list.h"
+
+namespace server::nacos {
+namespace {
+
+constexpr size_t kTargetsBytesMax = 32 << 20;
+
+// Prometheus drops the whole answer if one name is not valid.
+std::string LabelName(std::string name) {
+  std::ranges::replace_if(name, [](char byte) { return !absl::ascii_isalnum(byte); }, '_');
+  return absl::ascii_isdigit(name.front()) ? "_" + name : name;
+}
+
+std::string TargetOf(const Instance& instance) {
+  Metadata labels;
+  for (const auto& [name, value] : instance.metadata) labels[LabelName(name)] = value;
+  labels["__meta_clusterName"] = instance.cluster;
+  const bool needs_brackets =
+      instance.ip.find(':') != std::string::npos && !instance.ip.starts_with('[');
+  const std::string target =
+      absl::StrCat(needs_brackets ? "[" + instance.ip + "]" : instance.ip, ":", instance.port);
+  return JsonObject()
+      .Raw("targets", JsonList({JsonText(target)}))
+      .Raw("labels", EncodeMetadata(labels))
+      .Finish();
+}
+
+// Visits the folders that are `depth` levels below `prefix`.
+absl::Status Descend(const Client& client, const std::string& prefix, int depth,
+                     absl::FunctionRef<absl::Status(const std::string&)> visit) {
+  if (depth == 0) return visit(prefix);
+  ASSIGN_OR_RETURN(const auto folders, FoldersBelow(client, prefix));
+  for (const std::string& folder : folders) {
+    const absl::Status visited = Descend(client, folder, depth - 1, visit);
+    if (!absl::IsPermissionDenied(visited)) RETURN_IF_ERROR(visited);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<HttpAnswer> GetTargets(Naming* naming, const HttpRequest& request) {
+  std::vector<std::string> path =
+      absl::StrSplit(request.exchange().request().path, '/', absl::SkipEmpty());
+  path.erase(path.begin(), std::ranges::find(path, "namespaceId"));
+  if (path.size() % 2 == 1 || path.size() > 4 || (path.size() == 4 && path[2] != "service")) {
+    return absl::NotFoundError(
+        "the path must end with /namespaceId/NAMESPACE, or that and /service/SERVICE");
+  }
+  std::string json = "[";
+  rpc::MemoryClaim memory(request.client().account());
+  const auto add = [&](const std::string& prefix) -> absl::Status {
+    const ServiceId id = ServiceId::OfPrefix(prefix);
+    if (path.size() == 4 && id.name != path[3]) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
+    for (const auto& place : service->places) {
+      for (const Host& host : place->hosts)
+        absl::StrAppend(&json, json.size() > 1 ? "," : "", TargetOf(host.Decode()));
+    }
+    if (json.size() > kTargetsBytesMax)
+      return absl::OutOfRangeError(
+          "datum: the targets have over 32 MiB; ask for one namespace or service");
+    return memory.TrySet(json.capacity());
+  };
+  RETURN_IF_ERROR(path.empty() ? Descend(request.client(), kServicePrefix, 3, add)
+                               : Descend(request.client(), kServicePrefix + path[1] + "/", 2, add));
+  return HttpAnswer::OfJson(std::move(json) + "]");
+}
+
+}  // namespace
+
+void AddPrometheusRoutes(Naming* naming, HttpRoutes* routes) {
+  routes->AddBlocking("GET /nacos/prometheus", std::bind_front(GetTargets, naming));
+  routes->AddBlocking("GET /nacos/prometheus/namespaceId/*", std::bind_front(GetTargets, naming));
+}
+
+}  // namespace server::nacos

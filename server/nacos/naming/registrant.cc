@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/registrant.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "server/nacos/naming/instance.h"
+#include "store/kv/view.h"
+
+namespace server::nacos {
+namespace {
+
+constexpr base::Duration kRenewPause = std::chrono::seconds(5);
+// Long enough for an election, and shorter than the timeout of clients.
+constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
+constexpr base::Duration kRetryPause = std::chrono::seconds(2);
+
+size_t BytesOfValues(const std::map<std::string, std::string>& values) {
+  size_t bytes = 0;
+  for (const auto& [key, value] : values) bytes += 384 + 2 * key.size() + value.size();
+  return bytes;
+}
+
+// Another connection may have taken the address over.
+etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key) {
+  etcdserverpb::RequestOp operation;
+  etcdserverpb::Compare* const compare = operation.mutable_request_txn()->add_compare();
+  compare->set_key(key);
+  compare->set_target(etcdserverpb::Compare::LEASE);
+  compare->set_lease(lease);
+  *operation.mutable_request_txn()->add_success() = DeleteOp(key);
+  return operation;
+}
+
+bool IsStored(const State& state, const std::string& key, const std::string& value, int64_t lease) {
+  bool is_equal = false;
+  const absl::Status read = state.WithView([&](const auto& view) {
+    return view->keys()
+        .Get(key, store::kNewest,
+             [&](const store::Datum& datum) {
+               is_equal = datum.lease == lease && datum.value == value;
+             })
+        .status();
+  });
+  return read.ok() && is_equal;
+}
+
+}  // namespace
+
+Registrant::Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners,
+                       std::shared_ptr<Session> session)
+    : parts_(*parts),
+      loop_(loop),
+      owners_(owners),
+      session_(std::move(session)),
+      memory_(session_->identity().account) {}
+
+template <typename Result>
+auto Registrant::OnLoop(void (Registrant::*method)(const Result&)) {
+  return [weak = weak_from_this(), loop = loop_, method](Result result) {
+    loop->Post([weak, method, result = std::move(result)] {
+      const std::shared_ptr<Registrant> self = weak.lock();
+      if (self == nullptr) return;
+      (self.get()->*method)(result);
+      self->Advance();
+    });
+  };
+}
+
+void Registrant::Change(Registration registration) {
+  const absl::Status claimed = memory_.TrySet(bytes_ + BytesOfValues(registration.values));
+  if (!claimed.ok()) return registration.done(claimed);
+  // It replaces what has failed before, and goes ahead of the other failures.
+  std::list<Waiting> failed;
+  for (auto next = std::next(waiting_.begin(), calls_ ? 1 : 0); next != waiting_.end();) {
+    const auto one = next++;
+    if (one->registration.done) continue;
+    if (one->registration.prefix != registration.prefix) {
+      failed.splice(failed.end(), waiting_, one);
+      continue;
+    }
+    bytes_ -= one->bytes;
+    waiting_.erase(one);
+  }
+  Enqueue(std::move(registration));
+  waiting_.splice(waiting_.end(), failed);
+  retry_at_ = base::TimePoint::min();
+  Advance();
+}
+
+void Registrant::Enqueue(Registration registration) {
+  const size_t bytes = 512 + 2 * registration.prefix.size() + BytesOfValues(registration.values);
+  memory_.Set(bytes_ += bytes);
+  waiting_.push_back({std::move(registration), parts_.gate->Now() + kAnswerPatience, bytes});
+}
+
+void Registrant::Advance() {
+  while (!calls_ && parts_.gate->Now() >= retry_at_) {
+    if (waiting_.empty()) {
+      if (lost_.empty() || session_->heard_at() <= lost_at_) return;
+      const auto held = held_.find(lost_.extract(lost_.begin()).value());
+      if (held == held_.end()) continue;
+      Enqueue({.prefix = held->first, .values = held->second.values, .client = client_});
+    }
+    const Registration& next = waiting_.front().registration;
+    if (lease_ == 0 && !next.values.empty()) {
+      calls_ = true;
+      return GrantLease(*next.client, kTtl, OnLoop(&Registrant::OnGranted));
+    }
+    const etcdserverpb::TxnRequest txn = Plan(next);
+    calls_ = true;
+    if (txn.success().empty()) {
+      OnWritten(etcdserverpb::TxnResponse());
+    } else {
+      next.client->Call<etcdserverpb::TxnResponse>(kTxnMethod, txn, OnLoop(&Registrant::OnWritten));
+    }
+  }
+}
+
+etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
+  std::vector<etcdserverpb::RequestOp> operations;
+  const auto [entry, is_new] = held_.try_emplace(registration.prefix);
+  Held& held = entry->second;
+  std::set<std::string> unwanted = held.doubtful;
+  for (const auto& [key, value] : held.values) unwanted.insert(key);
+  // Later, the lease of an earlier connection has ended, and the key is another client's.
+  if (unwanted.empty() && !registration.left_key.empty() &&
+      parts_.gate->Now() < session_->opened_at() + kTtl) {
+    operations.push_back(DeleteOp(registration.left_key));
+  }
+  for (const auto& [key, value] : registration.values) {
+    unwanted.erase(key);
+    if (!is_new && !held.doubtful.contains(key) && IsStored(*parts_.state, key, value, lease_))
+      continue;
+    operations.push_back(PutOp(key, value, lease_));
+  }
+  for (const std::string& key : unwanted) operations.push_back(DeleteIfOn(lease_, key));
+  return TxnOf(std::move(operations));
+}
+
+void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
+  calls_ = false;
+  if (!lease.ok()) return OnFailure(lease.status());
+  lease_ = *lease;
+  renew_at_ = parts_.gate->Now() + kRenewPause;
+}
+
+void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& written) {
+  calls_ = false;
+  Registration& registration = waiting_.front().registration;
+  if (written.ok()) {
+    client_ = registration.client;
+    std::vector<std::string> keys;
+    for (const auto& [key, value] : registration.values) keys.push_back(key);
+    Hold(registration.prefix, std::move(registration.values));
+    // Somebody may have deleted them before they had an owner here.
+    loop_->Tell(std::move(keys));
+    return FinishFirst(absl::OkStatus());
+  }
+  Held& held = held_.at(registration.prefix);
+  if (absl::IsUnavailable(written.status()) || absl::IsDeadlineExceeded(written.status())) {
+    for (const auto& [key, value] : registration.values) held.doubtful.insert(key);
+    for (const auto& [key, value] : held.values) held.doubtful.insert(key);
+    if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(written.status());
+  }
+  if (held.values.empty() && held.doubtful.empty()) held_.erase(registration.prefix);
+  if (!IsLeaseGone(written.status())) return OnFailure(written.status());
+  lease_ = 0;
+}
+
+void Registrant::OnFailure(const absl::Status& failure) {
+  Waiting& first = waiting_.front();
+  if (IsRefusal(failure) || absl::IsInvalidArgument(failure)) {
+    // The token may have ended. On its next connection the client registers all with a new one.
+    if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
+    return FinishFirst(failure);
+  }
+  const auto is_same = [&](const Waiting& one) {
+    return one.registration.prefix == first.registration.prefix;
+  };
+  if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same))
+    return FinishFirst(failure);
+  // One service that is at its limit must not hold up the others.
+  if (first.registration.done && parts_.gate->Now() >= first.answer_by)
+    std::exchange(first.registration.done, nullptr)(failure);
+  waiting_.splice(waiting_.end(), waiting_, waiting_.begin());
+  const bool is_awaited = std::ranges::any_of(
+      waiting_, [](const Waiting& one) { return one.registration.done != nullptr; });
+  retry_at_ = parts_.gate->Now() + (is_awaited ? kRetryPause / 40 : kRetryPause);
+}
+
+void Registrant::Hold(const std::string& prefix, std::map<std::string, std::string> values) {
+  Held& held = held_.at(prefix);
+  for (const auto& [key, value] : held.values) owners_->erase({key, this});
+  bytes_ += BytesOfValues(values) - BytesOfValues(held.values);
+  held = {std::move(values)};
+  for (const auto& [key, value] : held.values) owners_->emplace(key, this);
+  if (held.values.empty()) held_.erase(prefix);
+}
+
+void Registrant::FinishFirst(const absl::Status& outcome) {
+  if (const StatusDone& done = waiting_.front().registration.done) done(outcome);
+  memory_.Set(bytes_ -= waiting_.front().bytes);
+  waiting_.pop_front();
+}
+
+void Registrant::OnLost(std::string_view key) {
+  const std::string prefix(InstanceKey::Of(key).prefix);
+  // Its own write may be the cause.
+  if (calls_ && waiting_.front().registration.prefix == prefix &&
+      !waiting_.front().registration.values.contains(std::string(key)))
+    return;
+  // The client may have given this connection up, and deregistered on another one.
+  if (lost_.empty()) {
+    lost_at_ = parts_.gate->Now();
+    session_->Probe();
+  }
+  lost_.insert(prefix);
+}
+
+void Registrant::Tick() {
+  Advance();
+  const base::TimePoint now = parts_.gate->Now();
+  if (lease_ == 0 || now < renew_at_) return;
+  renew_at_ = now + kRenewPause;
+  // If the lease is gone, so are its keys, and OnLost is called for them.
+  parts_.leases->KeepAlive(lease_, renew_at_, [](const auto&) {});
+}
+
+int64_t Registrant::End() {
+  while (!waiting_.empty()) FinishFirst(absl::UnavailableError("datum: the stream has ended"));
+  while (!held_.empty()) Hold(std::string(held_.begin()->first), {});
+  return lease_;
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// registrant.h: keeps the datums of one gRPC connection equal to what it has registered.
+//
+// It makes one call at a time, so no write can pass another. A write that fails for the moment is
+// repeated for as long as the connection lives, because some clients never ask again.
+//
+// Threads: that of its loop. Memory: it is claimed on the account of the client.
+
+#pragma once
+
+#include <list>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/nacos/naming/change_loop.h"
+#include "server/nacos/naming/writes.h"
+#include "server/nacos/session.h"
+
+namespace server::nacos {
+
+// What a connection wants in one service. It replaces what it has there.
+struct Registration {
+  std::string prefix;
+  // By key.
+  std::map<std::string, std::string> values;
+  // A key that an earlier connection of the client may have left. May be empty.
+  std::string left_key;
+  std::shared_ptr<const Client> client;
+  // Null if nobody waits.
+  StatusDone done;
+};
+
+class Registrant : public std::enable_shared_from_this<Registrant> {
+ public:
+  // Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
+  static constexpr std::chrono::seconds kTtl{60};
+
+  // Who has registered which key on this member. The keys point into the registrants.
+  using Owners = std::set<std::pair<std::string_view, Registrant*>>;
+
+  Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners,
+             std::shared_ptr<Session> session);
+
+  void Change(Registration registration);
+  // Writes the key again, once the client has shown that it is still there.
+  void OnLost(std::string_view key);
+  // Renews the lease, and goes on after failures. To be called several times a second.
+  void Tick();
+  // Answers those that wait. Returns the lease, or 0. It must be the last call.
+  int64_t End();
+
+  Session& session() const { return *session_; }
+
+ private:
+  struct Held {
+    std::map<std::string, std::string> values;
+    // Keys of writes whose outcome is unknown.
+    std::set<std::string> doubtful;
+  };
+
+  struct Waiting {
+    Registration registration;
+    base::TimePoint answer_by;
+    size_t bytes = 0;
+  };
+
+  // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
+  template <typename Result>
+  auto OnLoop(void (Registrant::*method)(const Result&));
+
+  void Enqueue(Registration registration);
+  void Advance();
+  etcdserverpb::TxnRequest Plan(const Registration& registration);
+  void OnGranted(const absl::StatusOr<int64_t>& lease);
+  void OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& written);
+  void OnFailure(const absl::Status& failure);
+  void Hold(const std::string& prefix, std::map<std::string, std::string> values);
+  void FinishFirst(const absl::Status& outcome);
+
+  const NamingParts& parts_;
+  ChangeLoop* const loop_;
+  Owners* const owners_;
+  const std::shared_ptr<Session> session_;
+  // That of the last write, with its token.
+  std::shared_ptr<const Client> client_;
+  int64_t lease_ = 0;
+  base::TimePoint renew_at_;
+  // By prefix.
+  std::map<std::string, Held> held_;
+  std::set<std::string> lost_;
+  base::TimePoint lost_at_;
+  std::list<Waiting> waiting_;
+  // A call for the first of them is under way.
+  bool calls_ = false;
+  base::TimePoint retry_at_ = base::TimePoint::min();
+  size_t bytes_ = 0;
+  rpc::MemoryClaim memory_;
+};
+
+}  // namespace server::nacos

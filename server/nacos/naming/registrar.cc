@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/registrar.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "base/status.h"
+#include "server/replica/errors.h"
+#include "store/kv/view.h"
+
+namespace server::nacos {
+namespace {
+
+constexpr base::Duration kTickPause = std::chrono::milliseconds(100);
+// Below the timeout of clients.
+constexpr base::Duration kStall = std::chrono::seconds(2);
+// A client may close its old connection so long after it has given up on this member.
+constexpr base::Duration kAfterTrouble = std::chrono::seconds(10);
+// Idle clients send a health check every 5 to 10 s.
+constexpr base::Duration kProbeAfter = std::chrono::seconds(12);
+constexpr base::Duration kProbePause = std::chrono::seconds(5);
+constexpr base::Duration kDeadAfter = std::chrono::seconds(27);
+
+}  // namespace
+
+Registrar::Registrar(const NamingParts* parts)
+    : parts_(*parts), tick_at_(parts->gate->Now()), troubled_at_(tick_at_) {
+  loop_.Start("nacos instances",
+              {std::bind_front(&Registrar::OnChanges, this), [this] { return Step(); }});
+}
+
+void Registrar::Change(const std::shared_ptr<Session>& session, Registration registration) {
+  const StatusDone done = registration.done;
+  session->Hear();
+  const bool posted = loop_.Post([this, session, registration = std::move(registration)]() mutable {
+    if (session->is_closed() || session->was_dismissed())
+      return registration.done(absl::UnavailableError("datum: the stream has ended"));
+    // The thread has slept, which is no stall.
+    if (connections_.empty()) tick_at_ = parts_.gate->Now();
+    std::shared_ptr<Registrant>& registrant = connections_[session.get()].registrant;
+    if (registrant == nullptr)
+      registrant = std::make_shared<Registrant>(&parts_, &loop_, &owners_, session);
+    registrant->Change(std::move(registration));
+  });
+  if (!posted) done(ErrorStatus(WireError::kStopped));
+}
+
+void Registrar::Drop(const std::shared_ptr<Session>& session) {
+  loop_.Post([this, session] {
+    const auto connection = connections_.extract(session.get());
+    if (!connection) return;
+    const int64_t lease = connection.mapped().registrant->End();
+    NoteTrouble();
+    const base::TimePoint now = parts_.gate->Now();
+    const bool may_have_fled =
+        session->opened_at() < troubled_at_ && now < troubled_at_ + kAfterTrouble;
+    if (!session->was_dismissed() && !may_have_fled) Revoke(lease, now + Registrant::kTtl);
+  });
+}
+
+void Registrar::Stop() {
+  loop_.Stop();
+  for (const auto& [session, connection] : std::exchange(connections_, {}))
+    connection.registrant->End();
+}
+
+void Registrar::Revoke(int64_t lease, base::TimePoint until) {
+  if (lease == 0 || parts_.gate->Now() > until) return;
+  etcdserverpb::InternalRaftRequest command;
+  command.mutable_lease_revoke()->set_id(lease);
+  PublishAsServer(*parts_.gate, std::move(command),
+                  [this, lease, until](const absl::Status& revoked) {
+                    if (!revoked.ok() && !IsLeaseGone(revoked) && parts_.gate->CheckInCharge().ok())
+                      loop_.Post([=, this] { unrevoked_[lease] = until; });
+                  });
+}
+
+void Registrar::OnChanges(const std::vector<std::string>& keys) {
+  const auto check_all = [&](const std::shared_ptr<const store::View>& view) {
+    // A key on another lease was taken over, which is right while that client lives.
+    const auto check = [&](const auto& owner) {
+      bool has_lease = false;
+      RETURN_IF_ERROR(view->keys()
+                          .Get(owner.first, store::kNewest,
+                               [&](const store::Datum& datum) { has_lease = datum.lease != 0; })
+                          .status());
+      if (!has_lease) owner.second->OnLost(owner.first);
+      return absl::OkStatus();
+    };
+    for (const std::string& key : keys) {
+      for (auto owner = owners_.lower_bound({key, nullptr});
+           owner != owners_.end() && owner->first == key; ++owner)
+        RETURN_IF_ERROR(check(*owner));
+    }
+    if (!keys.empty()) return absl::OkStatus();
+    for (const auto& owner : owners_) RETURN_IF_ERROR(check(owner));
+    return absl::OkStatus();
+  };
+  // A member that has lost its state ends all streams.
+  if (!owners_.empty()) parts_.state->WithView(check_all).IgnoreError();
+}
+
+void Registrar::NoteTrouble() {
+  const base::TimePoint now = parts_.gate->Now();
+  if (now > tick_at_ + kStall || !parts_.backend->check_serving().ok()) troubled_at_ = now;
+}
+
+bool Registrar::Watch(Connection* connection) const {
+  Session& session = connection->registrant->session();
+  const base::TimePoint now = parts_.gate->Now();
+  const base::TimePoint heard_at = std::max(session.heard_at(), troubled_at_);
+  if (now > heard_at + kProbeAfter && now > connection->probed_at + kProbePause) {
+    connection->probed_at = now;
+    session.Probe();
+  }
+  return now < heard_at + kDeadAfter;
+}
+
+base::TimePoint Registrar::Step() {
+  if (connections_.empty() && unrevoked_.empty()) return base::kForever;
+  const base::TimePoint now = parts_.gate->Now();
+  if (now < tick_at_) return tick_at_;
+  NoteTrouble();
+  for (const auto& [lease, until] : std::exchange(unrevoked_, {})) Revoke(lease, until);
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    const auto one = next++;
+    Registrant& registrant = *one->second.registrant;
+    const bool was_dismissed = registrant.session().was_dismissed();
+    if (!was_dismissed && Watch(&one->second)) {
+      registrant.Tick();
+      continue;
+    }
+    const int64_t lease = registrant.End();
+    if (!was_dismissed) Revoke(lease, now + Registrant::kTtl);
+    registrant.session().OnEnd(absl::UnavailableError("datum: the client has not answered"));
+    connections_.erase(one);
+  }
+  return tick_at_ = now + kTickPause;
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// registrar.h: decides how long the instances of each gRPC connection live.
+//
+// They end at once if the client closes its connection, or stays silent. If this member may be the
+// reason, they stay until their lease ends, so that the client can take them over elsewhere.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/nacos/naming/registrant.h"
+
+namespace server::nacos {
+
+class Registrar {
+ public:
+  explicit Registrar(const NamingParts* parts);
+
+  void Change(const std::shared_ptr<Session>& session, Registration registration);
+  void Drop(const std::shared_ptr<Session>& session);
+  // The instances stay.
+  void Stop();
+
+  // Its names are keys with kSessionSuffix.
+  ChangeLoop& loop() { return loop_; }
+
+ private:
+  struct Connection {
+    std::shared_ptr<Registrant> registrant;
+    base::TimePoint probed_at = base::TimePoint::min();
+  };
+
+  void OnChanges(const std::vector<std::string>& keys);
+  base::TimePoint Step();
+  void NoteTrouble();
+  // False if the client is dead.
+  bool Watch(Connection* connection) const;
+  void Revoke(int64_t lease, base::TimePoint until);
+
+  const NamingParts& parts_;
+  // Used by the thread only.
+  Registrant::Owners owners_;
+  std::map<const Session*, Connection> connections_;
+  // Leases whose revoke has failed, each with the time at which it ends anyway.
+  std::map<int64_t, base::TimePoint> unrevoked_;
+  base::TimePoint tick_at_;
+  // When this member last refused clients, or did not run.
+  base::TimePoint troubled_at_;
+  ChangeLoop loop_;
+};
+
+}  // namespace server::nacos

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/service.h"
+
+#include <tuple>
+
+#include <algorithm>
+#include <set>
+
+#include "absl/hash/hash.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_split.h"
+
+namespace server::nacos {
+namespace {
+
+// Clients of the HTTP API ask again after this time.
+constexpr int64_t kCacheMs = 3000;
+// A client ignores a list whose lastRefTime is older than its own. Revisions are in order on all
+// members, and clocks are not. This lifts them above the times that the client has from Nacos.
+constexpr int64_t kFirstRefTime = int64_t{1} << 42;
+
+}  // namespace
+
+Instance Host::Decode() const {
+  return Instance::Of(Json::Parse(json).value_or(Json())).value_or(Instance());
+}
+
+std::shared_ptr<const Place> Service::Find(std::string_view address) const {
+  const auto found = std::ranges::lower_bound(
+      places, address, std::less<>(),
+      [](const auto& place) -> std::string_view { return place->address; });
+  return found != places.end() && (*found)->address == address ? *found : nullptr;
+}
+
+HostList Service::List(const InstanceFilter& filter) const {
+  const std::set<absl::string_view> clusters =
+      absl::StrSplit(filter.clusters, ',', absl::SkipEmpty());
+  std::vector<const Host*> chosen;
+  size_t healthy = 0;
+  for (const auto& place : places) {
+    for (const Host& host : place->hosts) {
+      if (!host.enabled || (filter.only_healthy && !host.healthy)) continue;
+      if (!clusters.empty() && !clusters.contains(host.cluster)) continue;
+      chosen.push_back(&host);
+      healthy += host.healthy ? 1 : 0;
+    }
+  }
+  HostList list = {"[", settings && !chosen.empty() &&
+                            static_cast<double>(healthy) / static_cast<double>(chosen.size()) <=
+                                settings->protect_threshold};
+  list.json.reserve(json_bytes + hosts + 2);
+  for (const Host* const host : chosen) {
+    if (list.json.size() > 1) list.json += ',';
+    const size_t start = list.json.size();
+    list.json += host->json;
+    // The first match is the field, because quotes inside a text are escaped.
+    constexpr std::string_view kUnhealthy = R"(,"healthy":false)";
+    if (list.is_protected && !host->healthy)
+      list.json.replace(list.json.find(kUnhealthy, start), kUnhealthy.size(), R"(,"healthy":true)");
+  }
+  list.json += ']';
+  return list;
+}
+
+std::string Service::Info(const InstanceFilter& filter, const HostList& list,
+                          int64_t valid_at) const {
+  JsonObject json;
+  json.Text("name", filter.has_full_name ? id.FullName() : id.name);
+  json.Text("groupName", id.group).Text("clusters", filter.clusters);
+  json.Number("cacheMillis", kCacheMs)
+      .Number("lastRefTime", kFirstRefTime + std::max(revision, valid_at));
+  json.Text("checksum", "")
+      .Flag("allIPs", false)
+      .Flag("reachProtectionThreshold", list.is_protected);
+  return json.Flag("valid", true).Raw("hosts", list.json).Finish();
+}
+
+bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t revision,
+                         bool has_lease) {
+  const InstanceKey parts = InstanceKey::Of(key);
+  if (parts.address != open_.address) {
+    FinishPlace();
+    if (service_.hosts >= Service::kHostsMax || service_.json_bytes >= Service::kBytesMax)
+      return false;
+    open_.address = parts.address;
+  }
+  open_.stamp = absl::HashOf(open_.stamp, std::string(parts.suffix), revision);
+  if (parts.suffix.empty()) open_.persistent = value;
+  if (parts.suffix == kOverlaySuffix) open_.overlay = value;
+  if (parts.suffix == kSettingsSuffix) service_.settings = ServiceSettings::Decode(value);
+  // A copy, as from an export or a rollback, would never end.
+  if (!has_lease) return true;
+  if (parts.suffix == kSessionSuffix) open_.session = value;
+  if (parts.suffix == kBeatSuffix) open_.beat = value;
+  if (parts.suffix == kHealthySuffix) open_.beats_in_time = true;
+  return true;
+}
+
+// An address that is registered in several ways is listed once, by the one that says most about its
+// life.
+Place ServiceBuilder::PlaceOf(const Values& values) const {
+  const bool by_session = !values.session.empty();
+  const bool by_beats = !by_session && !values.beat.empty();
+  Json json = Json::Parse(by_session ? values.session
+                          : by_beats ? values.beat
+                                     : values.persistent)
+                  .value_or(Json());
+  const std::vector<Json> all =
+      by_session ? std::move(json.children) : std::vector{std::move(json)};
+  const Overlay overlay = Overlay::Decode(values.overlay);
+  Place place = {values.address, values.stamp};
+  size_t bytes = 0;
+  for (const Json& one : all) {
+    absl::StatusOr<Instance> instance = Instance::Of(one);
+    if (!instance.ok()) continue;
+    instance->ephemeral = by_session || by_beats;
+    if (by_beats) instance->healthy = values.beats_in_time;
+    overlay.ApplyTo(&*instance);
+    place.hosts.push_back(
+        {instance->healthy, instance->enabled, instance->cluster, instance->Encode(service_.id)});
+    place.hosts.back().json.shrink_to_fit();
+    // Each instance gets a copy of the overlay.
+    bytes += place.hosts.back().json.size();
+    if (service_.json_bytes + bytes >= Service::kBytesMax) break;
+  }
+  return place;
+}
+
+void ServiceBuilder::FinishPlace() {
+  const Values values = std::exchange(open_, {});
+  if (values.persistent.empty() && values.session.empty() && values.beat.empty()) return;
+  std::shared_ptr<const Place> place =
+      earlier_ == nullptr ? nullptr : earlier_->Find(values.address);
+  if (place == nullptr || place->stamp != values.stamp)
+    place = std::make_shared<const Place>(PlaceOf(values));
+  if (place->hosts.empty()) return;
+  service_.hosts += place->hosts.size();
+  for (const Host& host : place->hosts) service_.json_bytes += host.json.size();
+  service_.places.push_back(std::move(place));
+}
+
+Service ServiceBuilder::Finish() {
+  FinishPlace();
+  return std::move(service_);
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// service.h: one service at one revision, and the list that a client gets of it.
+//
+// Threads: a Service does not change, so any.
+
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/nacos/naming/instance.h"
+
+namespace server::nacos {
+
+// An instance as clients see it, with its overlay and its health.
+struct Host {
+  Instance Decode() const;
+
+  bool healthy = true;
+  bool enabled = true;
+  std::string cluster;
+  std::string json;
+};
+
+// What is registered at one address.
+struct Place {
+  std::string address;
+  // Equal if none of its keys has changed.
+  size_t stamp = 0;
+  std::vector<Host> hosts;
+};
+
+struct InstanceFilter {
+  // Separated by commas. Empty: all.
+  std::string clusters;
+  bool only_healthy = false;
+  // The HTTP API names the service with its group.
+  bool has_full_name = false;
+};
+
+struct HostList {
+  std::string json;
+  bool is_protected = false;
+};
+
+struct Service {
+  // Java's client takes messages of up to 10 MiB.
+  static constexpr size_t kHostsMax = 10'000;
+  static constexpr size_t kBytesMax = 7 << 20;
+
+  bool exists() const { return settings || !places.empty(); }
+  // Null if there is none.
+  std::shared_ptr<const Place> Find(std::string_view address) const;
+
+  // Leaves out disabled instances, and applies the protect threshold.
+  HostList List(const InstanceFilter& filter) const;
+  // Nacos's ServiceInfo. The list must be right at `valid_at` too, if that is a later revision.
+  std::string Info(const InstanceFilter& filter, const HostList& list, int64_t valid_at = 0) const;
+
+  ServiceId id;
+  int64_t revision = 0;
+  std::optional<ServiceSettings> settings;
+  // By address.
+  std::vector<std::shared_ptr<const Place>> places;
+  size_t hosts = 0;
+  size_t json_bytes = 0;
+};
+
+// Takes the datums of a service in the order of their keys.
+class ServiceBuilder {
+ public:
+  // The unchanged places of `earlier` are not parsed again. It may be null.
+  ServiceBuilder(ServiceId id, int64_t revision, const Service* earlier)
+      : service_{std::move(id), revision}, earlier_(earlier) {}
+
+  // Returns false when the service has reached its limits.
+  bool Add(std::string_view key, std::string_view value, int64_t revision, bool has_lease);
+  Service Finish();
+
+ private:
+  // The values of one address.
+  struct Values {
+    std::string address;
+    size_t stamp = 0;
+    std::string persistent;
+    std::string session;
+    std::string beat;
+    std::string overlay;
+    bool beats_in_time = false;
+  };
+
+  Place PlaceOf(const Values& values) const;
+  void FinishPlace();
+
+  Service service_;
+  const Service* const earlier_;
+  Values open_;
+};
+
+}  // namespace server::nacos

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// service_list.h: finds the services that a client may read.
+//
+// Threads: those of Backend::run_blocking.
+
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/nacos/client.h"
+#include "server/nacos/json.h"
+
+namespace server::nacos {
+
+inline constexpr size_t kServicesMax = 10'000;
+
+// The first kServicesMax prefixes one level below `prefix`. Errors: also a refusal, if the client
+// may read none.
+absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
+                                                      const std::string& prefix);
+
+// Returns "count", and one page of the names as `field`.
+absl::StatusOr<JsonObject> ListServices(const Client& client, const std::string& tenant,
+                                        const std::string& group, const std::string& page_number,
+                                        const std::string& page_size, const char* field);
+
+}  // namespace server::nacos

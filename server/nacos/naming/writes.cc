@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/writes.h"
+
+#include <utility>
+
+#include "server/replica/errors.h"
+#include "store/format/state_format.h"
+
+namespace server::nacos {
+
+absl::Status CheckEphemeralFormat(const Gate& gate) {
+  if (gate.options().format() >= store::kFormatOfFence) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "datum: ephemeral instances need format 6. Upgrade all members, then run `datumctl cluster "
+      "upgrade`");
+}
+
+void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done) {
+  etcdserverpb::LeaseGrantRequest request;
+  request.set_ttl(ttl.count());
+  client.Call<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", request,
+                                                [done](const auto& granted) {
+                                                  if (!granted.ok()) return done(granted.status());
+                                                  done(granted->id());
+                                                });
+}
+
+bool IsLeaseGone(const absl::Status& status) {
+  return status == ErrorStatus(WireError::kLeaseNotFound);
+}
+
+void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
+                     const StatusDone& done) {
+  command.set_by_server(true);
+  command.set_time_ms(static_cast<uint64_t>(gate.CalendarMs()));
+  gate.replica().Publish(
+      command.SerializeAsString(), gate.Now() + gate.options().request_timeout,
+      [done](const raft::PublishOutcome& outcome) {
+        const bool is_applied = outcome.kind == raft::PublishOutcome::Kind::kApplied;
+        done(is_applied ? FromStore(outcome.result.status) : FromPublish(outcome.kind, false));
+      });
+}
+
+etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease) {
+  etcdserverpb::RequestOp operation;
+  operation.mutable_request_put()->set_key(key);
+  operation.mutable_request_put()->set_value(value);
+  operation.mutable_request_put()->set_lease(lease);
+  return operation;
+}
+
+etcdserverpb::RequestOp DeleteOp(const std::string& key) {
+  etcdserverpb::RequestOp operation;
+  operation.mutable_request_delete_range()->set_key(key);
+  return operation;
+}
+
+etcdserverpb::TxnRequest TxnOf(std::vector<etcdserverpb::RequestOp> operations) {
+  constexpr size_t kGroup = 48;
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::TxnRequest* group = &txn;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    if (operations.size() > kGroup && i % kGroup == 0)
+      group = txn.add_success()->mutable_request_txn();
+    *group->add_success() = std::move(operations[i]);
+  }
+  return txn;
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// writes.h: the commands that the parts of this folder share.
+//
+// Threads: any.
+
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "proto/etcd/raft_internal.pb.h"
+#include "proto/etcd/rpc.pb.h"
+#include "server/api/lease_clock.h"
+#include "server/nacos/client.h"
+#include "server/replica/gate.h"
+
+namespace server::nacos {
+
+// All must outlive those who use them.
+struct NamingParts {
+  const Backend* backend = nullptr;
+  const Gate* gate = nullptr;
+  const State* state = nullptr;
+  LeaseClock* leases = nullptr;
+};
+
+using StatusDone = std::function<void(const absl::Status&)>;
+
+// Older members would list no ephemeral instance, and would let leases age without a quorum.
+absl::Status CheckEphemeralFormat(const Gate& gate);
+
+void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
+bool IsLeaseGone(const absl::Status& status);
+
+// For what no client has asked, and for clients whose token may have ended.
+void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
+                     const StatusDone& done);
+
+etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease = 0);
+etcdserverpb::RequestOp DeleteOp(const std::string& key);
+
+inline constexpr size_t kBatchMax = 1000;
+
+// Nests many operations, so that twice kBatchMax pass the default of --max-txn-ops.
+etcdserverpb::TxnRequest TxnOf(std::vector<etcdserverpb::RequestOp> operations);
+
+}  // namespace server::nacos

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/must"
+)
+
+// beat returns Nacos's code. `full` is the JSON of the instance, or empty.
+func beat(web HTTP, ip, full string) (int, error) {
+	var answer struct{ Code int }
+	err := web.JSON("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "ip": {ip}, "port": {"80"}, "beat": {full}}, &answer)
+	return answer.Code, err
+}
+
+func wantBeat(t *testing.T, web HTTP, ip, full string, want int) {
+	t.Helper()
+	if code, err := beat(web, ip, full); code != want {
+		t.Fatalf("the beat gets %d, %v", code, err)
+	}
+}
+
+func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 3)
+	client := must.Return[*clientv3.Client](t)(cluster.Member(0).Connect())
+	defer client.Close()
+	web := func(i int) HTTP { return HTTP{Address: cluster.Member(i % 3).NacosAddress} }
+	wantBeat(t, web(0), "a", "", 20404)
+	wantBeat(t, web(0), "", `{"ip":"a","port":80,"cluster":"DEFAULT"}`, 10200)
+	index := func() uint64 {
+		return must.Return[*clientv3.StatusResponse](t)(client.Status(patient(t), cluster.Member(0).Endpoint())).RaftIndex
+	}
+	// By then the members have written what follows a start.
+	time.Sleep(3 * time.Second)
+	revision, first := revisionOf(t, client), index()
+	for i := range 80 {
+		wantBeat(t, web(i), "a", "", 10200)
+		time.Sleep(200 * time.Millisecond)
+	}
+	if list := listed(t, web(1)); !list.Hosts[0].Healthy || revisionOf(t, client) != revision || index() > first+5 {
+		t.Errorf("%+v, after %d entries", list, index()-first)
+	}
+	must.Succeed(t, changeByHTTP(web(2), "DELETE", "a", ""))
+	wantBeat(t, web(0), "a", "", 20404)
+}
+
+func TestWithoutBeatsAnInstanceIsUnhealthyThenProtectedThenGone(t *testing.T) {
+	web, _ := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "healthy=false&metadata=preserved.heart.beat.timeout=6000"))
+	isHealthy := func() bool { return listed(t, web).Hosts[0].Healthy }
+	before := isHealthy()
+	wantBeat(t, web, "a", "", 10200)
+	if before || !isHealthy() {
+		t.Fatal("only the beat must make it healthy")
+	}
+	must.Happen(t, "it is unhealthy", func() bool { return !isHealthy() })
+	must.Return[Response](t)(web.Call("PUT", "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}, "protectThreshold": {"0.5"}}, nil))
+	if !isHealthy() || !listed(t, web).ReachProtectionThreshold {
+		t.Error(listed(t, web))
+	}
+	must.Happen(t, "it is gone", func() bool { return len(listed(t, web).Hosts) == 0 })
+}
+
+func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
+	web, client := startOne(t)
+	connection := Connect(t, web.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("gone", nil)))
+	for _, ip := range []string{"a", "gone"} {
+		must.Succeed(t, changeByHTTP(web, "PUT", ip, "weight=7&enabled=false&metadata=by=operator"))
+	}
+	connection.Close()
+	must.Happen(t, "it has left", func() bool { return CodeOf(changeByHTTP(web, "GET", "a", "")) == 404 })
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", Fields{"1st.zone": "x"})))
+	wantInstances(t, web.Address, "")
+	targets := must.Return[Response](t)(web.Call("GET", "/nacos/prometheus/namespaceId/public/service/orders", nil, nil))
+	if targets.Body != `[{"targets":["a:80"],"labels":{"_1st_zone":"x","__meta_clusterName":"DEFAULT","by":"operator"}}]` {
+		t.Error(targets.Body)
+	}
+	must.Happen(t, "one overlay ends", func() bool {
+		time.Sleep(time.Second)
+		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
+	})
+	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "enabled=true"))
+	if host := wantInstances(t, web.Address, "a:80").Hosts[0]; host.Weight != 7 {
+		t.Error(host)
+	}
+}

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+func listed(t *testing.T, web HTTP) (list service) {
+	t.Helper()
+	must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}}, &list))
+	return list
+}
+
+// awaitInstances fails well before a lease of a connection would end by itself.
+func awaitInstances(t *testing.T, web HTTP, want string) {
+	t.Helper()
+	for limit := time.Now().Add(45 * time.Second); listed(t, web).addresses() != want; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(limit) {
+			t.Fatalf("the list is %q, want %q", listed(t, web).addresses(), want)
+		}
+	}
+}
+
+func startOne(t *testing.T, flags ...string) (HTTP, *clientv3.Client) {
+	t.Parallel()
+	member := Start(t, 1, flags...).Member(0)
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	t.Cleanup(func() { client.Close() })
+	return HTTP{Address: member.NacosAddress}, client
+}
+
+func revisionOf(t *testing.T, client *clientv3.Client) int64 {
+	return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "any")).Header.Revision
+}
+
+func TestAConnectionHasOneRegistrationForEachService(t *testing.T) {
+	web, client := startOne(t)
+	connection := Connect(t, web.Address, clientIP)
+	for _, letter := range "ab" {
+		var batch []Fields
+		for i := range 1000 {
+			batch = append(batch, At(fmt.Sprintf("%c%d", letter, i), nil))
+		}
+		before := revisionOf(t, client)
+		must.Succeed(t, connection.Register("orders", batch...))
+		must.Succeed(t, connection.Register("orders", batch...))
+		if hosts, now := len(listed(t, web).Hosts), revisionOf(t, client); hosts != 1000 || now != before+1 {
+			t.Fatalf("%d hosts in %d revisions", hosts, now-before)
+		}
+		wantCode(t, "a larger batch", connection.Register("orders", append(batch, At("c", nil))...), 400)
+	}
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("a", nil), At("a", Fields{"v": "2"})))
+	wantInstances(t, web.Address, "a:80 a:80")
+	must.Succeed(t, connection.Register("orders/v2", At("b", nil)))
+	must.Succeed(t, changeByGRPC(connection, "InstanceRequest", "deregisterInstance", "other", true))
+	wantInstances(t, web.Address, "")
+	var names struct{ ServiceNames []string }
+	must.Succeed(t, connection.Call("ServiceListRequest", orders(Fields{"pageNo": 0, "pageSize": 1<<31 - 1}), &names))
+	if !slices.Equal(names.ServiceNames, []string{"orders/v2"}) {
+		t.Error(names)
+	}
+}
+
+// The model: the list has the addresses that an open connection has registered last.
+func TestRandomRegistrationsClosesAndDeletesFollowTheModel(t *testing.T) {
+	web, client := startOne(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	connections, model := make([]*GRPC, 3), make([][]string, 3)
+	for i := range connections {
+		connections[i] = Connect(t, web.Address, clientIP)
+	}
+	for range 200 {
+		switch i := random.IntN(3); random.IntN(8) {
+		case 0:
+			connections[i].Close()
+			connections[i], model[i] = Connect(t, web.Address, clientIP), nil
+		case 1:
+			must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), "/nacos/", clientv3.WithPrefix()))
+		case 2:
+			for _, lease := range must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases {
+				// The member may have revoked it meanwhile.
+				_, _ = client.Revoke(patient(t), lease.ID)
+			}
+		default:
+			var batch []Fields
+			model[i] = nil
+			for _, n := range random.Perm(5)[:random.IntN(3)] {
+				batch, model[i] = append(batch, At(fmt.Sprint("h", n), nil)), append(model[i], fmt.Sprint("h", n, ":80"))
+			}
+			must.Succeed(t, connections[i].Register("orders", batch...))
+		}
+		if random.IntN(2) == 0 {
+			awaitInstances(t, web, strings.Join(slices.Compact(slices.Sorted(slices.Values(slices.Concat(model...)))), " "))
+		}
+	}
+}
+
+func TestAFrozenClientLeavesAndAnIdleOneStays(t *testing.T) {
+	web, _ := startOne(t)
+	idle, frozen := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
+	must.Succeed(t, errors.Join(idle.Register("orders", At("idle", nil)), frozen.Register("orders", At("frozen", nil))))
+	frozen.Mute.Store(true)
+	must.Happen(t, "the frozen one leaves", func() bool { return listed(t, web).addresses() == "idle:80" })
+	if err := frozen.NextPush("none", nil); !errors.Is(err, ErrStreamEnded) {
+		t.Errorf("the client would not register again: %v", err)
+	}
+}
+
+func TestNoListIsOlderThanTheOneBefore(t *testing.T) {
+	web, _ := startOne(t)
+	provider, consumer := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	for _, call := range []func(int) error{
+		func(i int) error { return provider.Register("orders", At(fmt.Sprint(i), nil)) },
+		func(int) error {
+			return consumer.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil)
+		},
+	} {
+		workers.Go(func() {
+			for i := range 200 {
+				if err := call(i); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for last := (service{}); last.addresses() != "199:80"; {
+		var push struct{ ServiceInfo service }
+		must.Succeed(t, consumer.NextPush("NotifySubscriberRequest", &push))
+		next := push.ServiceInfo
+		if next.LastRefTime < last.LastRefTime || next.LastRefTime == last.LastRefTime && next.addresses() != last.addresses() {
+			t.Fatalf("%+v follows %+v", next, last)
+		}
+		last = next
+	}
+}
+
+func TestAPushIsRepeatedUntilItIsAcknowledged(t *testing.T) {
+	web, _ := startOne(t)
+	consumer := Connect(t, web.Address, clientIP)
+	consumer.Mute.Store(true)
+	must.Succeed(t, consumer.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil))
+	for range 2 {
+		must.Succeed(t, consumer.NextPush("NotifySubscriberRequest", &struct{}{}))
+	}
+}
+
+func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
+	web, client := startOne(t, "--quota-backend-bytes=100000")
+	for err := error(nil); err == nil; {
+		_, err = client.Put(patient(t), "filler", randomText(3000))
+	}
+	body, _ := json.Marshal(orders(Fields{"type": "registerInstance", "instance": At("a", nil)}))
+	answer, err := Connect(t, web.Address, clientIP).Send("InstanceRequest", body)
+	if CodeOf(err) != 500 || answer.Type != "ErrorResponse" {
+		t.Fatal(answer.Type, err)
+	}
+	must.Return[*clientv3.CompactResponse](t)(client.Compact(patient(t), revisionOf(t, client)))
+	must.Return[*clientv3.AlarmResponse](t)(client.AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
+	awaitInstances(t, web, "a:80")
+}
+
+func TestRestartsDoNotFillTheQuota(t *testing.T) {
+	web, _ := startOne(t, "--quota-backend-bytes=2000000")
+	for range 300 {
+		connection := Connect(t, web.Address, clientIP)
+		must.Succeed(t, connection.Register("orders", At("a", Fields{"large": randomText(15000)})))
+		connection.Close()
+		time.Sleep(30 * time.Millisecond)
+	}
+}
+
+func TestInstancesNeedTheRightsOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	cluster, root := startWithRights(t, 1)
+	anonymous := HTTP{Address: cluster.Member(0).NacosAddress}
+	admin := must.Return[HTTP](t)(anonymous.LogIn("root", launcher.Password))
+	team := must.Return[HTTP](t)(anonymous.LogIn("team", launcher.Password))
+	must.Succeed(t, changeByHTTP(admin, "POST", "a", `metadata=preserved.ip.delete.timeout=600000`))
+	connection := Connect(t, team.Address, clientIP)
+	connection.Token = team.Token
+	const prefix = "/nacos/service/public/DEFAULT_GROUP/orders/"
+	grant := func(kind clientv3.PermissionType) {
+		_, err := root.RoleGrantPermission(patient(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), kind)
+		must.Succeed(t, err)
+	}
+	reads := func() []error {
+		return []error{changeByHTTP(team, "GET", "a", ""), team.JSON("GET", "/nacos/prometheus", nil, new(any)),
+			connection.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil)}
+	}
+	writes := func() []error {
+		_, beatErr := beat(team, "a", "")
+		return []error{beatErr, connection.Register("orders", At("b", nil)), changeByHTTP(team, "PUT", "a", "weight=2"),
+			changeByHTTP(team, "DELETE", "a", "")}
+	}
+	refused := reads()
+	grant(clientv3.PermissionType(clientv3.PermRead))
+	must.Succeed(t, errors.Join(reads()...))
+	for i, err := range append(refused, writes()...) {
+		wantCode(t, fmt.Sprint("call ", i), err, 403)
+	}
+	grant(clientv3.PermissionType(clientv3.PermReadWrite))
+	must.Succeed(t, errors.Join(writes()...))
+}
