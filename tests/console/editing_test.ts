@@ -385,7 +385,15 @@ scene("each view works on a phone, in Chinese and in the dark", async ({ enter }
   await li.sees("250", li.dialog);
   await li.checks("phone-save");
   await li.confirm("保存");
-  for (const [index, view] of ["历史", "导入导出", "Nacos", "集群", "健康", "用户"].entries()) {
+  for (const [index, view] of [
+    "历史",
+    "导入导出",
+    "Nacos",
+    "服务",
+    "集群",
+    "健康",
+    "用户",
+  ].entries()) {
     await li.find("link", view).click();
     await li.page.getByRole("heading", { level: 1, name: view }).waitFor();
     await li.checks(`phone-view${index}`);

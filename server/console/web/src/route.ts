@@ -7,7 +7,15 @@ import { useMemo, useSyncExternalStore } from "react";
 import { type Bytes, fromUrl, toUrl } from "./data/bytes";
 
 export type View =
-  "keys" | "history" | "folders" | "transfer" | "nacos" | "cluster" | "health" | "users";
+  | "keys"
+  | "history"
+  | "folders"
+  | "transfer"
+  | "nacos"
+  | "services"
+  | "cluster"
+  | "health"
+  | "users";
 
 export interface Place {
   key?: Bytes;

@@ -12,6 +12,7 @@ import {
   type LucideIcon,
   Network,
   Users,
+  Waypoints,
 } from "lucide-react";
 import { type ComponentType, lazy } from "react";
 import { type Phrase } from "../language/translate";
@@ -22,6 +23,7 @@ import { FoldersView } from "./folders_view";
 import { HistoryView } from "./history/history_view";
 import { KeysView } from "./keys/keys_view";
 import { NacosView } from "./nacos/nacos_view";
+import { ServicesView } from "./nacos/services_view";
 import { UsersView } from "./users/users_view";
 
 // Only views with a large library load later. The cluster's must open when its member is gone.
@@ -40,7 +42,10 @@ export const VIEWS: {
   { id: "folders", name: "Folders", icon: Folders, Component: FoldersView },
   { id: "transfer", name: "Import & export", icon: ArrowDownUp, Component: TransferView },
   ...(SERVES_NACOS
-    ? [{ id: "nacos", name: "Nacos", icon: Boxes, Component: NacosView } as const]
+    ? [
+        { id: "nacos", name: "Nacos", icon: Boxes, Component: NacosView } as const,
+        { id: "services", name: "Services", icon: Waypoints, Component: ServicesView } as const,
+      ]
     : []),
   { id: "cluster", name: "Cluster", icon: Network, Component: ClusterView },
   { id: "health", name: "Health", icon: Activity, Component: HealthView, needsAdmin: true },

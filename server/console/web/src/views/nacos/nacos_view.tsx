@@ -8,7 +8,7 @@ import { type ReactNode } from "react";
 import { readKey } from "../../api/keys";
 import { useLiveKeys } from "../../api/live";
 import { mayEdit, useSession } from "../../api/session";
-import { Badge, Button, Choice, Empty, Page, Table } from "../../components/basics";
+import { Badge, Empty, Page, Table } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { type Bytes, join, shown, slice, visible } from "../../data/bytes";
 import { oneKey } from "../../data/range";
@@ -16,6 +16,7 @@ import { t } from "../../language/translate";
 import { goTo, linkTo, useRoute } from "../../route";
 import { useFolder } from "../keys/tree";
 import { BETA, BetaActions, betaIn } from "./beta";
+import { More, Names, usual } from "./choices";
 
 const CONFIGS = "/nacos/config/" as Bytes;
 const NAMESPACES = "/nacos/namespace/" as Bytes;
@@ -34,14 +35,6 @@ function namesIn(
     .filter(({ isFolder }) => isFolder === (kind === "folders"))
     .map(({ key, isFolder }) => slice(key, prefix.length, isFolder ? -1 : undefined))
     .filter((name) => LEGAL_NAME.test(name.split("+")[0] ?? ""));
-}
-
-function More({ query }: { query: ReturnType<typeof useFolder> }): ReactNode {
-  return (
-    query.hasNextPage && (
-      <Button onClick={() => void query.fetchNextPage()}>{t("Show more")}</Button>
-    )
-  );
 }
 
 function BetaBadge({ name }: { name: Bytes }): ReactNode {
@@ -120,33 +113,8 @@ function Configs({ group }: { group: Bytes }): ReactNode {
   );
 }
 
-function Names(props: {
-  label: string;
-  names: Bytes[];
-  value: Bytes;
-  onChange: (name: Bytes) => void;
-}): ReactNode {
-  return (
-    <Choice
-      label={props.label}
-      value={props.value}
-      onChange={({ target }) => props.onChange(target.value as Bytes)}
-    >
-      {[...new Set([...props.names, props.value])].sort().map((name) => (
-        <option key={name} value={name}>
-          {shown(name)}
-        </option>
-      ))}
-    </Choice>
-  );
-}
-
 function prefixOf(...names: string[]): Bytes {
   return `${CONFIGS}${names.join("/")}/` as Bytes;
-}
-
-function usual(names: Bytes[], wanted: string): Bytes | undefined {
-  return names.find((name) => name === wanted) ?? names[0];
 }
 
 export function NacosView(): ReactNode {
