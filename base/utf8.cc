@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 
 #include "absl/strings/str_format.h"
 
@@ -46,6 +47,11 @@ bool AppendUtf8(uint32_t code_point, std::string* text) {
 }
 
 bool IsUtf8(std::string_view text) {
+  // Most texts are ASCII, which can be checked eight bytes at a time.
+  for (uint64_t word = 0; text.size() >= sizeof(word); text.remove_prefix(sizeof(word))) {
+    std::memcpy(&word, text.data(), sizeof(word));
+    if ((word & 0x8080'8080'8080'8080) != 0) break;
+  }
   return SumOverCharacters(text, [](Character one) { return one.length; }) == text.size();
 }
 

@@ -61,6 +61,18 @@ class TreeBuilder final : public nlohmann::json_sax<nlohmann::json> {
   std::string error_ = "the JSON has more than 100000 values, or more than 16 levels";
 };
 
+void AppendText(std::string_view text, std::string* json) {
+  const auto is_plain = [](char byte) {
+    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
+  };
+  if (std::all_of(text.begin(), text.end(), is_plain)) {
+    ((*json += '"') += text) += '"';
+    return;
+  }
+  *json += nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false,
+                                     nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace
 
 absl::StatusOr<Json> Json::Parse(std::string_view text) {
@@ -90,12 +102,9 @@ bool FlagOf(const std::string& text, bool missing) {
 }
 
 std::string JsonText(std::string_view text) {
-  const auto is_plain = [](char byte) {
-    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
-  };
-  if (std::all_of(text.begin(), text.end(), is_plain)) return '"' + std::string(text) + '"';
-  return nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false,
-                                   nlohmann::json::error_handler_t::replace);
+  std::string json;
+  AppendText(text, &json);
+  return json;
 }
 
 std::string JsonList(const std::vector<std::string>& values) {
@@ -103,7 +112,14 @@ std::string JsonList(const std::vector<std::string>& values) {
 }
 
 JsonObject& JsonObject::Raw(std::string_view name, std::string_view value) {
-  fields_.append(fields_.empty() ? "{" : ",").append(JsonText(name)).append(":").append(value);
+  // Room for the short fields that follow, so that a long value is not copied again.
+  constexpr size_t kSpareBytes = 192;
+  if (const size_t needed = fields_.size() + name.size() + value.size();
+      needed + 4 > fields_.capacity())
+    fields_.reserve(needed + kSpareBytes);
+  fields_ += fields_.empty() ? '{' : ',';
+  AppendText(name, &fields_);
+  (fields_ += ':') += value;
   return *this;
 }
 
