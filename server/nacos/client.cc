@@ -64,7 +64,7 @@ Client::Client(const Backend* backend, const rpc::Call& origin, Credentials cred
       peer_(origin.peer()),
       certificate_(origin.certificate()),
       account_(origin.account()),
-      credentials_(std::move(credentials)) {}
+      credentials_(backend->tickets.Open(std::move(credentials))) {}
 
 std::string Client::address() const { return AddressOfPeer(peer_); }
 
@@ -86,7 +86,7 @@ void Client::LogIn(Done<std::string> done) const {
 }
 
 void Client::Send(const char* method, std::string request, rpc::UnaryDone done) const {
-  if (!credentials_.token.empty() || credentials_.user.empty() || !backend_.auth_enabled()) {
+  if (!credentials_.token.empty() || credentials_.user.empty()) {
     return SendWith(credentials_.token, method, std::move(request), std::move(done));
   }
   const auto log_in_and_send = [self = shared_from_this(), method, request, done] {
@@ -96,11 +96,15 @@ void Client::Send(const char* method, std::string request, rpc::UnaryDone done) 
       self->SendWith(*token, method, request, done);
     });
   };
-  const auto token = backend_.passwords->TokenOf(credentials_.user, credentials_.password);
+  // Authentication may be turned on while the call is under way.
+  const bool is_off = !backend_.auth_enabled();
+  const std::optional<std::string> token =
+      is_off ? "" : backend_.passwords->TokenOf(credentials_.user, credentials_.password);
   if (!token) return log_in_and_send();
   SendWith(*token, method, std::move(request),
-           [log_in_and_send, done](const absl::Status& status, rpc::Answer answer) {
-             if (absl::IsUnauthenticated(status)) return log_in_and_send();
+           [log_in_and_send, done, is_off](const absl::Status& status, rpc::Answer answer) {
+             if (is_off ? IsRefusal(status) : absl::IsUnauthenticated(status))
+               return log_in_and_send();
              done(status, std::move(answer));
            });
 }
@@ -128,6 +132,15 @@ bool IsRefusal(const absl::Status& status) {
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
          absl::EndsWith(status.message(), "user name is empty") ||
          absl::EndsWith(status.message(), "revision of auth store is old");
+}
+
+std::string MessageFor(const absl::Status& error) {
+  if (!IsRefusal(error) || !absl::StartsWith(error.message(), "etcdserver:"))
+    return std::string(error.message());
+  if (absl::IsPermissionDenied(error)) return "authorization failed!";
+  // Whatever is wrong with a token, a new log-in mends it.
+  return absl::EndsWith(error.message(), "user name is empty") ? "user not found!"
+                                                               : "token expired!";
 }
 
 }  // namespace server::nacos

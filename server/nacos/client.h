@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "rpc/handler.h"
 #include "rpc/typed.h"
+#include "server/nacos/tickets.h"
 
 namespace server::nacos {
 
@@ -66,12 +67,9 @@ struct Backend {
   std::function<void(const std::string& connection, std::function<void()> job)> run_long;
   // Runs a job that may call Client::Ask. Returns false if too many wait.
   std::function<bool(std::function<void()> job)> run_blocking;
-};
-
-struct Credentials {
-  std::string token;
-  std::string user;
-  std::string password;
+  Tickets tickets;
+  // Grows with each change of a configuration: after reads can see it, and before they must.
+  std::function<uint64_t()> config_changes;
 };
 
 class Client : public std::enable_shared_from_this<Client> {
@@ -107,6 +105,7 @@ class Client : public std::enable_shared_from_this<Client> {
   // Gets a token for the user and password. Errors: Unauthenticated if they are wrong.
   void LogIn(Done<std::string> done) const;
 
+  const Credentials& credentials() const { return credentials_; }
   const Backend& backend() const { return backend_; }
   const std::string& peer() const { return peer_; }
   // The peer without its port.
@@ -134,5 +133,7 @@ std::string AddressOfPeer(const std::string& peer);
 
 // True if the error is about the client's identity or rights. Nacos's status is then 403.
 bool IsRefusal(const absl::Status& status);
+// The message of an error. A refusal gets Nacos's words, because some clients act on them.
+std::string MessageFor(const absl::Status& error);
 
 }  // namespace server::nacos

@@ -2,6 +2,7 @@
 
 #include "server/nacos/config_routes.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -43,9 +44,9 @@ absl::StatusOr<HttpAnswer> Content(const Request& request, const Stored& stored)
   const Audience audience = AudienceOf(*request);
   const Release* const release = stored.For(audience);
   if (release == nullptr) return absl::NotFoundError("config data not exist");
-  if (request->ApiVersion() > 1) return HttpAnswer::Result(JsonText(release->content));
   const bool is_formal = release == stored.Find("");
-  HttpAnswer answer = HttpAnswer::Text(release->content);
+  HttpAnswer answer = request->ApiVersion() > 1 ? HttpAnswer::Result(JsonText(release->content))
+                                                : HttpAnswer::Text(release->content);
   answer.fields.insert(
       answer.fields.end(),
       {{"Content-MD5", release->md5},
@@ -97,12 +98,16 @@ void PublishConfig(const Request& request) {
     if (!parameter.empty() || (wanted != "casMd5" && wanted != "betaIps")) return parameter;
     return request->Header(absl::AsciiStrToLower(name));
   };
-  Publish(request->client(),
-          Publication::Of(*std::move(id), (*request)["content"], field("casMd5"), field),
-          [request](const absl::Status& status) {
-            if (!status.ok()) return request->Answer(status);
-            request->Answer(Success(request));
-          });
+  if (request->ApiVersion() > 1 && (*request)["content"].empty())
+    return request->Answer(MissingParameter("content"));
+  Publication publication =
+      Publication::Of(*std::move(id), (*request)["content"], field("casMd5"), field);
+  publication.names_application = request->Has("appName");
+  publication.names_tags = request->Has("config_tags") || request->Has("configTags");
+  Publish(request->client(), std::move(publication), [request](const absl::Status& status) {
+    if (!status.ok()) return request->Answer(status);
+    request->Answer(Success(request));
+  });
 }
 
 void RemoveConfig(const Request& request) {
@@ -147,11 +152,14 @@ void LogIn(const Request& request, std::chrono::seconds token_ttl) {
     constexpr int64_t kSecondsWhileOff = 10;
     const bool is_off = token.status() == ErrorStatus(WireError::kAuthNotEnabled);
     if (!token.ok() && !is_off) return request->Answer(token.status());
-    const std::string text = token.value_or("none");
+    const Credentials& given = request->client().credentials();
+    const std::string text =
+        is_off ? request->client().backend().tickets.Seal(given.user, given.password) : *token;
     JsonObject json;
     json.Text("accessToken", text)
-        .Number("tokenTtl", is_off ? kSecondsWhileOff : token_ttl.count());
-    json.Flag("globalAdmin", false).Text("username", (*request)["username"]);
+        .Number("tokenTtl", is_off ? std::min<int64_t>(kSecondsWhileOff, token_ttl.count())
+                                   : token_ttl.count());
+    json.Flag("globalAdmin", false).Text("username", given.user);
     HttpAnswer granted = HttpAnswer::OfJson(json.Finish());
     granted.fields.emplace_back("Authorization", "Bearer " + text);
     request->Answer(std::move(granted));
@@ -179,13 +187,18 @@ void AddConfigRoutes(Listening* listening, std::chrono::seconds token_ttl, HttpR
     routes->Add("POST " + path, [token_ttl](const Request& request) { LogIn(request, token_ttl); });
   }
   // A member that cannot serve refuses all requests except that for liveness.
-  for (const std::string path :
-       {"/nacos/v1/console/health/readiness", "/nacos/v1/console/health/liveness"}) {
-    routes->Add("GET " + path,
-                [](const Request& request) { request->Answer(HttpAnswer::Text("OK")); });
+  const auto add_probe = [routes](const std::string& path, const HttpAnswer& answer) {
+    routes->Add("GET /nacos" + path, [answer](const Request& request) { request->Answer(answer); });
+  };
+  for (const std::string probe : {"/readiness", "/liveness"}) {
+    add_probe("/v1/console/health" + probe, HttpAnswer::Text("OK"));
+    add_probe("/v2/console/health" + probe, HttpAnswer::Result(R"("ok")"));
+    add_probe("/v3/admin/core/state" + probe, HttpAnswer::Result(R"("ok")"));
   }
-  routes->Add("GET /nacos/v3/admin/core/state/readiness",
-              [](const Request& request) { request->Answer(HttpAnswer::Result("\"ok\"")); });
+  for (const std::string probe : {"", "/readiness", "/liveness"}) {
+    add_probe("/actuator/health" + probe, HttpAnswer::OfJson(R"({"status":"UP"})"));
+  }
+  add_probe("/v1/cs/health", HttpAnswer::Text("UP"));
 }
 
 }  // namespace server::nacos

@@ -24,6 +24,7 @@ using etcdserverpb::TxnResponse;
 
 // Listeners keep the addresses of a beta in memory.
 constexpr size_t kBetaIpsBytesMax = 4096;
+constexpr int kAttemptsThatCompareMeta = 4;
 
 // Clients may name themselves by a host name. A range or a wrong separator would match nobody.
 absl::Status CheckBetaIps(const std::string& ips) {
@@ -117,12 +118,16 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
   void AddMeta(const Stored& stored, TxnRequest* txn) const {
     // As in Nacos, a publish without these two keeps them, and clears the others.
     Meta meta = wanted_.meta;
-    if (meta.app_name.empty()) meta.app_name = stored.meta.app_name;
-    if (meta.tags.empty()) meta.tags = stored.meta.tags;
+    if (meta.app_name.empty() && !wanted_.names_application) meta.app_name = stored.meta.app_name;
+    if (meta.tags.empty() && !wanted_.names_tags) meta.tags = stored.meta.tags;
     const std::string key = key_ + kMetaSuffix;
-    RequireRevision(key, stored.meta_revision, txn);
     std::string encoded = meta.Encode();
-    if (encoded == stored.meta.Encode()) return;
+    // The last writer wins, so a publish must not fail because of others. In the end it keeps
+    // the two as it has just read them, which is all that Nacos ever does.
+    if (attempts_ < kAttemptsThatCompareMeta) {
+      RequireRevision(key, stored.meta_revision, txn);
+      if (encoded == stored.meta.Encode()) return;
+    }
     if (!encoded.empty()) return AddPut(key, std::move(encoded), txn);
     txn->add_success()->mutable_request_delete_range()->set_key(key);
   }

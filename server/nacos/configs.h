@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // configs.h: reads, publishes and removes one configuration, for HTTP and gRPC alike. Each is
-// linearizable.
+// linearizable, except that a publish among many others may keep an older appName or config_tags.
 //
 // Threads: any. `done` runs once, on any thread.
 
@@ -39,6 +39,9 @@ struct Publication {
   // Either makes it a gray release.
   std::string beta_ips;
   std::string tag;
+  // An empty one then clears the stored one.
+  bool names_application = false;
+  bool names_tags = false;
 };
 
 // A write that ignored such a rule would change the formal release for all clients.

@@ -21,6 +21,12 @@ constexpr size_t kBlockingThreads = 8;
 constexpr size_t kBlockingJobsMax = 10'000;
 constexpr int64_t kHistorySeconds = int64_t{30} * 24 * 3600;
 
+std::string StoredHash(const State* state, const std::string& name) {
+  const auto users = state->auth();
+  const auto* const user = users->Find(name);
+  return user == nullptr ? "" : user->record.password();
+}
+
 }  // namespace
 
 Face::Face(const Parts& parts)
@@ -34,7 +40,10 @@ Face::Face(const Parts& parts)
                .auth_enabled = [this] { return state_->auth_enabled(); },
                .check_serving = [this] { return CheckServing(); },
                .run_long = parts.run_long,
-               .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); }},
+               .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); },
+               .tickets = {std::bind_front(StoredHash, state_),
+                           [this] { return gate_->CalendarMs(); }, parts.token_ttl},
+               .config_changes = [this] { return config_changes_.load(); }},
       listening_(gate_, state_, parts.methods),
       naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases},
                                        parts.cache_bytes, parts.quota_bytes)),
@@ -65,11 +74,16 @@ void Face::ListListeners(std::string key, int entries_max, datum::console::Membe
 }
 
 void Face::OnCommit(std::span<const store::WriteOperation> batch) {
+  const auto is_config = [](const store::WriteOperation& write) {
+    return write.family == store::Family::kDatum && write.key.starts_with(kConfigPrefix);
+  };
+  if (std::ranges::any_of(batch, is_config)) ++config_changes_;
   listening_.OnCommit(batch);
   naming_->OnCommit(batch);
 }
 
 void Face::OnInstalled() {
+  ++config_changes_;
   listening_.OnInstalled();
   naming_->OnInstalled();
 }

@@ -84,6 +84,7 @@ class Face {
   const State* const state_;
   const std::function<absl::Status()> check_open_;
   KnownPasswords passwords_;
+  std::atomic<uint64_t> config_changes_ = 0;
   const Backend backend_;
   Listening listening_;
   const std::unique_ptr<Naming> naming_;

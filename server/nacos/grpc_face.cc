@@ -22,7 +22,7 @@ void GrpcRequest::Answer(absl::StatusOr<JsonObject> fields) const {
   if (fields.ok()) return Send(response_type_, 0, "", &*fields);
   // Only after an error of gRPC itself does a client try another member.
   if (absl::IsUnavailable(fields.status())) return done_(fields.status(), "");
-  Fail(CodeOf(fields.status()), std::string(fields.status().message()));
+  Fail(CodeOf(fields.status()), MessageFor(fields.status()));
 }
 
 void GrpcRequest::AnswerRepeatable(absl::StatusOr<JsonObject> fields) const {

@@ -2,7 +2,12 @@
 
 #include "server/nacos/http_face.h"
 
+#include <algorithm>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
@@ -18,8 +23,17 @@ namespace {
 // A body is decoded, encoded as a command, and kept for another attempt.
 constexpr size_t kCopiesOfBody = 4;
 
+constexpr char kCodesPayload[] = "datum/nacos-codes";
+
 // The HTTP status, and the code of v2 and v3.
 std::pair<int, int> CodesOf(const absl::Status& status) {
+  if (const auto payload = status.GetPayload(kCodesPayload)) {
+    const std::string text(*payload);
+    std::pair<int, int> codes;
+    if (absl::SimpleAtoi(text.substr(0, 3), &codes.first) &&
+        absl::SimpleAtoi(text.substr(3), &codes.second))
+      return codes;
+  }
   if (IsRefusal(status)) return {403, 10'001};
   if (absl::EndsWith(status.message(), "request is too large")) return {413, 20'002};
   if (IsMissingParameter(status)) return {400, 10'000};
@@ -46,7 +60,7 @@ std::pair<int, int> CodesOf(const absl::Status& status) {
 
 HttpAnswer AnswerOfError(const absl::Status& error, int api_version) {
   const auto [status, code] = CodesOf(error);
-  const std::string message(error.message());
+  const std::string message = MessageFor(error);
   if (status == 403) {
     JsonObject json;
     json.Number("status", status).Text("error", "Forbidden").Text("message", message);
@@ -56,7 +70,47 @@ HttpAnswer AnswerOfError(const absl::Status& error, int api_version) {
   return HttpAnswer::Text(status == 404 ? message + "\n" : "caused: " + message + ";", status);
 }
 
+// Nacos can run below any path, and its clients are set to match.
+std::string BelowNacos(const std::string& path) {
+  if (path.starts_with("/nacos/v1/")) return path;
+  size_t start = path.ends_with("/prometheus") ? path.rfind('/') : path.npos;
+  for (const char* root :
+       {"/v1/cs/", "/v1/ns/", "/v1/auth/", "/v1/console/", "/v2/cs/", "/v2/ns/", "/v2/console/",
+        "/v3/admin/", "/v3/auth/", "/v3/client/", "/actuator/", "/prometheus/namespaceId/"}) {
+    start = std::min(start, path.find(root));
+  }
+  return start == path.npos ? path : "/nacos" + path.substr(start);
+}
+
+Credentials CredentialsOf(const HttpRequest& request) {
+  const auto given = [&](const char* parameter, const char* header) {
+    return request[parameter].empty() ? request.Header(header) : request[parameter];
+  };
+  Credentials found = {given("accessToken", "accesstoken"), given("username", "username"),
+                       given("password", "password")};
+  // A log-in needs the password itself. A ticket must not buy a token that outlasts it.
+  if (absl::StrContains(request.path(), "/auth/")) return {"", found.user, found.password};
+  const std::string header = request.Header("authorization");
+  if (!found.token.empty() || header.empty()) return found;
+  const size_t space = header.find(' ');
+  const std::string value = header.substr(space + 1);
+  if (space == header.npos || absl::StartsWithIgnoreCase(header, "Bearer ")) found.token = value;
+  // Prometheus logs in so. It comes last, because it may be meant for a proxy.
+  std::string pair;
+  if (found.user.empty() && absl::StartsWithIgnoreCase(header, "Basic ") &&
+      absl::Base64Unescape(value, &pair)) {
+    std::tie(found.user, found.password) =
+        std::pair<std::string, std::string>(absl::StrSplit(pair, absl::MaxSplits(':', 1)));
+  }
+  return found;
+}
+
 }  // namespace
+
+absl::Status WithCodes(absl::Status error, int status, int code) {
+  error.SetPayload(kCodesPayload, absl::Cord(absl::StrCat(status, code)));
+  return error;
+}
 
 HttpAnswer HttpAnswer::Text(std::string text, int status) {
   return {status, {{"content-type", "text/plain;charset=UTF-8"}}, std::move(text)};
@@ -74,7 +128,10 @@ HttpAnswer HttpAnswer::Coded(int code, std::string_view message, std::string_vie
 }
 
 HttpRequest::HttpRequest(const Backend* backend, std::shared_ptr<rpc::HttpExchange> exchange)
-    : backend_(*backend), exchange_(std::move(exchange)), memory_(exchange_->account()) {}
+    : backend_(*backend),
+      exchange_(std::move(exchange)),
+      path_(BelowNacos(exchange_->request().path)),
+      memory_(exchange_->account()) {}
 
 const std::string& HttpRequest::operator[](std::string_view parameter) const {
   static const auto* const kNone = new std::string();
@@ -84,14 +141,21 @@ const std::string& HttpRequest::operator[](std::string_view parameter) const {
   return *kNone;
 }
 
+std::string HttpRequest::List(std::string_view parameter) const {
+  std::string list;
+  for (const auto& [name, value] : parameters_) {
+    if (name == parameter) absl::StrAppend(&list, list.empty() ? "" : ",", value);
+  }
+  return list;
+}
+
 std::string HttpRequest::Header(std::string_view name) const {
   return std::string(exchange_->request().Find(name).value_or(""));
 }
 
 int HttpRequest::ApiVersion() const {
-  const std::string& path = exchange_->request().path;
-  if (path.starts_with("/nacos/v3/")) return 3;
-  return path.starts_with("/nacos/v2/") ? 2 : 1;
+  if (path_.starts_with("/nacos/v3/")) return 3;
+  return path_.starts_with("/nacos/v2/") ? 2 : 1;
 }
 
 std::string HttpRequest::Tenant() const {
@@ -125,11 +189,7 @@ absl::Status HttpRequest::Parse() {
   } else if (!absl::StartsWithIgnoreCase(type, "application/json")) {
     RETURN_IF_ERROR(AddForm(std::exchange(body_, {}), &parameters_));
   }
-  Credentials credentials = {(*this)["accessToken"], (*this)["username"], (*this)["password"]};
-  for (const char* header : {"accesstoken", "authorization"}) {
-    if (credentials.token.empty()) credentials.token = Header(header);
-  }
-  client_ = std::make_shared<Client>(&backend_, *exchange_, std::move(credentials));
+  client_ = std::make_shared<Client>(&backend_, *exchange_, CredentialsOf(*this));
   return absl::OkStatus();
 }
 
@@ -200,7 +260,7 @@ void HttpRoutes::Dispatch(const std::shared_ptr<HttpRequest>& request) const {
   if (!parsed.ok()) return request->Answer(parsed);
   const rpc::HttpRequest& head = request->exchange().request();
   std::string route = absl::StrCat(head.method == "HEAD" ? "GET" : head.method, " ",
-                                   absl::StripSuffix(head.path, "/"));
+                                   absl::StripSuffix(request->path(), "/"));
   auto found = routes_.find(route);
   for (int parts = 0; parts < 3 && found == routes_.end(); ++parts) {
     route = route.substr(0, route.rfind('/'));

@@ -37,6 +37,9 @@ struct HttpAnswer {
   std::string body;
 };
 
+// Gives an error the status and the code of v2 that Nacos has for it on one route.
+absl::Status WithCodes(absl::Status error, int status, int code);
+
 class HttpRequest {
  public:
   HttpRequest(const Backend* backend, std::shared_ptr<rpc::HttpExchange> exchange);
@@ -48,6 +51,10 @@ class HttpRequest {
   std::string Header(std::string_view name) const;
   // Empty for a form.
   const std::string& body() const { return body_; }
+  // All values of a repeated parameter, with commas between them.
+  std::string List(std::string_view parameter) const;
+  // It begins with "/nacos", whatever context path the client has.
+  const std::string& path() const { return path_; }
   // Of Nacos's API: 1, 2 or 3. A path without one counts as 1.
   int ApiVersion() const;
   // By the parameters of any version of the API.
@@ -71,6 +78,7 @@ class HttpRequest {
  private:
   const Backend& backend_;
   const std::shared_ptr<rpc::HttpExchange> exchange_;
+  const std::string path_;
   rpc::MemoryClaim memory_;
   std::string body_;
   Query parameters_;

@@ -2,6 +2,8 @@
 
 #include "server/nacos/layout.h"
 
+#include <utf8proc.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -10,8 +12,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "server/nacos/json.h"
 
 namespace server::nacos {
@@ -30,6 +34,26 @@ constexpr std::array<std::pair<const char*, std::string Meta::*>, 8> kMetaFields
     {"encryptedDataKey", &Meta::encrypted_data_key},
 }};
 
+// Java's client takes the same ones, and so did Nacos up to 2.2.
+bool IsLetterOrDigit(uint32_t code_point) {
+  const auto category = utf8proc_category(static_cast<utf8proc_int32_t>(code_point));
+  return (category >= UTF8PROC_CATEGORY_LU && category <= UTF8PROC_CATEGORY_LO) ||
+         category == UTF8PROC_CATEGORY_ND;
+}
+
+bool IsName(std::string_view name, size_t length_max) {
+  for (size_t length = 0; !name.empty() && length < length_max; ++length) {
+    if (absl::ascii_isalnum(name.front()) || absl::StrContains("_-.:", name.front())) {
+      name.remove_prefix(1);
+      continue;
+    }
+    const base::Character next = base::FirstCharacter(name);
+    if (next.length == 0 || !IsLetterOrDigit(next.code_point)) return false;
+    name.remove_prefix(next.length);
+  }
+  return name.empty();
+}
+
 }  // namespace
 
 absl::Status MissingParameter(std::string_view parameter) {
@@ -42,16 +66,22 @@ bool IsMissingParameter(const absl::Status& status) {
 
 absl::Status CheckName(std::string_view parameter, std::string_view name, size_t bytes_max) {
   if (name.empty()) return MissingParameter(parameter);
-  const auto is_legal = [](char byte) {
-    return absl::ascii_isalnum(byte) || byte == '_' || byte == '-' || byte == '.' || byte == ':';
-  };
-  if (name.size() <= bytes_max && name != "." && name != ".." &&
-      std::all_of(name.begin(), name.end(), is_legal)) {
-    return absl::OkStatus();
-  }
+  if (name != "." && name != ".." && IsName(name, bytes_max)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("Param '", std::string(parameter),
                                                  "' is illegal, it needs 1 to ", bytes_max,
                                                  " letters, digits or characters of _-.:"));
+}
+
+std::string UrlEncoded(std::string_view text) {
+  std::string encoded;
+  for (const char byte : text) {
+    if (absl::ascii_isalnum(byte) || absl::StrContains("_-.", byte)) {
+      encoded += byte;
+    } else {
+      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(byte));
+    }
+  }
+  return encoded;
 }
 
 std::string NamespaceOf(std::string_view tenant) {
@@ -88,8 +118,9 @@ std::string EndOfConfig(std::string_view key) {
   return std::string(key) + static_cast<char>(kCompanionMark + 1);
 }
 
-Meta Meta::Decode(std::string_view value) {
-  const Json json = Json::Parse(value).value_or(Json());
+Meta Meta::Decode(std::string_view value) { return Of(Json::Parse(value).value_or(Json())); }
+
+Meta Meta::Of(const Json& json) {
   Meta meta;
   for (const auto& [name, field] : kMetaFields) meta.*field = json[name].text;
   return meta;

@@ -9,8 +9,8 @@
 //   /nacos/namespace/NAMESPACE                      JSON: name and description
 //   /nacos/service/NAMESPACE/GROUP/SERVICE/...      see naming/instance.h
 //
-// "+" sorts before all characters of names. So one range has a configuration with its companions,
-// and one permission on a prefix covers them too.
+// "+" sorts before all characters of names. So one range has a configuration with its companions.
+// A prefix would also have the configurations whose names begin alike.
 
 #pragma once
 
@@ -44,8 +44,12 @@ absl::Status MissingParameter(std::string_view parameter);
 bool IsMissingParameter(const absl::Status& status);
 
 // Errors: InvalidArgument, which names `parameter`, unless the name has 1 to `bytes_max` letters,
-// digits and characters of "_-.:". "." and ".." are refused, because names become paths.
+// digits and characters of "_-.:". Letters and digits are Unicode's, and each counts as one. "."
+// and ".." are refused, because names become paths.
 absl::Status CheckName(std::string_view parameter, std::string_view name, size_t bytes_max);
+// As in a form.
+std::string UrlEncoded(std::string_view text);
+
 // The name in keys: "public" for "".
 std::string NamespaceOf(std::string_view tenant);
 
@@ -70,7 +74,11 @@ std::string_view ContentKeyOf(std::string_view key);
 // The end of the range that begins with the key of a content.
 std::string EndOfConfig(std::string_view key);
 
+struct Json;
+
 struct Meta {
+  // The fields have Nacos's names.
+  static Meta Of(const Json& json);
   // What cannot be read counts as empty, because anybody with the right may write the key.
   static Meta Decode(std::string_view value);
 

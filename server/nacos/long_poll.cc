@@ -11,7 +11,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 
@@ -29,11 +28,10 @@ std::string Encoded(const std::vector<Interest>& changed) {
   std::string text;
   for (const Interest& interest : changed) {
     const ConfigId id = IdOf(interest);
-    absl::StrAppend(&text, id.data_id, "%02", id.group, id.tenant.empty() ? "" : "%02", id.tenant,
-                    "%01");
+    absl::StrAppend(&text, id.data_id, "\2", id.group, id.tenant.empty() ? "" : "\2", id.tenant,
+                    "\1");
   }
-  // The only character of names that a URL escapes.
-  return absl::StrReplaceAll(text, {{":", "%3A"}});
+  return UrlEncoded(text);
 }
 
 class LongPoll final : public Listener, public std::enable_shared_from_this<LongPoll> {
@@ -92,7 +90,8 @@ absl::StatusOr<std::vector<Interest>> InterestsIn(const std::string& probe) {
 }
 
 Audience AudienceOf(const HttpRequest& request) {
-  const std::string forwarded = request.Header("x-forwarded-for");
+  std::string forwarded = request.Header("x-forwarded-for");
+  if (forwarded.empty()) forwarded = request.Header("x-real-ip");
   const std::string first(absl::StripAsciiWhitespace(forwarded.substr(0, forwarded.find(','))));
   const std::string& tag = request["tag"];
   return {first.empty() ? request.client().address() : first,
@@ -100,7 +99,11 @@ Audience AudienceOf(const HttpRequest& request) {
 }
 
 void Poll(Listening* listening, const std::shared_ptr<HttpRequest>& request) {
-  absl::StatusOr<std::vector<Interest>> interests = InterestsIn((*request)["Listening-Configs"]);
+  const std::string& probe = (*request)["Listening-Configs"];
+  // Nacos decodes it twice, and some clients rely on that. No name has a "%".
+  const Query again = probe.find('%') == probe.npos ? Query() : ParseQuery("probe=" + probe);
+  absl::StatusOr<std::vector<Interest>> interests =
+      InterestsIn(again.size() == 1 ? again.front().second : probe);
   if (!interests.ok()) return request->Answer(interests.status());
   int32_t timeout_ms = 0;
   const bool waits = absl::SimpleAtoi(request->Header("long-pulling-timeout"), &timeout_ms) &&

@@ -45,7 +45,7 @@ absl::StatusOr<int64_t> PositiveNumber(std::string_view parameter, const std::st
 
 absl::StatusOr<std::set<int64_t>> NumbersIn(const HttpRequest& request) {
   std::set<int64_t> numbers;
-  for (const absl::string_view text : absl::StrSplit(request["ids"], ',', absl::SkipEmpty())) {
+  for (const absl::string_view text : absl::StrSplit(request.List("ids"), ',', absl::SkipEmpty())) {
     ASSIGN_OR_RETURN(const int64_t number, PositiveNumber("ids", std::string(text)));
     numbers.insert(number);
     if (numbers.size() > Catalog::kEntriesMax) {
@@ -113,8 +113,6 @@ void AddAdminRoutes(HttpRoutes* routes) {
   static constexpr std::pair<const char*, Handler> kRoutes[] = {
       {"GET /nacos/v1/cs/configs?show", admin::ShowConfig},
       {"GET /nacos/v3/admin/cs/config", admin::ShowConfig},
-      {"GET /nacos/v1/cs/configs?search", admin::ListConfigs},
-      {"GET /nacos/v3/admin/cs/config/list", admin::ListConfigs},
       {"DELETE /nacos/v1/cs/configs?delType", admin::DeleteConfigs},
 
       {"GET /nacos/v1/cs/history?search", admin::ListHistory},
@@ -143,6 +141,11 @@ void AddAdminRoutes(HttpRoutes* routes) {
       {"DELETE /nacos/v1/console/namespaces", admin::DeleteNamespace},
   };
   for (const auto& [route, handler] : kRoutes) routes->AddBlocking(route, handler);
+  const auto list = [bookmarks = std::make_shared<admin::Bookmarks>()](const HttpRequest& request) {
+    return admin::ListConfigs(bookmarks.get(), request);
+  };
+  routes->AddBlocking("GET /nacos/v1/cs/configs?search", list);
+  routes->AddBlocking("GET /nacos/v3/admin/cs/config/list", list);
   routes->Add("GET /nacos/v1/console/server/state", admin::ShowState);
 }
 

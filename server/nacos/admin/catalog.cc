@@ -155,6 +155,7 @@ absl::StatusOr<Selected> Catalog::Select(const Selection& selection) {
       return absl::OkStatus();
     }
     const size_t index = selected.matches++;
+    if (index % Selected::kMarkEvery == 0) selected.marks.push_back(key);
     if (index < selection.skip || index - selection.skip >= selection.take) return absl::OkStatus();
     if (selection.needs_values) return take(entry);
     if (std::exchange(gap_bytes, 0) > kGapBytesMax || spans.empty()) spans.push_back({key});

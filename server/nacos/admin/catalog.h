@@ -50,6 +50,8 @@ struct Selection {
   // Sees the content and the metadata only with `needs_values`.
   std::function<bool(const Entry&)> matches = [](const Entry&) { return true; };
   bool needs_values = false;
+  // Only for Bookmarks. It is equal if `keys` and `matches` are.
+  std::string filters;
   // Which of the matches to return.
   size_t skip = 0;
   size_t take = SIZE_MAX;
@@ -58,9 +60,13 @@ struct Selection {
 };
 
 struct Selected {
+  static constexpr size_t kMarkEvery = 100;
+
   // Also counts those that were not taken.
   size_t matches = 0;
   std::vector<Entry> entries;
+  // The keys of the matches 0, kMarkEvery, and so on.
+  std::vector<std::string> marks;
 };
 
 class Catalog {
@@ -76,6 +82,7 @@ class Catalog {
   static absl::StatusOr<Catalog> Open(const Client& client);
 
   bool MayRead(const Keys& keys) const;
+  const std::vector<Keys>& readable() const { return readable_; }
   // Leaves out the keys that the client may not read. `visit` may move from its argument.
   absl::Status Scan(const Keys& keys, bool with_values,
                     absl::FunctionRef<absl::Status(datum::config::Change&)> visit);

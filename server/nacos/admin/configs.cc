@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "server/nacos/admin/handlers.h"
@@ -94,8 +95,8 @@ absl::StatusOr<Selection> SelectionOf(const HttpRequest& request, bool has_wildc
     return request[request.Has(v1) ? v1 : v3];
   };
   const std::string group = either("group", "groupName");
-  const std::string tags = either("config_tags", "configTags");
-  const std::string types = either("types", "type");
+  const std::string tags = request.List(request.Has("config_tags") ? "config_tags" : "configTags");
+  const std::string types = request.List(request.Has("types") ? "types" : "type");
   const std::string detail = either("config_detail", "configDetail");
   const std::string& data_id = request["dataId"];
   const std::string& application = request["appName"];
@@ -117,7 +118,11 @@ absl::StatusOr<Selection> SelectionOf(const HttpRequest& request, bool has_wildc
                    HasAnyOf(tags, entry.meta.tags) && HasAnyOf(types, entry.meta.Type()) &&
                    content.Matches(entry.content.value());
           },
-      .needs_values = meta_bytes > 0};
+      .needs_values = meta_bytes > 0,
+      .filters = absl::StrJoin(
+          {tenant, group, data_id, tags, types, detail, application,
+           std::to_string(int{has_wildcards})},
+          "&", [](std::string* all, const std::string& one) { *all += UrlEncoded(one); })};
 }
 
 absl::StatusOr<HttpAnswer> ShowConfig(const HttpRequest& request) {
@@ -137,13 +142,14 @@ absl::StatusOr<HttpAnswer> ShowConfig(const HttpRequest& request) {
   return Bare(request, json.Text("schema", entry.meta.schema).Finish());
 }
 
-absl::StatusOr<HttpAnswer> ListConfigs(const HttpRequest& request) {
+absl::StatusOr<HttpAnswer> ListConfigs(Bookmarks* bookmarks, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const Page page, Page::Of(request));
   ASSIGN_OR_RETURN(Selection selection, SelectionOf(request, request["search"] != "accurate"));
   selection.skip = page.skip();
   selection.take = page.size;
   ASSIGN_OR_RETURN(Catalog catalog, Catalog::Open(request.client()));
-  ASSIGN_OR_RETURN(const Selected found, catalog.Select(selection));
+  ASSIGN_OR_RETURN(const Selected found,
+                   bookmarks->Select(request.client().backend(), &catalog, selection));
   std::vector<std::string> items;
   items.reserve(found.entries.size());
   for (const Entry& entry : found.entries)

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/nacos/admin/bookmarks.h"
 #include "server/nacos/admin/catalog.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/json.h"
@@ -24,7 +25,7 @@ namespace server::nacos::admin {
 
 // configs.cc
 absl::StatusOr<HttpAnswer> ShowConfig(const HttpRequest& request);
-absl::StatusOr<HttpAnswer> ListConfigs(const HttpRequest& request);
+absl::StatusOr<HttpAnswer> ListConfigs(Bookmarks* bookmarks, const HttpRequest& request);
 absl::StatusOr<HttpAnswer> ListConfigNames(const HttpRequest& request);
 absl::StatusOr<HttpAnswer> DeleteConfigs(const HttpRequest& request);
 // The configurations of a namespace that the parameters of a list or an export ask for.

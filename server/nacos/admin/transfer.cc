@@ -92,7 +92,7 @@ absl::StatusOr<HttpAnswer> WriteAll(const HttpRequest& request, const std::strin
   ASSIGN_OR_RETURN(const bool has_namespace, HasNamespace(catalog, tenant));
   // A user with rights only on the configurations cannot know.
   if (!has_namespace && catalog->MayRead(Keys::Only(kNamespacePrefix + tenant))) {
-    return Wrapped(request, "null", "the namespace does not exist", kNoSuchNamespace);
+    return Wrapped(request, R"({"succCount":0})", "the namespace does not exist", kNoSuchNamespace);
   }
   if (configs.empty())
     return Wrapped(request, "null", "there is nothing to " + verb, kNothingToWrite);
@@ -101,6 +101,7 @@ absl::StatusOr<HttpAnswer> WriteAll(const HttpRequest& request, const std::strin
   apply.set_message(verb + " by Nacos's API");
   std::vector<std::string> kept;
   bool writes = false;
+  size_t keyless = 0;
   for (const ArchivedConfig& config : configs) {
     const std::string key = config.id.Key();
     Target& content = targets[key];
@@ -113,6 +114,7 @@ absl::StatusOr<HttpAnswer> WriteAll(const HttpRequest& request, const std::strin
       continue;
     }
     writes = writes || differs;
+    if (IsEncrypted(config.id) && Meta::Decode(meta.value).encrypted_data_key.empty()) ++keyless;
     AddEdit(key, std::move(content), &apply);
     AddEdit(key + kMetaSuffix, std::move(meta), &apply);
   }
@@ -128,6 +130,10 @@ absl::StatusOr<HttpAnswer> WriteAll(const HttpRequest& request, const std::strin
   counts.Number("succCount", std::ssize(configs) - std::ssize(kept));
   counts.Number("skipCount", std::ssize(kept));
   if (!kept.empty()) counts.Raw("skipData", JsonList(kept));
+  if (keyless > 0) {
+    counts.Text("warning",
+                absl::StrCat(keyless, " cipher- configurations have no encryptedDataKey"));
+  }
   return Wrapped(request, counts.Finish(), verb + " success");
 }
 

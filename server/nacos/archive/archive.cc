@@ -97,7 +97,8 @@ absl::Status CheckCount(size_t configs) {
 }  // namespace
 
 absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
-                                                        const std::string& tenant) {
+                                                        const std::string& tenant,
+                                                        std::vector<std::string>* left_out) {
   ASSIGN_OR_RETURN(ZipFiles files, Unzip(zip));
   const std::string folder = EnclosingFolder(files);
   const auto v2 = files.extract(folder + kMetadataFile);
@@ -110,7 +111,12 @@ absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
     const std::string path = whole_path.substr(whole_path.starts_with(folder) ? folder.size() : 0);
     auto entry = listed.extract(path);
     if (entry.empty() && IsLitter(whole_path)) continue;
-    ASSIGN_OR_RETURN(ArchivedConfig config, ConfigOf(tenant, path, std::move(content)));
+    absl::StatusOr<ArchivedConfig> read = ConfigOf(tenant, path, std::move(content));
+    if (!read.ok() && left_out != nullptr) {
+      left_out->emplace_back(read.status().message());
+      continue;
+    }
+    ASSIGN_OR_RETURN(ArchivedConfig config, std::move(read));
     if (v2.empty()) {
       config.meta.type = TypeByEnding(config.id.data_id);
       config.meta.app_name = applications[OldNameOf(config.id)];

@@ -37,11 +37,15 @@ enum class ArchiveForm {
 };
 
 // Reads both forms, also after they were unpacked and packed again on macOS or Windows. The result
-// is sorted by key.
-absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
-                                                        const std::string& tenant);
+// is sorted by key. With `left_out`, a file with an illegal name or content is no error, and the
+// reason is added there.
+absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(
+    std::string_view zip, const std::string& tenant, std::vector<std::string>* left_out = nullptr);
 
 absl::StatusOr<std::string> WriteArchive(std::vector<ArchivedConfig> configs, ArchiveForm form);
+
+// Clients encrypt such a configuration. Nacos's export lacks the key that they need to decrypt it.
+inline bool IsEncrypted(const ConfigId& id) { return id.data_id.starts_with("cipher-"); }
 
 // The value of the key "+meta" after an import. What the archive lacks stays as it is, except that
 // an encrypted key ends with its content.

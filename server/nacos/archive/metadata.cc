@@ -78,10 +78,11 @@ class MetadataParser {
     }
     for (const absl::Status& name : {CheckName("group", fields["group"], kGroupBytesMax),
                                      CheckName("dataId", fields["dataId"], kDataIdBytesMax)}) {
-      if (!name.ok()) return Problem(name.message());
+      // ReadArchive judges the characters, and names the file.
+      if (IsMissingParameter(name)) return Problem(name.message());
     }
     const auto [entry, is_new] = metadata->try_emplace(fields["group"] + "/" + fields["dataId"]);
-    if (!is_new) return Problem(entry->first + " is listed twice");
+    if (!is_new) return Problem(base::Printable(entry->first) + " is listed twice");
     for (const auto& [name, field] : kArchivedFields)
       entry->second.*field = std::move(fields[name]);
     return absl::OkStatus();

@@ -41,7 +41,8 @@ absl::StatusOr<ServiceId> ServiceId::Of(const std::string& tenant, const std::st
   }
   RETURN_IF_ERROR(CheckName("namespaceId", id.tenant, kNamespaceBytesMax));
   RETURN_IF_ERROR(CheckName("groupName", id.group, kGroupBytesMax));
-  if (id.name.empty() || id.name.size() > kServiceBytesMax || base::Printable(id.name) != id.name) {
+  if (id.name.empty()) return MissingParameter("serviceName");
+  if (id.name.size() > kServiceBytesMax || base::Printable(id.name) != id.name) {
     return absl::InvalidArgumentError(
         "Param 'serviceName' is illegal, it needs 1 to 512 bytes of text");
   }
@@ -101,6 +102,7 @@ absl::StatusOr<Instance> Instance::Of(const Json& json) {
   const absl::string_view host = absl::StripSuffix(absl::StripPrefix(instance.ip, "["), "]");
   RETURN_IF_ERROR(CheckName("ip", {host.data(), host.size()}, kIpBytesMax));
   RETURN_IF_ERROR(CheckName("clusterName", instance.cluster, kClusterBytesMax));
+  if (json["port"].text.empty()) return MissingParameter("port");
   if (!absl::SimpleAtoi(json["port"].text, &instance.port) || instance.port < 0 ||
       instance.port > UINT16_MAX) {
     return absl::InvalidArgumentError("Param 'port' is illegal, it must be 0 to 65535");

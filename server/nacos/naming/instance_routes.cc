@@ -3,6 +3,7 @@
 // The HTTP routes by which clients register, beat and query. None of them blocks a thread.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,6 +26,27 @@ constexpr int kBeatTaken = 10'200;
 constexpr int kBeatUnknown = 20'404;
 constexpr int kInstanceUnknown = 21'003;
 
+// Nacos finds an instance by its address alone, so scripts leave the cluster out.
+void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, const Instance& named,
+                 const std::function<void(const Instance&)>& go_on) {
+  if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on(named);
+  naming->cache.Read(request->client(), id,
+                     [request, named, go_on](const absl::StatusOr<ServiceRef>& service) {
+                       // The user may have only the right to write.
+                       if (!service.ok() && !IsRefusal(service.status()))
+                         return request->Answer(service.status());
+                       Instance found = named;
+                       if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
+                         const std::string ending = named.Address().substr(named.cluster.size());
+                         for (const auto& place : (*service)->places) {
+                           if (place->address.ends_with(ending))
+                             found.cluster = place->hosts.front().cluster;
+                         }
+                       }
+                       go_on(found);
+                     });
+}
+
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request));
   const bool registers = request->exchange().request().method == "POST";
@@ -42,7 +64,10 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
          is_beat ? BeatKind::kLight : BeatKind::kRegister,
          [done](const auto& times) { done(times.status()); });
   } else {
-    EndBeats(request->client(), service, instance, done);
+    WithCluster(naming, request, service, instance,
+                [request, service, done](const Instance& found) {
+                  EndBeats(request->client(), service, found, done);
+                });
   }
   return absl::OkStatus();
 }
@@ -56,16 +81,18 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
       beat.children.push_back({"clusterName", beat["cluster"].text, {}});
   }
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request, {}, std::move(beat)));
-  Beat(naming->parts, request->client(), service, std::move(instance),
-       is_full ? BeatKind::kFull : BeatKind::kLight,
-       [request](const absl::StatusOr<BeatTimes>& times) {
-         if (!times.ok() && !absl::IsNotFound(times.status()))
-           return request->Answer(times.status());
-         JsonObject json;
-         json.Number("clientBeatInterval", times.value_or(BeatTimes()).interval_ms);
-         json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
-         request->Answer(HttpAnswer::OfJson(json.Finish()));
-       });
+  const auto done = [request](const absl::StatusOr<BeatTimes>& times) {
+    if (!times.ok() && !absl::IsNotFound(times.status())) return request->Answer(times.status());
+    JsonObject json;
+    json.Number("clientBeatInterval", times.value_or(BeatTimes()).interval_ms);
+    json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
+    request->Answer(HttpAnswer::OfJson(json.Finish()));
+  };
+  const auto send = [=](const Instance& found) {
+    Beat(naming->parts, request->client(), service, found,
+         is_full ? BeatKind::kFull : BeatKind::kLight, done);
+  };
+  is_full ? send(instance) : WithCluster(naming, request, service, instance, send);
   return absl::OkStatus();
 }
 

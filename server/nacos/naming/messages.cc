@@ -2,6 +2,7 @@
 //
 // The gRPC calls for services.
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -52,17 +53,22 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
-absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, const Message& request) {
+absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persistent,
+                             const Message& request) {
   ASSIGN_OR_RETURN(const ServiceId service, ServiceOf(*request));
   const std::string& type = (*request)["type"];
   const Json& one = request->json()["instance"];
   Registration registration = {service.Prefix()};
   if (type == "batchRegisterInstance") {
+    // It would pass for an empty list, which deregisters all.
+    if (!request->json()["instances"].text.empty())
+      return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
     ASSIGN_OR_RETURN(registration, RegistrationOf(service, request->json()["instances"].children));
   } else if (type != "registerInstance" && type != "deregisterInstance") {
     return absl::InvalidArgumentError("Param 'type' is illegal");
-  } else if (!FlagOf(one["ephemeral"].text, true)) {
-    ASSIGN_OR_RETURN(const Instance instance, Instance::Of(one));
+  } else if (is_persistent || !FlagOf(one["ephemeral"].text, true)) {
+    ASSIGN_OR_RETURN(Instance instance, Instance::Of(one));
+    instance.ephemeral = false;
     ChangePersistent(request->client(), service, instance, type == "registerInstance",
                      AnswerWithType(request));
     return absl::OkStatus();
@@ -114,13 +120,13 @@ void ListByMessage(const Message& request) {
 void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
   using Wish = Subscriptions::Wish;
   Sessions* const sessions = &routes->sessions();
-  const auto change = [=](const Message& request) {
-    const absl::Status begun = ChangeByMessage(naming, sessions, request);
+  const auto change = [=](bool is_persistent, const Message& request) {
+    const absl::Status begun = ChangeByMessage(naming, sessions, is_persistent, request);
     if (!begun.ok()) request->Answer(begun);
   };
-  routes->Add("InstanceRequest", "InstanceResponse", change);
-  routes->Add("PersistentInstanceRequest", "InstanceResponse", change);
-  routes->Add("BatchInstanceRequest", "BatchInstanceResponse", change);
+  routes->Add("InstanceRequest", "InstanceResponse", std::bind_front(change, false));
+  routes->Add("PersistentInstanceRequest", "InstanceResponse", std::bind_front(change, true));
+  routes->Add("BatchInstanceRequest", "BatchInstanceResponse", std::bind_front(change, false));
   routes->Add("ServiceListRequest", "ServiceListResponse", ListByMessage);
   routes->Add("ServiceQueryRequest", "QueryServiceResponse", [=](const Message& request) {
     ServeList(naming, request, sessions->Find(request->client()), Wish::kQuery);

@@ -3,6 +3,8 @@
 // The HTTP routes by which operators change instances.
 
 #include <array>
+#include <functional>
+#include <mutex>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,6 +31,9 @@ struct Editable {
 // It must neither undo another update nor bring back an instance that was deregistered meanwhile.
 absl::Status Edit(const Client& client, const std::string& key,
                   absl::FunctionRef<absl::Status(Editable*)> change) {
+  // Edits of one address take turns on this member, so that only other members can fail an attempt.
+  static std::array<std::mutex, 64> turns;
+  const std::lock_guard turn(turns[std::hash<std::string>()(key) % turns.size()]);
   const std::array fields = {std::pair(key, &Editable::persistent),
                              std::pair(key + kOverlaySuffix, &Editable::overlay)};
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
@@ -79,13 +84,17 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
   ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
   const auto place = service->Find(given.Address());
+  // Nacos does not wrap the answer to a PATCH in v2.
+  HttpAnswer ok = is_patch && request.ApiVersion() == 2 ? HttpAnswer::Text("ok") : OkFor(request);
   if (!(place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral)) {
     RETURN_IF_ERROR(Edit(request.client(), given.Key(id),
                          [&](Editable* keys) { return UpdatePersistent(request, id, keys); }));
-    return OkFor(request);
+    return ok;
   }
   if (is_patch && place == nullptr) return absl::NotFoundError("no matched ip found");
-  if (!service->exists()) return absl::InvalidArgumentError("service not found: " + id.FullName());
+  if (!service->exists())
+    return WithCodes(absl::InvalidArgumentError("service not found: " + id.FullName()), 400,
+                     kInstanceError);
   RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
   RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
     Overlay overlay = Overlay::Decode(keys->overlay);
@@ -95,15 +104,17 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
     keys->overlay = overlay.Encode();
     return absl::OkStatus();
   }));
-  return OkFor(request);
+  return ok;
 }
 
 absl::StatusOr<HttpAnswer> SetHealth(const HttpRequest& request) {
   if (request["healthy"].empty()) return MissingParameter("healthy");
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
-  RETURN_IF_ERROR(Edit(request.client(), given.Key(id),
-                       [&](Editable* keys) { return UpdatePersistent(request, id, keys); }));
+  const absl::Status edited = Edit(request.client(), given.Key(id), [&](Editable* keys) {
+    return UpdatePersistent(request, id, keys);
+  });
+  RETURN_IF_ERROR(absl::IsNotFound(edited) ? WithCodes(edited, 400, kOtherError) : edited);
   return OkFor(request);
 }
 

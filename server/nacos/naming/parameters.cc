@@ -35,6 +35,13 @@ absl::StatusOr<std::vector<Json>> MetadataIn(const std::string& text) {
 }  // namespace
 
 absl::StatusOr<ServiceId> ServiceOf(const HttpRequest& request) {
+  for (const std::string name : {"healthy", "enabled", "ephemeral", "healthyOnly"}) {
+    if (request.ApiVersion() == 1 || !FlagOf(request[name], false)) continue;
+    const std::string text = absl::AsciiStrToLower(request[name]);
+    if (text != "true" && text != "1" && text != "yes" && text != "on")
+      return absl::InvalidArgumentError("Param '" + name +
+                                        "' is illegal, it must be true or false");
+  }
   return ServiceId::Of(request["namespaceId"], request["groupName"], request["serviceName"]);
 }
 

@@ -19,6 +19,14 @@ namespace server::nacos {
 inline constexpr std::array<const char*, 3> kNamingRoots = {" /nacos/v1/ns", " /nacos/v2/ns",
                                                             " /nacos/v3/admin/ns"};
 
+// Codes of v2, for WithCodes.
+inline constexpr int kInstanceError = 21'004;
+inline constexpr int kServiceExists = 21'007;
+inline constexpr int kServiceUnknown = 21'008;
+inline constexpr int kServiceInUse = 21'009;
+inline constexpr int kOtherError = 30'000;
+
+// From v2 on, it also refuses a flag that is neither true nor false.
 absl::StatusOr<ServiceId> ServiceOf(const HttpRequest& request);
 absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
 // A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.

@@ -18,7 +18,9 @@ namespace {
 absl::StatusOr<ServiceRef> ExistingService(Naming* naming, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(ServiceRef service, naming->cache.Ask(request.client(), id));
-  if (!service->exists()) return absl::InvalidArgumentError("service not found: " + id.FullName());
+  if (!service->exists())
+    return WithCodes(absl::InvalidArgumentError("service not found: " + id.FullName()), 400,
+                     kServiceUnknown);
   return service;
 }
 
@@ -46,19 +48,24 @@ absl::StatusOr<HttpAnswer> CreateService(Naming* naming, const HttpRequest& requ
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
   if (service->exists())
-    return absl::InvalidArgumentError("the service already exists: " + id.FullName());
+    return WithCodes(absl::InvalidArgumentError("the service already exists: " + id.FullName()),
+                     400, kServiceExists);
   return PutSettings(request, id);
 }
 
 absl::StatusOr<HttpAnswer> UpdateService(Naming* naming, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceRef service, ExistingService(naming, request));
+  if (request.ApiVersion() == 1 && request["protectThreshold"].empty())
+    return MissingParameter("protectThreshold");
   return PutSettings(request, service->id);
 }
 
 absl::StatusOr<HttpAnswer> DeleteService(Naming* naming, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceRef service, ExistingService(naming, request));
   if (!service->places.empty())
-    return absl::InvalidArgumentError("the service still has instances: " + service->id.FullName());
+    return WithCodes(
+        absl::InvalidArgumentError("the service still has instances: " + service->id.FullName()),
+        400, kServiceInUse);
   RETURN_IF_ERROR(request.client()
                       .Ask<etcdserverpb::DeleteRangeResponse>(
                           kDeleteMethod,

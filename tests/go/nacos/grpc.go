@@ -27,6 +27,8 @@ type Fields map[string]any
 // may call it, but only one may wait for pushes.
 type GRPC struct {
 	Token string // sent as the header accessToken
+	// Nacos itself serves instances only on a connection that was set up with "naming".
+	Module string
 	// Has each push, after it was acknowledged. It is closed when the stream ends.
 	Pushes chan Payload
 
@@ -86,8 +88,8 @@ func (g *GRPC) SetUp(clientIP string) error {
 	if err != nil {
 		return err
 	}
-	err = stream.SendMsg(&Payload{Type: "ConnectionSetupRequest", ClientIP: clientIP, Body: []byte(
-		`{"clientVersion":"Nacos-Java-Client:v2.5.2","tenant":"","labels":{"source":"sdk"}}`)})
+	err = stream.SendMsg(&Payload{Type: "ConnectionSetupRequest", ClientIP: clientIP, Body: fmt.Appendf(nil,
+		`{"clientVersion":"Nacos-Java-Client:v2.5.2","tenant":"","labels":{"source":"sdk","module":%q}}`, g.Module)})
 	if err != nil {
 		return err
 	}

@@ -92,7 +92,7 @@ func TestRightsAreThoseOfTheKeys(t *testing.T) {
 		wantCode(t, "remove with the right to read", client.Remove(readable), 403)
 		wantNoAccess(t, client, hidden)
 		// A client puts the configurations of all its listeners into one request.
-		differing, err := client.Differing(Known{hidden, ""}, Known{Config{"配置", "G", "test"}, "x"},
+		differing, err := client.Differing(Known{hidden, ""}, Known{Config{"a b", "G", "test"}, "x"},
 			Known{readable, ""})
 		if err != nil || len(differing) != 1 || differing[0] != readable {
 			t.Errorf("of a hidden, an illegal and a readable one, these differ: %v, %v", differing, err)
@@ -162,7 +162,7 @@ func TestATokenHoldsOnEachMemberAndAfterARestart(t *testing.T) {
 	readEverywhere()
 }
 
-// While authentication is off, a log-in gets a token that is worth nothing later.
+// While authentication is off, a log-in gets no token of the cluster.
 func TestAFollowerThatLagsIssuesARealToken(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := Start(t, 3), patient(t)
