@@ -326,6 +326,9 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kArchiveClaim:
     case Verb::kStandbyPromote:
       return !table && !fields;
+    case Verb::kNacosGrant:
+    case Verb::kNacosRevoke:
+      return arguments.format == OutputFormat::kSimple;
     default:
       return true;
   }

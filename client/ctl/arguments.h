@@ -79,6 +79,8 @@ enum class Verb {
   kRetentionRemove,
   kRetentionPurge,
   kRetentionList,
+  kNacosGrant,
+  kNacosRevoke,
   kNacosImport,
   kCompletion,
   kLimitSet,
@@ -314,12 +316,20 @@ struct RetentionArguments {
   bool compact = false;
 };
 
-// For nacos import, which also takes the message and --dry-run from PrefixArguments.
+// For the commands of nacos. An import also takes the message and --dry-run from PrefixArguments.
 struct NacosArguments {
   // A file or a URL.
   std::string source;
   std::string namespace_id = "public";
   bool all_namespaces = false;
+  // Each is empty for all.
+  std::string group;
+  std::string data_id;
+  std::string service;
+  // "configs", "services", or empty for both.
+  std::string only;
+  // "read" or "readwrite".
+  std::string right;
   std::string policy = "abort";
   // NAME or NAME:PASSWORD.
   std::string user;

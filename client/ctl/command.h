@@ -56,6 +56,7 @@ int RunExport(Command* command);      // export.cc
 int RunDiff(Command* command);        // diff.cc
 int RunSearch(Command* command);      // search.cc
 int RunRetention(Command* command);   // retention.cc
+int RunNacosGrant(Command* command);  // nacos_grant.cc
 int RunNacos(Command* command);       // nacos_import.cc
 int RunLimit(Command* command);       // limits.cc
 int RunCluster(Command* command);     // cluster_format.cc

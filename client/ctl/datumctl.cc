@@ -293,6 +293,9 @@ int Run(Command* command) {
     case Verb::kRetentionPurge:
     case Verb::kRetentionList:
       return RunRetention(command);
+    case Verb::kNacosGrant:
+    case Verb::kNacosRevoke:
+      return RunNacosGrant(command);
     case Verb::kNacosImport:
       return RunNacos(command);
     case Verb::kCompletion:

@@ -196,9 +196,45 @@ void AddRetention(CLI::App* app, Arguments* arguments) {
                   "first compact the whole store, because only compacted versions can be dropped");
 }
 
+// An unset variable in a script must not mean all.
+CLI::Option* AddNacosName(CLI::App* app, const std::string& flag, std::string* name,
+                          const std::string& help) {
+  return app->add_option(flag, *name, help)->check([](const std::string& text) {
+    return text.empty() ? "it must not be empty" : "";
+  });
+}
+
+void AddNacosRights(CLI::App* group, Arguments* arguments) {
+  NacosArguments* const nacos = &arguments->nacos;
+  CLI::App* const grant = AddVerb(
+      group, "grant", "Gives a role a right on a namespace, group, configuration or service",
+      Verb::kNacosGrant, arguments);
+  CLI::App* const revoke = AddVerb(group, "revoke", "Takes back the grant with the same flags",
+                                   Verb::kNacosRevoke, arguments);
+  for (CLI::App* const verb : {grant, revoke}) {
+    verb->add_option("role", arguments->role.name, "the role")->required();
+    AddNacosName(verb, "--namespace", &nacos->namespace_id,
+                 "the id of the namespace, such as public")
+        ->required();
+    AddNacosName(verb, "--group", &nacos->group,
+                 "one group (default: all, or DEFAULT_GROUP with --data-id or --service)");
+    CLI::Option* const config =
+        AddNacosName(verb, "--data-id", &nacos->data_id, "one configuration");
+    CLI::Option* const service =
+        AddNacosName(verb, "--service", &nacos->service, "one service")->excludes(config);
+    verb->add_option("--only", nacos->only, "one kind in the namespace or group (default: both)")
+        ->check(CLI::IsMember({"configs", "services"}))
+        ->excludes(config, service);
+  }
+  grant->add_option("right", nacos->right, "to publish or register, a client needs readwrite")
+      ->check(CLI::IsMember({"read", "readwrite"}))
+      ->required();
+}
+
 void AddNacos(CLI::App* app, Arguments* arguments) {
   NacosArguments* const nacos = &arguments->nacos;
   CLI::App* group = AddGroup(app, "nacos", "Moves configurations from Nacos. Only for Datum");
+  AddNacosRights(group, arguments);
   CLI::App* in = AddCautiousVerb(group, "import", "Writes Nacos's configurations as one revision",
                                  Verb::kNacosImport, arguments);
   in->add_option("source", nacos->source, "an export file, or a URL such as http://host:8848")
@@ -208,6 +244,8 @@ void AddNacos(CLI::App* app, Arguments* arguments) {
           ->capture_default_str();
   in->add_flag("--all-namespaces", nacos->all_namespaces, "with a URL, all that Nacos lists")
       ->excludes(one);
+  AddNacosName(in, "--group", &nacos->group, "only this group");
+  AddNacosName(in, "--data-id", &nacos->data_id, "only names that match, such as '[a-m]*'");
   in->add_option("--policy", nacos->policy, "what to do if Datum has a configuration that differs")
       ->check(CLI::IsMember({"abort", "skip", "overwrite"}))
       ->capture_default_str();
@@ -216,9 +254,11 @@ void AddNacos(CLI::App* app, Arguments* arguments) {
   in->add_option("--nacos-cacert", nacos->ca_file, "the CA of Nacos's certificate, for https");
   AddDuration(in, "--nacos-timeout", &nacos->timeout, "the time limit of each call to Nacos");
   AddWriteFlags(in, &arguments->keys);
-  AddNote(in,
-          "Writes all or nothing, up to 20 MiB. Beyond that, import one namespace at a time.\n"
-          "Nacos exports no history, no beta releases and no tags.");
+  AddNote(
+      in,
+      "Writes all or nothing, up to 20 MiB. Beyond that, use --namespace, --group or --data-id.\n"
+      "Ends by comparing both sides, and lists what it did not copy. The exit code is 1 if a\n"
+      "configuration is then missing or differs, unless --policy skip has kept it.");
 }
 
 }  // namespace

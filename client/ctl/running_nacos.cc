@@ -13,11 +13,11 @@
 #include <thread>
 #include <utility>
 
-#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "base/md5.h"
 #include "base/status.h"
 #include "server/nacos/archive/zip_file.h"
 #include "server/nacos/json.h"
@@ -25,17 +25,41 @@
 namespace client {
 namespace {
 
+using server::nacos::ConfigId;
 using server::nacos::Json;
+using server::nacos::UrlEncoded;
 
 constexpr size_t kAnswerBytesMax = server::nacos::kZipBytesMax;
 
-std::string UrlEncoded(const std::string& text) {
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    encoded += absl::ascii_isalnum(byte) ? std::string(1, c) : absl::StrFormat("%%%02X", byte);
-  }
-  return encoded;
+constexpr size_t kListedMax = 500'000;
+
+// Nacos wants each of these parameters, even if it is empty.
+std::string NamesInV1(const ConfigId& id) {
+  // Nacos 2 finds nothing under the name "public".
+  return absl::StrCat("dataId=", UrlEncoded(id.data_id), "&group=", UrlEncoded(id.group),
+                      "&tenant=", id.tenant == "public" ? "" : UrlEncoded(id.tenant));
+}
+
+std::string NamesInV3(const ConfigId& id) {
+  return absl::StrCat("dataId=", UrlEncoded(id.data_id), "&groupName=", UrlEncoded(id.group),
+                      "&namespaceId=", UrlEncoded(server::nacos::NamespaceOf(id.tenant)));
+}
+
+// Nacos 3 wraps its answers.
+Json Unwrapped(const std::string& body) {
+  Json json = Json::Parse(body).value_or(Json());
+  if (json["code"].text.empty()) return json;
+  return json["data"];
+}
+
+RunningNacos::Config ConfigIn(const Json& json, const std::string& tenant) {
+  const std::string& content = json["content"].text;
+  return {.id = {tenant, json[json["group"].text.empty() ? "groupName" : "group"].text,
+                 json["dataId"].text},
+          .number = json["id"].text,
+          .md5 = json["content"].name.empty() ? "" : base::Md5Hex(content),
+          .stored_md5 = json["md5"].text,
+          .meta = server::nacos::Meta::Of(json)};
 }
 
 std::string CauseOf(httplib::Error error) {
@@ -80,17 +104,23 @@ absl::StatusOr<std::unique_ptr<RunningNacos>> RunningNacos::Create(const std::st
   }
   if (!ca_file.empty()) http->set_ca_cert_path(ca_file);
   http->set_url_encode(false);
+  http->set_keep_alive(true);
+  http->set_tcp_nodelay(true);
   http->set_connection_timeout(absl::ToChronoMilliseconds(timeout));
   http->set_read_timeout(absl::ToChronoMilliseconds(timeout));
   // The library writes to its sockets without MSG_NOSIGNAL.
   std::signal(SIGPIPE, SIG_IGN);
-  return std::unique_ptr<RunningNacos>(
-      new RunningNacos(std::move(http), base.empty() ? "/nacos" : base, timeout));
+  return std::unique_ptr<RunningNacos>(new RunningNacos(std::move(http), base, timeout));
 }
 
 RunningNacos::RunningNacos(std::unique_ptr<httplib::Client> http, std::string base,
                            absl::Duration timeout)
-    : http_(std::move(http)), base_(std::move(base)), timeout_(timeout) {}
+    : http_(std::move(http)),
+      base_(std::move(base)),
+      may_be_at_root_(base_.empty()),
+      timeout_(timeout) {
+  if (may_be_at_root_) base_ = "/nacos";
+}
 
 RunningNacos::~RunningNacos() = default;
 
@@ -140,12 +170,18 @@ absl::StatusOr<std::string> RunningNacos::Call(const Route& v1, const Route& v3)
   if (is_gone) {
     ASSIGN_OR_RETURN(answer, Send(v3));
   }
+  if (std::exchange(may_be_at_root_, false) && answer.status == 404) {
+    const std::string usual = std::exchange(base_, "");
+    absl::StatusOr<std::string> at_root = Call(v1, v3);
+    if (!absl::IsFailedPrecondition(at_root.status())) return at_root;
+    base_ = usual;
+  }
   if (answer.status == 200) return std::move(answer.body);
   const std::string& path = (is_gone ? v3 : v1).path;
   // The body is left out, because an error page may repeat the request.
   std::string text = absl::StrCat("Nacos answers ", base_, path.substr(0, path.find('?')),
                                   " with the status ", answer.status);
-  if (answer.status != 401 && answer.status != 403) return absl::UnavailableError(text);
+  if (answer.status != 401 && answer.status != 403) return absl::FailedPreconditionError(text);
   return absl::PermissionDeniedError(text + ". Check --nacos-user, its password and its rights");
 }
 
@@ -173,11 +209,60 @@ absl::StatusOr<std::vector<RunningNacos::Namespace>> RunningNacos::Namespaces() 
   return namespaces;
 }
 
-absl::StatusOr<std::string> RunningNacos::Export(const std::string& namespace_id) {
-  // Nacos 2 finds nothing under the name "public".
-  const std::string tenant = namespace_id == "public" ? "" : UrlEncoded(namespace_id);
-  return Call({"/v1/cs/configs?exportV2=true&dataId=&group=&tenant=" + tenant},
-              {"/v3/admin/cs/config/export?namespaceId=" + UrlEncoded(namespace_id)});
+absl::StatusOr<std::string> RunningNacos::Export(const std::string& namespace_id,
+                                                 const std::string& group,
+                                                 const std::string& numbers) {
+  const ConfigId all = {namespace_id, group, ""};
+  // Without `ids`, Nacos fails.
+  const std::string ids = "&ids=" + UrlEncoded(numbers);
+  const Route v3 = {"/v3/admin/cs/config/export?" + NamesInV3(all) + ids};
+  auto zip = Call({"/v1/cs/configs?exportV2=true&" + NamesInV1(all) + ids}, v3);
+  if (!absl::IsFailedPrecondition(zip.status())) return zip;
+  // Up to 1.4.1, and in 2.0.0, that was a read without a name.
+  return Call({"/v1/cs/configs?export=true&" + NamesInV1(all) + ids}, v3);
+}
+
+absl::StatusOr<std::vector<RunningNacos::Config>> RunningNacos::List(
+    const std::string& namespace_id, const std::string& group) {
+  const ConfigId all = {namespace_id, group, ""};
+  std::vector<Config> configs;
+  // A page has the contents, so it may be too large. Each size divides the ones before it.
+  for (size_t size = 100;;) {
+    const std::string page =
+        absl::StrCat("search=accurate&pageNo=", configs.size() / size + 1, "&pageSize=", size, "&");
+    const auto body = Call({"/v1/cs/configs?" + page + NamesInV1(all)},
+                           {"/v3/admin/cs/config/list?" + page + NamesInV3(all)});
+    if (size > 1 &&
+        (absl::IsResourceExhausted(body.status()) || absl::IsFailedPrecondition(body.status()))) {
+      size /= 10;
+      continue;
+    }
+    RETURN_IF_ERROR(body.status());
+    const Json json = Unwrapped(*body);
+    const std::vector<Json>& items = json["pageItems"].children;
+    size_t total = 0;
+    if (!absl::SimpleAtoi(json["totalCount"].text, &total) || total > kListedMax) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("Nacos's answer is no list of up to ", kListedMax, " configurations"));
+    }
+    for (const Json& item : items) configs.push_back(ConfigIn(item, namespace_id));
+    if (configs.size() >= total) return configs;
+    if (items.size() != size) return absl::FailedPreconditionError("Nacos's list is incomplete");
+  }
+}
+
+absl::StatusOr<RunningNacos::Config> RunningNacos::Show(const ConfigId& id) {
+  ASSIGN_OR_RETURN(const std::string body, Call({"/v1/cs/configs?show=all&" + NamesInV1(id)},
+                                                {"/v3/admin/cs/config?" + NamesInV3(id)}));
+  Config config = ConfigIn(Unwrapped(body), id.tenant);
+  if (config.id.data_id == id.data_id) return config;
+  return absl::FailedPreconditionError("Nacos's answer has no such configuration");
+}
+
+absl::StatusOr<bool> RunningNacos::HasBeta(const ConfigId& id) {
+  ASSIGN_OR_RETURN(const std::string body, Call({"/v1/cs/configs?beta=true&" + NamesInV1(id)},
+                                                {"/v3/admin/cs/config/beta?" + NamesInV3(id)}));
+  return !JsonOf(body)["data"].children.empty();
 }
 
 }  // namespace client

@@ -4,7 +4,8 @@
 // and then those of Nacos 3. It follows no redirect, so the password goes only to the given URL.
 //
 // Threads: one.
-// Errors:  the text names the route and the cause, and never the password or the token.
+// Errors:  the text names the route and the cause, and never the password or the token. An answer
+//          that is not the expected one is FailedPrecondition or PermissionDenied.
 
 #pragma once
 
@@ -15,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "server/nacos/layout.h"
 
 namespace httplib {
 class Client;
@@ -33,8 +35,19 @@ class RunningNacos {
     bool looks_empty = false;
   };
 
-  // `url` is like http://host:8848. Without a path, the path is /nacos. `ca_file` may be empty.
-  // `timeout` is for each call.
+  struct Config {
+    server::nacos::ConfigId id;
+    // Nacos's `id`.
+    std::string number;
+    // Of the content in the answer. Empty if that has none.
+    std::string md5;
+    // Of the content in the database. It is another if a plugin of the server has decrypted it.
+    std::string stored_md5;
+    server::nacos::Meta meta;
+  };
+
+  // `url` is like http://host:8848. Without a path, it tries /nacos and then the root. `ca_file`
+  // may be empty. `timeout` is for each call.
   static absl::StatusOr<std::unique_ptr<RunningNacos>> Create(const std::string& url,
                                                               const std::string& ca_file,
                                                               absl::Duration timeout);
@@ -42,8 +55,14 @@ class RunningNacos {
 
   absl::Status LogIn(const std::string& user, const std::string& password);
   absl::StatusOr<std::vector<Namespace>> Namespaces();
-  // Returns the zip file.
-  absl::StatusOr<std::string> Export(const std::string& namespace_id);
+  // Returns the zip file. `group`, and `numbers` with commas between them, are empty for all.
+  absl::StatusOr<std::string> Export(const std::string& namespace_id, const std::string& group,
+                                     const std::string& numbers);
+  // Up to 500,000.
+  absl::StatusOr<std::vector<Config>> List(const std::string& namespace_id,
+                                           const std::string& group);
+  absl::StatusOr<Config> Show(const server::nacos::ConfigId& id);
+  absl::StatusOr<bool> HasBeta(const server::nacos::ConfigId& id);
 
  private:
   struct Route {
@@ -63,7 +82,9 @@ class RunningNacos {
   absl::StatusOr<std::string> Call(const Route& v1, const Route& v3);
 
   const std::unique_ptr<httplib::Client> http_;
-  const std::string base_;
+  std::string base_;
+  // Until the first answer, if the URL has no path.
+  bool may_be_at_root_;
   const absl::Duration timeout_;
   std::string token_;
 };

@@ -105,13 +105,9 @@ func TestImportByAUserOfOneNamespace(t *testing.T) {
 // The first part of the path chooses how the mock behaves.
 func TestImportFromOtherServers(t *testing.T) {
 	r := newRig(t)
-	archive := r.zipOf("G/a", "from v3")
+	three := &standIn{rig: r, base: "/three", major: 3, configs: []fields{{"dataId": "a", "content": "from v3"}}}
 	mock := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		switch request.URL.Path {
-		case "/three/v3/admin/core/namespace/list":
-			io.WriteString(w, `{"code":0,"data":[{"namespace":"public"}]}`)
-		case "/three/v3/admin/cs/config/export":
-			w.Write(archive)
 		case "/odd" + namespaces:
 			io.WriteString(w, `{"data":[{"namespace":"a/b"}]}`)
 		case "/large" + namespaces:
@@ -123,7 +119,7 @@ func TestImportFromOtherServers(t *testing.T) {
 				time.Sleep(50 * time.Millisecond)
 			}
 		default:
-			w.WriteHeader(http.StatusGone)
+			three.ServeHTTP(w, request)
 		}
 	}))
 	defer mock.Close()

@@ -183,8 +183,13 @@ func (r *rig) column(body, field string) []string {
 // ctl runs `datumctl nacos import`, requires the exit code, and returns all output.
 func (r *rig) ctl(code int, arguments ...string) string {
 	r.Helper()
+	return r.datumctl(code, append([]string{"nacos", "import"}, arguments...)...)
+}
+
+func (r *rig) datumctl(code int, arguments ...string) string {
+	r.Helper()
 	command := exec.CommandContext(r.Context(), os.Getenv("DATUMCTL"), append([]string{
-		"--endpoints=" + r.cluster.Endpoints()[0], "--dial-timeout=30s", "nacos", "import"}, arguments...)...)
+		"--endpoints=" + r.cluster.Endpoints()[0], "--dial-timeout=30s"}, arguments...)...)
 	output, err := command.CombinedOutput()
 	if command.ProcessState.ExitCode() != code {
 		r.Fatalf("datumctl %q: %v, want exit code %d:\n%.2000s", arguments, err, code, output)

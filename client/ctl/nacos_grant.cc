@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns rights in Nacos's terms into permissions on keys.
+
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "base/status.h"
+#include "client/ctl/command.h"
+#include "server/nacos/layout.h"
+#include "server/nacos/naming/instance.h"
+
+namespace client {
+namespace {
+
+absl::StatusOr<std::vector<authpb::Permission>> NacosPermissions(const NacosArguments& wanted) {
+  namespace nacos = server::nacos;
+  std::vector<authpb::Permission> permissions;
+  const auto add = [&](const std::string& key, const std::string& end) {
+    authpb::Permission& permission = permissions.emplace_back();
+    permission.set_permtype(wanted.right == "read" ? authpb::Permission::READ
+                                                   : authpb::Permission::READWRITE);
+    permission.set_key(key);
+    permission.set_range_end(end);
+  };
+  const auto add_prefix = [&](const std::string& prefix) {
+    add(prefix, PrefixOf(prefix).range_end());
+  };
+  const std::string group = wanted.group.empty() ? nacos::kDefaultGroup : wanted.group;
+  RETURN_IF_ERROR(nacos::CheckName("--namespace", wanted.namespace_id, nacos::kNamespaceBytesMax));
+  RETURN_IF_ERROR(nacos::CheckName("--group", group, nacos::kGroupBytesMax));
+  if (!wanted.data_id.empty()) {
+    RETURN_IF_ERROR(nacos::CheckName("--data-id", wanted.data_id, nacos::kDataIdBytesMax));
+    const nacos::ConfigId id = {wanted.namespace_id, group, wanted.data_id};
+    add(id.Key(), id.End());
+  } else if (!wanted.service.empty()) {
+    ASSIGN_OR_RETURN(const auto id,
+                     nacos::ServiceId::Of(wanted.namespace_id, group, wanted.service));
+    add_prefix(id.Prefix());
+  } else {
+    const std::string folder =
+        wanted.namespace_id + (wanted.group.empty() ? "/" : "/" + group + "/");
+    if (wanted.only != "services") add_prefix(nacos::kConfigPrefix + folder);
+    if (wanted.only != "configs") add_prefix(nacos::kServicePrefix + folder);
+  }
+  return permissions;
+}
+
+// One of two is enough, so that a command that was interrupted can be repeated.
+absl::Status RevokeEach(const Client& client, const std::string& role,
+                        const std::vector<authpb::Permission>& permissions) {
+  size_t missing = 0;
+  for (const authpb::Permission& permission : permissions) {
+    absl::Status revoked =
+        client.RoleRevokePermission(role, permission.key(), permission.range_end()).status();
+    if (revoked.ok()) continue;
+    if (!absl::StrContains(revoked.message(), "permission is not granted") ||
+        ++missing == permissions.size())
+      return revoked;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status GrantEach(const Client& client, const std::string& role,
+                       const std::vector<authpb::Permission>& permissions) {
+  for (const authpb::Permission& permission : permissions)
+    RETURN_IF_ERROR(client.RoleGrantPermission(role, permission).status());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+int RunNacosGrant(Command* command) {
+  const Arguments& arguments = command->arguments;
+  const auto permissions = NacosPermissions(arguments.nacos);
+  if (!permissions.ok()) return Fail(permissions.status(), kBadUsage);
+  const auto change = arguments.verb == Verb::kNacosGrant ? GrantEach : RevokeEach;
+  const absl::Status changed = change(*command->client, arguments.role.name, *permissions);
+  if (!changed.ok()) return Fail(changed, kFailed);
+  std::cout << "Role " << arguments.role.name << " updated\n";
+  return kDone;
+}
+
+}  // namespace client
