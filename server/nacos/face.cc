@@ -11,6 +11,7 @@
 #include "server/nacos/admin/admin.h"
 #include "server/nacos/config_routes.h"
 #include "server/nacos/naming/naming.h"
+#include "server/nacos/server_check.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 
@@ -58,6 +59,7 @@ Face::Face(const Parts& parts)
   AddConfigRoutes(&listening_, parts.token_ttl, &http_);
   AddAdminRoutes(&http_);
   AddConfigMessages(&listening_, &grpc_);
+  AddServerCheck(gate_, &grpc_);
   AddNamingMessages(naming_.get(), &grpc_);
   for (const auto add :
        {AddInstanceRoutes, AddOverlayRoutes, AddServiceRoutes, AddPrometheusRoutes})

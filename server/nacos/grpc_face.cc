@@ -61,13 +61,6 @@ GrpcRoutes::GrpcRoutes(const Backend* backend, Sessions* sessions)
     if (const auto session = sessions->Find(request->client())) session->Hear();
     request->Answer(JsonObject());
   });
-  Add("ServerCheckRequest", "ServerCheckResponse", [](const Request& request) {
-    JsonObject json;
-    // With false, Java's client sleeps 100 ms at each connect. Its calls use up their retries in
-    // that time, and it then pauses for up to 500 ms more.
-    json.Text("connectionId", request->client().peer()).Flag("supportAbilityNegotiation", true);
-    request->Answer(std::move(json));
-  });
 }
 
 void GrpcRoutes::Add(const std::string& request_type, std::string response_type, Handler handler) {

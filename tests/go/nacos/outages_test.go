@@ -52,3 +52,13 @@ func TestNoInstanceLeavesBecauseOfTheMembers(t *testing.T) {
 		})
 	}
 }
+
+func TestAMemberThatHasJustLostItsQuorumTakesNoNewClient(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 2)
+	must.Succeed(t, cluster.Member(1).Kill9())
+	if connection, err := Dial(cluster.Member(0).NacosAddress, clientIP); err == nil {
+		connection.Close()
+		t.Error("the client would give up its subscriptions for this connection")
+	}
+}
