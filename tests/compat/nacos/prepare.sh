@@ -26,7 +26,7 @@ case $client in
       -r requirements.txt >&2
     printf '%s\n' env "PYTHONPATH=$PWD/packages" python3 "$PWD/client.py"
     ;;
-  java | spring)
+  java | spring | cloud | dubbo)
     # These JVMs live for seconds, so the optimizing compiler would only cost CPU time.
     options=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)
     # Maven does not lock its repository, and another test may download the same files.
@@ -34,11 +34,11 @@ case $client in
     MAVEN_OPTS="${options[*]} ${MAVEN_OPTS:-}" flock "$HOME/.m2/datum.lock" \
       mvn --quiet --batch-mode "-Dnacos.version=${3:-}" -DoutputDirectory=jars \
       org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies >&2
-    main=JavaClient
-    if [ "$client" = spring ]; then
-      main=SpringClient
-      cp "$here/java/JavaClient.java" .
-    fi
+    main=${client^}Client
+    case $client in
+      spring) cp "$here/java/JavaClient.java" . ;;
+      cloud | dubbo) cp "$here/java/Calls.java" . ;;
+    esac
     javac -proc:none -cp 'jars/*' -d classes ./*.java >&2
     # The client keeps its logs and snapshots in the user's home.
     printf '%s\n' java "${options[@]}" -Duser.home=. -cp "$PWD/classes:$PWD/jars/*" \

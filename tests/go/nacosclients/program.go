@@ -40,6 +40,7 @@ func prepare(t *testing.T, folder, version string) []string {
 }
 
 type program struct {
+	process *os.Process
 	input   io.Writer
 	answers chan [2]string // closed when the program ends
 
@@ -58,6 +59,10 @@ func start(t *testing.T, words []string, cluster *launcher.Cluster, user string)
 	if user != "" {
 		password = launcher.Password
 	}
+	return startOn(t, words, servers, user, password)
+}
+
+func startOn(t *testing.T, words, servers []string, user, password string) *program {
 	// Node's clients on one machine send all calls through the first one that takes this port.
 	ports, err := launcher.FreePorts(1)
 	must.Succeed(t, err)
@@ -73,7 +78,7 @@ func start(t *testing.T, words []string, cluster *launcher.Cluster, user string)
 	errorOutput, err := command.StderrPipe()
 	must.Succeed(t, err)
 	must.Succeed(t, command.Start())
-	p := &program{input: input, answers: make(chan [2]string, 1), latest: map[string]string{}}
+	p := &program{process: command.Process, input: input, answers: make(chan [2]string, 1), latest: map[string]string{}}
 	go p.read(errorOutput)
 	go func() {
 		p.read(output)

@@ -66,6 +66,14 @@ func (c client) test(t *testing.T) {
 		s.begin(command, "app")
 		s.underKills()
 	})
+	// TestSpringCloud has those of Spring.
+	if c.folder != "spring" {
+		t.Run("ephemeral instances", func(t *testing.T) {
+			t.Parallel()
+			s := &scene{client: c, t: t, cluster: nacos.Start(t, 1)}
+			s.withEphemeralInstances(command)
+		})
+	}
 	t.Run("three members that are cut off", func(t *testing.T) {
 		if c.within == 0 {
 			t.Parallel()

@@ -39,7 +39,7 @@ func allWorkloads() []workload {
 	return []workload{
 		historyLimit(), keyLimit(), rights(), registers(), ledger(), releases(retainedFolder),
 		releases(largeFolder), configurations(), compactions(), watchers(), backups(), applications(),
-		leases(), // last, because nobody renews between its beginning and the load
+		instances(), leases(), // last, because nobody renews between their beginning and the load
 	}
 }
 

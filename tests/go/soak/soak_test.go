@@ -88,6 +88,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		{releases(retainedFolder), purgeRetained, "of 2 versions"},
 		{releases(retainedFolder), overwrite("/retained/1"), "is not of release"},
 		{configurations(), overwrite(counterConfig.Key()), "was acknowledged"},
+		{instances(), overwrite(servicePrefix + "DEFAULT#10.0.0.1#80+overlay"), "is listed as"},
 		{keyLimit(), overwrite(keysLimited + "uncounted"), "and the limits are"},
 		{watchers(), overwrite("unwatched"), "follows revision"},
 		{backups(), addBackups, "too many"},
@@ -99,7 +100,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 			must.Succeed(t, w.begin(ctx, c))
 		}
 		must.Succeed(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
-		if w.check != nil && w.name != "leases" {
+		if w.check != nil && w.name != "leases" && w.name != "instances" {
 			expectWrong(t, w.check(ctx, c), each.finding)
 		} else {
 			expectWrong(t, stepOnce(w), each.finding)

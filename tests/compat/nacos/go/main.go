@@ -68,12 +68,12 @@ func run(configs config_client.IConfigClient, verb, name, content, md5 string) (
 	case "listen":
 		config.OnChange = func(_, _, _, content string) { say("heard", content) }
 		return true, configs.ListenConfig(config)
-	case "register":
+	case "register", "join":
 		return naming().RegisterInstance(vo.RegisterInstanceParam{ServiceName: name, Ip: content,
-			Port: 80, Weight: 1, Enable: true, Healthy: true, Ephemeral: false})
-	case "deregister":
+			Port: 80, Weight: 1, Enable: true, Healthy: true, Ephemeral: verb == "join"})
+	case "deregister", "leave":
 		return naming().DeregisterInstance(vo.DeregisterInstanceParam{ServiceName: name, Ip: content,
-			Port: 80, Ephemeral: false})
+			Port: 80, Ephemeral: verb == "leave"})
 	case "subscribe":
 		return true, naming().Subscribe(
 			&vo.SubscribeParam{ServiceName: name, SubscribeCallback: sayInstances})

@@ -90,6 +90,12 @@ public class JavaClient {
       case "deregister":
         naming().deregisterInstance(name, persistent(words.get(2)));
         return true;
+      case "join":
+        naming().registerInstance(name, words.get(2), 80);
+        return true;
+      case "leave":
+        naming().deregisterInstance(name, words.get(2), 80);
+        return true;
       case "subscribe":
         naming().subscribe(name, JavaClient::sayInstances);
         return true;

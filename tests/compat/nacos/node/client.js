@@ -3,7 +3,7 @@
 // Runs the commands of tests/go/nacosclients with npm's nacos, which uses HTTP.
 
 const readline = require("node:readline");
-const { NacosConfigClient } = require("nacos");
+const { NacosConfigClient, NacosNamingClient } = require("nacos");
 
 const group = "DEFAULT_GROUP";
 const cacheDir = `${process.cwd()}/cache`;
@@ -21,6 +21,24 @@ function say(kind, text) {
   console.log(`${kind}\t${Buffer.from(text ?? "").toString("hex")}`);
 }
 
+let namingClient;
+async function naming() {
+  namingClient ??= new NacosNamingClient({
+    serverList: process.env.NACOS_SERVERS.split(","),
+    username: process.env.NACOS_USER,
+    password: process.env.NACOS_PASSWORD,
+    namespace: "public",
+    logger: new console.Console(process.stderr),
+  });
+  await namingClient.ready();
+  return namingClient;
+}
+
+function sayInstances(hosts) {
+  const addresses = hosts.map((host) => host.ip);
+  say("instances", addresses.sort().join(" "));
+}
+
 async function run(verb, dataId, content) {
   switch (verb) {
     case "get":
@@ -31,6 +49,15 @@ async function run(verb, dataId, content) {
       return String(await client.remove(dataId, group));
     case "listen":
       client.subscribe({ dataId, group }, (text) => say("heard", text));
+      return "true";
+    case "join":
+      await (await naming()).registerInstance(dataId, { ip: content, port: 80 });
+      return "true";
+    case "leave":
+      await (await naming()).deregisterInstance(dataId, { ip: content, port: 80 });
+      return "true";
+    case "subscribe":
+      (await naming()).subscribe(dataId, sayInstances);
       return "true";
     default:
       throw new Error(`unknown command ${verb}`);

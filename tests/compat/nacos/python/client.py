@@ -33,6 +33,22 @@ async def run(service: nacos.NacosConfigService, verb: str, data_id: str, conten
     raise ValueError(f"unknown command {verb}")
 
 
+async def heard_instances(instances: list[nacos.Instance]) -> None:
+    say("instances", " ".join(sorted(instance.ip for instance in instances)))
+
+
+async def run_naming(naming: nacos.NacosNamingService, verb: str, name: str, ip: str = "") -> str:
+    if verb == "subscribe":
+        await naming.subscribe(
+            nacos.SubscribeServiceParam(service_name=name, subscribe_callback=heard_instances))
+        return "true"
+    if verb == "join":
+        joining = nacos.RegisterInstanceParam(service_name=name, ip=ip, port=80)
+        return str(await naming.register_instance(joining)).lower()
+    leaving = nacos.DeregisterInstanceParam(service_name=name, ip=ip, port=80)
+    return str(await naming.deregister_instance(leaving)).lower()
+
+
 async def main() -> None:
     options = (nacos.ClientConfigBuilder().server_address(os.environ["NACOS_SERVERS"])
                .username(os.environ["NACOS_USER"]).password(os.environ["NACOS_PASSWORD"])
@@ -40,10 +56,15 @@ async def main() -> None:
     # A read must come from a server, or fail.
     options.disable_use_config_cache = True
     service = await nacos.NacosConfigService.create_config_service(options)
+    naming = None
     while line := await asyncio.to_thread(sys.stdin.readline):
+        words = [bytes.fromhex(word).decode() for word in line.split("\t")]
         try:
-            say("ok", await run(service, *(bytes.fromhex(word).decode()
-                                           for word in line.split("\t"))))
+            if words[0] in ("join", "leave", "subscribe"):
+                naming = naming or await nacos.NacosNamingService.create_naming_service(options)
+                say("ok", await run_naming(naming, *words))
+            else:
+                say("ok", await run(service, *words))
         except nacos.NacosException as error:
             say("error", str(error))
     await service.shutdown()

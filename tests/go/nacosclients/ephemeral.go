@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacosclients
+
+import (
+	"errors"
+	"net/url"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+	"datum.dev/tests/nacos"
+)
+
+// withEphemeralInstances lets the client register and subscribe, through a restart of its member.
+func (s *scene) withEphemeralInstances(command []string) {
+	t := s.t
+	must.Succeed(t, s.cluster.TurnOnAuthentication(t.Context()))
+	s.token = must.Return[nacos.HTTP](t)(s.on(0).LogIn("app", launcher.Password)).Token
+	addOther := func(ip string) {
+		must.Return[nacos.Response](t)(s.on(0).Call("POST", "/nacos/v1/ns/instance",
+			url.Values{"serviceName": {"cart"}, "ip": {ip}, "port": {"80"}, "ephemeral": {"false"}}, nil))
+	}
+	s.program = start(t, command, s.cluster, "app")
+	s.do("subscribe", "cart")
+	s.do("join", "cart", "10.0.0.1")
+	addOther("10.0.0.2")
+	s.await(t, "instances", "10.0.0.1 10.0.0.2")
+
+	must.Succeed(t, errors.Join(s.cluster.Member(0).Kill9(), s.cluster.RestartAll()))
+	addOther("10.0.0.3")
+	// A renewal shows that the client holds its instance again. Python takes up to 30 s for that.
+	must.Happen(t, "the client is back", func() bool {
+		time.Sleep(500 * time.Millisecond)
+		return must.Return[float64](t)(s.cluster.Member(0).Metric("etcd_debugging_lease_renewed_total")) > 0
+	})
+	s.await(t, "instances", "10.0.0.1 10.0.0.2 10.0.0.3")
+	s.do("leave", "cart", "10.0.0.1")
+	s.await(t, "instances", "10.0.0.2 10.0.0.3")
+}
