@@ -10,7 +10,7 @@ import { useLiveKeys } from "../../api/live";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Empty, Page, Table } from "../../components/basics";
 import { Loaded } from "../../components/failure";
-import { type Bytes, join, shown, slice, visible } from "../../data/bytes";
+import { type Bytes, join, shown, slice, toText, visible } from "../../data/bytes";
 import { oneKey } from "../../data/range";
 import { t } from "../../language/translate";
 import { goTo, linkTo, useRoute } from "../../route";
@@ -23,7 +23,7 @@ const NAMESPACES = "/nacos/namespace/" as Bytes;
 const TAG = "+tag.";
 
 // The server's rule (server/nacos/layout.h). Clients cannot ask for other keys.
-const LEGAL_NAME = /^(?!\.\.?$)[\w.:-]{1,256}$/;
+const LEGAL_NAME = /^(?!\.\.?$)[\p{L}\p{Nd}_.:-]{1,256}$/u;
 
 function namesIn(
   query: ReturnType<typeof useFolder>,
@@ -34,7 +34,7 @@ function namesIn(
   return entries
     .filter(({ isFolder }) => isFolder === (kind === "folders"))
     .map(({ key, isFolder }) => slice(key, prefix.length, isFolder ? -1 : undefined))
-    .filter((name) => LEGAL_NAME.test(name.split("+")[0] ?? ""));
+    .filter((name) => LEGAL_NAME.test(toText(name)?.split("+")[0] ?? ""));
 }
 
 function BetaBadge({ name }: { name: Bytes }): ReactNode {
