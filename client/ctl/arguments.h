@@ -81,6 +81,7 @@ enum class Verb {
   kRetentionList,
   kNacosGrant,
   kNacosRevoke,
+  kNacosMirror,
   kNacosImport,
   kCompletion,
   kLimitSet,
@@ -330,6 +331,9 @@ struct NacosArguments {
   std::string only;
   // "read" or "readwrite".
   std::string right;
+  // For mirror.
+  std::vector<std::string> datum_urls;
+  std::vector<std::string> groups = {"DEFAULT_GROUP"};
   std::string policy = "abort";
   // NAME or NAME:PASSWORD.
   std::string user;

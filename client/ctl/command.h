@@ -57,6 +57,7 @@ int RunDiff(Command* command);        // diff.cc
 int RunSearch(Command* command);      // search.cc
 int RunRetention(Command* command);   // retention.cc
 int RunNacosGrant(Command* command);  // nacos_grant.cc
+int RunNacosMirror(Command* command);  // nacos_mirror.cc
 int RunNacos(Command* command);       // nacos_import.cc
 int RunLimit(Command* command);       // limits.cc
 int RunCluster(Command* command);     // cluster_format.cc

@@ -296,6 +296,8 @@ int Run(Command* command) {
     case Verb::kNacosGrant:
     case Verb::kNacosRevoke:
       return RunNacosGrant(command);
+    case Verb::kNacosMirror:
+      return RunNacosMirror(command);
     case Verb::kNacosImport:
       return RunNacos(command);
     case Verb::kCompletion:

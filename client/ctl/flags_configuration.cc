@@ -231,10 +231,44 @@ void AddNacosRights(CLI::App* group, Arguments* arguments) {
       ->required();
 }
 
+void AddNacosMirror(CLI::App* group, Arguments* arguments) {
+  NacosArguments* const nacos = &arguments->nacos;
+  CLI::App* const mirror =
+      AddVerb(group, "mirror", "Shows Nacos and Datum each other's instances, until it is stopped",
+              Verb::kNacosMirror, arguments);
+  const auto check_url = [](const std::string& url) {
+    const bool is_http = url.starts_with("http://") || url.starts_with("https://");
+    return is_http && url.find_first_of("@?#, ") == std::string::npos
+               ? ""
+               : "it must be like http://host:8848";
+  };
+  mirror->add_option("source", nacos->source, "the URL of Nacos, such as http://host:8848")
+      ->check(check_url)
+      ->required();
+  mirror->add_option("--datum", nacos->datum_urls, "the members' URLs for Nacos's clients")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(check_url)
+      ->required();
+  AddNacosName(mirror, "--namespace", &nacos->namespace_id, "the id of the namespace")
+      ->capture_default_str();
+  mirror->add_option("--group", nacos->groups, "the groups (default: DEFAULT_GROUP)")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  mirror->add_option("--nacos-user", nacos->user,
+                     "NAME[:PASSWORD] in Nacos. A missing password is asked for");
+  mirror->add_option("--nacos-cacert", nacos->ca_file, "the CA of Nacos's certificate, for https");
+  AddNote(mirror,
+          "Compares both sides every half second. --user and --cacert are for Datum.\nExits with 1 "
+          "if its first round is refused. Later failures are printed, and tried again.");
+}
+
 void AddNacos(CLI::App* app, Arguments* arguments) {
   NacosArguments* const nacos = &arguments->nacos;
-  CLI::App* group = AddGroup(app, "nacos", "Moves configurations from Nacos. Only for Datum");
+  CLI::App* group =
+      AddGroup(app, "nacos", "Moves configurations and services from Nacos. Only for Datum");
   AddNacosRights(group, arguments);
+  AddNacosMirror(group, arguments);
   CLI::App* in = AddCautiousVerb(group, "import", "Writes Nacos's configurations as one revision",
                                  Verb::kNacosImport, arguments);
   in->add_option("source", nacos->source, "an export file, or a URL such as http://host:8848")

@@ -179,7 +179,7 @@ func (s *system) move() {
 	must.Succeed(t, oldProvider.process.Signal(syscall.SIGTERM))
 	s.reaches(consumer, "8002")
 	s.reaches(oldConsumer, "8002")
-	must.Succeed(t, errors.Join(oldConsumer.process.Kill(), mirror.Stop(), server.Kill9()))
+	must.Succeed(t, errors.Join(oldConsumer.process.Kill(), mirror.Kill9(), server.Kill9()))
 	time.Sleep(10 * time.Second)
 	s.reaches(consumer, "8002")
 }
