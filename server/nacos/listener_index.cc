@@ -62,7 +62,7 @@ struct Listener::Topic {
       if (added != stored.releases.end()) std::string().swap(added->second.content);
       return true;
     };
-      RETURN_IF_ERROR(view.keys().Scan({key, EndOfTopic(key)}, store::kNewest, add));
+    RETURN_IF_ERROR(view.keys().Scan({key, EndOfTopic(key)}, store::kNewest, add));
     size_t bytes = kTopicBytes + key.size();
     for (const auto& [suffix, release] : stored.releases)
       bytes += kReleaseBytes + release.ips.size();

@@ -96,6 +96,11 @@ bool Session::TakeUnacknowledged(int64_t push) {
   return unacknowledged_.erase(push) > 0;
 }
 
+bool Session::IsUnacknowledged(int64_t push) {
+  const std::lock_guard lock(mutex_);
+  return unacknowledged_.contains(push);
+}
+
 void Session::Probe() {
   JsonObject json;
   Push("ClientDetectionRequest", &json.Text("module", "internal"));

@@ -40,6 +40,7 @@ class Session final : public Listener {
   // Returns the number for TakeUnacknowledged, which must be called for it once.
   int64_t PushService(JsonObject json);
   bool TakeUnacknowledged(int64_t push);
+  bool IsUnacknowledged(int64_t push);
 
   // Asks for a sign of life.
   void Probe();

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "base/status.h"
+#include "proto/console.pb.h"
 #include "server/nacos/configs.h"
 #include "server/nacos/naming/service_cache.h"
 #include "server/replica/errors.h"
@@ -42,9 +43,18 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     if (++attempts_ > kAttemptsMax)
       return done_(absl::AbortedError("datum: others keep changing this instance"));
     PermitRead(*client_, service_.Prefix(), [self = shared_from_this()](const auto& caller) {
-      const absl::Status planned = caller.ok() ? self->Plan(*caller) : caller.status();
-      if (!planned.ok()) return self->done_(planned);
-      self->Lease(0);
+      if (!absl::IsResourceExhausted(caller.status()) || self->kind_ == BeatKind::kRegister)
+        return self->GoOn(caller);
+      // As for all leases, a limit of requests must not stop a renewal. This method has none.
+      self->client_->Call<datum::console::SessionResponse>(
+          kSessionMethod, datum::console::SessionRequest(), [self](const auto& session) {
+            if (!session.ok()) return self->GoOn(session.status());
+            self->parts_.gate->replica().LocalRead(
+                [self, user = session->user()](raft::ReadOutcome outcome) {
+                  if (outcome != raft::ReadOutcome::kReady) return self->GoOn(FromRead(outcome));
+                  self->GoOn(store::Caller{.user = user});
+                });
+          });
     });
   }
 
@@ -58,6 +68,12 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     bool is_wanted = true;
     bool is_new = false;
   };
+
+  void GoOn(const absl::StatusOr<store::Caller>& caller) {
+    const absl::Status planned = caller.ok() ? Plan(*caller) : caller.status();
+    if (!planned.ok()) return done_(planned);
+    Lease(0);
+  }
 
   absl::Status Read(const store::Caller& caller) {
     keys_ = {{{instance_.Key(service_) + kBeatSuffix}, {instance_.Key(service_) + kHealthySuffix}}};

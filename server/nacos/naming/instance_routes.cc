@@ -32,8 +32,10 @@ void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, cons
   if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on(named);
   naming->cache.Read(request->client(), id,
                      [request, named, go_on](const absl::StatusOr<ServiceRef>& service) {
-                       // The user may have only the right to write.
-                       if (!service.ok() && !IsRefusal(service.status()))
+                       // The user may have only the right to write, and no limit may stop a beat.
+                       const bool is_limited_beat = absl::IsResourceExhausted(service.status()) &&
+                                                    request->exchange().request().method == "PUT";
+                       if (!service.ok() && !IsRefusal(service.status()) && !is_limited_beat)
                          return request->Answer(service.status());
                        Instance found = named;
                        if (service.ok() && (*service)->Find(named.Address()) == nullptr) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/status.h"
 #include "server/nacos/naming/instance.h"
 #include "store/kv/view.h"
 
@@ -95,14 +96,50 @@ void Registrant::Enqueue(Registration registration) {
   waiting_.push_back({std::move(registration), parts_.gate->Now() + kAnswerPatience, bytes});
 }
 
+bool Registrant::Awaits(std::string_view prefix) const {
+  return std::ranges::any_of(waiting_,
+                             [&](const Waiting& one) { return one.registration.prefix == prefix; });
+}
+
+void Registrant::EnqueueLost() {
+  if (session_->heard_at() <= lost_at_) return;
+  // The values of a prefix are not known before its waiting writes have ended.
+  const auto lost = std::ranges::find_if_not(lost_, std::bind_front(&Registrant::Awaits, this));
+  if (lost == lost_.end()) return;
+  const auto held = held_.find(lost_.extract(lost).value());
+  if (held == held_.end()) return;
+  Enqueue({.prefix = held->first, .values = held->second.values, .client = client_});
+  // Ahead of the writes that keep failing.
+  waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
+}
+
+void Registrant::SetLease(int64_t lease) {
+  owners_->by_lease.erase(std::exchange(lease_, lease));
+  if (lease != 0) owners_->by_lease[lease] = this;
+}
+
+// With a full quota a client cannot take its instances over, but it shows that they live.
+void Registrant::RenewEarlierLeases(const Registration& registration) const {
+  std::set<int64_t> leases;
+  const auto find = [&](const std::shared_ptr<const store::View>& view) {
+    for (const auto& [key, value] : registration.values) {
+      RETURN_IF_ERROR(view->keys()
+                          .Get(key, store::kNewest,
+                               [&](const store::Datum& datum) { leases.insert(datum.lease); })
+                          .status());
+    }
+    return absl::OkStatus();
+  };
+  parts_.state->WithView(find).IgnoreError();
+  leases.erase(0);
+  for (const int64_t lease : leases)
+    parts_.leases->KeepAlive(lease, parts_.gate->Now() + kRenewPause, [](const auto&) {});
+}
+
 void Registrant::Advance() {
   while (!calls_ && parts_.gate->Now() >= retry_at_) {
-    if (waiting_.empty()) {
-      if (lost_.empty() || session_->heard_at() <= lost_at_) return;
-      const auto held = held_.find(lost_.extract(lost_.begin()).value());
-      if (held == held_.end()) continue;
-      Enqueue({.prefix = held->first, .values = held->second.values, .client = client_});
-    }
+    EnqueueLost();
+    if (waiting_.empty()) return;
     const Registration& next = waiting_.front().registration;
     if (lease_ == 0 && !next.values.empty()) {
       calls_ = true;
@@ -142,7 +179,7 @@ etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
 void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
   calls_ = false;
   if (!lease.ok()) return OnFailure(lease.status());
-  lease_ = *lease;
+  SetLease(*lease);
   renew_at_ = parts_.gate->Now() + kRenewPause;
 }
 
@@ -166,7 +203,7 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
   }
   if (held.values.empty() && held.doubtful.empty()) held_.erase(registration.prefix);
   if (!IsLeaseGone(written.status())) return OnFailure(written.status());
-  lease_ = 0;
+  SetLease(0);
 }
 
 void Registrant::OnFailure(const absl::Status& failure) {
@@ -176,6 +213,7 @@ void Registrant::OnFailure(const absl::Status& failure) {
     if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
     return FinishFirst(failure);
   }
+  if (absl::IsResourceExhausted(failure)) RenewEarlierLeases(first.registration);
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };
@@ -192,10 +230,10 @@ void Registrant::OnFailure(const absl::Status& failure) {
 
 void Registrant::Hold(const std::string& prefix, std::map<std::string, std::string> values) {
   Held& held = held_.at(prefix);
-  for (const auto& [key, value] : held.values) owners_->erase({key, this});
+  for (const auto& [key, value] : held.values) owners_->by_key.erase({key, this});
   bytes_ += BytesOfValues(values) - BytesOfValues(held.values);
   held = {std::move(values)};
-  for (const auto& [key, value] : held.values) owners_->emplace(key, this);
+  for (const auto& [key, value] : held.values) owners_->by_key.emplace(key, this);
   if (held.values.empty()) held_.erase(prefix);
 }
 
@@ -219,6 +257,16 @@ void Registrant::OnLost(std::string_view key) {
   lost_.insert(prefix);
 }
 
+void Registrant::Compare(const std::string& key, std::string_view value) {
+  const std::string prefix(InstanceKey::Of(key).prefix);
+  if (client_ == nullptr || Awaits(prefix)) return;
+  Held& held = held_[prefix];
+  if (const auto own = held.values.find(key); own != held.values.end() && own->second == value)
+    return;
+  if (held.doubtful.size() < kBatchMax) held.doubtful.insert(key);
+  OnLost(key);
+}
+
 void Registrant::Tick() {
   Advance();
   const base::TimePoint now = parts_.gate->Now();
@@ -231,6 +279,7 @@ void Registrant::Tick() {
 int64_t Registrant::End() {
   while (!waiting_.empty()) FinishFirst(absl::UnavailableError("datum: the stream has ended"));
   while (!held_.empty()) Hold(std::string(held_.begin()->first), {});
+  owners_->by_lease.erase(lease_);
   return lease_;
 }
 

@@ -45,8 +45,12 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
   static constexpr std::chrono::seconds kTtl{60};
 
-  // Who has registered which key on this member. The keys point into the registrants.
-  using Owners = std::set<std::pair<std::string_view, Registrant*>>;
+  // Who has registered what on this member.
+  struct Owners {
+    // The keys point into the registrants.
+    std::set<std::pair<std::string_view, Registrant*>> by_key;
+    std::map<int64_t, Registrant*> by_lease;
+  };
 
   Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners,
              std::shared_ptr<Session> session);
@@ -54,6 +58,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void Change(Registration registration);
   // Writes the key again, once the client has shown that it is still there.
   void OnLost(std::string_view key);
+  // The same if this datum on its lease is not what it has written, as after a rollback.
+  void Compare(const std::string& key, std::string_view value);
   // Renews the lease, and goes on after failures. To be called several times a second.
   void Tick();
   // Answers those that wait. Returns the lease, or 0. It must be the last call.
@@ -79,6 +85,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   auto OnLoop(void (Registrant::*method)(const Result&));
 
   void Enqueue(Registration registration);
+  void EnqueueLost();
+  bool Awaits(std::string_view prefix) const;
+  void SetLease(int64_t lease);
+  void RenewEarlierLeases(const Registration& registration) const;
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
   void OnGranted(const absl::StatusOr<int64_t>& lease);

@@ -78,29 +78,31 @@ void Registrar::Revoke(int64_t lease, base::TimePoint until) {
                   });
 }
 
+absl::Status Registrar::Check(const store::View& view, const std::string& key) {
+  int64_t lease = 0;
+  const auto compare = [&](const store::Datum& datum) {
+    lease = datum.lease;
+    if (const auto owner = owners_.by_lease.find(lease); owner != owners_.by_lease.end())
+      owner->second->Compare(key, datum.value);
+  };
+  RETURN_IF_ERROR(view.keys().Get(key, store::kNewest, compare).status());
+  // A key on another lease was taken over, which is right while that client lives.
+  if (lease != 0) return absl::OkStatus();
+  for (auto owner = owners_.by_key.lower_bound({key, nullptr});
+       owner != owners_.by_key.end() && owner->first == key; ++owner)
+    owner->second->OnLost(key);
+  return absl::OkStatus();
+}
+
 void Registrar::OnChanges(const std::vector<std::string>& keys) {
   const auto check_all = [&](const std::shared_ptr<const store::View>& view) {
-    // A key on another lease was taken over, which is right while that client lives.
-    const auto check = [&](const auto& owner) {
-      bool has_lease = false;
-      RETURN_IF_ERROR(view->keys()
-                          .Get(owner.first, store::kNewest,
-                               [&](const store::Datum& datum) { has_lease = datum.lease != 0; })
-                          .status());
-      if (!has_lease) owner.second->OnLost(owner.first);
-      return absl::OkStatus();
-    };
-    for (const std::string& key : keys) {
-      for (auto owner = owners_.lower_bound({key, nullptr});
-           owner != owners_.end() && owner->first == key; ++owner)
-        RETURN_IF_ERROR(check(*owner));
-    }
+    for (const std::string& key : keys) RETURN_IF_ERROR(Check(*view, key));
     if (!keys.empty()) return absl::OkStatus();
-    for (const auto& owner : owners_) RETURN_IF_ERROR(check(owner));
+    for (const auto& [key, owner] : owners_.by_key) RETURN_IF_ERROR(Check(*view, std::string(key)));
     return absl::OkStatus();
   };
   // A member that has lost its state ends all streams.
-  if (!owners_.empty()) parts_.state->WithView(check_all).IgnoreError();
+  if (!connections_.empty()) parts_.state->WithView(check_all).IgnoreError();
 }
 
 void Registrar::NoteTrouble() {

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "server/nacos/naming/registrant.h"
 
 namespace server::nacos {
@@ -37,6 +38,7 @@ class Registrar {
     base::TimePoint probed_at = base::TimePoint::min();
   };
 
+  absl::Status Check(const store::View& view, const std::string& key);
   void OnChanges(const std::vector<std::string>& keys);
   base::TimePoint Step();
   void NoteTrouble();

@@ -25,6 +25,14 @@ size_t BytesOfSubscription(const std::string& prefix, const std::string& cluster
   return 512 + 3 * prefix.size() + 2 * clusters.size();
 }
 
+// Large lists must not pile up at a slow client, nor at all clients together.
+bool MustWait(Session* session, int64_t last_push, size_t bytes) {
+  constexpr size_t kLargeBytes = 32 << 10;
+  return bytes > kLargeBytes &&
+         (session->IsUnacknowledged(last_push) ||
+          !rpc::MemoryClaim(session->identity().account).TrySet(2 * bytes).ok());
+}
+
 }  // namespace
 
 Subscriptions::Subscriptions(ServiceCache* cache, const State* state, const base::Clock* clock)
@@ -182,10 +190,19 @@ absl::Status Subscriptions::Refresh(const std::string& prefix, Topic* topic) {
     const auto& [clusters, subscriber] = key;
     Session* const session = subscriber->session.get();
     const bool repeats = NeedsRepeat(session, &subscription);
-    if (has_changed || repeats) {
+    if (has_changed || repeats || subscription.is_owed) {
       if (service == nullptr) {
         ASSIGN_OR_RETURN(service, cache_->Get(prefix));
         rights = state_->auth();
+      }
+      subscription.is_owed = MustWait(session, subscription.push, service->json_bytes);
+      if (subscription.is_owed) {
+        if (repeats) subscription.list_hash = 0;
+        // A lost acknowledgement must not silence it for good.
+        subscription.repeat_at = std::min(subscription.repeat_at, began + kAcknowledgePatience);
+        subscription.may_be_overtaken = false;
+        Schedule(prefix, topic, began + 2 * kGatherPause);
+        continue;
       }
       if (!list || list->clusters != clusters) list = Render(*service, {clusters});
       if (const absl::Status allowed = rights->CheckRead(subscriber->caller, prefix, end);

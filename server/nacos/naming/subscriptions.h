@@ -59,6 +59,8 @@ class Subscriptions {
     int repeats = 0;
     // The answer to the subscribe travels on another stream, and the client may handle it later.
     bool may_be_overtaken = false;
+    // A push had to wait.
+    bool is_owed = false;
   };
 
   struct Subscriber {

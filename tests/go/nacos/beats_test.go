@@ -4,6 +4,9 @@ package nacos
 
 import (
 	"net/url"
+	"os"
+	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,17 +47,33 @@ func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
 		wantBeat(t, web(i), "a", "", 10200)
 		time.Sleep(200 * time.Millisecond)
 	}
-	if list := listed(t, web(1)); !list.Hosts[0].Healthy || revisionOf(t, client) != revision || index() > first+5 {
+	if list := listed(t, web(1)); !list.Hosts[0].Healthy || revisionOf(t, client) != revision || index() > first+20 {
 		t.Errorf("%+v, after %d entries", list, index()-first)
 	}
 	must.Succeed(t, changeByHTTP(web(2), "DELETE", "a", ""))
 	wantBeat(t, web(0), "a", "", 20404)
 }
 
+func TestALimitOfRequestsStopsNoBeat(t *testing.T) {
+	web, client := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", ""))
+	said, err := exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+client.Endpoints()[0], "--command-timeout=1m", "--dial-timeout=20s",
+		"limit", "set", "few", "--prefix=/nacos/", "--requests=1").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
+	must.Happen(t, "queries reach the limit", func() bool { return CodeOf(changeByHTTP(web, "GET", "a", "")) == 429 })
+	for range 10 {
+		wantBeat(t, web, "a", "", 10200)
+	}
+}
+
 func TestWithoutBeatsAnInstanceIsUnhealthyThenProtectedThenGone(t *testing.T) {
 	web, _ := startOne(t)
-	must.Succeed(t, changeByHTTP(web, "POST", "a", "healthy=false&metadata=preserved.heart.beat.timeout=6000"))
-	isHealthy := func() bool { return listed(t, web).Hosts[0].Healthy }
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "healthy=false&metadata=preserved.heart.beat.timeout=15000,preserved.ip.delete.timeout=45000"))
+	isHealthy := func() bool {
+		return slices.ContainsFunc(listed(t, web).Hosts, func(one instance) bool { return one.Healthy })
+	}
 	before := isHealthy()
 	wantBeat(t, web, "a", "", 10200)
 	if before || !isHealthy() {

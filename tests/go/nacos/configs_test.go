@@ -172,6 +172,8 @@ func TestOnlyNewContentIsPushed(t *testing.T) {
 	must.Succeed(t, client.Call("ConfigBatchListenRequest",
 		Fields{"listen": false, "configListenContexts": []Known{{dropped, MD5("one")}}}, nil))
 	must.Succeed(t, client.Publish(same, "one", nil))
+	// Of two writes that a member sees at once, it cannot tell that the first changed nothing.
+	wantDiffering(t, client, Known{same, MD5("one")})
 	must.Succeed(t, client.Publish(same, "one", With{"type": "yaml"}))
 	must.Succeed(t, client.Publish(dropped, "two", nil))
 	must.Succeed(t, client.Publish(changed, "two", nil))

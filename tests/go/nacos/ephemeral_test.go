@@ -26,10 +26,9 @@ func listed(t *testing.T, web HTTP) (list service) {
 	return list
 }
 
-// awaitInstances fails well before a lease of a connection would end by itself.
 func awaitInstances(t *testing.T, web HTTP, want string) {
 	t.Helper()
-	for limit := time.Now().Add(45 * time.Second); listed(t, web).addresses() != want; time.Sleep(20 * time.Millisecond) {
+	for limit := time.Now().Add(must.Patience); listed(t, web).addresses() != want; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(limit) {
 			t.Fatalf("the list is %q, want %q", listed(t, web).addresses(), want)
 		}
@@ -73,6 +72,57 @@ func TestAConnectionHasOneRegistrationForEachService(t *testing.T) {
 	must.Succeed(t, connection.Call("ServiceListRequest", orders(Fields{"pageNo": 0, "pageSize": 1<<31 - 1}), &names))
 	if !slices.Equal(names.ServiceNames, []string{"orders/v2"}) {
 		t.Error(names)
+	}
+}
+
+// After a stall of the machine, the member rightly waits for the lease. So one quick end is enough.
+func TestAClosedConnectionDoesNotWaitForItsLease(t *testing.T) {
+	web, _ := startOne(t)
+	quickest := time.Hour
+	for range 3 {
+		connection := Connect(t, web.Address, clientIP)
+		must.Succeed(t, connection.Register("orders", At("a", nil)))
+		connection.Close()
+		closed := time.Now()
+		awaitInstances(t, web, "")
+		quickest = min(quickest, time.Since(closed))
+	}
+	if quickest > 20*time.Second {
+		t.Error(quickest)
+	}
+}
+
+func TestARollbackBringsNoInstanceBack(t *testing.T) {
+	web, client := startOne(t)
+	connection := Connect(t, web.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("b", Fields{"v": "1"})))
+	old := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+	must.Succeed(t, connection.Register("orders", At("b", Fields{"v": "2"})))
+	for _, kv := range old.Kvs {
+		must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), string(kv.Key), string(kv.Value), clientv3.WithLease(clientv3.LeaseID(kv.Lease))))
+	}
+	must.Happen(t, "the repair", func() bool {
+		hosts := listed(t, web).Hosts
+		return len(hosts) == 1 && hosts[0].Metadata["v"] == "2"
+	})
+}
+
+func TestLargeListsDoNotPileUpAtASlowSubscriber(t *testing.T) {
+	web, _ := startOne(t)
+	provider, consumer := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
+	consumer.Mute.Store(true)
+	must.Succeed(t, consumer.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil))
+	large := Fields{"large": randomText(15000)}
+	for i := range 40 {
+		must.Succeed(t, provider.Register("orders", At(fmt.Sprint(i), large), At("a", large), At("b", large)))
+		time.Sleep(30 * time.Millisecond)
+	}
+	var push struct{ ServiceInfo service }
+	for count := 0; push.ServiceInfo.addresses() != "39:80 a:80 b:80"; count++ {
+		must.Succeed(t, consumer.NextPush("NotifySubscriberRequest", &push))
+		if count > 20 {
+			t.Fatal("it gets each change")
+		}
 	}
 }
 
@@ -174,6 +224,22 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 	must.Return[*clientv3.CompactResponse](t)(client.Compact(patient(t), revisionOf(t, client)))
 	must.Return[*clientv3.AlarmResponse](t)(client.AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
 	awaitInstances(t, web, "a:80")
+}
+
+func TestInstancesOutlastARestartWithAFullQuota(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1, "--quota-backend-bytes=100000").Member(0)
+	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)))
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	defer client.Close()
+	for err := error(nil); err == nil; {
+		_, err = client.Put(patient(t), "filler", randomText(3000))
+	}
+	must.Succeed(t, member.Restart())
+	wantCode(t, "the takeover", Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)), 500)
+	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
+		t.Error("nobody renews the lease of the old connection")
+	}
 }
 
 func TestRestartsDoNotFillTheQuota(t *testing.T) {
