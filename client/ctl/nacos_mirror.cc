@@ -36,20 +36,25 @@ absl::Status MirrorInstances(const Arguments& arguments) {
   Registry new_side({"Datum", wanted.datum_urls, wanted.namespace_id, own.username, own.password,
                      own.tls.ca_file});
   const base::SystemClock clock;
+  MirrorMemory memory;
   std::string shown;
   bool is_first = true;
   for (base::TimePoint beat_at = clock.Now();; base::Pause(kMirrorPause)) {
     const bool beats = clock.Now() >= beat_at;
     if (beats) beat_at = clock.Now() + kMirrorBeatPause;
-    const MirrorRound round = Mirror({&old_side, &new_side}, wanted.groups, beats);
+    const MirrorRound round = Mirror({&old_side, &new_side}, wanted.groups, beats, &memory);
     if (std::exchange(is_first, false) && absl::IsPermissionDenied(round.failure))
       return round.failure;
     if (round.failure.ok() && round.changes > 0) continue;
-    const std::string line =
-        round.failure.ok() ? absl::StrCat("In step: Datum has ", round.copies[1],
+    std::string line = round.failure.ok()
+                           ? absl::StrCat("In step: Datum has ", round.copies[1],
                                           " copies of instances, and Nacos has ", round.copies[0])
                            : absl::StrCat("Warning: ", round.failure.message());
-    if (std::exchange(shown, line) != line)
+    if (round.failure.ok() && round.copies[0] + round.copies[1] == 0)
+      line += ". If you expect some, check --namespace and --group";
+    // A warning says how long the call took, which is no news.
+    const std::string news = line.substr(0, line.find(" after "));
+    if (std::exchange(shown, news) != news)
       (round.failure.ok() ? std::cout : std::cerr) << base::Printable(line) << "\n" << std::flush;
   }
 }

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,11 @@
 #include "client/ctl/mirror/registry.h"
 
 namespace client {
+
+// By address: for how many rounds a copy has been listed without an original.
+using CopyAges = std::map<std::string, int>;
+// By service and side. It may start empty.
+using MirrorMemory = std::map<std::string, std::array<CopyAges, 2>>;
 
 struct MirrorRound {
   // How many copies each side has.
@@ -28,6 +34,6 @@ struct MirrorRound {
 
 // `beats`: also renews the copies. That is needed every 10 s or so.
 MirrorRound Mirror(const std::array<Registry*, 2>& sides, const std::vector<std::string>& groups,
-                   bool beats);
+                   bool beats, MirrorMemory* memory);
 
 }  // namespace client

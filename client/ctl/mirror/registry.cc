@@ -50,6 +50,8 @@ absl::StatusOr<std::string> Registry::Send(const char* method, const char* path,
     url_ = index;
     break;
   }
+  if (!response.ok() || response->status > 500)
+    recovered_at_ = base::SystemClock().Now() + std::chrono::minutes(1);
   if (!response.ok())
     return absl::UnavailableError(
         absl::StrCat("no answer from ", name(), ": ", response.status().message()));
@@ -59,6 +61,7 @@ absl::StatusOr<std::string> Registry::Send(const char* method, const char* path,
       absl::StrCat(name(), " answers ", method, " ", path, " with the status ", response->status);
   if (response->status == 401 || response->status == 403)
     return absl::PermissionDeniedError(text + ". Check the user, its password and its rights");
+  if (response->status == 404) return absl::NotFoundError(text);
   return response->status > 500 ? absl::UnavailableError(text)
                                 : absl::FailedPreconditionError(text);
 }
@@ -111,6 +114,10 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::s
   return instances;
 }
 
+absl::Status Registry::Find(const std::string& service, const Instance& instance) {
+  return Call("GET", kInstancePath, AddressOf(service, instance)).status();
+}
+
 absl::Status Registry::Register(const std::string& service, const Instance& instance) {
   Query query = AddressOf(service, instance);
   query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
@@ -124,6 +131,20 @@ absl::Status Registry::Beat(const std::string& service, const Instance& instance
 
 absl::Status Registry::Deregister(const std::string& service, const Instance& instance) {
   return Call("DELETE", kInstancePath, AddressOf(service, instance)).status();
+}
+
+absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const Instance& instance,
+                                              const server::nacos::Metadata& metadata) {
+  server::nacos::JsonObject address;
+  address.Text("ip", instance.ip)
+      .Number("port", instance.port)
+      .Text("clusterName", instance.cluster);
+  return Call("DELETE", "/v1/ns/instance/metadata/batch",
+              {{"serviceName", service},
+               {"consistencyType", instance.ephemeral ? "ephemeral" : "persist"},
+               {"instances", "[" + address.Finish() + "]"},
+               {"metadata", server::nacos::EncodeMetadata(metadata)}})
+      .status();
 }
 
 }  // namespace client

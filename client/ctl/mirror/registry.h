@@ -47,10 +47,18 @@ class Registry {
   // The enabled ones.
   absl::StatusOr<std::vector<Instance>> Instances(const std::string& service);
 
+  // Finds a disabled one too. Errors: also NotFound.
+  absl::Status Find(const std::string& service, const Instance& instance);
+
+  // True for a minute after it has not answered. A restarted Nacos has empty lists at first.
+  bool Recovers() const { return base::SystemClock().Now() < recovered_at_.load(); }
+
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);
   absl::Status Deregister(const std::string& service, const Instance& instance);
-
+  // Only the names in `metadata` count.
+  absl::Status DeleteOperatorMetadata(const std::string& service, const Instance& instance,
+                                      const server::nacos::Metadata& metadata);
 
  private:
   using Query = server::http_client::Query;
@@ -66,6 +74,7 @@ class Registry {
   const Options options_;
   server::http_client::Client http_;
   std::atomic<size_t> url_ = 0;
+  std::atomic<base::TimePoint> recovered_at_ = base::TimePoint::min();
   std::mutex mutex_;
   // Guarded by mutex_.
   std::string token_;

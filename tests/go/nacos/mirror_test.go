@@ -36,7 +36,23 @@ func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	awaitInstances(t, oldWeb, "a:80 c:80 ill:80")
 	awaitInstances(t, web, "a:80 c:80")
 
+	must.Succeed(t, changeByHTTP(web, "PUT", "c", "ephemeral=false&enabled=false"))
+	must.Succeed(t, staying.Register("orders", At("d", nil)))
+	awaitInstances(t, web, "d:80")
+
+	// An instance moves after a console has saved the metadata of its copy.
+	must.Succeed(t, changeByHTTP(oldWeb, "POST", "moves", ""))
+	awaitInstances(t, web, "d:80 moves:80")
+	must.Succeed(t, errors.Join(changeByHTTP(web, "PUT", "moves", "metadata=datum.mirror=true"), changeByHTTP(oldWeb, "DELETE", "moves", "")))
+	awaitInstances(t, web, "d:80")
+	moved := Connect(t, web.Address, clientIP)
+	must.Succeed(t, moved.Register("orders", At("moves", nil)))
+	awaitInstances(t, oldWeb, "c:80 d:80 ill:80 moves:80")
+	moved.Close()
+
 	must.Succeed(t, old.Kill9())
 	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "no answer from Nacos") })
-	wantInstances(t, web.Address, "a:80 c:80")
+	// It comes back without its instances, as Nacos does.
+	must.Succeed(t, errors.Join(old.Wipe(), old.Restart(), changeByHTTP(oldWeb, "POST", "e", "ephemeral=false")))
+	awaitInstances(t, web, "d:80 e:80")
 }

@@ -5,6 +5,7 @@ package nacosclients
 import (
 	"context"
 	"errors"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -148,7 +149,7 @@ func (s *system) oldRegistry() (registry, *launcher.Member) {
 }
 
 // move follows docs/nacos-services.md.
-func (s *system) move() {
+func (s *system) move(stopsGracefully bool) {
 	t := s.t
 	old, server := s.oldRegistry()
 	oldProvider, oldConsumer := s.launch("provider", "8001", old), s.launch("consumer", "8000", old)
@@ -175,7 +176,13 @@ func (s *system) move() {
 	s.launch("provider", "8002", s.datum)
 	s.reaches(consumer, "8001 8002")
 	s.reaches(oldConsumer, "8001 8002")
-	// Both frameworks deregister, and serve some seconds longer.
+	if !stopsGracefully {
+		web := must.Return[nacos.HTTP](t)(nacos.HTTP{Address: old.servers[0]}.LogIn(old.user, old.password))
+		must.Return[nacos.Response](t)(web.Call("PUT", "/nacos/v1/ns/instance", url.Values{"serviceName": {"provider"},
+			"ip": {s.cluster.Member(0).Place.Host}, "port": {"8001"}, "enabled": {"false"}}, nil))
+		s.reaches(consumer, "8002")
+		s.reaches(oldConsumer, "8002")
+	}
 	must.Succeed(t, oldProvider.process.Signal(syscall.SIGTERM))
 	s.reaches(consumer, "8002")
 	s.reaches(oldConsumer, "8002")
@@ -186,5 +193,5 @@ func (s *system) move() {
 
 func TestSpringCloud(t *testing.T)      { startSystem(t, "cloud").throughOutages() }
 func TestDubbo(t *testing.T)            { startSystem(t, "dubbo").throughOutages() }
-func TestSpringCloudMoves(t *testing.T) { startSystem(t, "cloud").move() }
-func TestDubboMoves(t *testing.T)       { startSystem(t, "dubbo").move() }
+func TestSpringCloudMoves(t *testing.T) { startSystem(t, "cloud").move(false) }
+func TestDubboMoves(t *testing.T)       { startSystem(t, "dubbo").move(true) }
