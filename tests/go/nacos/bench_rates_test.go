@@ -16,6 +16,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -28,6 +29,7 @@ var (
 	rnacos   = flag.String("rnacos", "", "the binary of r-nacos, to measure it too")
 	duration = flag.Duration("duration", 4*time.Second, "of each load, in each of two rounds")
 	callers  = flag.Int("callers", 96, "calls at a time, each on its own connection")
+	only     = flag.String("only", "", "only the loads with this text in their names")
 )
 
 const rateConfigs, valueBytes = 2000, 1024
@@ -251,6 +253,7 @@ func BenchmarkRates(b *testing.B) {
 		}
 		add("etcd's API", 0, byEtcdAPI)
 	}
+	loads = slices.DeleteFunc(loads, func(l *load) bool { return !strings.Contains(l.name, *only) })
 	for range 2 {
 		for _, load := range loads {
 			load.run(b)
