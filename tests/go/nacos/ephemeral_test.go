@@ -228,14 +228,10 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 
 func TestInstancesOutlastARestartWithAFullQuota(t *testing.T) {
 	t.Parallel()
-	member := Start(t, 1, "--quota-backend-bytes=100000").Member(0)
+	member := Start(t, 1).Member(0)
 	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)))
-	client := must.Return[*clientv3.Client](t)(member.Connect())
-	defer client.Close()
-	for err := error(nil); err == nil; {
-		_, err = client.Put(patient(t), "filler", randomText(3000))
-	}
-	must.Succeed(t, member.Restart())
+	must.Succeed(t, HTTP{Address: member.NacosAddress}.Publish(Named("large"), randomText(60000), nil))
+	must.Succeed(t, member.Restart("--quota-backend-bytes=50000"))
 	wantCode(t, "the takeover", Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)), 500)
 	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
 		t.Error("nobody renews the lease of the old connection")
