@@ -62,7 +62,7 @@ absl::StatusOr<datum::disk::Identity> ReadIdentity(const DataDir& directory) {
 }
 
 absl::StatusOr<std::string> ClearWorkDirectory(const DataDir& directory) {
-  const std::string work = directory.path() + kWork;
+  std::string work = directory.path() + kWork;
   DataDir::RemoveAll(work);
   RETURN_IF_ERROR(DataDir::Make(work));
   RETURN_IF_ERROR(base::PosixFileSystem().Open(work + kSwapMark, /*create=*/true).status());

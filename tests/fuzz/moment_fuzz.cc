@@ -24,7 +24,7 @@ std::string Written(const Moment& moment) {
 }
 
 void CheckMoment(const std::string& text, absl::TimeZone zone) {
-  const absl::StatusOr<Moment> moment = ParseMoment(text, zone);
+  const absl::StatusOr<Moment> moment = server::ParseMoment(text, zone);
   if (!moment.ok()) {
     CHECK(absl::IsInvalidArgument(moment.status())) << moment.status();
   } else if (moment->moment_case() == Moment::MOMENT_NOT_SET) {
@@ -34,13 +34,15 @@ void CheckMoment(const std::string& text, absl::TimeZone zone) {
     // An offset can lead into a year with five digits.
     constexpr int64_t kYear10000Ms = 253'402'300'800'000;
     if (moment->time_ms() >= kYear10000Ms) return;
-    CHECK_EQ(Written(ParseMoment(Written(*moment), zone).value()), Written(*moment));
+    CHECK_EQ(Written(server::ParseMoment(Written(*moment), zone).value()), Written(*moment));
   }
 }
 
 void CheckAge(const std::string& text) {
-  const int64_t seconds = absl::ToInt64Seconds(ParseAge(text).value_or(absl::Seconds(1)));
-  CHECK(seconds == 0 || ParseAge(FormatAge(seconds)).value() == absl::Seconds(seconds)) << seconds;
+  const int64_t seconds = absl::ToInt64Seconds(server::ParseAge(text).value_or(absl::Seconds(1)));
+  CHECK(seconds == 0 ||
+        server::ParseAge(server::FormatAge(seconds)).value() == absl::Seconds(seconds))
+      << seconds;
 }
 
 }  // namespace

@@ -189,6 +189,7 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
   if (written.ok()) {
     client_ = registration.client;
     std::vector<std::string> keys;
+    keys.reserve(registration.values.size());
     for (const auto& [key, value] : registration.values) keys.push_back(key);
     Hold(registration.prefix, std::move(registration.values));
     // Somebody may have deleted them before they had an owner here.
