@@ -42,7 +42,7 @@ absl::Status MirrorInstances(const Arguments& arguments) {
   for (base::TimePoint beat_at = clock.Now();; base::Pause(kMirrorPause)) {
     const bool beats = clock.Now() >= beat_at;
     if (beats) beat_at = clock.Now() + kMirrorBeatPause;
-    const MirrorRound round = Mirror({&old_side, &new_side}, wanted.groups, beats, &memory);
+    const MirrorRound round = MirrorOnce({&old_side, &new_side}, wanted.groups, beats, &memory);
     if (std::exchange(is_first, false) && absl::IsPermissionDenied(round.failure))
       return round.failure;
     if (round.failure.ok() && round.changes > 0) continue;

@@ -118,8 +118,8 @@ MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
 
 }  // namespace
 
-MirrorRound Mirror(const std::array<Registry*, 2>& sides, const std::vector<std::string>& groups,
-                   bool beats, MirrorMemory* memory) {
+MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
+                       const std::vector<std::string>& groups, bool beats, MirrorMemory* memory) {
   MirrorRound all;
   std::set<std::string> services;
   std::array<std::atomic<bool>, 2> is_up = {true, true};

@@ -33,7 +33,7 @@ struct MirrorRound {
 };
 
 // `beats`: also renews the copies. That is needed every 10 s or so.
-MirrorRound Mirror(const std::array<Registry*, 2>& sides, const std::vector<std::string>& groups,
-                   bool beats, MirrorMemory* memory);
+MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
+                       const std::vector<std::string>& groups, bool beats, MirrorMemory* memory);
 
 }  // namespace client

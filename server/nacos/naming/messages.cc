@@ -23,7 +23,7 @@ namespace {
 
 using Message = GrpcRoutes::Request;
 
-absl::StatusOr<ServiceId> ServiceOf(const GrpcRequest& request) {
+absl::StatusOr<ServiceId> ServiceInMessage(const GrpcRequest& request) {
   return ServiceId::Of(request["namespace"], request["groupName"], request["serviceName"]);
 }
 
@@ -55,7 +55,7 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
 
 absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persistent,
                              const Message& request) {
-  ASSIGN_OR_RETURN(const ServiceId service, ServiceOf(*request));
+  ASSIGN_OR_RETURN(const ServiceId service, ServiceInMessage(*request));
   const std::string& type = (*request)["type"];
   const Json& one = request->json()["instance"];
   Registration registration = {service.Prefix()};
@@ -91,7 +91,7 @@ absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persist
 
 void ServeList(Naming* naming, const Message& request, std::shared_ptr<Session> session,
                Subscriptions::Wish wish) {
-  const absl::StatusOr<ServiceId> service = ServiceOf(*request);
+  const absl::StatusOr<ServiceId> service = ServiceInMessage(*request);
   if (!service.ok()) return request->Answer(service.status());
   // A query has the one field, and a subscription the other.
   InstanceFilter filter = {
