@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Alerts for Prometheus. Load them with `rule_files`. The job of Datum's members must be "datum".
-# The labels namespace and service tell clusters apart, and datum_role="reader" marks a member that
+# The labels namespace and service tell clusters apart, and member_role="reader" marks a member that
 # does not vote. All three are optional. The chart's ServiceMonitor sets them.
 #
 # The alerts that come with etcd work too: the metrics that they use have the same names here.
@@ -16,8 +16,8 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
       - alert: DatumQuorumLost
         expr: >
-          sum by (job, namespace, service) (up{job="datum", datum_role!="reader"})
-          <= count by (job, namespace, service) (up{job="datum", datum_role!="reader"}) / 2
+          sum by (job, namespace, service) (up{job="datum", member_role!="reader"})
+          <= count by (job, namespace, service) (up{job="datum", member_role!="reader"}) / 2
         for: 2m
         labels: {severity: critical}
         annotations:

@@ -42,7 +42,7 @@ tests:
         values: 0x30
       - series: up{job="datum", namespace="b", service="voters", instance="n1"}
         values: 1x30
-      - series: up{job="datum", namespace="b", service="readers", instance="r1", datum_role="reader"}
+      - series: up{job="datum", namespace="b", service="readers", instance="r1", member_role="reader"}
         values: 0x30
     alert_rule_test:
       - eval_time: 10m

@@ -18,7 +18,7 @@ spec:
         - {action: replace, targetLabel: job, replacement: datum{{ if ($.Values.standby).of }}-standby{{ end }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
         {{- if not .votes }}
-        - {action: replace, targetLabel: datum_role, replacement: reader}
+        - {action: replace, targetLabel: member_role, replacement: reader}
         {{- end }}
 {{- end }}
 {{- end }}
