@@ -133,13 +133,14 @@ scene(
     });
     await late.find("link", "Health").click();
     await late.sees("Too few members answer");
-    late.forgives(/503.*authenticate/);
 
     first.start();
     other.start();
     await root.sees("The cluster can lose 1 and go on.");
     await root.press("Show more");
     await root.sees(`${first.name} starts in term ${status.raftTerm}`);
+    // Only a leader knows the time of a lease, and Health has asked while there was none.
+    late.forgives(/503.*(authenticate|timetolive)/);
   },
 );
 
