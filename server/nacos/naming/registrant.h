@@ -45,7 +45,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
   static constexpr std::chrono::seconds kTtl{60};
 
-  // Who has registered what on this member.
+  // Maps keys and leases to this member's registrants.
   struct Owners {
     // The keys point into the registrants.
     std::set<std::pair<std::string_view, Registrant*>> by_key;
