@@ -10,6 +10,7 @@
 #include "glog/logging.h"
 #include "store/auth/auth_change.h"
 #include "store/auth/rights.h"
+#include "store/auth/sender.h"
 #include "store/format/errors.h"
 #include "store/kv/limit_check.h"
 #include "store/kv/limit_count.h"
@@ -104,12 +105,12 @@ void RequestApplier::SetCaller(const etcdserverpb::InternalRaftRequest& request)
   const bool is_server = request.by_server() || request.in_term() != 0;
   if (auth_view_.get() != &auth_->current()) {
     auth_view_ = auth_->view();
-  } else if (caller_.is_server == is_server && caller_.token_revision == header.auth_revision() &&
-             caller_.user == header.username()) {
+  } else if (caller_.is_server == is_server && IsHeaderOfCaller(header, caller_)) {
     // Under load, many commands in a row have the same sender.
     return;
   }
-  caller_ = {header.username(), is_server, header.auth_revision()};
+  caller_ = CallerOfHeader(header);
+  caller_.is_server = is_server;
   access_.emplace(*auth_view_, caller_);
 }
 

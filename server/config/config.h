@@ -198,6 +198,8 @@ struct Config {
   uint64_t min_password_length = 0;
   // Empty: none.
   std::string root_password_file;
+  // See server/auth/oidc/settings.h. Empty: no single sign-on.
+  std::string oidc_config_file;
 
   // The file of the audit log (server/audit/audit_trail.h). Empty: none.
   std::string audit_log;

@@ -53,10 +53,10 @@ SessionResponse SessionOf(const store::AuthView& users, const absl::StatusOr<sto
                           size_t edit_bytes_max) {
   SessionResponse session;
   session.set_auth_enabled(users.enabled);
-  const store::AuthView::User* user = nullptr;
+  const store::Access access(users, caller.value_or(store::Caller()));
+  const store::AuthView::User* const user = access.user();
   if (users.enabled) {
-    if (caller.ok()) user = users.Find(caller->user);
-    if (user == nullptr || store::Access(users, *caller).token_is_stale()) return session;
+    if (user == nullptr || access.token_is_stale()) return session;
     session.set_user(caller->user);
   }
   session.set_is_admin(user == nullptr || user->is_admin);

@@ -11,8 +11,10 @@
 #include "rpc/typed.h"
 #include "server/config/config.h"
 #include "server/replica/errors.h"
+#include "store/auth/sender.h"
 #include "store/format/command.h"
 #include "store/format/errors.h"
+#include "store/format/state_format.h"
 
 namespace server {
 
@@ -60,6 +62,12 @@ void AddSender(const store::Caller& caller, std::string* command) {
   using Request = etcdserverpb::InternalRaftRequest;
   if (caller.is_server) AddNumber(Request::kByServerFieldNumber, WireType::kNumber, 1, command);
   if (caller.user.empty()) return;
+  if (caller.is_outside()) {
+    const etcdserverpb::RequestHeader header = store::HeaderOfCaller(caller);
+    AddNumber(Request::kHeaderFieldNumber, WireType::kBytes, header.ByteSizeLong(), command);
+    header.AppendToString(command);
+    return;
+  }
   using Header = etcdserverpb::RequestHeader;
   constexpr size_t kTagBytes = 1;
   const size_t name_bytes = caller.user.size();
@@ -167,6 +175,13 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   const auto caller = CallerOf(call);
   if (!caller.ok()) return done(caller.status(), "");
   if (LacksName(*caller)) return RefuseOrPublish(call, request, std::move(done));
+  if (caller->is_outside() && options_.format() < store::kFormatOfOutsideUsers) {
+    return done(
+        absl::FailedPreconditionError(absl::StrCat(
+            "datum: a write with single sign-on needs format ", store::kFormatOfOutsideUsers,
+            ". Upgrade all members, then run `datumctl cluster upgrade` as a local user")),
+        "");
+  }
   std::string command;
   command.reserve(bytes + 4 * kNumberBytesMax + caller->user.size());
   request.AppendToString(&command);

@@ -6,7 +6,6 @@
 #include <limits>
 #include <memory>
 #include <tuple>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
@@ -72,13 +71,7 @@ bool IsValidRange(const Permission& permission) {
 }  // namespace
 
 void PutUser(const std::string& name, AuthView::User user, AuthView* view) {
-  std::vector<std::shared_ptr<const authpb::Role>> roles;
-  for (const std::string& role : user.record.roles()) {
-    const auto found = view->roles.find(role);
-    if (found != view->roles.end()) roles.push_back(found->second);
-  }
-  user.keys = std::make_shared<const UserKeys>(std::move(roles));
-  user.is_admin = HasRole(user, kRootName);
+  view->ResolveRoles(&user);
   view->users[name] = std::make_shared<const AuthView::User>(std::move(user));
 }
 

@@ -23,7 +23,8 @@ absl::Status ReadAuth(const AuthView& view, const Caller& caller,
                       etcdserverpb::AuthUserGetResponse* response) {
   const AuthView::User* const user = view.Find(request.name());
   // Users may read their own roles.
-  if (user == nullptr || caller.user != request.name()) RETURN_IF_ERROR(view.CheckAdmin(caller));
+  const bool is_own = user != nullptr && !caller.is_outside() && caller.user == request.name();
+  if (!is_own) RETURN_IF_ERROR(view.CheckAdmin(caller));
   if (user == nullptr) return ErrorStatus(Error::kUserNotFound);
   *response->mutable_roles() = user->record.roles();
   return absl::OkStatus();
@@ -40,7 +41,8 @@ absl::Status ReadAuth(const AuthView& view, const Caller& caller,
 absl::Status ReadAuth(const AuthView& view, const Caller& caller,
                       const etcdserverpb::AuthRoleGetRequest& request,
                       etcdserverpb::AuthRoleGetResponse* response) {
-  const AuthView::User* const user = view.Find(caller.user);
+  const Access access(view, caller);
+  const AuthView::User* const user = access.user();
   const bool is_own = user != nullptr && std::count(user->record.roles().begin(),
                                                     user->record.roles().end(), request.role()) > 0;
   if (!is_own) RETURN_IF_ERROR(view.CheckAdmin(caller));

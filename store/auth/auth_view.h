@@ -13,8 +13,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -32,6 +34,11 @@ struct Caller {
   bool is_server = false;
   // AuthView::revision when the client's token was issued. 0 for a client without a token.
   uint64_t token_revision = 0;
+  // The roles of an outside user, sorted: one whom an identity provider vouches for, and who has no
+  // record. Empty for all other callers.
+  std::vector<std::string> outside_roles;
+
+  bool is_outside() const { return !outside_roles.empty(); }
 
   static const Caller& Server();
 };
@@ -53,6 +60,22 @@ struct AuthView {
     bool is_admin = false;
   };
 
+  // Keeps what was merged for the roles of outside users. A copy is empty, because a view is copied
+  // in order to change it.
+  class OutsideUsers {
+   public:
+    OutsideUsers() = default;
+    OutsideUsers(const OutsideUsers&) {}
+    OutsideUsers& operator=(const OutsideUsers&);
+
+    std::shared_ptr<const User> With(const std::vector<std::string>& roles,
+                                     const AuthView& view) const;
+
+   private:
+    mutable std::mutex mutex_;
+    mutable std::map<std::vector<std::string>, std::shared_ptr<const User>> by_roles_;
+  };
+
   bool enabled = false;
   // Rises with each change of users and roles.
   uint64_t revision = 1;
@@ -64,6 +87,7 @@ struct AuthView {
   // The last reported use of simple tokens, by their ids, in Unix seconds. Only tokens that are
   // used long after their login are reported.
   std::map<std::string, int64_t> token_uses;
+  OutsideUsers outside_users;
 
   // Errors: kUserEmpty for a client without a name; kTokenInvalid if the password has changed since
   // the login; kPermissionDenied.
@@ -79,7 +103,10 @@ struct AuthView {
   // CheckAdmin.
   absl::Status CheckPasswordChange(const Caller& caller, std::string_view of_user) const;
 
+  // Finds only local users. For a caller, ask Access::user.
   const User* Find(std::string_view name) const;
+  // Sets `keys` and `is_admin` from the roles in the record.
+  void ResolveRoles(User* user) const;
 };
 
 // The keys that one caller may use. It looks the user up once, for any number of checks.
@@ -88,6 +115,10 @@ class Access {
   // `view` must outlive this object.
   Access(const AuthView& view, const Caller& caller);
 
+  // Null for an unknown user, and while authentication is off. An outside user is unknown while a
+  // local one has the same name, so that a name never stands for two people.
+  const AuthView::User* user() const& { return user_; }
+  const AuthView::User* user() const&& = delete;
   // True for administrators and the server, and while authentication is off.
   bool has_all_keys() const { return has_all_keys_; }
   // True if the user was deleted, or got another password, after the caller's token was issued.
@@ -101,13 +132,16 @@ class Access {
     return CheckKeys(&UserKeys::Sets::writes, key, range_end);
   }
   // The keys that the caller may read. Errors: those of AuthView::CheckRead.
-  absl::StatusOr<const KeySet*> Readable() const;
+  absl::StatusOr<const KeySet*> Readable() const&;
+  absl::StatusOr<const KeySet*> Readable() const&& = delete;
 
  private:
-  absl::Status CheckKeys(KeySet UserKeys::Sets::*set, std::string_view key,
+  absl::Status CheckKeys(KeySet UserKeys::Sets::* set, std::string_view key,
                          std::string_view range_end) const;
 
   const AuthView::User* user_ = nullptr;
+  // Owns `user_` if the view does not.
+  std::shared_ptr<const AuthView::User> outside_user_;
   bool has_name_;
   bool has_all_keys_ = false;
   bool token_is_stale_ = false;

@@ -31,6 +31,8 @@ inline constexpr base::Format kFormatOfValueChecksums = 6;
 
 // From this format on, a cluster can be fenced.
 inline constexpr base::Format kFormatOfFence = 6;
+// From this format on, the sender of a command can be an outside user.
+inline constexpr base::Format kFormatOfOutsideUsers = 6;
 
 std::string EncodeFormat(base::Format format);
 

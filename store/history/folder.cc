@@ -116,7 +116,8 @@ class Lister {
 
 absl::Status ReadFolder(const View& view, const Caller& caller, const FolderRequest& request,
                         FolderResponse* response, absl::FunctionRef<bool()> is_late) {
-  ASSIGN_OR_RETURN(const KeySet* const readable, Access(*view.auth, caller).Readable());
+  const Access access(*view.auth, caller);
+  ASSIGN_OR_RETURN(const KeySet* const readable, access.Readable());
   if (!request.page().empty() && !request.page().starts_with(request.prefix())) return BadPage();
   response->set_revision(view.numbers.revision);
   return Lister(&view, &request, response, is_late).List(*readable);

@@ -90,7 +90,8 @@ class Searcher {
 
 absl::Status Search(const View& view, const Caller& caller, const SearchRequest& request,
                     SearchResponse* response) {
-  ASSIGN_OR_RETURN(const KeySet* const readable, Access(*view.auth, caller).Readable());
+  const Access access(*view.auth, caller);
+  ASSIGN_OR_RETURN(const KeySet* const readable, access.Readable());
   if (!request.page().empty() && !request.page().starts_with(request.prefix())) return BadPage();
   const std::string& from = std::max(request.prefix(), request.page());
   const std::string end = EndOfPrefix(request.prefix());
