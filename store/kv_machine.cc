@@ -214,6 +214,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
   RETURN_IF_ERROR(bench->requests.retention()->Load());
+  RETURN_IF_ERROR(bench->requests.policies()->Load());
   backing->sweep.set_purged_edition(bench->requests.retention()->state()->purged_edition());
   RETURN_IF_ERROR(bench->requests.writer()->LoadTime());
   ClusterRecord cluster;
@@ -426,10 +427,10 @@ bool KvMachine::Commit() {
 void KvMachine::PublishView() {
   Workbench& bench = *bench_;
   bench.RenewView();
-  Publish(std::make_shared<View>(View{bench.backing, bench.view, bench.numbers, auth_.view(),
-                                      bench.format,
-                                      bench.backing->compaction.Pin(bench.numbers.compact_revision),
-                                      bench.requests.retention()->state()}),
+  Publish(std::make_shared<View>(
+              View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format,
+                   bench.backing->compaction.Pin(bench.numbers.compact_revision),
+                   bench.requests.retention()->state(), bench.requests.policies()->state()}),
           &auth_);
 }
 

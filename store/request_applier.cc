@@ -2,6 +2,7 @@
 
 #include "store/request_applier.h"
 
+#include <functional>
 #include <vector>
 
 #include "base/canary.h"
@@ -12,9 +13,12 @@
 #include "store/auth/rights.h"
 #include "store/auth/sender.h"
 #include "store/format/errors.h"
+#include "store/format/review_note.h"
 #include "store/kv/limit_check.h"
 #include "store/kv/limit_count.h"
 #include "store/kv/range.h"
+#include "store/policy/policy_check.h"
+#include "store/policy/review.h"
 
 namespace store {
 namespace {
@@ -62,6 +66,7 @@ RequestApplier::RequestApplier(const Identity& identity, PendingWrites* pending,
       limits_(limits),
       keys_(pending, history),
       retention_(pending, numbers),
+      policies_(pending, numbers),
       writer_(pending, numbers, limits),
       operations_(&keys_, &budget_, &writer_) {
   writer_.set_retention(&retention_);
@@ -83,6 +88,21 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (access_->token_is_stale()) return ErrorStatus(Error::kTokenInvalid);
   time_ms_ = static_cast<int64_t>(request.time_ms());
   unlimited_ = caller_.is_server || request.unlimited();
+  checked_edition_ = request.checked_edition();
+  absl::Status result = Dispatch(request);
+  if (!result.ok() && response != nullptr && ErrorOf(result) == Error::kValuesNotChecked) {
+    AttachCommand(request.SerializeAsString(), &result);
+  }
+  return result;
+}
+
+absl::Status RequestApplier::Dispatch(const etcdserverpb::InternalRaftRequest& request) {
+  // First, because a proposal has a Txn that must not run.
+  if (request.has_policy()) {
+    const datum::policy::Command& command = request.policy();
+    const bool is_review = !command.has_set() && !command.has_remove() && !command.has_expire();
+    return is_review ? ChangeProposal(request) : ChangePolicies(command);
+  }
   if (request.has_put()) return Put(request.put());
   if (request.has_txn()) return Txn(request);
   if (request.has_delete_range()) return DeleteRange(request.delete_range());
@@ -167,6 +187,65 @@ absl::Status RequestApplier::SetFence(bool fenced) {
   return absl::OkStatus();
 }
 
+absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& command) {
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
+  RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/command.has_set()));
+  if (command.has_set()) return policies_.SetPolicy(command.set());
+  return command.has_remove() ? policies_.RemovePolicy(command.remove())
+                              : policies_.Expire(time_ms_);
+}
+
+absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequest& request) {
+  const datum::policy::Command& command = request.policy();
+  // A full store must still take the proposal to delete keys.
+  RETURN_IF_ERROR(CheckAlarms(HasPut(request.txn())));
+  Review review({&policies_, pending_, &keys_, &auth_->current(), &caller_, time_ms_});
+  absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
+  if (command.has_propose()) {
+    // Nobody should review what a limit refuses already.
+    RETURN_IF_ERROR(CheckRights(request.txn()));
+    RETURN_IF_ERROR(CheckLimits(request.txn(), Branches{true}));
+    proposal = review.Propose(request);
+  } else if (command.has_approve()) {
+    proposal = review.Approve(command.approve(), checked_edition_,
+                              std::bind_front(&RequestApplier::WriteApproved, this));
+  } else if (command.has_reject()) {
+    proposal = review.Close(command.reject(), Proposal::REJECTED);
+  } else if (command.has_withdraw()) {
+    proposal = review.Close(command.withdraw(), Proposal::WITHDRAWN);
+  }
+  if (proposal.ok() && response_ != nullptr) CHECK(proposal->SerializeToString(response_));
+  return proposal.status();
+}
+
+absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnRequest& plan,
+                                                      std::string_view author,
+                                                      std::string_view message) {
+  const Branches branches = {true};
+  RETURN_IF_ERROR(CheckAlarms(HasPut(plan)));
+  RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
+  if (limits_->counts()) {
+    RETURN_IF_ERROR(
+        LimitCheck(limits_, &writer_, &keys_, author, response_ != nullptr).Check(plan, branches));
+  }
+  writer_.Begin({time_ms_, author}, message);
+  RETURN_IF_ERROR(operations_.Txn(plan, branches, nullptr));
+  writer_.End();
+  return numbers_->revision;
+}
+
+template <typename... Writes>
+absl::Status RequestApplier::CheckPolicies(const Writes&... writes) const {
+  const PolicySet* const policies = policies_.state()->policies.get();
+  // The server only deletes what locks and ephemeral instances have left behind.
+  if (policies->empty() || caller_.is_server) return absl::OkStatus();
+  PolicyCheck check(policies, checked_edition_);
+  check.Add(writes...);
+  RETURN_IF_ERROR(check.CheckPuts());
+  ASSIGN_OR_RETURN(const Policy* const review, check.FindReview(keys_));
+  return review == nullptr ? absl::OkStatus() : ReviewNeeded(*review);
+}
+
 template <typename... Writes>
 absl::Status RequestApplier::CheckLimits(const Writes&... writes) const {
   if (!limits_->counts() || unlimited_) return absl::OkStatus();
@@ -218,6 +297,7 @@ absl::Status RequestApplier::Put(const etcdserverpb::PutRequest& put) {
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/true));
   RETURN_IF_ERROR(CheckRights(put));
   RETURN_IF_ERROR(CheckPut(put, Scope()));
+  RETURN_IF_ERROR(CheckPolicies(put));
   RETURN_IF_ERROR(CheckLimits(put));
   etcdserverpb::PutResponse answer;
   writer_.Begin({time_ms_, caller_.user});
@@ -229,6 +309,7 @@ absl::Status RequestApplier::Put(const etcdserverpb::PutRequest& put) {
 absl::Status RequestApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest& delete_range) {
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/false));
   RETURN_IF_ERROR(CheckRights(delete_range));
+  RETURN_IF_ERROR(CheckPolicies(delete_range));
   etcdserverpb::DeleteRangeResponse answer;
   writer_.Begin({time_ms_, caller_.user});
   RETURN_IF_ERROR(operations_.DeleteRange(delete_range, Wanted(&answer)));
@@ -244,10 +325,18 @@ absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& reques
   absl::Status checked = CheckTxn(txn, branches, Scope());
   if (base::Planted("txn-not-checked")) checked = absl::OkStatus();
   RETURN_IF_ERROR(checked);
+  std::string message = request.apply_message().substr(0, kMessageBytesMax);
+  if (absl::Status allowed = CheckPolicies(txn, branches); !allowed.ok()) {
+    if (ErrorOf(allowed) != Error::kReviewNeeded || request.bypass_reason().empty()) return allowed;
+    RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
+    datum::config::Review bypass;
+    bypass.set_bypass_reason(request.bypass_reason());
+    message = MessageWithReview(message, bypass);
+  }
   RETURN_IF_ERROR(CheckLimits(txn, branches));
   etcdserverpb::TxnResponse answer;
   answer.set_succeeded(branches.front());
-  writer_.Begin({time_ms_, caller_.user}, request.apply_message());
+  writer_.Begin({time_ms_, caller_.user}, message);
   RETURN_IF_ERROR(
       operations_.Txn(txn, branches, request.has_apply_message() ? nullptr : Wanted(&answer)));
   writer_.End();

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "proto/etcd/raft_internal.pb.h"
@@ -23,6 +24,7 @@
 #include "store/kv/limit_table.h"
 #include "store/kv/operations.h"
 #include "store/members/cluster_record.h"
+#include "store/policy/policy_table.h"
 #include "store/versions/key_space.h"
 #include "store/versions/pending_writes.h"
 
@@ -51,10 +53,12 @@ class RequestApplier {
 
   ChangeWriter* writer() { return &writer_; }
   RetentionWriter* retention() { return &retention_; }
+  PolicyTable* policies() { return &policies_; }
 
  private:
   // Sets caller_, access_ and auth_view_.
   void SetCaller(const etcdserverpb::InternalRaftRequest& request);
+  absl::Status Dispatch(const etcdserverpb::InternalRaftRequest& request);
   absl::Status Range(const etcdserverpb::RangeRequest& range);
   absl::Status Put(const etcdserverpb::PutRequest& put);
   absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& delete_range);
@@ -67,6 +71,14 @@ class RequestApplier {
   absl::Status RemoveLimit(const datum::limits::LimitRemoveRequest& request);
   absl::Status ChangeRetention(const datum::retention::Command& command);
   absl::Status SetFence(bool fenced);
+  absl::Status ChangePolicies(const datum::policy::Command& command);
+  absl::Status ChangeProposal(const etcdserverpb::InternalRaftRequest& request);
+  // A Review::WritePlan.
+  absl::StatusOr<int64_t> WriteApproved(const etcdserverpb::TxnRequest& plan,
+                                        std::string_view author, std::string_view message);
+  // kReviewNeeded, or an error of PolicyCheck. The arguments are those of PolicyCheck::Add.
+  template <typename... Writes>
+  absl::Status CheckPolicies(const Writes&... writes) const;
   // kPermissionDenied, kUserEmpty, or an error of a read, unless the sender may do this.
   template <typename Request>
   absl::Status CheckRights(const Request& request) const;
@@ -100,6 +112,7 @@ class RequestApplier {
   const KeySpace keys_;
   AnswerBudget budget_{0};
   RetentionWriter retention_;
+  PolicyTable policies_;
   ChangeWriter writer_;
   Operations operations_;
   // For the current request.
@@ -109,6 +122,7 @@ class RequestApplier {
   std::optional<Access> access_;
   std::shared_ptr<const AuthView> auth_view_;
   int64_t time_ms_ = 0;
+  int64_t checked_edition_ = 0;
   // Limits of keys and bytes do not refuse the request.
   bool unlimited_ = false;
   std::string* response_ = nullptr;

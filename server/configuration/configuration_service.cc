@@ -58,11 +58,6 @@ constexpr Method kSearch = {
     .load = MethodLoad::kRead,
 };
 
-void KeysOfApply(const config::ApplyRequest& request, RequestKeys* keys) {
-  for (const config::Edit& edit : request.edits()) keys->AddKey(edit.key());
-  if (request.unchanged_since() > 0) keys->AddPrefix(request.prefix());
-}
-
 constexpr Method kApply = {
     .path = "/datum.config.Configuration/Apply",
     .routes = {"/datum/v1/apply"},
@@ -70,7 +65,8 @@ constexpr Method kApply = {
     .right = MethodRight::kUser,
     .keys = kKeysBy<config::ApplyRequest, KeysOfApply>,
     .request_bytes_max = config::ApplyRequest::ENCODED_BYTES_MAX,
-    .audited_fields = "edits key action mod_revision lease message prefix unchanged_since",
+    .audited_fields =
+        "edits key action mod_revision lease message prefix unchanged_since bypass_reason",
     .load = MethodLoad::kWrite,
 };
 

@@ -7,11 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/log_values.h"
 #include "base/status.h"
 #include "server/replica/errors.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {
@@ -24,12 +25,6 @@ constexpr int kEditsMax = ApplyRequest::EDITS_MAX;
 constexpr size_t kEditBytesMax = ApplyRequest::BYTES_MAX;
 // An error travels in a header, and gRPC's clients accept 8 KiB of those.
 constexpr size_t kNamedKeysMax = 5;
-constexpr size_t kNamedBytesMax = 100;
-
-std::string Named(std::string_view key) {
-  return base::Quoted(std::string(key.substr(0, kNamedBytesMax))) +
-         (key.size() > kNamedBytesMax ? "..." : "");
-}
 
 template <typename... Parts>
 absl::Status Refusal(const Parts&... parts) {
@@ -43,18 +38,26 @@ absl::Status Check(const ApplyRequest& request, size_t put_bytes_max) {
   if (request.message().size() > store::kMessageBytesMax) {
     return Refusal("the message is longer than ", store::kMessageBytesMax, " bytes");
   }
+  if (request.bypass_reason().size() > store::kMessageBytesMax) {
+    return Refusal("the reason is longer than ", store::kMessageBytesMax, " bytes");
+  }
+  if (!request.bypass_reason().empty() &&
+      absl::StripAsciiWhitespace(request.bypass_reason()).empty()) {
+    return Refusal("the reason for the bypass is blank");
+  }
   size_t bytes = request.prefix().size();
   std::vector<std::string_view> keys;
   for (const Edit& edit : request.edits()) {
     if (edit.key().empty()) return ErrorStatus(WireError::kEmptyKey);
-    if (!Edit::Action_IsValid(edit.action())) return Refusal(Named(edit.key()), " has no action");
+    if (!Edit::Action_IsValid(edit.action()))
+      return Refusal(store::KeyInError(edit.key()), " has no action");
     if (edit.action() != Edit::PUT && (!edit.value().empty() || edit.lease() != 0)) {
-      return Refusal(Named(edit.key()), " has a value or a lease, but is no put");
+      return Refusal(store::KeyInError(edit.key()), " has a value or a lease, but is no put");
     }
     const size_t edit_bytes = edit.key().size() + edit.value().size();
     if (edit_bytes > put_bytes_max) {
-      return Refusal(Named(edit.key()), " has ", edit_bytes, " bytes, and --max-request-bytes is ",
-                     put_bytes_max);
+      return Refusal(store::KeyInError(edit.key()), " has ", edit_bytes,
+                     " bytes, and --max-request-bytes is ", put_bytes_max);
     }
     bytes += edit_bytes;
     keys.push_back(edit.key());
@@ -64,7 +67,8 @@ absl::Status Check(const ApplyRequest& request, size_t put_bytes_max) {
   }
   std::ranges::sort(keys);
   const auto twice = std::ranges::adjacent_find(keys);
-  return twice == keys.end() ? absl::OkStatus() : Refusal(Named(*twice), " is given twice");
+  return twice == keys.end() ? absl::OkStatus()
+                             : Refusal(store::KeyInError(*twice), " is given twice");
 }
 
 void AddCompare(const std::string& key, Compare::CompareResult result, int64_t mod_revision,
@@ -82,6 +86,7 @@ absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(ApplyRequest* reques
   RETURN_IF_ERROR(Check(*request, put_bytes_max));
   etcdserverpb::InternalRaftRequest command;
   command.set_apply_message(request->message());
+  command.set_bypass_reason(request->bypass_reason());
   etcdserverpb::TxnRequest& txn = *command.mutable_txn();
   for (Edit& edit : *request->mutable_edits()) {
     AddCompare(edit.key(), Compare::EQUAL, edit.mod_revision(), txn.add_compare());
@@ -105,7 +110,38 @@ absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(ApplyRequest* reques
   return command;
 }
 
-absl::Status ConflictIn(const store::View& view, const ApplyRequest& request) {
+ApplyRequest RequestOfPlan(etcdserverpb::TxnRequest plan) {
+  ApplyRequest request;
+  auto next = plan.mutable_success()->begin();
+  for (const Compare& compare : plan.compare()) {
+    if (!compare.range_end().empty()) {
+      const bool has_all_keys = compare.key() == compare.range_end();
+      request.set_prefix(has_all_keys ? "" : compare.key());
+      request.set_unchanged_since(compare.mod_revision() - 1);
+      continue;
+    }
+    Edit& edit = *request.add_edits();
+    edit.set_key(compare.key());
+    edit.set_mod_revision(compare.mod_revision());
+    edit.set_action(Edit::CHECK);
+    if (next == plan.mutable_success()->end()) continue;
+    if (next->request_put().key() == edit.key()) {
+      edit.set_action(Edit::PUT);
+      edit.mutable_value()->swap(*next++->mutable_request_put()->mutable_value());
+    } else if (next->request_delete_range().key() == edit.key()) {
+      edit.set_action(Edit::DELETE);
+      ++next;
+    }
+  }
+  return request;
+}
+
+void KeysOfApply(const ApplyRequest& request, RequestKeys* keys) {
+  for (const Edit& edit : request.edits()) keys->AddKey(edit.key());
+  if (request.unchanged_since() > 0) keys->AddPrefix(request.prefix());
+}
+
+absl::StatusOr<std::string> ChangedKeysIn(const store::View& view, const ApplyRequest& request) {
   const store::KeySpace keys = view.keys().WithoutValues();
   // The revision of each key that has changed. 0 if it was deleted.
   std::map<std::string, int64_t> changed;
@@ -131,14 +167,18 @@ absl::Status ConflictIn(const store::View& view, const ApplyRequest& request) {
       names.emplace_back("and more");
       break;
     }
-    names.push_back(Named(key) + (revision == 0
-                                      ? " does not exist"
-                                      : absl::StrCat(" was written at revision ", revision)));
+    names.push_back(
+        store::KeyInError(key) +
+        (revision == 0 ? " does not exist" : absl::StrCat(" was written at revision ", revision)));
   }
   if (names.empty()) names.emplace_back("a key was created, and is deleted again");
+  return absl::StrJoin(names, ", ");
+}
+
+absl::Status ConflictIn(const store::View& view, const ApplyRequest& request) {
+  ASSIGN_OR_RETURN(const std::string keys, ChangedKeysIn(view, request));
   return absl::AbortedError(
-      absl::StrCat("datum: nothing was written, because keys have changed since they were read: ",
-                   absl::StrJoin(names, ", ")));
+      "datum: nothing was written, because keys have changed since they were read: " + keys);
 }
 
 }  // namespace server

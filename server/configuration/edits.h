@@ -6,11 +6,13 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/configuration.pb.h"
 #include "proto/etcd/raft_internal.pb.h"
+#include "server/methods/request_keys.h"
 #include "store/kv/view.h"
 
 namespace server {
@@ -20,8 +22,15 @@ namespace server {
 absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(datum::config::ApplyRequest* request,
                                                             size_t put_bytes_max);
 
-// Returns Aborted with the keys for which the compares of `request` fail in `view`, or the error of
-// a read.
+// The reverse, for the Txn of a command without leases.
+datum::config::ApplyRequest RequestOfPlan(etcdserverpb::TxnRequest plan);
+
+void KeysOfApply(const datum::config::ApplyRequest& request, RequestKeys* keys);
+
+// Names the keys for which the compares of `request` fail in `view`. Errors: those of a read.
+absl::StatusOr<std::string> ChangedKeysIn(const store::View& view,
+                                          const datum::config::ApplyRequest& request);
+// Returns Aborted with these keys, or the error of a read.
 absl::Status ConflictIn(const store::View& view, const datum::config::ApplyRequest& request);
 
 }  // namespace server

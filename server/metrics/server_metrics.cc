@@ -13,6 +13,7 @@
 #include "server/config/flags.h"
 #include "server/http/respond.h"
 #include "server/metrics/archive_metrics.h"
+#include "server/metrics/policy_metrics.h"
 #include "server/metrics/process_metrics.h"
 #include "store/format/datum.h"
 #include "store/kv/lease.h"
@@ -147,6 +148,7 @@ void ServerMetrics::WriteState(MetricsPage* page) const {
       "datum_retained_bytes", "The part of the store's size that retention rules keep.");
   if (parts_.machine != nullptr)
     retained.Add(static_cast<double>(parts_.machine->retained_bytes()));
+  AddPolicyMetrics(parts_.machine, page);
   MetricsPage::Metric auth =
       page->Gauge("etcd_debugging_auth_revision",
                   "How often users, roles or authentication have changed, plus 1.");

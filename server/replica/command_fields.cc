@@ -70,6 +70,9 @@ std::span<const NewField> NewFields() {
       {"etcdserverpb.InternalRaftRequest.apply_message", store::kFormatOfHistory},
       {"etcdserverpb.InternalRaftRequest.retention", store::kFormatOfHistory},
       {"etcdserverpb.InternalRaftRequest.fence", store::kFormatOfFence},
+      {"etcdserverpb.InternalRaftRequest.policy", store::kFormatOfPolicies},
+      {"etcdserverpb.InternalRaftRequest.checked_edition", store::kFormatOfPolicies},
+      {"etcdserverpb.InternalRaftRequest.bypass_reason", store::kFormatOfPolicies},
   };
   return kFields;
 }

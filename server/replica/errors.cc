@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "glog/logging.h"
 #include "store/format/errors.h"
 
@@ -170,6 +171,19 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kRetentionBusy:
     case store::Error::kStepOutdated:
     case store::Error::kFenced:
+    case store::Error::kPolicyNotFound:
+    case store::Error::kTooManyPolicies:
+    case store::Error::kValuesNotChecked:
+    case store::Error::kReviewNeeded:
+    case store::Error::kLeaseUnderReview:
+    case store::Error::kReviewWithoutUsers:
+    case store::Error::kProposalNotFound:
+    case store::Error::kTooManyProposals:
+    case store::Error::kProposalClosed:
+    case store::Error::kOtherDigest:
+    case store::Error::kOwnProposal:
+    case store::Error::kAuthorLacksRights:
+    case store::Error::kPlanOutdated:
       break;  // clients get the code and text of store/format/errors.cc
     case store::Error::kUnknownRequest:
     case store::Error::kUndecodable:
@@ -197,6 +211,13 @@ absl::Status FromStore(const absl::Status& status) {
   // An error without a row keeps its own text.
   const std::optional<WireError> wire = Named(*named);
   return wire.has_value() ? ErrorStatus(*wire) : absl::Status(status.code(), status.message());
+}
+
+bool IsReviewRefusal(const absl::Status& status) {
+  const auto is = [&](store::Error error) {
+    return absl::StartsWith(status.message(), store::ErrorStatus(error).message());
+  };
+  return is(store::Error::kReviewNeeded) || is(store::Error::kLeaseUnderReview);
 }
 
 absl::Status FromPublish(raft::PublishOutcome::Kind kind, bool leader_lost_meanwhile) {

@@ -73,6 +73,8 @@ bool MayRetryWrite(WireError error);
 
 // Turns an error of the store into the error for the client. Other errors pass unchanged.
 absl::Status FromStore(const absl::Status& status);
+// True if a policy asks for a review, so that a repeated request would be refused again.
+bool IsReviewRefusal(const absl::Status& status);
 
 // Returns the error for a proposal that ended like this. Requires: kind is not kApplied.
 // `leader_lost_meanwhile`: there was no leader for a while since the request came.

@@ -3,16 +3,20 @@
 #include "server/replica/gate.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "rpc/typed.h"
 #include "server/config/config.h"
 #include "server/replica/errors.h"
 #include "store/auth/sender.h"
 #include "store/format/command.h"
+#include "store/format/command_decoder.h"
 #include "store/format/errors.h"
 #include "store/format/state_format.h"
 
@@ -28,6 +32,9 @@ namespace {
 constexpr base::Format kFormatOfLargeRequests = 2;
 // The usual timeout is too short to send, sync and apply such an entry.
 constexpr base::Duration kTimePerMib = std::chrono::milliseconds(300);
+
+// A write is checked again if a policy was set between its check and its apply.
+constexpr int kCheckTriesMax = 8;
 
 using google::protobuf::io::CodedOutputStream;
 
@@ -82,6 +89,17 @@ void AddSender(const store::Caller& caller, std::string* command) {
 void AddTime(int64_t time_ms, std::string* command) {
   AddNumber(etcdserverpb::InternalRaftRequest::kTimeMsFieldNumber, WireType::kNumber,
             static_cast<uint64_t>(time_ms), command);
+}
+
+// The request that apply has given back for another check, without what Gate::Send has added.
+std::optional<etcdserverpb::InternalRaftRequest> ReturnedRequest(const absl::Status& result) {
+  const std::optional<std::string> command = store::AttachedCommand(result);
+  if (!command.has_value()) return std::nullopt;
+  store::CommandDecoder decoder;
+  etcdserverpb::InternalRaftRequest request = *CHECK_NOTNULL(decoder.Decode(*command));
+  request.clear_header();
+  request.clear_time_ms();
+  return request;
 }
 
 }  // namespace
@@ -152,8 +170,9 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   if (served.ok()) served = Check(call, /*is_local=*/false);
   if (!served.ok()) return done(served, "");
   const size_t bytes = request.ByteSizeLong();
-  // An Apply has limits of its own.
-  if (bytes + header_bytes_ > options_.max_request_bytes && !request.has_apply_message()) {
+  // An Apply and a policy have limits of their own.
+  if (bytes + header_bytes_ > options_.max_request_bytes && !request.has_apply_message() &&
+      !request.has_policy()) {
     return done(ErrorStatus(WireError::kRequestTooLarge), "");
   }
   if (bytes > kRequestBytesOfFormat1 && options_.format() < kFormatOfLargeRequests) {
@@ -182,10 +201,33 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
             ". Upgrade all members, then run `datumctl cluster upgrade` as a local user")),
         "");
   }
+  if (value_checks_ != nullptr && value_checks_->Concerns(request)) {
+    return CheckAndSend(call, request, /*tries=*/0, std::move(done));
+  }
+  Send(call, *caller, request, bytes, /*tries=*/0, std::move(done));
+}
+
+void Gate::CheckAndSend(const rpc::Call& call, etcdserverpb::InternalRaftRequest request, int tries,
+                        rpc::UnaryDone done) const {
+  const auto kept = std::make_shared<etcdserverpb::InternalRaftRequest>(std::move(request));
+  // `call` is valid until `done` is called.
+  value_checks_->Check(
+      call, *kept,
+      [this, &call, kept, tries, done = std::move(done)](const absl::StatusOr<int64_t>& edition) {
+        const auto caller = edition.ok() ? CallerOf(call) : edition.status();
+        if (!caller.ok()) return done(caller.status(), "");
+        kept->set_checked_edition(*edition);
+        Send(call, *caller, *kept, kept->ByteSizeLong(), tries, done);
+      });
+}
+
+void Gate::Send(const rpc::Call& call, const store::Caller& caller,
+                const etcdserverpb::InternalRaftRequest& request, size_t bytes, int tries,
+                rpc::UnaryDone done) const {
   std::string command;
-  command.reserve(bytes + 4 * kNumberBytesMax + caller->user.size());
+  command.reserve(bytes + 4 * kNumberBytesMax + caller.user.size());
   request.AppendToString(&command);
-  AddSender(*caller, &command);
+  AddSender(caller, &command);
   if (options_.calendar_ms != nullptr) AddTime(options_.calendar_ms(), &command);
   const base::TimePoint began = clock_->Now();
   const base::Duration more_time =
@@ -196,8 +238,12 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
       std::min(call.deadline(), began + options_.request_timeout + more_time);
   replica_->Publish(
       std::move(command), deadline,
-      [this, began, done = std::move(done)](raft::PublishOutcome outcome) {
+      [this, &call, began, tries, done = std::move(done)](raft::PublishOutcome outcome) {
         if (outcome.kind == raft::PublishOutcome::Kind::kApplied) {
+          if (!outcome.result.status.ok() && value_checks_ != nullptr && tries < kCheckTriesMax) {
+            auto returned = ReturnedRequest(outcome.result.status);
+            if (returned) return CheckAndSend(call, *std::move(returned), tries + 1, done);
+          }
           return done(FromStore(outcome.result.status), std::move(outcome.result.response));
         }
         if (stopping_ && outcome.kind == raft::PublishOutcome::Kind::kUnknown) {

@@ -18,6 +18,7 @@
 #include "server/replica/callers.h"
 #include "server/replica/command_fields.h"
 #include "server/replica/replica.h"
+#include "server/replica/value_checks.h"
 
 namespace server {
 
@@ -42,6 +43,9 @@ class Gate {
   // All must outlive the gate. Without `callers`, each call is one of the server itself.
   Gate(const GateOptions& options, Replica* replica, const base::Clock* clock,
        const Callers* callers = nullptr);
+
+  // `checks` must outlive all calls. Requires: there was no call yet.
+  void set_value_checks(ValueChecks* checks) { value_checks_ = checks; }
 
   // Proposes a write. `done` gets the encoded response.
   void Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
@@ -108,6 +112,13 @@ class Gate {
   // waits for the current state, in which authentication may be off.
   void RefuseOrPublish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                        rpc::UnaryDone done) const;
+  // Checks the values, and then calls Send. `tries` counts the earlier ones.
+  void CheckAndSend(const rpc::Call& call, etcdserverpb::InternalRaftRequest request, int tries,
+                    rpc::UnaryDone done) const;
+  // `bytes` is the size of the request.
+  void Send(const rpc::Call& call, const store::Caller& caller,
+            const etcdserverpb::InternalRaftRequest& request, size_t bytes, int tries,
+            rpc::UnaryDone done) const;
   // Calls `read` unless the deadline has passed or the server stops.
   raft::ReadDone Reader(base::TimePoint deadline, std::function<void(absl::Status)> read) const;
 
@@ -117,6 +128,7 @@ class Gate {
   Replica* const replica_;
   const base::Clock* const clock_;
   const Callers* const callers_;
+  ValueChecks* value_checks_ = nullptr;
   std::atomic<bool> stopping_ = false;
 };
 

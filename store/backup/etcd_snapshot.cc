@@ -15,10 +15,12 @@
 #include "store/auth/auth_record.h"
 #include "store/backup/key_bucket.h"
 #include "store/backup/origin_bucket.h"
+#include "store/backup/policy_bucket.h"
 #include "store/backup/retained_buckets.h"
 #include "store/backup/state_bucket.h"
 #include "store/format/state_format.h"
 #include "store/kv/range.h"
+#include "store/policy/policy_state.h"
 
 namespace store {
 namespace {
@@ -74,6 +76,12 @@ std::string Fixed64(uint64_t number) {
   std::string bytes;
   AppendFixed64(&bytes, number);
   return bytes;
+}
+
+// An older release would restore the keys without the rules and policies that protect them.
+base::Format FormatForReaders(const View& view) {
+  if (view.policy->was_used()) return kFormatOfPolicies;
+  return view.retention->rules().empty() ? base::kUnstatedFormat : kFormatOfHistory;
 }
 
 }  // namespace
@@ -139,6 +147,11 @@ absl::Status EtcdSnapshot::AddOwnBuckets() {
                    versions_.present_keys()};
   ASSIGN_OR_RETURN(state.limits, ReadLimits(*view_->reader));
   file_.AddBucket(kStateBucket, FillWith(StateBucketOf(state)));
+  if (view_->policy->was_used()) {
+    file_.AddBucket(kPolicyBucket, [this](TreeWriter* tree, bool) {
+      return Filled(FillPolicyBucket(*view_->reader, tree));
+    });
+  }
   if (view_->retention->edition() == 0) return absl::OkStatus();
   file_.AddBucket(kRetentionBucket, FillWith(RetentionBucketOf(*view_)));
   file_.AddBucket(kRetainedBucket, [this](TreeWriter* tree, bool) {
@@ -166,7 +179,7 @@ void EtcdSnapshot::AddMeta() {
       {"confState",
        absl::StrCat("{\"voters\":[", absl::StrJoin(voters, ","), "],\"auto_leave\":false}")},
       {"storageVersion", cluster_.version},
-      {kBackupFormatName, absl::StrCat(has_rules() ? kFormatOfHistory : base::kUnstatedFormat)},
+      {kBackupFormatName, absl::StrCat(FormatForReaders(*view_))},
   };
   if (numbers.compact_revision > 0) {
     std::string compacted;

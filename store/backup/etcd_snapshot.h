@@ -57,7 +57,6 @@ class EtcdSnapshot {
   EtcdSnapshot(std::shared_ptr<const View> view, Cluster cluster,
                const base::OnProgress& on_progress);
 
-  bool has_rules() const { return !view_->retention->rules().empty(); }
   void AddBuckets();
   // For the result of a function that fills a bucket. Keeps its error.
   bool Filled(const absl::Status& status);

@@ -17,7 +17,7 @@ absl::StatusOr<OriginReader::Record> Decode(std::string_view key, std::string_vi
     const size_t user_bytes = DecodeFixed32(value.data() + 8);
     const std::string_view texts = value.substr(kHeadBytes);
     if (user_bytes <= kUserBytesMax && user_bytes <= texts.size() &&
-        texts.size() - user_bytes <= kMessageBytesMax) {
+        texts.size() - user_bytes <= kStoredMessageBytesMax) {
       const auto time_ms = static_cast<int64_t>(DecodeFixed64(value.data()));
       return OriginReader::Record{DecodeRevision(key.data()),
                                   {time_ms, texts.substr(0, user_bytes)},

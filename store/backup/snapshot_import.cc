@@ -19,6 +19,7 @@
 #include "store/backup/first_state.h"
 #include "store/backup/key_bucket.h"
 #include "store/backup/new_cluster.h"
+#include "store/backup/policy_bucket.h"
 #include "store/backup/retained_buckets.h"
 #include "store/backup/state_bucket.h"
 #include "store/backup/version_import.h"
@@ -81,6 +82,7 @@ class Importer {
     RETURN_IF_ERROR(TakeLeases());
     RETURN_IF_ERROR(TakeVersions());
     RETURN_IF_ERROR(TakeRetained());
+    ASSIGN_OR_RETURN(numbers_.policy_bytes, ImportPolicyBucket(file_, engine_));
     RETURN_IF_ERROR(FinishRevisions());
     RETURN_IF_ERROR(TakeFirstState());
     TakeCluster();

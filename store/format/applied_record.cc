@@ -11,6 +11,7 @@ namespace {
 constexpr size_t kOldBytes = 9 * 8;
 constexpr size_t kBytes = 11 * 8;
 constexpr size_t kBytesWithRetained = 12 * 8;
+constexpr size_t kBytesWithPolicies = 13 * 8;
 
 }  // namespace
 
@@ -28,17 +29,22 @@ std::string EncodeAppliedRecord(const AppliedRecord& record) {
   AppendFixed64(&bytes, record.digest.hash);
   AppendFixed64(&bytes, static_cast<uint64_t>(record.written_bytes));
   AppendFixed64(&bytes, static_cast<uint64_t>(record.size_offset));
-  if (record.retained_bytes != 0) {
+  if (record.retained_bytes != 0 || record.policy_bytes != 0) {
     AppendFixed64(&bytes, static_cast<uint64_t>(record.retained_bytes));
   }
+  if (record.policy_bytes != 0) AppendFixed64(&bytes, static_cast<uint64_t>(record.policy_bytes));
   return bytes;
 }
 
 absl::StatusOr<AppliedRecord> DecodeAppliedRecord(std::string_view bytes) {
-  if (bytes.size() > kBytesWithRetained) {
+  if (bytes.size() > kBytesWithPolicies) {
     return base::NewerDataError("the applied record has unknown fields");
   }
   AppliedRecord record;
+  if (bytes.size() == kBytesWithPolicies) {
+    record.policy_bytes = static_cast<int64_t>(DecodeFixed64(bytes.data() + kBytesWithRetained));
+    bytes = bytes.substr(0, kBytesWithRetained);
+  }
   if (bytes.size() == kBytesWithRetained) {
     record.retained_bytes = static_cast<int64_t>(DecodeFixed64(bytes.data() + kBytes));
     bytes = bytes.substr(0, kBytes);

@@ -5,7 +5,8 @@
 // Family `applied`, name "position":
 //   | index 8 | term 8 | revision 8 | compact revision 8 | compacted at 8 | live bytes 8 | hash 8 |
 //   | digest index 8 | digest hash 8 | written 8 | size offset 8 | retained bytes 8 |
-//   (The first version ended before "written". "Retained bytes" is left out if it is 0.)
+//   | policy bytes 8 |
+//   (The first version ended before "written". Of the last two, zeros at the end are left out.)
 
 #pragma once
 
@@ -34,11 +35,13 @@ struct AppliedRecord {
   int64_t live_bytes = 0;
   // The size of all changes since the store was empty.
   int64_t written_bytes = 0;
-  // What size_bytes() adds to written_bytes and retained_bytes. A compaction sets it to live_bytes
+  // What size_bytes() adds to the other sizes. A compaction sets it to live_bytes
   // at that time, minus the size of all changes up to the compact revision.
   int64_t size_offset = 0;
   // The size of the retained history (store/retention).
   int64_t retained_bytes = 0;
+  // The size of the policies and proposals (store/policy).
+  int64_t policy_bytes = 0;
   // A hash of everything applied since the store was empty. Equal on all members at the same index.
   uint64_t state_hash = 0;
   // The state hash at the newest multiple of raft::kDigestInterval.
@@ -47,7 +50,7 @@ struct AppliedRecord {
   // The logical size of the store: the versions above the compact revision, and the older ones that
   // are still needed. (All versions that were live when the store was compacted count as needed.)
   // It does not depend on the files on disk, so it is equal on all members.
-  int64_t size_bytes() const { return written_bytes + size_offset + retained_bytes; }
+  int64_t size_bytes() const { return written_bytes + size_offset + retained_bytes + policy_bytes; }
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };

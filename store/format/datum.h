@@ -105,8 +105,10 @@ struct Change {
 };
 
 inline constexpr size_t kMessageBytesMax = 1024;
+// With a review (review_note.h).
+inline constexpr size_t kStoredMessageBytesMax = 8192;
 
-// Requires: the message has at most kMessageBytesMax bytes. The same for EncodeChange.
+// Requires: the message has at most kStoredMessageBytesMax bytes. The same for EncodeChange.
 size_t EncodedChangeBytes(const Change& change);
 // What the change adds to `written`.
 inline size_t WrittenBytes(const Change& change, size_t encoded_bytes) {

@@ -3,15 +3,19 @@
 #include "store/format/errors.h"
 
 #include <string>
+#include <utility>
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/utf8.h"
 #include "glog/logging.h"
 
 namespace store {
 namespace {
 
 constexpr char kPayload[] = "datum/store.Error";
+constexpr char kCommandPayload[] = "datum/store.Command";
 
 struct Row {
   Error error;
@@ -83,6 +87,30 @@ constexpr Row kTable[] = {
     {Error::kStepOutdated, StatusCode::kAborted, "datum: the retention rules have changed"},
     {Error::kFenced, StatusCode::kFailedPrecondition,
      "datum: read-only: this cluster is fenced, because another one takes its place"},
+    {Error::kPolicyNotFound, StatusCode::kNotFound,
+     "datum: there is no policy with this prefix and match"},
+    {Error::kTooManyPolicies, StatusCode::kFailedPrecondition,
+     "datum: there may be 256 policies with 2 MiB of schemas; remove one first"},
+    {Error::kValuesNotChecked, StatusCode::kAborted,
+     "datum: nothing was written, because the policies keep changing; try again"},
+    {Error::kReviewNeeded, StatusCode::kFailedPrecondition, "datum: this change needs a review"},
+    {Error::kLeaseUnderReview, StatusCode::kFailedPrecondition,
+     "datum: a key under review cannot have a lease"},
+    {Error::kReviewWithoutUsers, StatusCode::kFailedPrecondition,
+     "datum: a review needs users, but authentication is off"},
+    {Error::kProposalNotFound, StatusCode::kNotFound,
+     "datum: there is no such proposal, or you may not read all its keys"},
+    {Error::kTooManyProposals, StatusCode::kResourceExhausted,
+     "datum: there are too many open proposals"},
+    {Error::kProposalClosed, StatusCode::kFailedPrecondition, "datum: the proposal is closed"},
+    {Error::kOtherDigest, StatusCode::kFailedPrecondition,
+     "datum: the proposal has another digest; read it again"},
+    {Error::kOwnProposal, StatusCode::kFailedPrecondition,
+     "datum: this is your own proposal; another user must review it"},
+    {Error::kAuthorLacksRights, StatusCode::kFailedPrecondition,
+     "datum: the author may no longer write these keys; reject the proposal, and propose it again"},
+    {Error::kPlanOutdated, StatusCode::kAborted,
+     "datum: nothing was written, because keys have changed"},
 };
 static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
 
@@ -103,6 +131,25 @@ absl::Status Named(Error error, absl::StatusCode code, absl::string_view message
 absl::Status ErrorStatus(Error error) {
   const Row& row = RowOf(error);
   return Named(error, row.code, row.message);
+}
+
+absl::Status ErrorStatus(Error error, std::string_view detail) {
+  const Row& row = RowOf(error);
+  return Named(error, row.code, absl::StrCat(row.message, ": ", std::string(detail)));
+}
+
+std::string KeyInError(std::string_view key) {
+  constexpr size_t kBytesMax = 100;
+  return base::Quoted(base::AsUtf8(key, kBytesMax)) + (key.size() > kBytesMax ? "..." : "");
+}
+
+void AttachCommand(std::string command, absl::Status* status) {
+  status->SetPayload(kCommandPayload, absl::Cord(std::move(command)));
+}
+
+std::optional<std::string> AttachedCommand(const absl::Status& status) {
+  const auto command = status.GetPayload(kCommandPayload);
+  return command.has_value() ? std::optional(std::string(*command)) : std::nullopt;
 }
 
 absl::Status ReadAnswerTooLarge(uint64_t bytes_max) {

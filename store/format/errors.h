@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -71,10 +72,34 @@ enum class Error : uint8_t {
   kStepOutdated,
   // The cluster has given its archive to another one.
   kFenced,
+  // Policies and proposals.
+  kPolicyNotFound,
+  kTooManyPolicies,
+  kValuesNotChecked,
+  kReviewNeeded,
+  kLeaseUnderReview,
+  kReviewWithoutUsers,
+  kProposalNotFound,
+  kTooManyProposals,
+  kProposalClosed,
+  kOtherDigest,
+  kOwnProposal,
+  kAuthorLacksRights,
+  kPlanOutdated,
 };
-inline constexpr int kErrorCount = 41;
+inline constexpr int kErrorCount = 54;
 
 absl::Status ErrorStatus(Error error);
+// Adds `detail` behind a colon.
+absl::Status ErrorStatus(Error error, std::string_view detail);
+// The beginning of a key, in quotes. An error travels in a header, and gRPC's clients accept 8 KiB
+// of those.
+std::string KeyInError(std::string_view key);
+
+// kValuesNotChecked brings the encoded command back, so that no member must keep a copy of each
+// write for a second try.
+void AttachCommand(std::string command, absl::Status* status);
+std::optional<std::string> AttachedCommand(const absl::Status& status);
 
 // kAnswerTooLarge for a read, and for a command that was applied nevertheless.
 absl::Status ReadAnswerTooLarge(uint64_t bytes_max);

@@ -33,6 +33,8 @@ inline constexpr base::Format kFormatOfValueChecksums = 6;
 inline constexpr base::Format kFormatOfFence = 6;
 // From this format on, the sender of a command can be an outside user.
 inline constexpr base::Format kFormatOfOutsideUsers = 6;
+// From this format on, there are policies and proposals.
+inline constexpr base::Format kFormatOfPolicies = 6;
 
 std::string EncodeFormat(base::Format format);
 

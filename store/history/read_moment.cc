@@ -59,6 +59,7 @@ absl::Status ReadCompacted(const View& view, const KeyRange& range, const ReadRe
       ASSIGN_OR_RETURN(RetainedRecord record,
                        ReadRetained(*view.reader, records.revision(), !request.keys_only()));
       record.mutable_change()->clear_message();
+      record.mutable_change()->clear_review();
       bytes += record.ByteSizeLong();
       response->add_datums()->Swap(record.mutable_change());
     }

@@ -33,7 +33,7 @@ absl::Status ChangeWriter::LoadTime() {
 void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
   changes_ = 0;
   origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
-  message_ = message.substr(0, kMessageBytesMax);
+  message_ = message.substr(0, kStoredMessageBytesMax);
   if (records_origins_ && (origin.time_ms == 0 || time_ms_ - origin.time_ms <= kClockSkewMaxMs)) {
     origin_.time_ms = std::max(origin.time_ms, time_ms_);
   }

@@ -66,7 +66,8 @@ class ChangeWriter {
   absl::Status ReadPrior(std::string_view key, bool want_value, Prior* prior) const;
 
   // Begins a write. All its changes get the revision after numbers->revision, this origin and this
-  // message. The texts must be valid until End. They are cut at kUserBytesMax and kMessageBytesMax.
+  // message. The texts must be valid until End. They are cut at kUserBytesMax and
+  // kStoredMessageBytesMax.
   void Begin(const Origin& origin = {}, std::string_view message = {});
   // Ends the write. The store's revision increases by one if there was a change, as in etcd.
   void End();

@@ -16,6 +16,8 @@
 
 namespace store {
 
+struct PolicyState;
+
 // Immutable. Threads: any.
 struct View {
   // Keeps the engine of `reader` alive.
@@ -29,6 +31,7 @@ struct View {
   // Keeps the versions from the compact revision on (Compaction::Pin).
   std::shared_ptr<const void> pin;
   std::shared_ptr<const RetentionState> retention;
+  std::shared_ptr<const PolicyState> policy;
 
   // Reads without the caches, so a long scan does not evict what others need.
   KeySpace keys() const {

@@ -37,7 +37,8 @@ uint64_t Sum(const etcdserverpb::TxnRequest& txn, CostOfPut cost_of) {
 
 uint64_t Sum(const InternalRaftRequest& request, CostOfPut cost_of) {
   if (request.has_put()) return cost_of(request.put());
-  return Sum(request.txn(), cost_of) + 2 * request.apply_message().size();
+  return Sum(request.txn(), cost_of) +
+         2 * (request.apply_message().size() + request.bypass_reason().size());
 }
 
 }  // namespace

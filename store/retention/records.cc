@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "store/format/review_note.h"
 
 namespace store {
 namespace {
@@ -51,6 +52,14 @@ void Delete(std::string_view key, PendingWrites* pending) {
   pending->Delete(Family::kRetained, pending->Copy(key));
 }
 
+void CopyMessage(const StoredRecord::Change& from, datum::config::Change* to) {
+  ShowMessage(from.message(), to);
+}
+
+void CopyMessage(const datum::config::Change& from, StoredRecord::Change* to) {
+  to->set_message(StoredMessageOf(from));
+}
+
 // Between a RetainedRecord and a StoredRecord.
 template <typename To, typename From>
 To Convert(From record) {
@@ -67,7 +76,7 @@ To Convert(From record) {
   to.set_lease(from.lease());
   to.set_written_at_ms(from.written_at_ms());
   to.set_written_by(base::AsUtf8(from.written_by()));
-  to.set_message(base::AsUtf8(from.message()));
+  CopyMessage(from, &to);
   to.set_deleted(from.deleted());
   to.set_value_size(from.value_size());
   return converted;
@@ -109,7 +118,7 @@ void FillPut(std::string_view key, const Datum& datum, datum::config::Change* sh
 
 void FillChange(Revision revision, const Change& change, const Origin& origin,
                 std::string_view message, datum::config::Change* shown) {
-  shown->set_message(base::AsUtf8(message));
+  ShowMessage(message, shown);
   if (change.kind == ChangeKind::kPut) return FillPut(change.key, change.datum, shown);
   shown->set_key(change.key.data(), change.key.size());
   shown->set_mod_revision(revision.main);

@@ -86,7 +86,7 @@ absl::Status RetentionWriter::Copy(const RetainedRecord& record) {
   StoredRecord stored = AsStored(record);
   ASSIGN_OR_RETURN(const bool exists, HasRetained(*pending_, RevisionOf(stored)));
   if (exists) return absl::OkStatus();
-  stored.set_shares_note(IsShared(record.change().written_by(), record.change().message()));
+  stored.set_shares_note(IsShared(record.change().written_by(), stored.change().message()));
   return Add(std::move(stored));
 }
 

@@ -62,7 +62,7 @@ void Janitor::CompactIfDue(const store::View& view) {
       << "a retention rule keeps each registration prefix=" << base::Quoted(rule->rule().prefix())
       << " help=\"give " << kServicePrefix << " a short rule of its own\"";
   const store::AppliedRecord& numbers = view.numbers;
-  const int64_t kept = numbers.live_bytes + numbers.retained_bytes;
+  const int64_t kept = numbers.live_bytes + numbers.retained_bytes + numbers.policy_bytes;
   const int64_t first = std::max<int64_t>(numbers.compact_revision, 0);
   const int64_t revision = first + (numbers.revision - first) / 2;
   if (quota_bytes_ == 0 || revision == first ||

@@ -31,6 +31,11 @@ constexpr const char* kCommands[] = {
        txn { success { request_delete_range { key: 'a' } }
              success { request_put { key: 'r1' lease: 1 } }
              success { request_put { key: 'r2' } } })",
+    "policy { set { prefix: 'r2' syntax: true approvals: 1 } }",
+    "bypass_reason: 'outage' checked_edition: 1 txn { success { request_put { key: 'r2' } } }",
+    R"(policy { propose { ttl_seconds: 9 } } checked_edition: 1
+       txn { success { request_put { key: 'r2' value: '3' } } })",
+    "policy { withdraw { id: 1 } }",
     "compaction { revision: 4 }",
     "retention { purge { key: 'r' } }",
     "alarm { action: ACTIVATE alarm: NOSPACE }",

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// plans.h: questions about a plan, which is the Txn of an Apply: a compare for each key, and puts
+// and deletes of single keys. These are pure functions, and need no values.
+
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "proto/etcd/rpc.pb.h"
+#include "store/auth/auth_view.h"
+#include "store/policy/policy_set.h"
+
+namespace store {
+
+const std::string& KeyOfEdit(const etcdserverpb::RequestOp& edit);
+
+// The most that a policy of its changed keys asks for.
+int ApprovalsFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies);
+
+// Errors: those of Access::CheckRead.
+absl::Status CheckMayRead(const etcdserverpb::TxnRequest& plan, const Access& access);
+// Includes the right to read.
+absl::Status CheckMayWrite(const etcdserverpb::TxnRequest& plan, const Access& access);
+
+}  // namespace store

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/policy/policy_state.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "store/format/keys.h"
+
+namespace store {
+namespace {
+
+constexpr int64_t kClosedIsKeptMs = int64_t{7} * 24 * 3600 * 1000;
+
+absl::Status DamagedRecord() {
+  return absl::DataLossError("the record of a policy or a proposal is missing or damaged");
+}
+
+absl::Status ParseRecord(std::string_view bytes, google::protobuf::MessageLite* record) {
+  return record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ? absl::OkStatus()
+                                                                              : DamagedRecord();
+}
+
+absl::Status ReadRecord(const Reader& state, const std::string& name,
+                        google::protobuf::MessageLite* record) {
+  absl::Status parsed = DamagedRecord();
+  const auto parse = [&](std::string_view bytes) { parsed = ParseRecord(bytes, record); };
+  RETURN_IF_ERROR(state.Get(Family::kApplied, name, parse).status());
+  return parsed;
+}
+
+}  // namespace
+
+std::string PolicyRecordName(std::string_view kind, int64_t number) {
+  std::string name(kind);
+  AppendFixed64(&name, static_cast<uint64_t>(number));
+  return name;
+}
+
+const ProposalRecord* PolicyState::FindProposal(int64_t id) const {
+  const auto found = proposals.find(id);
+  return found == proposals.end() ? nullptr : found->second.get();
+}
+
+int64_t DueTimeMs(const Proposal& proposal) {
+  return proposal.state() == Proposal::OPEN ? proposal.expires_at_ms()
+                                            : proposal.closed_at_ms() + kClosedIsKeptMs;
+}
+
+Proposal ProposalAt(int64_t time_ms, Proposal proposal) {
+  if (proposal.state() == Proposal::OPEN && time_ms >= proposal.expires_at_ms()) {
+    proposal.set_state(Proposal::EXPIRED);
+    proposal.set_closed_at_ms(proposal.expires_at_ms());
+  }
+  return proposal;
+}
+
+absl::Status ForEachPolicyRecord(const Reader& state, std::string_view kind, VisitRecord visit) {
+  const std::unique_ptr<Cursor> records = state.NewCursor(Family::kApplied, EndOfPrefix(kind));
+  for (records->Seek(kind); records->Valid(); records->Next()) {
+    RETURN_IF_ERROR(visit(records->key(), records->value()));
+  }
+  return records->status();
+}
+
+absl::StatusOr<PolicyState> ReadPolicyState(const Reader& state) {
+  PolicyState found;
+  RETURN_IF_ERROR(ForEachPolicyRecord(state, kPolicyCountersName, [&](auto, auto bytes) {
+    return ParseRecord(bytes, &found.counters);
+  }));
+  std::vector<Policy> policies;
+  RETURN_IF_ERROR(ForEachPolicyRecord(state, kRuleRecords, [&](auto, auto bytes) {
+    return ParseRecord(bytes, &policies.emplace_back());
+  }));
+  found.policies = std::make_shared<PolicySet>(std::move(policies));
+  const auto add_proposal = [&](std::string_view, std::string_view bytes) {
+    const auto record = std::make_shared<ProposalRecord>();
+    RETURN_IF_ERROR(ParseRecord(bytes, record.get()));
+    found.proposals[record->proposal().id()] = record;
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachPolicyRecord(state, kProposalRecords, add_proposal));
+  return found;
+}
+
+absl::StatusOr<etcdserverpb::TxnRequest> ReadOutline(const Reader& state, int64_t id) {
+  etcdserverpb::TxnRequest outline;
+  RETURN_IF_ERROR(ReadRecord(state, PolicyRecordName(kOutlineRecords, id), &outline));
+  return outline;
+}
+
+absl::Status AddProposedValues(const Reader& state, int64_t id, etcdserverpb::TxnRequest* outline) {
+  datum::policy::ProposedValues record;
+  RETURN_IF_ERROR(ReadRecord(state, PolicyRecordName(kValueRecords, id), &record));
+  int next = 0;
+  for (etcdserverpb::RequestOp& operation : *outline->mutable_success()) {
+    if (!operation.has_request_put()) continue;
+    if (next == record.values_size()) return DamagedRecord();
+    operation.mutable_request_put()->mutable_value()->swap(*record.mutable_values(next++));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace store

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// policy_state.h: policies and proposals at one point of the log, and their records in the family
+// `applied`. Numbers in names have 8 bytes, big endian.
+//
+//   "policy/counters"          datum.policy.Counters
+//   "policy/rule/" edition     datum.policy.Policy
+//   "policy/proposal/" id      datum.policy.ProposalRecord
+//   "policy/outline/" id       its plan, as an etcdserverpb.TxnRequest without values
+//   "policy/values/" id        datum.policy.ProposedValues, while it is open
+//
+// Plans are not kept in memory.
+//
+// Threads: any. Errors: those of the reader; DataLoss.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/etcd/rpc.pb.h"
+#include "proto/policy_records.pb.h"
+#include "store/engine/engine.h"
+#include "store/policy/policy_set.h"
+
+namespace store {
+
+using datum::policy::Proposal;
+using datum::policy::ProposalRecord;
+
+inline constexpr std::string_view kPolicyRecords = "policy/";
+inline constexpr std::string_view kPolicyCountersName = "policy/counters";
+inline constexpr std::string_view kRuleRecords = "policy/rule/";
+inline constexpr std::string_view kProposalRecords = "policy/proposal/";
+inline constexpr std::string_view kOutlineRecords = "policy/outline/";
+inline constexpr std::string_view kValueRecords = "policy/values/";
+
+std::string PolicyRecordName(std::string_view kind, int64_t number);
+
+struct PolicyState {
+  // Null if there is none.
+  const ProposalRecord* FindProposal(int64_t id) const;
+  // False while the state has no record of this file.
+  bool was_used() const { return counters.edition() > 0 || counters.proposal_id() > 0; }
+
+  datum::policy::Counters counters;
+  std::shared_ptr<const PolicySet> policies = std::make_shared<PolicySet>();
+  std::map<int64_t, std::shared_ptr<const ProposalRecord>> proposals;
+};
+
+// When an open proposal expires, or a closed one is forgotten.
+int64_t DueTimeMs(const Proposal& proposal);
+// A proposal is EXPIRED from its time on, also before the log says so.
+Proposal ProposalAt(int64_t time_ms, Proposal proposal);
+
+using VisitRecord = absl::FunctionRef<absl::Status(std::string_view name, std::string_view bytes)>;
+// `kind` is one of the beginnings above.
+absl::Status ForEachPolicyRecord(const Reader& state, std::string_view kind, VisitRecord visit);
+
+absl::StatusOr<PolicyState> ReadPolicyState(const Reader& state);
+// Requires: the proposal exists.
+absl::StatusOr<etcdserverpb::TxnRequest> ReadOutline(const Reader& state, int64_t id);
+// Turns the outline into the plan. Requires: the proposal is open.
+absl::Status AddProposedValues(const Reader& state, int64_t id, etcdserverpb::TxnRequest* outline);
+
+}  // namespace store

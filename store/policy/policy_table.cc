@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/policy/policy_table.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "store/engine/key_walk.h"
+#include "store/format/errors.h"
+
+namespace store {
+namespace {
+
+void AddTo(ProposalBounds* use, const ProposalRecord& record, int sign = 1) {
+  use->count += sign;
+  use->bytes += sign * record.plan_bytes();
+}
+
+bool Exceeds(const ProposalBounds& use, const ProposalBounds& most) {
+  return use.count > most.count || use.bytes > most.bytes;
+}
+
+absl::Status NoRoom(const char* whose, const ProposalBounds& most) {
+  return ErrorStatus(Error::kTooManyProposals,
+                     absl::StrCat(whose, " may have ", most.count, " with ", most.bytes >> 20,
+                                  " MiB in all. Withdraw some, or wait for their review"));
+}
+
+// Returns the edition of the removed policy, or 0.
+int64_t TakeOut(const std::string& prefix, const std::string& match,
+                std::vector<Policy>* policies) {
+  const auto found = std::ranges::find_if(*policies, [&](const Policy& policy) {
+    return policy.prefix() == prefix && policy.match() == match;
+  });
+  if (found == policies->end()) return 0;
+  const int64_t edition = found->edition();
+  policies->erase(found);
+  return edition;
+}
+
+}  // namespace
+
+absl::Status PolicyTable::Load() {
+  ASSIGN_OR_RETURN(*Change(), ReadPolicyState(*pending_));
+  return absl::OkStatus();
+}
+
+PolicyState* PolicyTable::Change() {
+  const auto copy = std::make_shared<PolicyState>(*state_);
+  state_ = copy;
+  return copy.get();
+}
+
+absl::StatusOr<int64_t> PolicyTable::Write(std::string_view name,
+                                           const google::protobuf::MessageLite* record) {
+  int64_t old_bytes = 0;
+  const auto measure = [&](std::string_view bytes) { old_bytes = std::ssize(bytes); };
+  RETURN_IF_ERROR(pending_->Get(Family::kApplied, name, measure).status());
+  numbers_->policy_bytes -= old_bytes;
+  if (record == nullptr) {
+    pending_->Delete(Family::kApplied, pending_->Copy(name));
+  } else {
+    const std::string_view bytes = pending_->Copy(record->SerializeAsString());
+    pending_->Put(Family::kApplied, pending_->Copy(name), bytes);
+    numbers_->policy_bytes += std::ssize(bytes);
+  }
+  return old_bytes;
+}
+
+// No key under review has a lease. So a lease can always end, and its end needs no review.
+absl::Status PolicyTable::CheckNoLeases(const Policy& policy) const {
+  const PolicySet alone({policy});
+  return WalkKeys(*pending_, Family::kLeaseKey, {}, {}, [&](std::string_view record) {
+    const std::string_view key = record.substr(std::min(record.size(), kLeaseBytes));
+    if (alone.ReviewOf(key) == nullptr) return absl::OkStatus();
+    return ErrorStatus(
+        Error::kLeaseUnderReview,
+        KeyInError(key) + " has one. Write it without its lease, or narrow the policy");
+  });
+}
+
+absl::Status PolicyTable::SetPolicy(Policy policy) {
+  std::vector<Policy> policies = state_->policies->all();
+  const int64_t replaced = TakeOut(policy.prefix(), policy.match(), &policies);
+  size_t schema_bytes = policy.schema().size();
+  for (const Policy& other : policies) schema_bytes += other.schema().size();
+  if (policies.size() >= kPoliciesMax || schema_bytes > kAllSchemaBytesMax) {
+    return ErrorStatus(Error::kTooManyPolicies);
+  }
+  if (policy.approvals() > 0) RETURN_IF_ERROR(CheckNoLeases(policy));
+  PolicyState* const state = Change();
+  policy.set_edition(state->counters.edition() + 1);
+  state->counters.set_edition(policy.edition());
+  if (replaced != 0) {
+    RETURN_IF_ERROR(Write(PolicyRecordName(kRuleRecords, replaced), nullptr).status());
+  }
+  RETURN_IF_ERROR(Write(PolicyRecordName(kRuleRecords, policy.edition()), &policy).status());
+  policies.push_back(std::move(policy));
+  state->policies = std::make_shared<PolicySet>(std::move(policies));
+  return Write(kPolicyCountersName, &state->counters).status();
+}
+
+absl::Status PolicyTable::RemovePolicy(const datum::policy::RemoveRequest& request) {
+  std::vector<Policy> policies = state_->policies->all();
+  const int64_t removed = TakeOut(request.prefix(), request.match(), &policies);
+  if (removed == 0) return ErrorStatus(Error::kPolicyNotFound);
+  Change()->policies = std::make_shared<PolicySet>(std::move(policies));
+  return Write(PolicyRecordName(kRuleRecords, removed), nullptr).status();
+}
+
+absl::Status PolicyTable::CheckRoom(const ProposalRecord& added) const {
+  ProposalBounds all = {1, added.plan_bytes()};
+  ProposalBounds own = all;
+  for (const auto& [id, record] : state_->proposals) {
+    if (record->proposal().state() != Proposal::OPEN) continue;
+    AddTo(&all, *record);
+    if (record->proposal().author() == added.proposal().author()) AddTo(&own, *record);
+  }
+  if (Exceeds(own, kProposalsOfUserMax)) return NoRoom("one user", kProposalsOfUserMax);
+  return Exceeds(all, kProposalsMax) ? NoRoom("the cluster", kProposalsMax) : absl::OkStatus();
+}
+
+absl::Status PolicyTable::AddProposal(etcdserverpb::TxnRequest plan, ProposalRecord* record) {
+  datum::policy::ProposedValues values;
+  for (etcdserverpb::RequestOp& operation : *plan.mutable_success()) {
+    if (!operation.has_request_put()) continue;
+    values.add_values()->swap(*operation.mutable_request_put()->mutable_value());
+  }
+  record->set_plan_bytes(static_cast<int64_t>(plan.ByteSizeLong() + values.ByteSizeLong()));
+  RETURN_IF_ERROR(CheckRoom(*record));
+  const std::shared_ptr<const PolicyState> before = state_;
+  PolicyState* const state = Change();
+  ProposalBounds use = {1, record->plan_bytes()};
+  for (const auto& [id, other] : before->proposals) AddTo(&use, *other);
+  for (const auto& [id, other] : before->proposals) {
+    if (!Exceeds(use, kProposalsMax) || other->proposal().state() == Proposal::OPEN) continue;
+    AddTo(&use, *other, -1);
+    RETURN_IF_ERROR(Forget(id, state));
+  }
+  const int64_t id = state->counters.proposal_id() + 1;
+  state->counters.set_proposal_id(id);
+  record->mutable_proposal()->set_id(id);
+  RETURN_IF_ERROR(Write(kPolicyCountersName, &state->counters).status());
+  RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, id), &plan).status());
+  RETURN_IF_ERROR(Write(PolicyRecordName(kValueRecords, id), &values).status());
+  return Store(*record, state);
+}
+
+absl::Status PolicyTable::UpdateProposal(ProposalRecord record) {
+  return Store(std::move(record), Change());
+}
+
+absl::Status PolicyTable::Store(ProposalRecord record, PolicyState* state) {
+  const int64_t id = record.proposal().id();
+  if (record.proposal().state() != Proposal::OPEN) {
+    ASSIGN_OR_RETURN(const int64_t freed, Write(PolicyRecordName(kValueRecords, id), nullptr));
+    record.set_plan_bytes(record.plan_bytes() - freed);
+  }
+  RETURN_IF_ERROR(Write(PolicyRecordName(kProposalRecords, id), &record).status());
+  state->proposals[id] = std::make_shared<ProposalRecord>(std::move(record));
+  return absl::OkStatus();
+}
+
+absl::Status PolicyTable::Forget(int64_t id, PolicyState* state) {
+  state->proposals.erase(id);
+  RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, id), nullptr).status());
+  return Write(PolicyRecordName(kProposalRecords, id), nullptr).status();
+}
+
+absl::Status PolicyTable::Expire(int64_t time_ms) {
+  const std::shared_ptr<const PolicyState> before = state_;
+  PolicyState* const state = Change();
+  for (const auto& [id, record] : before->proposals) {
+    if (time_ms < DueTimeMs(record->proposal())) continue;
+    if (record->proposal().state() != Proposal::OPEN) {
+      RETURN_IF_ERROR(Forget(id, state));
+      continue;
+    }
+    ProposalRecord expired = *record;
+    *expired.mutable_proposal() = ProposalAt(time_ms, record->proposal());
+    RETURN_IF_ERROR(Store(std::move(expired), state));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace store

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/policy/review.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "base/status.h"
+#include "store/auth/sender.h"
+#include "store/format/errors.h"
+#include "store/format/review_note.h"
+#include "store/policy/plans.h"
+#include "store/policy/policy_check.h"
+
+namespace store {
+namespace {
+
+constexpr size_t kCommonPrefixBytesMax = 256;
+
+// A new password ends the tokens of a user, but not the proposals and approvals.
+std::string SignatureOf(Caller caller) {
+  caller.token_revision = 0;
+  return HeaderOfCaller(caller).SerializeAsString();
+}
+
+bool SignerMayWrite(const std::string& signature, const etcdserverpb::TxnRequest& plan,
+                    const AuthView& auth) {
+  etcdserverpb::RequestHeader header;
+  return header.ParseFromString(signature) &&
+         CheckMayWrite(plan, Access(auth, CallerOfHeader(header))).ok();
+}
+
+std::string CommonPrefixOf(const etcdserverpb::TxnRequest& plan) {
+  if (plan.success().empty()) return "";
+  std::string common = KeyOfEdit(plan.success(0)).substr(0, kCommonPrefixBytesMax);
+  for (const etcdserverpb::RequestOp& edit : plan.success()) {
+    while (!KeyOfEdit(edit).starts_with(common)) common.pop_back();
+  }
+  // Half a name, or half a character, would only confuse.
+  const size_t slash = common.rfind('/');
+  return plan.success_size() == 1 || slash == std::string::npos ? common
+                                                                : common.substr(0, slash + 1);
+}
+
+absl::Status ClosedError(const Proposal& proposal) {
+  return ErrorStatus(Error::kProposalClosed,
+                     "it is " + absl::AsciiStrToLower(Proposal::State_Name(proposal.state())));
+}
+
+}  // namespace
+
+bool HasApproved(const Proposal& proposal, std::string_view user) {
+  return std::count(proposal.approvers().begin(), proposal.approvers().end(), user) > 0;
+}
+
+void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
+                    const PolicySet& policies, ProposalRecord* record) {
+  Proposal& proposal = *record->mutable_proposal();
+  proposal.set_approvals_needed(std::max(ApprovalsFor(plan, policies), 1));
+  for (int i = std::min(record->approvers_size(), proposal.approvers_size()) - 1; i >= 0; --i) {
+    if (SignerMayWrite(record->approvers(i), plan, auth)) continue;
+    record->mutable_approvers()->DeleteSubrange(i, 1);
+    proposal.mutable_approvers()->DeleteSubrange(i, 1);
+  }
+}
+
+absl::Status Review::CheckPuts(const etcdserverpb::TxnRequest& plan,
+                               int64_t checked_edition) const {
+  PolicyCheck check(parts_.table->state()->policies.get(), checked_edition);
+  check.Add(plan, {true});
+  return check.CheckPuts();
+}
+
+absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest& request) {
+  if (!parts_.auth->enabled) return ErrorStatus(Error::kReviewWithoutUsers);
+  const etcdserverpb::TxnRequest& plan = request.txn();
+  const datum::policy::Command::Propose& wanted = request.policy().propose();
+  RETURN_IF_ERROR(CheckMayWrite(plan, access_));
+  ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan, *parts_.keys));
+  if (!branches.front()) return ErrorStatus(Error::kPlanOutdated);
+  RETURN_IF_ERROR(CheckPuts(plan, request.checked_edition()));
+  for (const auto& [id, record] : parts_.table->state()->proposals) {
+    const Proposal& other = record->proposal();
+    if (other.digest() != wanted.digest() || other.author() != user()) continue;
+    if (ProposalAt(parts_.time_ms, other).state() == Proposal::OPEN) return other;
+  }
+  record_.set_author(SignatureOf(*parts_.caller));
+  proposal().set_author(user());
+  proposal().set_message(request.apply_message());
+  proposal().set_digest(wanted.digest());
+  proposal().set_proposed_at_ms(parts_.time_ms);
+  proposal().set_expires_at_ms(parts_.time_ms + 1000 * wanted.ttl_seconds());
+  proposal().set_change_count(plan.success_size());
+  proposal().set_common_prefix(CommonPrefixOf(plan));
+  CountApprovals(plan, *parts_.auth, *parts_.table->state()->policies, &record_);
+  RETURN_IF_ERROR(parts_.table->AddProposal(plan, &record_));
+  return proposal();
+}
+
+absl::Status Review::Load(int64_t id) {
+  const ProposalRecord* const found = parts_.table->state()->FindProposal(id);
+  if (found == nullptr) return ErrorStatus(Error::kProposalNotFound);
+  ASSIGN_OR_RETURN(plan_, ReadOutline(*parts_.state, id));
+  if (!CheckMayRead(plan_, access_).ok()) return ErrorStatus(Error::kProposalNotFound);
+  record_ = *found;
+  proposal() = ProposalAt(parts_.time_ms, found->proposal());
+  return absl::OkStatus();
+}
+
+absl::Status Review::CheckMayReview() const {
+  if (!parts_.auth->enabled) return ErrorStatus(Error::kReviewWithoutUsers);
+  if (record_.proposal().author() == user()) return ErrorStatus(Error::kOwnProposal);
+  return CheckMayWrite(plan_, access_);
+}
+
+void Review::AddApproval() {
+  CountApprovals(plan_, *parts_.auth, *parts_.table->state()->policies, &record_);
+  if (HasApproved(proposal(), user())) return;
+  record_.add_approvers(SignatureOf(*parts_.caller));
+  proposal().add_approvers(user());
+}
+
+absl::StatusOr<Proposal> Review::Approve(const datum::policy::ApproveRequest& request,
+                                         int64_t checked_edition, WritePlan write) {
+  RETURN_IF_ERROR(Load(request.id()));
+  RETURN_IF_ERROR(CheckMayReview());
+  if (request.digest() != proposal().digest()) return ErrorStatus(Error::kOtherDigest);
+  const Proposal::State state = proposal().state();
+  if (state == Proposal::OUTDATED ||
+      (state == Proposal::WRITTEN && HasApproved(proposal(), user()))) {
+    return proposal();
+  }
+  if (state != Proposal::OPEN) return ClosedError(proposal());
+  if (!SignerMayWrite(record_.author(), plan_, *parts_.auth)) {
+    return ErrorStatus(Error::kAuthorLacksRights);
+  }
+  ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan_, *parts_.keys));
+  if (!branches.front()) return Save(Proposal::OUTDATED);
+  RETURN_IF_ERROR(CheckPuts(plan_, checked_edition));
+  AddApproval();
+  if (proposal().approvers_size() < proposal().approvals_needed()) return Save(Proposal::OPEN);
+  datum::config::Review note;
+  note.set_proposal(request.id());
+  *note.mutable_approvers() = proposal().approvers();
+  RETURN_IF_ERROR(AddProposedValues(*parts_.state, request.id(), &plan_));
+  ASSIGN_OR_RETURN(const int64_t revision, write(plan_, proposal().author(),
+                                                 MessageWithReview(proposal().message(), note)));
+  proposal().set_revision(revision);
+  return Save(Proposal::WRITTEN);
+}
+
+absl::StatusOr<Proposal> Review::Close(const datum::policy::CloseRequest& request,
+                                       Proposal::State state) {
+  RETURN_IF_ERROR(Load(request.id()));
+  if (state == Proposal::REJECTED) {
+    RETURN_IF_ERROR(CheckMayReview());
+  } else if (proposal().author() != user()) {
+    RETURN_IF_ERROR(parts_.auth->CheckAdmin(*parts_.caller));
+  }
+  if (proposal().state() == state && proposal().closed_by() == user()) return proposal();
+  if (proposal().state() != Proposal::OPEN) return ClosedError(proposal());
+  proposal().set_reason(request.reason());
+  return Save(state);
+}
+
+absl::StatusOr<Proposal> Review::Save(Proposal::State state) {
+  proposal().set_state(state);
+  if (state != Proposal::OPEN) {
+    proposal().set_closed_at_ms(parts_.time_ms);
+    proposal().set_closed_by(user());
+  }
+  RETURN_IF_ERROR(parts_.table->UpdateProposal(record_));
+  return proposal();
+}
+
+}  // namespace store

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// review.h: applies the commands on proposals: who may do what, and when a plan is written.
+//
+// A command that is repeated after a lost answer succeeds, and changes nothing.
+//
+// Threads: the apply thread. Create an object for each command.
+// Errors:  after one of errors.h, nothing was written. Those of the engine's reads.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/etcd/raft_internal.pb.h"
+#include "store/auth/auth_view.h"
+#include "store/policy/policy_table.h"
+#include "store/versions/key_space.h"
+
+namespace store {
+
+class Review {
+ public:
+  // All must outlive the review.
+  struct Parts {
+    PolicyTable* table;
+    const Reader* state;
+    const KeySpace* keys;
+    const AuthView* auth;
+    const Caller* caller;
+    int64_t time_ms;
+  };
+  // Writes the plan as one revision, and returns that. After a refusal, nothing was written.
+  using WritePlan = absl::FunctionRef<absl::StatusOr<int64_t>(
+      const etcdserverpb::TxnRequest& plan, std::string_view author, std::string_view message)>;
+
+  explicit Review(const Parts& parts) : parts_(parts), access_(*parts.auth, *parts.caller) {}
+
+  // Each returns the proposal as it is afterwards.
+  absl::StatusOr<Proposal> Propose(const etcdserverpb::InternalRaftRequest& request);
+  absl::StatusOr<Proposal> Approve(const datum::policy::ApproveRequest& request,
+                                   int64_t checked_edition, WritePlan write);
+  // `state` is REJECTED or WITHDRAWN.
+  absl::StatusOr<Proposal> Close(const datum::policy::CloseRequest& request, Proposal::State state);
+
+ private:
+  // Fills `record_`, and `plan_` with its outline.
+  absl::Status Load(int64_t id);
+  absl::Status CheckMayReview() const;
+  absl::Status CheckPuts(const etcdserverpb::TxnRequest& plan, int64_t checked_edition) const;
+  void AddApproval();
+  absl::StatusOr<Proposal> Save(Proposal::State state);
+  Proposal& proposal() { return *record_.mutable_proposal(); }
+  const std::string& user() const { return parts_.caller->user; }
+
+  const Parts parts_;
+  const Access access_;
+  ProposalRecord record_;
+  etcdserverpb::TxnRequest plan_;
+};
+
+// Brings an open proposal up to date with the rights and policies: it loses the approvals of those
+// who may no longer write its keys, and gets the number of approvals that it needs now.
+void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
+                    const PolicySet& policies, ProposalRecord* record);
+
+bool HasApproved(const Proposal& proposal, std::string_view user);
+
+}  // namespace store
