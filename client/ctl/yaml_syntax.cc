@@ -3,16 +3,16 @@
 #include "client/ctl/yaml_syntax.h"
 
 #include <libfyaml.h>
-#include <yaml.h>
 
 #include <algorithm>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "glog/logging.h"
+#include "server/policy/values/yaml_events.h"
 
 namespace client {
 namespace {
@@ -20,12 +20,7 @@ namespace {
 // The parsers need quadratic time for deep nesting.
 constexpr size_t kYamlDepthMax = 1000;
 
-struct YamlEvent {
-  enum Kind { kOther, kDocument, kAlias, kScalar, kSequence, kMapping, kEnd };
-  Kind kind = kOther;
-  std::string anchor;
-  std::string value;
-};
+using server::policy::YamlEvent;
 
 // What both parsers leave to their caller.
 class YamlRules {
@@ -36,7 +31,7 @@ class YamlRules {
     if (event.kind == YamlEvent::kAlias && !anchors_.contains(event.anchor)) {
       return "an alias has no anchor";
     }
-    anchors_.insert(event.anchor);
+    anchors_.emplace(event.anchor);
     if (event.kind == YamlEvent::kDocument) anchors_.clear();
     if (event.kind == YamlEvent::kEnd) open_.pop_back();
     if (event.kind == YamlEvent::kSequence || event.kind == YamlEvent::kMapping) {
@@ -57,43 +52,18 @@ class YamlRules {
     if (open_.empty() || !open_.back().is_mapping) return false;
     const bool is_key = open_.back().nodes++ % 2 == 0;
     return is_key && !event.value.empty() && event.value != "<<" &&
-           !open_.back().keys.insert(event.value).second;
+           !open_.back().keys.emplace(event.value).second;
   }
 
-  std::set<std::string> anchors_;
+  std::set<std::string, std::less<>> anchors_;
   std::vector<Collection> open_;
 };
-
-YamlEvent YamlEventOf(const yaml_event_t& event) {
-  const auto text = [](const yaml_char_t* bytes) {
-    return bytes == nullptr ? "" : reinterpret_cast<const char*>(bytes);
-  };
-  const auto& data = event.data;
-  switch (event.type) {
-    case YAML_DOCUMENT_START_EVENT:
-      return {YamlEvent::kDocument};
-    case YAML_ALIAS_EVENT:
-      return {YamlEvent::kAlias, text(data.alias.anchor)};
-    case YAML_SCALAR_EVENT:
-      return {YamlEvent::kScalar, text(data.scalar.anchor),
-              std::string(text(data.scalar.value), data.scalar.length)};
-    case YAML_SEQUENCE_START_EVENT:
-      return {YamlEvent::kSequence, text(data.sequence_start.anchor)};
-    case YAML_MAPPING_START_EVENT:
-      return {YamlEvent::kMapping, text(data.mapping_start.anchor)};
-    case YAML_SEQUENCE_END_EVENT:
-    case YAML_MAPPING_END_EVENT:
-      return {YamlEvent::kEnd};
-    default:
-      return {};
-  }
-}
 
 YamlEvent YamlEventOf(const fy_event& event) {
   const auto text = [](fy_token* token) {
     size_t length = 0;
     const char* const bytes = token == nullptr ? nullptr : fy_token_get_text(token, &length);
-    return bytes == nullptr ? std::string() : std::string(bytes, length);
+    return bytes == nullptr ? std::string_view() : std::string_view(bytes, length);
   };
   switch (event.type) {
     case FYET_DOCUMENT_START:
@@ -144,38 +114,17 @@ bool IsYamlForLibfyaml(std::string_view text) {
   return false;
 }
 
-YamlMistake MistakeOf(const yaml_parser_t& parser, std::string_view text) {
-  YamlMistake mistake = {parser.problem_mark.line + 1,
-                         std::string(absl::NullSafeStringView(parser.problem))};
-  if (parser.context != nullptr) {
-    absl::StrAppend(&mistake.cause, " ", parser.context, " from line ",
-                    parser.context_mark.line + 1);
-  }
-  if (parser.error == YAML_READER_ERROR) {
-    mistake.line =
-        1 + static_cast<size_t>(std::ranges::count(text.substr(0, parser.problem_offset), '\n'));
-  }
-  return mistake;
-}
-
 }  // namespace
 
-std::optional<YamlMistake> FindYamlMistake(std::string_view text) {
-  yaml_parser_t parser;
-  CHECK(yaml_parser_initialize(&parser) != 0);
-  const absl::Cleanup free_parser = [&] { yaml_parser_delete(&parser); };
-  yaml_parser_set_input_string(&parser, reinterpret_cast<const unsigned char*>(text.data()),
-                               text.size());
+std::optional<server::policy::Mistake> FindYamlMistake(std::string_view text) {
   YamlRules rules;
-  for (yaml_event_t event; yaml_parser_parse(&parser, &event) != 0;) {
-    const absl::Cleanup free_event = [&] { yaml_event_delete(&event); };
-    if (event.type == YAML_STREAM_END_EVENT) return std::nullopt;
-    if (const char* const problem = rules.ProblemOf(YamlEventOf(event))) {
-      return YamlMistake{event.start_mark.line + 1, problem};
-    }
-  }
-  if (IsYamlForLibfyaml(text)) return std::nullopt;
-  return MistakeOf(parser, text);
+  std::optional<server::policy::Mistake> broken_rule;
+  const auto unreadable = server::policy::ReadYamlEvents(text, [&](const YamlEvent& event) {
+    const char* const problem = rules.ProblemOf(event);
+    if (problem != nullptr) broken_rule = {.line = event.line, .reason = problem};
+    return problem == nullptr;
+  });
+  return unreadable.has_value() && !IsYamlForLibfyaml(text) ? unreadable : broken_rule;
 }
 
 }  // namespace client

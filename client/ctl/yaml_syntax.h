@@ -9,20 +9,13 @@
 
 #pragma once
 
-#include <cstddef>
 #include <optional>
-#include <string>
 #include <string_view>
+
+#include "server/policy/values/mistake.h"
 
 namespace client {
 
-struct YamlMistake {
-  // From 1.
-  size_t line = 0;
-  // It does not quote the text.
-  std::string cause;
-};
-
-std::optional<YamlMistake> FindYamlMistake(std::string_view text);
+std::optional<server::policy::Mistake> FindYamlMistake(std::string_view text);
 
 }  // namespace client

@@ -270,6 +270,18 @@ ARCHIVE = {
 }
 ARCHIVE_WORDS = ["-> scrypt ", "<ErrorResponse>", "<![CDATA[", "<!DOCTYPE ", "infinite-future"]
 
+SCHEMA = (b"required: [a]\nproperties: {a: {items: {$ref: '#'}, uniqueItems: true}}\n"
+          b"additionalProperties: {oneOf: [{enum: [1, x]}, {pattern: ^a+$, multipleOf: 2}]}\n\1")
+VALUES = {
+    "json": SCHEMA + b'{"a": [1, {"a": null}], "b": "aa"}',
+    "yaml": SCHEMA + b"a: [&x {a: !!int 010}, {<<: *x, b: on}]\n---\nspring.profiles: a\n",
+    "properties": SCHEMA + b"a[0].a=\\u00e9\\\n  b\n#---\nb.c : 4\n",
+    "aliases": SCHEMA + b"- &a x\n" + repeated("- &b [*a, *a]\n- &a [*b, *b]\n", 2),
+    "long": SCHEMA + b"b: " + repeated("a", 12),
+}
+VALUE_WORDS = ["anyOf: ", "not: ", "if: ", "then: ", "const: ", "dependencies: ", "contains: ",
+               "patternProperties: ", "propertyNames: ", "format: uri", "type: ", "%TAG ", "? "]
+
 REPEAT_WORD = '"\\xfe\\xed\\x02\\x0a"\n'
 
 
@@ -293,6 +305,7 @@ def main():
                                         ("etcd_log_fuzz", ETCD_LOG, [], (None,)),
                                         ("moment_fuzz", MOMENTS, MOMENT_WORDS, (None,)),
                                         ("archive_fuzz", ARCHIVE, ARCHIVE_WORDS, (None,)),
+                                        ("value_fuzz", VALUES, VALUE_WORDS, (None,)),
                                         ("gateway_fuzz", GATEWAY, GATEWAY_WORDS, (None,))):
         (directory / target).mkdir(parents=True, exist_ok=True)
         (directory / f"{target}.dict").write_text("".join(map(quoted, words)) + REPEAT_WORD)

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/values/patterns.h"
+
+#include "glog/logging.h"
+
+namespace server::policy {
+namespace {
+
+constexpr size_t kSchemaPatternsMax = 100;
+constexpr size_t kPatternBytesMax = 2000;
+// For the program and its cache of states.
+constexpr int64_t kPatternMemoryMax = 256 << 10;
+
+// JSON Schema writes a character as JavaScript does.
+std::string InSyntaxOfRe2(const std::string& pattern) {
+  std::string result;
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    result += pattern[i];
+    if (pattern[i] != '\\' || ++i == pattern.size()) continue;
+    if (pattern[i] == 'u' && i + 4 < pattern.size()) {
+      result += "x{" + pattern.substr(i + 1, 4) + "}";
+      i += 4;
+    } else {
+      result += pattern[i];
+    }
+  }
+  return result;
+}
+
+}  // namespace
+
+absl::Status SchemaPatterns::Add(const std::string& pattern) {
+  if (pattern.size() > kPatternBytesMax)
+    return absl::InvalidArgumentError("a pattern may have at most 2000 bytes");
+  RE2::Options options(RE2::Quiet);
+  options.set_max_mem(kPatternMemoryMax);
+  options.set_never_capture(true);
+  const RE2& added = compiled_.try_emplace(pattern, InSyntaxOfRe2(pattern), options).first->second;
+  if (compiled_.size() > kSchemaPatternsMax) {
+    return absl::InvalidArgumentError("a schema may have at most 100 different patterns");
+  }
+  if (added.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "is no pattern for RE2, which has no lookaround and no backreferences: " +
+      Abridged(added.error()));
+}
+
+bool SchemaPatterns::Matches(std::string_view pattern, const std::string& text,
+                             StepBudget* budget) const {
+  const auto found = compiled_.find(pattern);
+  CHECK(found != compiled_.end());
+  // At worst each byte runs the whole program, but nearly always it takes one lookup.
+  const size_t worst_case = text.size() * static_cast<size_t>(found->second.ProgramSize());
+  return budget->Spend(4 + worst_case / 32) && RE2::PartialMatch(text, found->second);
+}
+
+}  // namespace server::policy

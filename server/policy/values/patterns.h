@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// patterns.h: the regular expressions of one schema. RE2 matches them in linear time.
+//
+// Threads: any may match, after the last Add.
+
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "re2/re2.h"
+#include "server/policy/values/bounds.h"
+
+namespace server::policy {
+
+class SchemaPatterns {
+ public:
+  // Errors: InvalidArgument.
+  absl::Status Add(const std::string& pattern);
+
+  // Whether an added pattern matches a part of `text`. False if the budget is spent.
+  bool Matches(std::string_view pattern, const std::string& text, StepBudget* budget) const;
+
+ private:
+  std::map<std::string, RE2, std::less<>> compiled_;
+};
+
+}  // namespace server::policy

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/values/tree.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace server::policy {
+
+bool TreeNode::IsInteger() const {
+  return kind == kNumber && std::isfinite(number) && number == std::floor(number);
+}
+
+const TreeNode::Child* TreeNode::Find(std::string_view name) const {
+  if (kind != kObject) return nullptr;
+  const auto found = std::ranges::lower_bound(children, name, std::less<>(), &Child::name);
+  return found != children.end() && found->name == name ? &*found : nullptr;
+}
+
+std::optional<Mistake> SortProperties(TreeNode* object) {
+  std::ranges::sort(object->children, {}, &TreeNode::Child::name);
+  const auto twice = std::ranges::adjacent_find(object->children, {}, &TreeNode::Child::name);
+  if (twice == object->children.end()) return std::nullopt;
+  return Mistake{.line = std::max(twice[0].line, twice[1].line),
+                 .reason = "has the property " + Abridged(twice->name) + " twice"};
+}
+
+}  // namespace server::policy
