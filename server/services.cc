@@ -17,6 +17,8 @@ constexpr size_t kHashThreads = 2;
 constexpr size_t kHashJobsMax = 64;
 // The same two numbers for backups.
 constexpr size_t kBackupsMax = 2;
+// With two, a slow check of values does not hold up all others. CheckQueue bounds the jobs.
+constexpr size_t kCheckThreads = 2;
 // --strict-reconfig-check counts a member as connected after this time, as in etcd.
 constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
 
@@ -102,6 +104,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
+      value_checks_("value checks", kCheckThreads, SIZE_MAX),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
           &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
           AnswerFilesOf(*member)),
@@ -126,6 +129,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
       retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
       retention_keeper_(&calls->gate, &member->state, &member->quota),
+      policies_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+                large_reads_.Poster(), value_checks_.Poster()),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
   MethodRegistry* const registry = &calls->registry;
@@ -143,11 +148,13 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   configuration_.Register(registry);
   browse_.Register(registry);
   retention_.Register(registry);
+  policies_.Register(registry);
   formats_.Register(registry);
   registry->AddService({kHealthCheck, kHealthWatch},
                        [this](rpc::Registry* handlers) { health_.Register(handlers); });
   member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
                    .on_installed = [this] { waiters_.WakeAll(); }});
+  calls->AddCheck([this] { policies_.expiry().Step(); });
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
   calls->AddCheck([this, gate = &calls->gate] {
     const bool is_fenced = gate->replica().mode() == ReplicaMode::kFenced;
@@ -176,6 +183,7 @@ void Services::BeginStop() {
 
 void Services::FinishStop() {
   hashes_.Stop();
+  value_checks_.Stop();
   large_reads_.Stop();
   backup_threads_.Stop();
   formats_.Join();

@@ -35,6 +35,7 @@
 #include "server/limits/limit_service.h"
 #include "server/local_member.h"
 #include "server/members/cluster_format.h"
+#include "server/policy/policies.h"
 
 namespace server {
 
@@ -64,6 +65,7 @@ class Services {
   base::ThreadPool hashes_;
   base::ThreadPool large_reads_;
   base::ThreadPool backup_threads_;
+  base::ThreadPool value_checks_;
   KvService kv_;
   RangeStreamService range_streams_;
   WatchService watches_;
@@ -81,6 +83,7 @@ class Services {
   BrowseService browse_;
   RetentionService retention_;
   RetentionKeeper retention_keeper_;
+  policy::Policies policies_;
   ClusterFormat formats_;
   rpc::HealthService health_;
   std::atomic<bool> has_served_ = false;

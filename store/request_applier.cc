@@ -224,7 +224,7 @@ absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnReq
   const Branches branches = {true};
   RETURN_IF_ERROR(CheckAlarms(HasPut(plan)));
   RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
-  if (limits_->counts()) {
+  if (limits_->counts() && !unlimited_) {
     RETURN_IF_ERROR(
         LimitCheck(limits_, &writer_, &keys_, author, response_ != nullptr).Check(plan, branches));
   }

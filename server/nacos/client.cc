@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "base/utf8.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/replica/errors.h"
 
 namespace server::nacos {
 namespace {
@@ -116,6 +117,10 @@ void Client::SendWith(std::string token, const char* method, std::string request
   const auto call = std::make_shared<InnerCall>(shared_from_this(), method, std::move(token));
   (*handler)(*call, std::move(request),
              [call, done = std::move(done)](absl::Status status, rpc::Answer answer) {
+               // Nacos's clients would take the other code for a failure, and try all members.
+               if (absl::IsFailedPrecondition(status) && IsReviewRefusal(status)) {
+                 status = absl::InvalidArgumentError(status.message());
+               }
                done(std::move(status), std::move(answer));
              });
 }

@@ -47,6 +47,7 @@ class LoneReplica final : public Replica {
 
   void Publish(std::string command, base::TimePoint, raft::PublishDone done) override {
     Do([this, command = std::move(command), done = std::move(done)] {
+      CatchUp();
       done({raft::PublishOutcome::Kind::kApplied, ApplyNow(command)});
     });
   }
@@ -68,6 +69,7 @@ class LoneReplica final : public Replica {
       failed_read_deadlines.push_back(deadline);
       return done(raft::ReadOutcome::kNoLeader);
     }
+    CatchUp();
     LocalRead(std::move(done));
   }
   void LocalRead(raft::ReadDone done) override {
@@ -82,8 +84,15 @@ class LoneReplica final : public Replica {
   bool has_quorum = true;
   // A real member would have waited until then.
   std::vector<base::TimePoint> failed_read_deadlines;
+  // Commands that are committed, but that this member applies only before its next publish or
+  // linearizable read.
+  std::vector<std::string> lagging;
 
  private:
+  void CatchUp() {
+    for (const std::string& command : std::exchange(lagging, {}))
+      EXPECT_TRUE(ApplyNow(command).status.ok());
+  }
   void Do(std::function<void()> task) {
     tasks_.push_back(std::move(task));
     if (running_) return;

@@ -18,6 +18,7 @@
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
 #include "proto/limits.pb.h"
+#include "proto/policy.pb.h"
 
 namespace server {
 
@@ -31,6 +32,7 @@ inline Methods ListMethods() {
         v3lockpb::LockRequest::descriptor()->file(),
         v3electionpb::LeaderRequest::descriptor()->file(),
         datum::limits::Limit::descriptor()->file(), datum::config::Change::descriptor()->file(),
+        datum::policy::Policy::descriptor()->file(),
         datum::format::MemberBuild::descriptor()->file(),
         datum::archive::StatusRequest::descriptor()->file(),
         datum::applications::Application::descriptor()->file(),

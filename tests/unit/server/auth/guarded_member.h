@@ -33,6 +33,7 @@
 #include "server/console/reports/watchers_report.h"
 #include "server/limits/limit_service.h"
 #include "server/members/cluster_format.h"
+#include "server/policy/policies.h"
 #include "server/replica/configuration_changer.h"
 #include "server/replica/transfers.h"
 #include "store/watch/watch_hub.h"
@@ -78,6 +79,7 @@ class GuardedMember {
     configuration.Register(&registry);
     browse.Register(&registry);
     retention.Register(&registry);
+    policies.Register(&registry);
     formats.Register(&registry);
     archives.Register(&registry);
     registry.AddStream(kSnapshotMethod, [](std::shared_ptr<rpc::Stream>) {
@@ -178,6 +180,7 @@ class GuardedMember {
 
   LoneClock clock;
   int64_t unix_seconds = 1'800'000'000;
+  int64_t time_ms = 0;
   LoneReplica replica;
   MachineState state{replica.machine()};
   // Passwords that are checked later, one call of the front one at a time. Otherwise at once.
@@ -193,7 +196,10 @@ class GuardedMember {
                                 return true;
                               }};
   int passwords_checked = 0;
-  Gate gate{{.cluster_id = 11, .member_id = 22}, &replica, &clock, &authenticator};
+  Gate gate{{.cluster_id = 11, .member_id = 22, .calendar_ms = [this] { return time_ms; }},
+            &replica,
+            &clock,
+            &authenticator};
   Quota quota{&state, 1 << 30};
   SpaceGate space{&gate, &state, &quota};
   AnswerMemory memory{1 << 30, 10};
@@ -225,6 +231,7 @@ class GuardedMember {
   BrowseService browse{&gate, &state, &memory, RunNow};
   RetentionService retention{&gate, &state, &quota,
                              [](const GoOn& go_on) { go_on(absl::OkStatus()); }};
+  policy::Policies policies{&gate, &space, &state, &memory, RunNow, RunNow};
   archive::NoArchive no_archive{&gate, &state};
   archive::ArchiveService archives{&gate, &state, &no_archive, [](const auto& job) {
                                      job();

@@ -102,6 +102,18 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.config.Configuration/RetentionRemove", "", admin},
       {"/datum.config.Configuration/RetentionPurge", "", admin},
       {"/datum.config.Configuration/RetentionList", "", admin},
+      // docs/api/policies.md
+      {"/datum.policy.Policies/Set", "", admin},
+      {"/datum.policy.Policies/Remove", "", admin},
+      {"/datum.policy.Policies/List", "", admin},
+      {"/datum.policy.Policies/Scan", "", admin},
+      {"/datum.policy.Policies/Check", "", user},
+      {"/datum.policy.Proposals/Propose", "", user},
+      {"/datum.policy.Proposals/List", "", user},
+      {"/datum.policy.Proposals/Show", "", user},
+      {"/datum.policy.Proposals/Approve", "", user},
+      {"/datum.policy.Proposals/Reject", "", user},
+      {"/datum.policy.Proposals/Withdraw", "", user},
       // docs/api/console.md
       {"/datum.console.Console/Session", "", Answer::kAllowed},
       {"/datum.console.Console/Folder", "separator: '/'", user},

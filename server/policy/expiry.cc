@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/expiry.h"
+
+#include <cstdint>
+#include <memory>
+
+#include "store/policy/policy_state.h"
+
+namespace server::policy {
+
+void Expiry::Step() {
+  if (gate_->Now() < next_) return;
+  next_ = gate_->Now() + std::chrono::seconds(1);
+  const raft::NodeStatus status = gate_->replica().status();
+  if (status.leader != status.self || !gate_->CheckInCharge().ok()) return;
+  const int64_t time_ms = gate_->CalendarMs();
+  bool is_due = false;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    for (const auto& [id, record] : view->policy->proposals) {
+      is_due |= store::DueTimeMs(record->proposal()) <= time_ms;
+    }
+    return absl::OkStatus();
+  };
+  // Only a cluster that has the format of this command can have a proposal.
+  if (!state_->WithView(look).ok() || !is_due) return;
+  etcdserverpb::InternalRaftRequest command;
+  command.set_by_server(true);
+  command.set_time_ms(static_cast<uint64_t>(time_ms));
+  command.mutable_policy()->set_expire(true);
+  gate_->replica().Publish(command.SerializeAsString(), next_, [](const raft::PublishOutcome&) {});
+}
+
+}  // namespace server::policy

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/judge.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "server/nacos/layout.h"
+#include "server/policy/values/check.h"
+
+namespace server::policy {
+namespace {
+
+using store::Policy;
+
+constexpr size_t kPrefixBytesMax = 1024;
+constexpr int kApprovalsMax = 10;
+constexpr size_t kExplanationBytesMax = 400;
+
+Language LanguageOf(const Policy& policy, Language of_key) {
+  switch (policy.language()) {
+    case Policy::JSON:
+      return Language::kJson;
+    case Policy::YAML:
+      return Language::kYaml;
+    case Policy::PROPERTIES:
+      return Language::kProperties;
+    default:
+      return of_key;
+  }
+}
+
+Violation ViolationOf(std::string_view key, const Mistake& mistake) {
+  Violation violation;
+  violation.set_key(std::string(key));
+  violation.set_line(static_cast<int32_t>(mistake.line));
+  violation.set_path(base::AsUtf8(mistake.path, kExplanationBytesMax));
+  violation.set_reason(base::AsUtf8(mistake.reason, kExplanationBytesMax));
+  return violation;
+}
+
+template <typename... Parts>
+absl::Status InvalidPolicy(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat("datum: the policy is not valid: ", parts...));
+}
+
+}  // namespace
+
+Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
+  if (policy.schema().empty()) return nullptr;
+  const std::lock_guard lock(mutex_);
+  const auto [entry, is_new] = schemas_.try_emplace(&policy);
+  if (is_new) entry->second = Schema::Compile(policy.schema());
+  return entry->second;
+}
+
+absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view value,
+                                     const NacosTypes& types) const {
+  Verdict verdict;
+  std::string_view name = store::GoverningKey(key);
+  const std::string_view suffix = key.substr(name.size());
+  if (suffix == nacos::kMetaSuffix || policies_->Find(key, store::ChecksValues) == nullptr) {
+    return verdict;
+  }
+  std::optional<nacos::Gray> gray;
+  if (suffix == nacos::kBetaSuffix || suffix.starts_with(nacos::kTagSuffix)) {
+    gray = nacos::Gray::Decode(value);
+    if (!gray.has_value())
+      return Verdict{ViolationOf(key, {.reason = "it is no beta or tag release"})};
+    value = gray->content;
+  } else {
+    name = key;
+  }
+  Language of_key = LanguageOfName(name);
+  if (of_key == Language::kNone) {
+    ASSIGN_OR_RETURN(of_key, types.Of(name));
+  }
+  policies_->Find(key, [&](const Policy& policy) {
+    if (!store::ChecksValues(policy)) return false;
+    const Language language = LanguageOf(policy, of_key);
+    verdict.is_unchecked |= language == Language::kNone && policy.schema().empty();
+    const Compiled schema = SchemaOf(policy);
+    // A member of another version has accepted it.
+    const std::optional<Mistake> mistake =
+        schema.ok() ? CheckValue(value, language, schema->get())
+                    : Mistake{.reason = absl::StrCat("this member cannot use the schema: ",
+                                                     schema.status().message())};
+    if (mistake.has_value()) verdict.violation = ViolationOf(key, *mistake);
+    return mistake.has_value();
+  });
+  return verdict;
+}
+
+absl::Status CheckPolicy(const Policy& policy) {
+  if (policy.prefix().size() > kPrefixBytesMax) {
+    return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");
+  }
+  if (policy.approvals() < 0 || policy.approvals() > kApprovalsMax) {
+    return InvalidPolicy("it can ask for 0 to ", kApprovalsMax, " approvals");
+  }
+  if (!store::ChecksValues(policy) && policy.approvals() == 0) {
+    return InvalidPolicy("it needs a check of the syntax, a schema or approvals");
+  }
+  if (!Policy::Language_IsValid(policy.language()))
+    return InvalidPolicy("its language is not known");
+  if (!store::ChecksValues(policy) && policy.language() != Policy::BY_NAME) {
+    return InvalidPolicy("a language needs a check of the syntax or a schema");
+  }
+  if (policy.prefix().size() > 1 && policy.prefix().starts_with('/') &&
+      policy.match().starts_with(policy.prefix())) {
+    return InvalidPolicy("the pattern is for the rest of a key, so it must not repeat the prefix");
+  }
+  absl::Status checked = store::KeyPattern::Check(policy.match());
+  if (checked.ok() && !policy.schema().empty()) checked = Schema::Compile(policy.schema()).status();
+  return checked.ok() ? checked : InvalidPolicy(checked.message());
+}
+
+}  // namespace server::policy

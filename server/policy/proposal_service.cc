@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/proposal_service.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "base/sha256.h"
+#include "base/status.h"
+#include "server/configuration/edits.h"
+#include "server/configuration/header.h"
+#include "server/policy/proposal_reads.h"
+#include "store/format/errors.h"
+#include "store/kv/txn.h"
+#include "store/policy/policy_state.h"
+
+namespace server::policy {
+namespace {
+
+namespace api = datum::policy;
+
+constexpr size_t kPlanBytesMax = api::ProposeRequest::PLAN_BYTES_MAX;
+constexpr int64_t kDaySeconds = int64_t{24} * 3600;
+constexpr int64_t kDefaultTtlSeconds = 7 * kDaySeconds;
+constexpr int64_t kTtlSecondsMax = 30 * kDaySeconds;
+
+void KeysOfProposal(const api::ProposeRequest& request, RequestKeys* keys) {
+  KeysOfApply(request.plan(), keys);
+}
+
+constexpr Method kPropose = {
+    .path = "/datum.policy.Proposals/Propose",
+    .routes = {"/datum/v1/proposal/propose"},
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<api::ProposeRequest, KeysOfProposal>,
+    .request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX,
+    .audited_fields = "plan edits key action mod_revision message prefix unchanged_since",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kListProposals = {
+    .path = "/datum.policy.Proposals/List",
+    .routes = {"/datum/v1/proposal/list"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+};
+
+constexpr Method kShowProposal = {
+    .path = "/datum.policy.Proposals/Show",
+    .routes = {"/datum/v1/proposal/show"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "id",
+    .load = MethodLoad::kRead,
+};
+
+constexpr Method kApproveProposal = {
+    .path = "/datum.policy.Proposals/Approve",
+    .routes = {"/datum/v1/proposal/approve"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "id digest",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kRejectProposal = {
+    .path = "/datum.policy.Proposals/Reject",
+    .routes = {"/datum/v1/proposal/reject"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "id reason",
+    .load = MethodLoad::kWrite,
+};
+
+constexpr Method kWithdrawProposal = {
+    .path = "/datum.policy.Proposals/Withdraw",
+    .routes = {"/datum/v1/proposal/withdraw"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "id reason",
+    .load = MethodLoad::kWrite,
+};
+
+template <typename... Parts>
+absl::Status NotProposed(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat("datum: nothing was proposed: ", parts...));
+}
+
+absl::Status CheckProposal(const api::ProposeRequest& request) {
+  const datum::config::ApplyRequest& plan = request.plan();
+  if (request.ttl_seconds() < 0 || request.ttl_seconds() > kTtlSecondsMax) {
+    return NotProposed("a proposal can stay open for at most 30 days");
+  }
+  if (const size_t bytes = plan.ByteSizeLong(); bytes > kPlanBytesMax) {
+    return NotProposed("the plan has ", bytes, " bytes, and the limit is ", kPlanBytesMax,
+                       ". Split it by prefix");
+  }
+  if (!plan.bypass_reason().empty()) return NotProposed("a bypass needs no proposal");
+  bool has_change = false;
+  for (const datum::config::Edit& edit : plan.edits()) {
+    if (edit.lease() != 0) return NotProposed(store::KeyInError(edit.key()), " has a lease");
+    has_change |= edit.action() == datum::config::Edit::PUT ||
+                  (edit.action() == datum::config::Edit::DELETE && edit.mod_revision() != 0);
+  }
+  return has_change ? absl::OkStatus() : NotProposed("the plan changes no key");
+}
+
+absl::Status PlanOutdated() { return FromStore(store::ErrorStatus(store::Error::kPlanOutdated)); }
+
+}  // namespace
+
+template <typename Request, typename Response, typename Read>
+rpc::UnaryHandler ProposalService::Reading(Read read) const {
+  return reads_->Handler<Request, Response>(
+      [](Request*) { return absl::OkStatus(); },
+      [this, read](const store::View& view, const store::Caller& caller, const Request& request,
+                   Response* response) {
+        FillHeader(*gate_, view.numbers.revision, response->mutable_header());
+        return read(view, caller, gate_->CalendarMs(), request, response);
+      });
+}
+
+void ProposalService::Register(MethodRegistry* registry) const {
+  registry->AddUnary(kPropose, rpc::TypedUnary<api::ProposeRequest>(
+                                   std::bind_front(&ProposalService::Propose, this)));
+  registry->AddUnary(kListProposals,
+                     Reading<api::ProposalListRequest, api::ProposalListResponse>(ListProposals));
+  registry->AddUnary(kShowProposal, Reading<api::ShowRequest, api::ShowResponse>(ShowProposal));
+  registry->AddUnary(kApproveProposal, rpc::TypedUnary<api::ApproveRequest>(
+                                           std::bind_front(&ProposalService::Approve, this)));
+  for (const bool rejects : {true, false}) {
+    registry->AddUnary(rejects ? kRejectProposal : kWithdrawProposal,
+                       rpc::TypedUnary<api::CloseRequest>(
+                           std::bind_front(&ProposalService::Close, this, rejects)));
+  }
+}
+
+rpc::UnaryDone ProposalService::Responder(rpc::UnaryDone done, FindConflict find_conflict) const {
+  return [this, done = std::move(done), find_conflict = std::move(find_conflict)](
+             const absl::Status& status, const std::string& answer) {
+    api::ProposalResponse response;
+    const bool is_applied = status.ok() && rpc::Parse(answer, response.mutable_proposal());
+    const bool is_outdated = is_applied ? response.proposal().state() == api::Proposal::OUTDATED
+                                        : status == PlanOutdated();
+    if (!is_outdated || !find_conflict) {
+      FillHeader(*gate_, state_->revision(), response.mutable_header());
+      return rpc::Reply(done, status, response);
+    }
+    // Apply has checked the right to read all these keys.
+    reads_->threads()([this, done, find_conflict](const absl::Status& ready) {
+      if (!ready.ok()) return done(PlanOutdated(), "");
+      done(FromStore(state_->WithView([&](const auto& view) { return find_conflict(*view); })), "");
+    });
+  };
+}
+
+void ProposalService::Propose(const rpc::Call& call, api::ProposeRequest request,
+                              rpc::UnaryDone done) const {
+  const absl::Status checked = CheckProposal(request);
+  if (!checked.ok()) return done(checked, "");
+  const auto plan =
+      std::make_shared<datum::config::ApplyRequest>(std::move(*request.mutable_plan()));
+  auto command = CommandOf(plan.get(), gate_->options().max_request_bytes);
+  if (!command.ok()) return done(command.status(), "");
+  base::Sha256 digest;
+  digest.Add(command->SerializeAsString());
+  api::Command::Propose& propose = *command->mutable_policy()->mutable_propose();
+  propose.set_digest(absl::BytesToHexString(digest.Finish()));
+  propose.set_ttl_seconds(request.ttl_seconds() == 0 ? kDefaultTtlSeconds : request.ttl_seconds());
+  done = Responder(std::move(done), [plan](const auto& view) { return ConflictIn(view, *plan); });
+  if (store::HasPut(command->txn())) return space_->Publish(call, *command, std::move(done));
+  gate_->Publish(call, *command, std::move(done));
+}
+
+void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& request,
+                              rpc::UnaryDone done) const {
+  if (request.digest().size() != 2 * base::kSha256Bytes) {
+    return done(
+        absl::InvalidArgumentError("datum: an approval needs the proposal's digest of 64 digits"),
+        "");
+  }
+  etcdserverpb::InternalRaftRequest command;
+  *command.mutable_policy()->mutable_approve() = request;
+  const auto find_conflict = [id = request.id()](const store::View& view) -> absl::Status {
+    if (view.policy->FindProposal(id) == nullptr) return PlanOutdated();
+    ASSIGN_OR_RETURN(auto plan, store::ReadOutline(*view.reader, id));
+    return ConflictIn(view, RequestOfPlan(std::move(plan)));
+  };
+  // The values count towards the quota already.
+  gate_->Publish(call, command, Responder(std::move(done), find_conflict));
+}
+
+void ProposalService::Close(bool rejects, const rpc::Call& call, api::CloseRequest request,
+                            rpc::UnaryDone done) const {
+  if (request.reason().size() > store::kMessageBytesMax) {
+    return done(absl::InvalidArgumentError("datum: the reason is longer than 1024 bytes"), "");
+  }
+  etcdserverpb::InternalRaftRequest command;
+  api::Command& close = *command.mutable_policy();
+  *(rejects ? close.mutable_reject() : close.mutable_withdraw()) = std::move(request);
+  gate_->Publish(call, command, Responder(std::move(done)));
+}
+
+}  // namespace server::policy

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// proposal_service.h: the service datum.policy.Proposals. Apply decides who may do what
+// (store/policy/review.h).
+//
+// Threads: any.
+
+#pragma once
+
+#include <functional>
+
+#include "absl/status/status.h"
+#include "server/configuration/view_reads.h"
+#include "server/methods/method_registry.h"
+#include "server/replica/space_gate.h"
+
+namespace server::policy {
+
+class ProposalService {
+ public:
+  // All, and this object, must outlive the handlers.
+  ProposalService(const Gate* gate, const SpaceGate* space, const State* state,
+                  const ViewReads* reads)
+      : gate_(gate), space_(space), state_(state), reads_(reads) {}
+
+  void Register(MethodRegistry* registry) const;
+
+ private:
+  using FindConflict = std::function<absl::Status(const store::View& view)>;
+
+  void Propose(const rpc::Call& call, datum::policy::ProposeRequest request,
+               rpc::UnaryDone done) const;
+  void Approve(const rpc::Call& call, const datum::policy::ApproveRequest& request,
+               rpc::UnaryDone done) const;
+  void Close(bool rejects, const rpc::Call& call, datum::policy::CloseRequest request,
+             rpc::UnaryDone done) const;
+  // Turns the result of apply into the response. If keys have changed, `find_conflict` names them.
+  rpc::UnaryDone Responder(rpc::UnaryDone done, FindConflict find_conflict = nullptr) const;
+  template <typename Request, typename Response, typename Read>
+  rpc::UnaryHandler Reading(Read read) const;
+
+  const Gate* const gate_;
+  const SpaceGate* const space_;
+  const State* const state_;
+  const ViewReads* const reads_;
+};
+
+}  // namespace server::policy

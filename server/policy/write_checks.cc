@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/policy/write_checks.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "base/status.h"
+#include "server/policy/violation_text.h"
+#include "server/replica/errors.h"
+#include "store/format/errors.h"
+#include "store/policy/plans.h"
+#include "store/policy/policy_state.h"
+
+namespace server::policy {
+namespace {
+
+using etcdserverpb::InternalRaftRequest;
+using etcdserverpb::PutRequest;
+using TestPut = absl::FunctionRef<bool(const PutRequest&)>;
+
+bool AnyPut(const etcdserverpb::TxnRequest& txn, TestPut test) {
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *branch) {
+      if (operation.has_request_put() && test(operation.request_put())) return true;
+      if (operation.has_request_txn() && AnyPut(operation.request_txn(), test)) return true;
+    }
+  }
+  return false;
+}
+
+// Leaves out the puts that keep their value.
+bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
+  const auto is_new = [&](const PutRequest& put) { return !put.ignore_value() && test(put); };
+  return command.has_put() ? is_new(command.put()) : AnyPut(command.txn(), is_new);
+}
+
+// The command that writes what an approval would. Nothing if apply will not get to its values.
+absl::StatusOr<std::optional<InternalRaftRequest>> ApprovedWrite(const store::View& view,
+                                                                 int64_t id,
+                                                                 const store::Access& access) {
+  const store::ProposalRecord* const record = view.policy->FindProposal(id);
+  if (record == nullptr || record->proposal().state() != store::Proposal::OPEN) return std::nullopt;
+  InternalRaftRequest write;
+  ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
+  if (!store::CheckMayWrite(write.txn(), access).ok()) return std::nullopt;
+  RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
+  return write;
+}
+
+}  // namespace
+
+bool WriteChecks::Concerns(const InternalRaftRequest& command) const {
+  bool concerns = false;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    const store::PolicySet& policies = *view->policy->policies;
+    const auto is_covered = [&](const PutRequest& put) {
+      return policies.Find(put.key(), store::ChecksValues) != nullptr;
+    };
+    concerns =
+        !policies.empty() && (command.policy().has_approve() || AnyNewValue(command, is_covered));
+    return absl::OkStatus();
+  };
+  return state_->WithView(look).ok() && concerns;
+}
+
+void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& command, Done done) {
+  const size_t bytes = command.ByteSizeLong();
+  const auto check = [this, &call, &command](const absl::Status& ready) {
+    return ready.ok() ? CheckNow(call, command) : ready;
+  };
+  queue_->Run(call, bytes, [this, &call, bytes, check, done](const absl::Status& ready) {
+    const absl::StatusOr<int64_t> checked = check(ready);
+    if (!absl::IsInvalidArgument(checked.status())) return done(checked);
+    // This member may not know yet that the policy is gone. Apply would not see a wrong refusal.
+    queue_->RunWhenCurrent(call, bytes,
+                           [check, done](const auto& current) { done(check(current)); });
+  });
+}
+
+absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
+                                              const InternalRaftRequest& command) {
+  ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+  // With 0, apply refuses the command for its own reason, or gives it back.
+  int64_t edition = 0;
+  std::vector<Violation> found;
+  const auto check = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
+    const store::Access access(*view->auth, caller);
+    std::optional<InternalRaftRequest> approved;
+    if (command.policy().has_approve()) {
+      ASSIGN_OR_RETURN(approved, ApprovedWrite(*view, command.policy().approve().id(), access));
+      if (!approved.has_value()) return absl::OkStatus();
+    }
+    // A stranger learns nothing about a schema, and gets no time for a check.
+    const auto is_denied = [&](const PutRequest& put) {
+      return !access.CheckWrite(put.key(), "").ok();
+    };
+    if (AnyNewValue(command, is_denied)) return absl::OkStatus();
+    ASSIGN_OR_RETURN(found, FindViolations(call, *view, approved ? *approved : command, 1));
+    edition = view->policy->counters.edition();
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(FromStore(state_->WithView(check)));
+  if (found.empty()) return edition;
+  return absl::InvalidArgumentError(
+      "datum: nothing was written, because a value breaks its policy: " +
+      TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+}
+
+absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
+    const rpc::Call& call, const store::View& view, const InternalRaftRequest& command,
+    size_t most) {
+  const std::shared_ptr<const Judge> judge = JudgeFor(view);
+  const NacosTypes types(&view, command.txn());
+  const base::TimePoint deadline = gate_->DeadlineOf(call);
+  std::vector<Violation> found;
+  const auto check = [&](const PutRequest& put) -> absl::Status {
+    if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
+    if (gate_->Now() >= deadline) {
+      return absl::ResourceExhaustedError(
+          "datum: nothing was written, because the check of the values took too long; split the "
+          "change");
+    }
+    ASSIGN_OR_RETURN(Verdict verdict, judge->Check(put.key(), put.value(), types));
+    if (verdict.violation.has_value()) found.push_back(*std::move(verdict.violation));
+    return absl::OkStatus();
+  };
+  absl::Status checked;
+  AnyNewValue(command, [&](const PutRequest& put) {
+    checked = check(put);
+    return !checked.ok() || found.size() >= most;
+  });
+  RETURN_IF_ERROR(checked);
+  return found;
+}
+
+std::shared_ptr<const Judge> WriteChecks::JudgeFor(const store::View& view) {
+  const std::lock_guard lock(mutex_);
+  if (judge_ == nullptr || &judge_->policies() != view.policy->policies.get()) {
+    judge_ = std::make_shared<Judge>(view.policy->policies);
+  }
+  return judge_;
+}
+
+}  // namespace server::policy

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// write_checks.h: checks the values of each write that passes the gate, and those of a proposal
+// again at each approval. All branches of a Txn are checked, because only apply knows which one
+// runs.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/policy/check_queue.h"
+#include "server/policy/judge.h"
+#include "server/replica/replica.h"
+#include "server/replica/value_checks.h"
+
+namespace server::policy {
+
+class WriteChecks final : public ValueChecks {
+ public:
+  // All must outlive this.
+  WriteChecks(const Gate* gate, const State* state, CheckQueue* queue)
+      : gate_(gate), state_(state), queue_(queue) {}
+
+  bool Concerns(const etcdserverpb::InternalRaftRequest& command) const override;
+  void Check(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& command,
+             Done done) override;
+
+  // The first `most` violations. Threads: those of the queue.
+  // Errors: those of the view's reads; a refusal if the call's time is over.
+  absl::StatusOr<std::vector<Violation>> FindViolations(
+      const rpc::Call& call, const store::View& view,
+      const etcdserverpb::InternalRaftRequest& command, size_t most);
+
+ private:
+  // Returns the checked edition, or InvalidArgument.
+  absl::StatusOr<int64_t> CheckNow(const rpc::Call& call,
+                                   const etcdserverpb::InternalRaftRequest& command);
+  std::shared_ptr<const Judge> JudgeFor(const store::View& view);
+
+  const Gate* const gate_;
+  const State* const state_;
+  CheckQueue* const queue_;
+  std::mutex mutex_;
+  std::shared_ptr<const Judge> judge_;  // guarded by mutex_
+};
+
+}  // namespace server::policy
