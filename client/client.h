@@ -43,6 +43,7 @@
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
 #include "proto/limits.pb.h"
+#include "proto/policy.pb.h"
 
 namespace client {
 
@@ -244,6 +245,30 @@ class Client {
   // What the applications have accepted or refused (docs/api/applications.md).
   absl::StatusOr<datum::applications::ListResponse> Applications(
       const datum::applications::ListRequest& request) const;
+
+  // Policies and proposals (docs/api/policies.md).
+  absl::StatusOr<datum::policy::SetResponse> PolicySet(
+      const datum::policy::SetRequest& request) const;
+  absl::StatusOr<datum::policy::RemoveResponse> PolicyRemove(
+      const datum::policy::RemoveRequest& request) const;
+  absl::StatusOr<datum::policy::ListResponse> PolicyList(
+      const datum::policy::ListRequest& request) const;
+  absl::StatusOr<datum::policy::ScanResponse> PolicyScan(
+      const datum::policy::ScanRequest& request) const;
+  absl::StatusOr<datum::policy::CheckResponse> PolicyCheck(
+      const datum::policy::CheckRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> Propose(
+      const datum::policy::ProposeRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalListResponse> ProposalList(
+      const datum::policy::ProposalListRequest& request) const;
+  absl::StatusOr<datum::policy::ShowResponse> ProposalShow(
+      const datum::policy::ShowRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> ProposalApprove(
+      const datum::policy::ApproveRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> ProposalReject(
+      const datum::policy::CloseRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> ProposalWithdraw(
+      const datum::policy::CloseRequest& request) const;
 
   // The format of the cluster and the versions of its members (docs/operations/upgrade.md).
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;

@@ -127,6 +127,8 @@ absl::Status Connections::Open() {
     endpoint.election = v3electionpb::Election::NewStub(channel);
     endpoint.limits = datum::limits::Limits::NewStub(channel);
     endpoint.configuration = datum::config::Configuration::NewStub(channel);
+    endpoint.policies = datum::policy::Policies::NewStub(channel);
+    endpoint.proposals = datum::policy::Proposals::NewStub(channel);
     endpoint.format = datum::format::ClusterFormat::NewStub(channel);
     endpoint.archive = datum::archive::Archive::NewStub(channel);
     endpoint.applications = datum::applications::Applications::NewStub(channel);

@@ -34,6 +34,7 @@
 #include "proto/etcd/v3election.grpc.pb.h"
 #include "proto/etcd/v3lock.grpc.pb.h"
 #include "proto/limits.grpc.pb.h"
+#include "proto/policy.grpc.pb.h"
 
 namespace client {
 
@@ -61,6 +62,8 @@ struct Endpoint {
   std::unique_ptr<v3electionpb::Election::Stub> election;
   std::unique_ptr<datum::limits::Limits::Stub> limits;
   std::unique_ptr<datum::config::Configuration::Stub> configuration;
+  std::unique_ptr<datum::policy::Policies::Stub> policies;
+  std::unique_ptr<datum::policy::Proposals::Stub> proposals;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
   std::unique_ptr<datum::archive::Archive::Stub> archive;
   std::unique_ptr<datum::applications::Applications::Stub> applications;

@@ -156,8 +156,11 @@ void AddVerbs(CLI::App* app, Arguments* arguments) {
     return AddVerb(app, name, help, verb, arguments);
   };
   AddGet(add("get", "Reads a key or a range of keys", Verb::kGet), &arguments->get);
-  AddPut(add("put", "Writes a key", Verb::kPut), &arguments->put);
-  AddDelete(add("del", "Deletes a key or a range of keys", Verb::kDelete), &arguments->del);
+  CLI::App* const put = add("put", "Writes a key", Verb::kPut);
+  AddPut(put, &arguments->put);
+  CLI::App* const del = add("del", "Deletes a key or a range of keys", Verb::kDelete);
+  AddDelete(del, &arguments->del);
+  for (CLI::App* const write : {put, del}) AddReviewFlags(write, &arguments->keys);
   CLI::App* txn = add("txn", "Runs a transaction that is read from stdin", Verb::kTxn);
   txn->add_flag("-i,--interactive", arguments->txn_interactive, "print what to enter next");
   AddNote(
@@ -308,12 +311,21 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kSearch:
     case Verb::kApplications:
     case Verb::kRetentionList:
+    case Verb::kPolicyList:
+    case Verb::kProposalList:
     case Verb::kLimitList:
     case Verb::kClusterStatus:
     case Verb::kArchiveList:
     case Verb::kArchiveVerify:
       return !fields;
     case Verb::kApply:
+    case Verb::kCopy:
+    case Verb::kPolicySet:
+    case Verb::kPolicyRemove:
+    case Verb::kProposalShow:
+    case Verb::kProposalApprove:
+    case Verb::kProposalReject:
+    case Verb::kProposalWithdraw:
     case Verb::kRollback:
     case Verb::kNacosImport:
     case Verb::kExport:

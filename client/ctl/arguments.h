@@ -79,6 +79,15 @@ enum class Verb {
   kRetentionRemove,
   kRetentionPurge,
   kRetentionList,
+  kPolicySet,
+  kPolicyRemove,
+  kPolicyList,
+  kProposalList,
+  kProposalShow,
+  kProposalApprove,
+  kProposalReject,
+  kProposalWithdraw,
+  kCopy,
   kNacosGrant,
   kNacosRevoke,
   kNacosMirror,
@@ -288,6 +297,12 @@ struct PrefixArguments {
   bool wait = false;
   absl::Duration wait_timeout = absl::Seconds(60);
   bool rollback_on_refusal = false;
+  bool propose = false;
+  // Zero: the server's default.
+  absl::Duration proposal_ttl;
+  std::string bypass_reason;
+  // The prefix that `copy` reads.
+  std::string source;
 };
 
 struct SyncArguments {
@@ -306,6 +321,21 @@ struct SearchArguments {
   bool ignore_case = false;
   int limit = 100;
   std::string page;
+};
+
+struct PolicyArguments {
+  // Without its schema.
+  datum::policy::Policy policy;
+  std::string schema_file;
+  bool dry_run = false;
+};
+
+struct ProposalArguments {
+  int64_t id = 0;
+  std::string digest;
+  std::string reason;
+  bool all = false;
+  bool for_me = false;
 };
 
 struct RetentionArguments {
@@ -379,6 +409,8 @@ struct Arguments {
   SyncArguments sync;
   SearchArguments search;
   RetentionArguments retention;
+  PolicyArguments policy;
+  ProposalArguments proposal;
   NacosArguments nacos;
   std::string shell;
   datum::limits::Limit limit;

@@ -56,6 +56,9 @@ int RunExport(Command* command);      // export.cc
 int RunDiff(Command* command);        // diff.cc
 int RunSearch(Command* command);      // search.cc
 int RunRetention(Command* command);   // retention.cc
+int RunCopy(Command* command);        // copy.cc
+int RunPolicy(Command* command);      // policies.cc
+int RunProposal(Command* command);    // proposals.cc
 int RunNacosGrant(Command* command);  // nacos_grant.cc
 int RunNacosMirror(Command* command);  // nacos_mirror.cc
 int RunNacos(Command* command);       // nacos_import.cc

@@ -22,6 +22,7 @@
 #include "client/ctl/completion.h"
 #include "client/ctl/connection_cause.h"
 #include "client/ctl/past.h"
+#include "client/ctl/planned_write.h"
 #include "client/ctl/print.h"
 #include "client/ctl/text.h"
 #include "client/ctl/txn.h"
@@ -42,7 +43,10 @@ std::string ReadStdin() {
 class PlainVerbs {
  public:
   explicit PlainVerbs(Command* command)
-      : arguments_(command->arguments), client_(*command->client), printer_(*command->printer) {}
+      : command_(*command),
+        arguments_(command->arguments),
+        client_(*command->client),
+        printer_(*command->printer) {}
 
   int Run() {
     switch (arguments_.verb) {
@@ -98,6 +102,7 @@ class PlainVerbs {
     const bool from_stdin = !arguments_.put.has_value && !arguments_.put.ignore_value;
     const auto request = RequestOf(arguments_.put, from_stdin ? ReadStdin() : "");
     if (!request.ok()) return Fail(request.status(), kBadUsage);
+    if (NeedsPlan(arguments_)) return PutByPlan(command_, *request);
     const auto response = client_.Put(*request);
     if (!response.ok()) return Fail(response.status(), kFailed);
     printer_.Put(*response);
@@ -107,6 +112,7 @@ class PlainVerbs {
   int Delete() {
     const auto request = RequestOf(arguments_.del);
     if (!request.ok()) return Fail(request.status(), kBadUsage);
+    if (arguments_.keys.propose) return DeleteByPlan(command_, *request);
     if (arguments_.del.has_range_end && !arguments_.del.range) {
       std::cerr << "Warning: the keys from " << GoQuoted(arguments_.del.key) << " up to "
                 << GoQuoted(arguments_.del.range_end)
@@ -114,6 +120,7 @@ class PlainVerbs {
                    "without this pause.\n";
       absl::SleepFor(absl::Seconds(2));
     }
+    if (NeedsPlan(arguments_)) return DeleteByPlan(command_, *request);
     const auto response = client_.DeleteRange(*request);
     if (!response.ok()) return Fail(response.status(), kFailed);
     printer_.Delete(*response);
@@ -217,6 +224,7 @@ class PlainVerbs {
 
   static std::string HexOf(uint64_t id) { return absl::StrCat(absl::Hex(id)); }
 
+  const Command& command_;
   const Arguments& arguments_;
   const Client& client_;
   Printer& printer_;
@@ -293,6 +301,18 @@ int Run(Command* command) {
     case Verb::kRetentionPurge:
     case Verb::kRetentionList:
       return RunRetention(command);
+    case Verb::kCopy:
+      return RunCopy(command);
+    case Verb::kPolicySet:
+    case Verb::kPolicyRemove:
+    case Verb::kPolicyList:
+      return RunPolicy(command);
+    case Verb::kProposalList:
+    case Verb::kProposalShow:
+    case Verb::kProposalApprove:
+    case Verb::kProposalReject:
+    case Verb::kProposalWithdraw:
+      return RunProposal(command);
     case Verb::kNacosGrant:
     case Verb::kNacosRevoke:
       return RunNacosGrant(command);
@@ -360,7 +380,8 @@ int Main(const std::vector<std::string>& line) {
   if (NeedsServer(arguments)) {
     ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
   }
-  if (verb == Verb::kApply || verb == Verb::kRollback || verb == Verb::kNacosImport) {
+  if (verb == Verb::kApply || verb == Verb::kRollback || verb == Verb::kNacosImport ||
+      verb == Verb::kCopy) {
     arguments.options.request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX;
     // A large change needs more than the usual time.
     if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Seconds(30);

@@ -48,17 +48,6 @@ std::optional<std::string_view> ValueOf(const KeysAtMoment& keys, const std::str
   return datum == nullptr ? std::nullopt : std::optional<std::string_view>(datum->value());
 }
 
-// Values must not act on the terminal. Line ends and tabs stay.
-std::string ForTerminal(const std::string& diff) {
-  std::string shown;
-  for (std::string_view rest = diff; !rest.empty();) {
-    const size_t end = rest.find_first_of("\t\n");
-    (shown += base::Printable(rest.substr(0, end))) += rest[end];
-    rest.remove_prefix(end + 1);
-  }
-  return shown;
-}
-
 // Names leave out `hidden_bytes` of each key. Returns true if there is a difference.
 bool Print(const KeysAtMoment& before, const KeysAtMoment& after, size_t hidden_bytes,
            bool is_json) {

@@ -57,6 +57,11 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
                        std::optional<Moment>* at);
 void AddConfigurationVerbs(CLI::App* app, Arguments* arguments);
 
+// flags_policies.cc
+// --message, --propose and --bypass.
+void AddReviewFlags(CLI::App* app, PrefixArguments* keys);
+void AddPolicyVerbs(CLI::App* app, Arguments* arguments);  // policy and proposal
+
 // flags_users.cc
 void AddUserFlags(CLI::App* app, Arguments* arguments);    // --user and --password
 void AddAccessVerbs(CLI::App* app, Arguments* arguments);  // auth, user, role and limit

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
-#include "base/utf8.h"
 #include "client/ctl/flags.h"
 #include "server/moments/when.h"
 
@@ -54,10 +53,7 @@ void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* 
 }
 
 void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
-  const auto check = [](const std::string& text) {
-    return base::IsUtf8(text) && text.size() <= 1024 ? "" : "it must be UTF-8, of up to 1024 bytes";
-  };
-  app->add_option("-m,--message", keys->message, "the reason, for the history")->check(check);
+  AddReviewFlags(app, keys);
   app->add_flag("--dry-run", keys->dry_run, "only print the plan");
 }
 
@@ -78,6 +74,7 @@ void AddWaitFlags(CLI::App* app, PrefixArguments* keys) {
       ->each([keys](const std::string& /*text*/) { keys->wait = true; });
   app->add_flag("--rollback-on-refusal", keys->rollback_on_refusal,
                 "wait, and undo the change if an application refuses it");
+  app->get_option("--propose")->excludes("--wait", "--wait-timeout", "--rollback-on-refusal");
 }
 
 void AddHistory(CLI::App* app, HistoryArguments* history) {
@@ -118,6 +115,18 @@ void AddRollback(CLI::App* app, PrefixArguments* keys) {
   app->add_flag("--partial", keys->partial,
                 "go on if the old state of some keys is not retained, and leave them as they are");
   AddNote(app, kWhenNote);
+}
+
+void AddCopy(CLI::App* app, PrefixArguments* keys) {
+  app->add_option("source", keys->source, "the prefix to read, such as /staging/")->required();
+  AddText(app, "target", &keys->prefix, "the prefix to write, such as /production/")->required();
+  app->add_flag("--prune", keys->prune, "delete the keys of the target that the source lacks");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these keys alone");
+  AddWriteFlags(app, keys);
+  AddWaitFlags(app, keys);
+  AddNote(app,
+          "Both prefixes get a slash if they have none at their end. Keys with a lease are left "
+          "alone.");
 }
 
 void AddExport(CLI::App* app, PrefixArguments* keys) {
@@ -331,6 +340,7 @@ void AddConfigurationVerbs(CLI::App* app, Arguments* arguments) {
   AddRollback(
       add("rollback", "Writes an old state of a prefix again. Only for Datum", Verb::kRollback),
       keys);
+  AddCopy(add("copy", "Writes one prefix onto another. Only for Datum", Verb::kCopy), keys);
   AddSearch(add("search", "Finds a text in names and values. Only for Datum", Verb::kSearch),
             &arguments->search);
   AddSync(add("sync", "Keeps a folder at the newest good revision. Only for Datum", Verb::kSync),
@@ -339,6 +349,7 @@ void AddConfigurationVerbs(CLI::App* app, Arguments* arguments) {
               Verb::kApplications),
           "prefix", &keys->prefix, "the prefix of the keys (default: all)");
   AddRetention(app, arguments);
+  AddPolicyVerbs(app, arguments);
   AddNacos(app, arguments);
   CLI::App* completion =
       AddVerb(app, "completion", "Prints a script for the Tab key", Verb::kCompletion, arguments);

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/status.h"
 #include "client/ctl/command.h"
@@ -35,6 +36,20 @@ std::string TimeOf(const Change& datum) {
                           absl::UTCTimeZone());
 }
 
+// It shares the cell of the user, because the message is the client's text and could imitate it.
+std::string WritersOf(const Change& change) {
+  std::string user = change.written_by().empty() ? kNotKnown : change.written_by();
+  const datum::config::Review& review = change.review();
+  if (!change.has_review()) return user;
+  // A comma would end the cell.
+  if (review.proposal() == 0) {
+    return absl::StrCat(user, " (bypassed the review: ",
+                        absl::StrReplaceAll(review.bypass_reason(), {{",", ";"}}), ")");
+  }
+  return absl::StrCat(user, " (proposal ", review.proposal(), " approved by ",
+                      absl::StrJoin(review.approvers(), " and "), ")");
+}
+
 // Scripts read these cells by their place, so the key and the message come last.
 void PrintRows(const HistoryResponse& history, const Arguments& arguments) {
   const HistoryArguments& wanted = arguments.history;
@@ -44,8 +59,7 @@ void PrintRows(const HistoryResponse& history, const Arguments& arguments) {
   Rows rows;
   for (const Change& change : history.changes()) {
     rows.push_back({absl::StrCat(change.mod_revision()), absl::StrCat(change.version()),
-                    TimeOf(change), change.written_by().empty() ? kNotKnown : change.written_by(),
-                    absl::StrCat(absl::Hex(change.lease())),
+                    TimeOf(change), WritersOf(change), absl::StrCat(absl::Hex(change.lease())),
                     change.deleted() ? "deleted" : absl::StrCat(change.value_size())});
     std::vector<std::string>& row = rows.back();
     const std::string value = arguments.hex ? HexEscaped(change.value()) : GoQuoted(change.value());

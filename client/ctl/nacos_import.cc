@@ -168,7 +168,7 @@ int RunNacos(Command* command) {
   const auto written =
       plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways);
   if (!written.ok()) return Fail(written.status(), kFailed);
-  if (keys.dry_run) return kDone;
+  if (keys.dry_run || keys.propose) return kDone;
   const absl::Status compared = CompareWithSource(*command, *import, *kept);
   return compared.ok() ? kDone : Fail(compared, kFailed);
 }

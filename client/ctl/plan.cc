@@ -10,6 +10,8 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/json.h"
+#include "client/ctl/policies.h"
 #include "client/ctl/text.h"
 
 namespace client {
@@ -107,7 +109,13 @@ void Plan::WarnOfDeletions() {
 }
 
 // The server checks this too, but a dry run must refuse what a real one would.
-absl::Status Plan::CheckLimits() const {
+absl::Status Plan::CheckLimits(bool proposes) const {
+  constexpr size_t kProposedBytesMax = datum::policy::ProposeRequest::PLAN_BYTES_MAX;
+  if (proposes && writes_ > 0 && request_.ByteSizeLong() > kProposedBytesMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("nothing was proposed: the plan has ", request_.ByteSizeLong(),
+                     " bytes, and the limit is ", kProposedBytesMax, ". Split it by prefix"));
+  }
   size_t bytes = request_.prefix().size();
   for (const Edit& edit : request_.edits()) bytes += edit.key().size() + edit.value().size();
   if (writes_ == 0 ||
@@ -133,15 +141,33 @@ std::string Plan::Json(int64_t revision) const {
     absl::StrAppend(json, R"({"key":")", absl::Base64Escape(line.first), R"(","action":")",
                     line.second.action, R"(","note":)", GoJsonString(line.second.note), "}");
   };
-  return absl::StrCat(R"({"planned_at":)", present_.revision, R"(,"revision":)", revision,
+  const std::string proposed = proposal_.id() == 0 ? "" : R"(,"proposal":)" + GoJson(proposal_);
+  return absl::StrCat(R"({"planned_at":)", present_.revision, R"(,"revision":)", revision, proposed,
                       R"(,"unchanged":)", unchanged_, R"(,"changes":[)",
                       absl::StrJoin(lines_, ",", add), "]}");
 }
 
+absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
+  const PrefixArguments& wanted = command.arguments.keys;
+  if (!wanted.propose) {
+    ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
+    return response.header().revision();
+  }
+  datum::policy::ProposeRequest request;
+  *request.mutable_plan() = request_;
+  request.set_ttl_seconds(absl::ToInt64Seconds(absl::Ceil(wanted.proposal_ttl, absl::Seconds(1))));
+  ASSIGN_OR_RETURN(const auto response, command.client->Propose(request));
+  proposal_ = response.proposal();
+  return 0;
+}
+
 absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& message, Asks asks) {
-  RETURN_IF_ERROR(CheckLimits());
+  const PrefixArguments& wanted = command.arguments.keys;
+  request_.set_message(message);
+  request_.set_bypass_reason(wanted.bypass_reason);
+  RETURN_IF_ERROR(CheckLimits(wanted.propose));
   const bool is_json = command.arguments.format == OutputFormat::kJson;
-  const bool writes = writes_ > 0 && !command.arguments.keys.dry_run;
+  const bool writes = writes_ > 0 && !wanted.dry_run;
   if (!writes) asks = Asks::kNever;
   if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
@@ -151,22 +177,34 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
     }
     out << Summary() << std::endl;
   }
-  RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks, "Write this?"));
-  int64_t revision = 0;
-  if (writes) {
-    request_.set_message(message);
-    ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
-    revision = response.header().revision();
+  if (writes_ > 0 && (!writes || WillAsk(command.arguments, surprises_, asks))) {
+    RETURN_IF_ERROR(AskPolicies(command, request_));
   }
+  RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks,
+                          wanted.propose ? "Propose this?" : "Write this?"));
+  const absl::StatusOr<int64_t> submitted = writes ? Submit(command) : 0;
+  // A refusal names only the first bad value.
+  if (absl::IsInvalidArgument(submitted.status())) {
+    if (absl::Status all = AskPolicies(command, request_); absl::IsInvalidArgument(all)) return all;
+  }
+  RETURN_IF_ERROR(submitted.status());
+  const int64_t revision = *submitted;
   if (is_json) {
     std::cout << Json(revision) << "\n";
+  } else if (proposal_.id() != 0) {
+    std::cout << "Proposal " << proposal_.id() << " is open, with " << proposal_.approvers_size()
+              << " of " << proposal_.approvals_needed() << " approvals\n";
+    std::cerr << "Another user approves it in the console, or with: datumctl proposal approve "
+              << proposal_.id() << "\n";
   } else {
     std::cout << (writes ? absl::StrCat("Written as revision ", revision) : "Nothing was written")
               << "\n";
   }
-  if (writes) {
+  if (revision != 0) {
     const std::string scope = prefix().empty() ? CommonFolder(Keys(kChanged)) : prefix();
-    PrintUndo(command.arguments, "rollback", scope, {"--undo", absl::StrCat(revision)});
+    std::vector<std::string> flags = {"--undo", absl::StrCat(revision)};
+    if (!wanted.bypass_reason.empty()) flags.emplace_back("--propose");
+    PrintUndo(command.arguments, "rollback", scope, flags);
   }
   return revision;
 }
@@ -175,6 +213,7 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
                                    const std::string& message) const {
   ApplyRequest inverse;
   inverse.set_message(message);
+  inverse.set_bypass_reason(request_.bypass_reason());
   for (const Edit& done : request_.edits()) {
     if (done.action() == Edit::CHECK) continue;
     const Change* const before = present_.Find(done.key());

@@ -38,7 +38,8 @@ class Plan {
   // Warns if the plan so far deletes most of the present keys, or one with a lease.
   void WarnOfDeletions();
 
-  // Prints the plan, and writes it unless that is a dry run. Returns the new revision, or 0.
+  // Prints the plan, and writes or proposes it unless that is a dry run. Returns the new revision,
+  // or 0.
   absl::StatusOr<int64_t> Run(const Command& command, const std::string& message, Asks asks);
   // Takes back what Run has written as `revision`, unless one of those keys has changed again.
   // Returns the new revision.
@@ -52,7 +53,9 @@ class Plan {
   };
 
   datum::config::Edit* AddEdit(const std::string& key, datum::config::Edit::Action action);
-  absl::Status CheckLimits() const;
+  absl::Status CheckLimits(bool proposes) const;
+  // Returns the new revision. A proposal has none, and sets `proposal_`.
+  absl::StatusOr<int64_t> Submit(const Command& command);
   std::string Summary() const;
   // `revision` is 0 if nothing was written.
   std::string Json(int64_t revision) const;
@@ -62,6 +65,7 @@ class Plan {
   // By key. Unchanged keys have none.
   std::map<std::string, Line> lines_;
   Surprises surprises_;
+  datum::policy::Proposal proposal_;
   int writes_ = 0;
   int unchanged_ = 0;
 };

@@ -121,4 +121,14 @@ std::string UnifiedDiff(std::string_view name, std::optional<std::string_view> b
                       Hunks(RowsOf(LinesOf(before.value_or("")), LinesOf(after.value_or("")))));
 }
 
+std::string ForTerminal(const std::string& diff) {
+  std::string shown;
+  for (std::string_view rest = diff; !rest.empty();) {
+    const size_t end = rest.find_first_of("\t\n");
+    (shown += base::Printable(rest.substr(0, end))) += rest[end];
+    rest.remove_prefix(end + 1);
+  }
+  return shown;
+}
+
 }  // namespace client

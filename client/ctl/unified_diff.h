@@ -16,4 +16,7 @@ namespace client {
 std::string UnifiedDiff(std::string_view name, std::optional<std::string_view> before,
                         std::optional<std::string_view> after);
 
+// Values must not act on the terminal. Line ends and tabs stay.
+std::string ForTerminal(const std::string& diff);
+
 }  // namespace client

@@ -97,6 +97,7 @@
                     <include>cluster_format.proto</include>
                     <include>configuration.proto</include>
                     <include>limits.proto</include>
+                    <include>policy.proto</include>
                   </includes>
                 </resource>
               </resources>

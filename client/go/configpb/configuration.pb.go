@@ -75,7 +75,7 @@ func (x SearchRequest_Scope) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SearchRequest_Scope.Descriptor instead.
 func (SearchRequest_Scope) EnumDescriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{7, 0}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{8, 0}
 }
 
 type Edit_Action int32
@@ -125,7 +125,7 @@ func (x Edit_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Edit_Action.Descriptor instead.
 func (Edit_Action) EnumDescriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{10, 0}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{11, 0}
 }
 
 type ApplyRequest_Limit int32
@@ -179,7 +179,7 @@ func (x ApplyRequest_Limit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ApplyRequest_Limit.Descriptor instead.
 func (ApplyRequest_Limit) EnumDescriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{11, 0}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{12, 0}
 }
 
 type Header struct {
@@ -351,6 +351,68 @@ func (*Moment_TimeMs) isMoment_Moment() {}
 
 func (*Moment_AgoMs) isMoment_Moment() {}
 
+// How a change has passed a review (policy.proto). Only the server sets this.
+type Review struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Proposal  int64                  `protobuf:"varint,1,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	Approvers []string               `protobuf:"bytes,2,rep,name=approvers,proto3" json:"approvers,omitempty"`
+	// In place of the other two.
+	BypassReason  string `protobuf:"bytes,3,opt,name=bypass_reason,json=bypassReason,proto3" json:"bypass_reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Review) Reset() {
+	*x = Review{}
+	mi := &file_proto_configuration_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Review) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Review) ProtoMessage() {}
+
+func (x *Review) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_configuration_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Review.ProtoReflect.Descriptor instead.
+func (*Review) Descriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Review) GetProposal() int64 {
+	if x != nil {
+		return x.Proposal
+	}
+	return 0
+}
+
+func (x *Review) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
+}
+
+func (x *Review) GetBypassReason() string {
+	if x != nil {
+		return x.BypassReason
+	}
+	return ""
+}
+
 // A put or a deletion of one key. The fields that etcd's KeyValue has mean the same here.
 type Change struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -366,14 +428,15 @@ type Change struct {
 	Message     string `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
 	Deleted     bool   `protobuf:"varint,10,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// Also set if the value is left out.
-	ValueSize     int64 `protobuf:"varint,11,opt,name=value_size,json=valueSize,proto3" json:"value_size,omitempty"`
+	ValueSize     int64   `protobuf:"varint,11,opt,name=value_size,json=valueSize,proto3" json:"value_size,omitempty"`
+	Review        *Review `protobuf:"bytes,12,opt,name=review,proto3" json:"review,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_proto_configuration_proto_msgTypes[2]
+	mi := &file_proto_configuration_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +448,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[2]
+	mi := &file_proto_configuration_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +461,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{2}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Change) GetKey() []byte {
@@ -478,6 +541,13 @@ func (x *Change) GetValueSize() int64 {
 	return 0
 }
 
+func (x *Change) GetReview() *Review {
+	if x != nil {
+		return x.Review
+	}
+	return nil
+}
+
 type HistoryRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Key      []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -495,7 +565,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[3]
+	mi := &file_proto_configuration_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -507,7 +577,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[3]
+	mi := &file_proto_configuration_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -520,7 +590,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{3}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *HistoryRequest) GetKey() []byte {
@@ -580,7 +650,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[4]
+	mi := &file_proto_configuration_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -592,7 +662,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[4]
+	mi := &file_proto_configuration_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -605,7 +675,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{4}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *HistoryResponse) GetHeader() *Header {
@@ -653,7 +723,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[5]
+	mi := &file_proto_configuration_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +735,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[5]
+	mi := &file_proto_configuration_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +748,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{5}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadRequest) GetKey() []byte {
@@ -742,7 +812,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[6]
+	mi := &file_proto_configuration_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -754,7 +824,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[6]
+	mi := &file_proto_configuration_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -767,7 +837,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{6}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReadResponse) GetHeader() *Header {
@@ -830,7 +900,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[7]
+	mi := &file_proto_configuration_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +912,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[7]
+	mi := &file_proto_configuration_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +925,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{7}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SearchRequest) GetPrefix() []byte {
@@ -914,7 +984,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_proto_configuration_proto_msgTypes[8]
+	mi := &file_proto_configuration_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -926,7 +996,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[8]
+	mi := &file_proto_configuration_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -939,7 +1009,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{8}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Hit) GetKey() []byte {
@@ -984,7 +1054,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[9]
+	mi := &file_proto_configuration_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -996,7 +1066,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[9]
+	mi := &file_proto_configuration_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1009,7 +1079,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{9}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SearchResponse) GetHeader() *Header {
@@ -1054,7 +1124,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_proto_configuration_proto_msgTypes[10]
+	mi := &file_proto_configuration_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1136,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[10]
+	mi := &file_proto_configuration_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1149,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{10}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Edit) GetKey() []byte {
@@ -1126,13 +1196,16 @@ type ApplyRequest struct {
 	// If `unchanged_since` is set, no key with this prefix may be newer than that revision.
 	Prefix         []byte `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	UnchangedSince int64  `protobuf:"varint,4,opt,name=unchanged_since,json=unchangedSince,proto3" json:"unchanged_since,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// With a reason of up to 1,024 bytes, an administrator writes without approvals. The values are
+	// still checked.
+	BypassReason  string `protobuf:"bytes,5,opt,name=bypass_reason,json=bypassReason,proto3" json:"bypass_reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ApplyRequest) Reset() {
 	*x = ApplyRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[11]
+	mi := &file_proto_configuration_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1144,7 +1217,7 @@ func (x *ApplyRequest) String() string {
 func (*ApplyRequest) ProtoMessage() {}
 
 func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[11]
+	mi := &file_proto_configuration_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1157,7 +1230,7 @@ func (x *ApplyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{11}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ApplyRequest) GetEdits() []*Edit {
@@ -1188,6 +1261,13 @@ func (x *ApplyRequest) GetUnchangedSince() int64 {
 	return 0
 }
 
+func (x *ApplyRequest) GetBypassReason() string {
+	if x != nil {
+		return x.BypassReason
+	}
+	return ""
+}
+
 type ApplyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -1197,7 +1277,7 @@ type ApplyResponse struct {
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[12]
+	mi := &file_proto_configuration_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1209,7 +1289,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[12]
+	mi := &file_proto_configuration_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1222,7 +1302,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{12}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ApplyResponse) GetHeader() *Header {
@@ -1248,7 +1328,7 @@ type RetentionRule struct {
 
 func (x *RetentionRule) Reset() {
 	*x = RetentionRule{}
-	mi := &file_proto_configuration_proto_msgTypes[13]
+	mi := &file_proto_configuration_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1340,7 @@ func (x *RetentionRule) String() string {
 func (*RetentionRule) ProtoMessage() {}
 
 func (x *RetentionRule) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[13]
+	mi := &file_proto_configuration_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1353,7 @@ func (x *RetentionRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRule.ProtoReflect.Descriptor instead.
 func (*RetentionRule) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{13}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RetentionRule) GetPrefix() []byte {
@@ -1306,7 +1386,7 @@ type RetentionSetRequest struct {
 
 func (x *RetentionSetRequest) Reset() {
 	*x = RetentionSetRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1398,7 @@ func (x *RetentionSetRequest) String() string {
 func (*RetentionSetRequest) ProtoMessage() {}
 
 func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1411,7 @@ func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionSetRequest.ProtoReflect.Descriptor instead.
 func (*RetentionSetRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RetentionSetRequest) GetRule() *RetentionRule {
@@ -1350,7 +1430,7 @@ type RetentionRemoveRequest struct {
 
 func (x *RetentionRemoveRequest) Reset() {
 	*x = RetentionRemoveRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1442,7 @@ func (x *RetentionRemoveRequest) String() string {
 func (*RetentionRemoveRequest) ProtoMessage() {}
 
 func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1455,7 @@ func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRemoveRequest.ProtoReflect.Descriptor instead.
 func (*RetentionRemoveRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RetentionRemoveRequest) GetPrefix() []byte {
@@ -1395,7 +1475,7 @@ type RetentionPurgeRequest struct {
 
 func (x *RetentionPurgeRequest) Reset() {
 	*x = RetentionPurgeRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1407,7 +1487,7 @@ func (x *RetentionPurgeRequest) String() string {
 func (*RetentionPurgeRequest) ProtoMessage() {}
 
 func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1420,7 +1500,7 @@ func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPurgeRequest.ProtoReflect.Descriptor instead.
 func (*RetentionPurgeRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RetentionPurgeRequest) GetKey() []byte {
@@ -1445,7 +1525,7 @@ type RetentionListRequest struct {
 
 func (x *RetentionListRequest) Reset() {
 	*x = RetentionListRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1537,7 @@ func (x *RetentionListRequest) String() string {
 func (*RetentionListRequest) ProtoMessage() {}
 
 func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1550,7 @@ func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionListRequest.ProtoReflect.Descriptor instead.
 func (*RetentionListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
 }
 
 type RetentionResponse struct {
@@ -1489,7 +1569,7 @@ type RetentionResponse struct {
 
 func (x *RetentionResponse) Reset() {
 	*x = RetentionResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1581,7 @@ func (x *RetentionResponse) String() string {
 func (*RetentionResponse) ProtoMessage() {}
 
 func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1594,7 @@ func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionResponse.ProtoReflect.Descriptor instead.
 func (*RetentionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetentionResponse) GetHeader() *Header {
@@ -1567,7 +1647,11 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x03H\x00R\brevision\x12\x19\n" +
 	"\atime_ms\x18\x02 \x01(\x03H\x00R\x06timeMs\x12\x17\n" +
 	"\x06ago_ms\x18\x03 \x01(\x03H\x00R\x05agoMsB\b\n" +
-	"\x06moment\"\xc2\x02\n" +
+	"\x06moment\"g\n" +
+	"\x06Review\x12\x1a\n" +
+	"\bproposal\x18\x01 \x01(\x03R\bproposal\x12\x1c\n" +
+	"\tapprovers\x18\x02 \x03(\tR\tapprovers\x12#\n" +
+	"\rbypass_reason\x18\x03 \x01(\tR\fbypassReason\"\xf0\x02\n" +
 	"\x06Change\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12'\n" +
 	"\x0fcreate_revision\x18\x02 \x01(\x03R\x0ecreateRevision\x12!\n" +
@@ -1582,7 +1666,8 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\adeleted\x18\n" +
 	" \x01(\bR\adeleted\x12\x1d\n" +
 	"\n" +
-	"value_size\x18\v \x01(\x03R\tvalueSize\"\xb0\x01\n" +
+	"value_size\x18\v \x01(\x03R\tvalueSize\x12,\n" +
+	"\x06review\x18\f \x01(\v2\x14.datum.config.ReviewR\x06review\"\xb0\x01\n" +
 	"\x0eHistoryRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12$\n" +
@@ -1643,12 +1728,13 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\x03PUT\x10\x00\x12\n" +
 	"\n" +
 	"\x06DELETE\x10\x01\x12\t\n" +
-	"\x05CHECK\x10\x02\"\xe3\x01\n" +
+	"\x05CHECK\x10\x02\"\x88\x02\n" +
 	"\fApplyRequest\x12(\n" +
 	"\x05edits\x18\x01 \x03(\v2\x12.datum.config.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06prefix\x18\x03 \x01(\fR\x06prefix\x12'\n" +
-	"\x0funchanged_since\x18\x04 \x01(\x03R\x0eunchangedSince\"N\n" +
+	"\x0funchanged_since\x18\x04 \x01(\x03R\x0eunchangedSince\x12#\n" +
+	"\rbypass_reason\x18\x05 \x01(\tR\fbypassReason\"N\n" +
 	"\x05Limit\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x0f\n" +
 	"\tEDITS_MAX\x10І\x03\x12\x10\n" +
@@ -1702,68 +1788,70 @@ func file_proto_configuration_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_configuration_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_proto_configuration_proto_goTypes = []any{
 	(SearchRequest_Scope)(0),       // 0: datum.config.SearchRequest.Scope
 	(Edit_Action)(0),               // 1: datum.config.Edit.Action
 	(ApplyRequest_Limit)(0),        // 2: datum.config.ApplyRequest.Limit
 	(*Header)(nil),                 // 3: datum.config.Header
 	(*Moment)(nil),                 // 4: datum.config.Moment
-	(*Change)(nil),                 // 5: datum.config.Change
-	(*HistoryRequest)(nil),         // 6: datum.config.HistoryRequest
-	(*HistoryResponse)(nil),        // 7: datum.config.HistoryResponse
-	(*ReadRequest)(nil),            // 8: datum.config.ReadRequest
-	(*ReadResponse)(nil),           // 9: datum.config.ReadResponse
-	(*SearchRequest)(nil),          // 10: datum.config.SearchRequest
-	(*Hit)(nil),                    // 11: datum.config.Hit
-	(*SearchResponse)(nil),         // 12: datum.config.SearchResponse
-	(*Edit)(nil),                   // 13: datum.config.Edit
-	(*ApplyRequest)(nil),           // 14: datum.config.ApplyRequest
-	(*ApplyResponse)(nil),          // 15: datum.config.ApplyResponse
-	(*RetentionRule)(nil),          // 16: datum.config.RetentionRule
-	(*RetentionSetRequest)(nil),    // 17: datum.config.RetentionSetRequest
-	(*RetentionRemoveRequest)(nil), // 18: datum.config.RetentionRemoveRequest
-	(*RetentionPurgeRequest)(nil),  // 19: datum.config.RetentionPurgeRequest
-	(*RetentionListRequest)(nil),   // 20: datum.config.RetentionListRequest
-	(*RetentionResponse)(nil),      // 21: datum.config.RetentionResponse
+	(*Review)(nil),                 // 5: datum.config.Review
+	(*Change)(nil),                 // 6: datum.config.Change
+	(*HistoryRequest)(nil),         // 7: datum.config.HistoryRequest
+	(*HistoryResponse)(nil),        // 8: datum.config.HistoryResponse
+	(*ReadRequest)(nil),            // 9: datum.config.ReadRequest
+	(*ReadResponse)(nil),           // 10: datum.config.ReadResponse
+	(*SearchRequest)(nil),          // 11: datum.config.SearchRequest
+	(*Hit)(nil),                    // 12: datum.config.Hit
+	(*SearchResponse)(nil),         // 13: datum.config.SearchResponse
+	(*Edit)(nil),                   // 14: datum.config.Edit
+	(*ApplyRequest)(nil),           // 15: datum.config.ApplyRequest
+	(*ApplyResponse)(nil),          // 16: datum.config.ApplyResponse
+	(*RetentionRule)(nil),          // 17: datum.config.RetentionRule
+	(*RetentionSetRequest)(nil),    // 18: datum.config.RetentionSetRequest
+	(*RetentionRemoveRequest)(nil), // 19: datum.config.RetentionRemoveRequest
+	(*RetentionPurgeRequest)(nil),  // 20: datum.config.RetentionPurgeRequest
+	(*RetentionListRequest)(nil),   // 21: datum.config.RetentionListRequest
+	(*RetentionResponse)(nil),      // 22: datum.config.RetentionResponse
 }
 var file_proto_configuration_proto_depIdxs = []int32{
-	4,  // 0: datum.config.HistoryRequest.at:type_name -> datum.config.Moment
-	3,  // 1: datum.config.HistoryResponse.header:type_name -> datum.config.Header
-	5,  // 2: datum.config.HistoryResponse.changes:type_name -> datum.config.Change
-	4,  // 3: datum.config.ReadRequest.at:type_name -> datum.config.Moment
-	3,  // 4: datum.config.ReadResponse.header:type_name -> datum.config.Header
-	5,  // 5: datum.config.ReadResponse.datums:type_name -> datum.config.Change
-	0,  // 6: datum.config.SearchRequest.scope:type_name -> datum.config.SearchRequest.Scope
-	3,  // 7: datum.config.SearchResponse.header:type_name -> datum.config.Header
-	11, // 8: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
-	1,  // 9: datum.config.Edit.action:type_name -> datum.config.Edit.Action
-	13, // 10: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
-	3,  // 11: datum.config.ApplyResponse.header:type_name -> datum.config.Header
-	16, // 12: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
-	3,  // 13: datum.config.RetentionResponse.header:type_name -> datum.config.Header
-	16, // 14: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
-	6,  // 15: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
-	8,  // 16: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
-	10, // 17: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
-	14, // 18: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
-	17, // 19: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
-	18, // 20: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
-	19, // 21: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
-	20, // 22: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
-	7,  // 23: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
-	9,  // 24: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
-	12, // 25: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
-	15, // 26: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
-	21, // 27: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
-	21, // 28: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
-	21, // 29: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
-	21, // 30: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
-	23, // [23:31] is the sub-list for method output_type
-	15, // [15:23] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	5,  // 0: datum.config.Change.review:type_name -> datum.config.Review
+	4,  // 1: datum.config.HistoryRequest.at:type_name -> datum.config.Moment
+	3,  // 2: datum.config.HistoryResponse.header:type_name -> datum.config.Header
+	6,  // 3: datum.config.HistoryResponse.changes:type_name -> datum.config.Change
+	4,  // 4: datum.config.ReadRequest.at:type_name -> datum.config.Moment
+	3,  // 5: datum.config.ReadResponse.header:type_name -> datum.config.Header
+	6,  // 6: datum.config.ReadResponse.datums:type_name -> datum.config.Change
+	0,  // 7: datum.config.SearchRequest.scope:type_name -> datum.config.SearchRequest.Scope
+	3,  // 8: datum.config.SearchResponse.header:type_name -> datum.config.Header
+	12, // 9: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
+	1,  // 10: datum.config.Edit.action:type_name -> datum.config.Edit.Action
+	14, // 11: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
+	3,  // 12: datum.config.ApplyResponse.header:type_name -> datum.config.Header
+	17, // 13: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
+	3,  // 14: datum.config.RetentionResponse.header:type_name -> datum.config.Header
+	17, // 15: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
+	7,  // 16: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
+	9,  // 17: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
+	11, // 18: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
+	15, // 19: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
+	18, // 20: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
+	19, // 21: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
+	20, // 22: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
+	21, // 23: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
+	8,  // 24: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
+	10, // 25: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
+	13, // 26: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
+	16, // 27: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
+	22, // 28: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
+	22, // 29: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
+	22, // 30: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
+	22, // 31: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
+	24, // [24:32] is the sub-list for method output_type
+	16, // [16:24] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_proto_configuration_proto_init() }
@@ -1782,7 +1870,7 @@ func file_proto_configuration_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_configuration_proto_rawDesc), len(file_proto_configuration_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
