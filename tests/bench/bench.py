@@ -25,6 +25,7 @@ import time
 
 import auth_cost
 import plot
+import policy_cost
 from cluster import Cluster, Pauses
 
 WORKLOADS = ("put", "range", "range-serializable", "mix")
@@ -35,8 +36,8 @@ SAME_CLUSTER = ("crowd", "slowed")
 def flags():
     parser = argparse.ArgumentParser(
         prog="tools/dev bench",
-        usage="tools/dev bench [--etcd PATH | --baseline PATH | --auth | --crowd | --slowed N] "
-              "[FLAGS]",
+        usage="tools/dev bench [--etcd PATH | --baseline PATH | --auth | --policies | --crowd | "
+              "--slowed N] [FLAGS]",
         description="put and range on clusters on loopback: throughput, p50, p99, CPU and memory",
         allow_abbrev=False)
     add = parser.add_argument
@@ -47,6 +48,8 @@ def flags():
     other.add_argument("--auth", action="store_true",
                        help="compare the throughput with and without authentication; a round has "
                             f"{auth_cost.PAIRS_PER_ROUND} pairs of short runs")
+    other.add_argument("--policies", action="store_true",
+                       help="the same with and without policies on other keys")
     other.add_argument("--crowd", action="store_true",
                        help="also measure with 16,000 calls in flight on 1,000 connections")
     other.add_argument("--slowed", type=int, metavar="PERCENT",
@@ -90,10 +93,10 @@ def checked(parser, options):
             parser.error(f"there is no workload '{workload}'")
         if workload.startswith("go-") and not options.benchmark:
             parser.error(f"{workload} needs --benchmark")
-        if options.auth and workload in ("put-serial", "go-put", "go-range"):
-            parser.error(f"{workload} does not work with --auth")
-    if options.auth and (options.perf or options.profile):
-        parser.error("--perf and --profile do not work with --auth")
+        if (options.auth or options.policies) and workload in ("put-serial", "go-put", "go-range"):
+            parser.error(f"{workload} does not work with --auth or --policies")
+    if (options.auth or options.policies) and (options.perf or options.profile):
+        parser.error("--perf and --profile do not work with --auth or --policies")
     if options.perf and not (shutil.which("perf") and os.path.isdir(options.perf)):
         parser.error("--perf needs a directory, and perf (apt-get install linux-perf)")
     for name in ("clients", "connections", "key_size", "value_size", "keys", "seconds", "rounds"):
@@ -239,8 +242,9 @@ def main():
         return 0
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(1))
-    if options.auth:
-        ratios = {size: {workload: auth_cost.measure(size, workload, options)
+    if options.auth or options.policies:
+        cost = auth_cost if options.auth else policy_cost
+        ratios = {size: {workload: cost.measure(size, workload, options)
                          for workload in options.workloads} for size in options.members}
         if options.json:
             print(json.dumps({"ratios": ratios}))

@@ -60,6 +60,7 @@ func ask(t *testing.T, server launcher.Gateway, revision int64) moment {
 		object{"key": all, "range_end": all, "revision": revision, "with_writer": true, "serializable": true})
 	m.answers["history"] = historyAt(t, server, revision)
 	note("rules", "/datum/v1/retention/list", object{})
+	note("policies", "/datum/v1/policy/list", object{})
 	note("limits", "/datum/v1/limits/list", object{})
 	for _, name := range note("users", "/v3/auth/user/list", object{}).Users {
 		note("user "+name, "/v3/auth/user/get", object{"name": name})

@@ -41,7 +41,7 @@ func (c *changer) value() []byte {
 func (c *changer) changeAll(isRaised bool) {
 	kinds := []func(){c.put, c.put, c.deleteRange, c.txn, c.replaceLease, c.replaceUser, c.setLimit}
 	if isRaised {
-		kinds = append(kinds, c.setRule, c.apply)
+		kinds = append(kinds, c.setRule, c.apply, c.setPolicy)
 	}
 	if c.random.IntN(2) == 0 {
 		kinds = append(kinds, c.compact)
@@ -101,6 +101,14 @@ func (c *changer) setRule() {
 func (c *changer) apply() {
 	c.send("/datum/v1/apply", object{"message": fmt.Sprint("release ", c.count),
 		"edits": []object{{"key": fmt.Append(c.prefix(), "applied", c.count), "value": c.value()}}})
+}
+
+// Proposals need authentication, so the soak has them.
+func (c *changer) setPolicy() {
+	c.send("/datum/v1/policy/set", object{"policy": object{"prefix": []byte("/guarded/"), "approvals": 1,
+		"schema": fmt.Sprintf(`{"const": %d}`, c.count)}})
+	c.send("/datum/v1/apply", object{"bypass_reason": fmt.Sprint("outage ", c.count),
+		"edits": []object{{"key": fmt.Append(nil, "/guarded/", c.count), "value": fmt.Append(nil, c.count)}}})
 }
 
 func (c *changer) compact() {

@@ -34,11 +34,15 @@ var questions = map[string]question{
 	// Older versions are being dropped.
 	"retained history": {"/datum/v1/history", "changes",
 		object{"key": retainedFolder.key(0), "limit": versionsRetained, "with_values": true}},
-	"rules":  {"/datum/v1/retention/list", "rules", object{}},
-	"limits": {"/datum/v1/limits/list", "limits", object{}},
-	"leases": {"/v3/lease/leases", "leases", object{}},
-	"users":  {"/v3/auth/user/list", "users", object{}},
-	"rights": {"/v3/auth/role/get", "perm", object{"role": appUser}},
+	"approvers":     {"/datum/v1/history", "changes", object{"key": []byte(reviewedKey), "limit": versionsRetained}},
+	"policies":      {"/datum/v1/policy/list", "policies", object{}},
+	"proposals":     {"/datum/v1/proposal/list", "proposals", object{"with_closed": true}},
+	"open proposal": {"/datum/v1/proposal/show", "changes", object{"id": 1}},
+	"rules":         {"/datum/v1/retention/list", "rules", object{}},
+	"limits":        {"/datum/v1/limits/list", "limits", object{}},
+	"leases":        {"/v3/lease/leases", "leases", object{}},
+	"users":         {"/v3/auth/user/list", "users", object{}},
+	"rights":        {"/v3/auth/role/get", "perm", object{"role": appUser}},
 }
 
 func checkSameAnswers(ctx context.Context, c *cluster, change action) error {

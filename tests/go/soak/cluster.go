@@ -57,6 +57,7 @@ type session struct {
 	gateway launcher.Gateway
 	nacos   nacos.HTTP
 	admin   *clientv3.Client // only administrators may compact
+	root    launcher.Gateway // approves
 	next    *session         // that of another member
 }
 
@@ -83,7 +84,7 @@ func startCluster(options Options) (*cluster, error) {
 	c := &cluster{Rig: rig, archive: a, timeline: 1}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience())
 	defer cancel()
-	for _, do := range []action{addUsers, connect, addRules, startStandby} {
+	for _, do := range []action{addUsers, connect, addRules, addPolicy, startStandby} {
 		if err := do(ctx, c); err != nil {
 			err = errors.Join(err, checkProcesses(c.servers()))
 			c.end()
@@ -140,7 +141,7 @@ func addRules(ctx context.Context, c *cluster) error {
 		err := c.root.Call(ctx, "/datum/v1/retention/list", object{}, &list)
 		return len(list.Rules) > 0, err
 	})
-	for _, prefix := range []string{"/nacos/config/", retainedFolder.prefix, historyLimited} {
+	for _, prefix := range []string{"/nacos/config/", retainedFolder.prefix, historyLimited, reviewedPrefix} {
 		err = errors.Join(err, c.root.Call(ctx, "/datum/v1/retention/set",
 			object{"rule": object{"prefix": []byte(prefix), "versions": versionsRetained}}, nil))
 	}
@@ -154,7 +155,7 @@ func addRules(ctx context.Context, c *cluster) error {
 }
 
 // connect replaces all connections and tokens. So the members must also free the old ones.
-func connect(ctx context.Context, c *cluster) (err error) {
+func connect(ctx context.Context, c *cluster) error {
 	c.disconnect()
 	for _, member := range c.Members {
 		opened, err := c.openSession(ctx, member)
@@ -167,8 +168,8 @@ func connect(ctx context.Context, c *cluster) (err error) {
 		each.next = c.sessions[(i+1)%len(c.sessions)]
 	}
 	c.etcd = c.sessions[0].etcd
-	c.root, err = c.logIn(ctx, c.Member(0), "root")
-	return err
+	c.root = c.sessions[0].root
+	return nil
 }
 
 func (c *cluster) openSession(ctx context.Context, member *launcher.Member) (*session, error) {
@@ -183,7 +184,9 @@ func (c *cluster) openSession(ctx context.Context, member *launcher.Member) (*se
 	}
 	etcd, etcdErr := dial(member, c.named)
 	admin, adminErr := dial(member, c.Certificates.ForClients())
-	return &session{etcd: etcd, gateway: gateway, nacos: configs, admin: admin}, errors.Join(etcdErr, adminErr)
+	root, rootErr := c.logIn(ctx, member, "root")
+	return &session{etcd: etcd, gateway: gateway, nacos: configs, admin: admin, root: root},
+		errors.Join(etcdErr, adminErr, rootErr)
 }
 
 func dial(member *launcher.Member, security *tls.Config) (*clientv3.Client, error) {

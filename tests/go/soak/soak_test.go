@@ -52,6 +52,11 @@ func purgeRetained(ctx context.Context, c *cluster) error {
 		object{"key": []byte("/"), "range_end": []byte("0")})(ctx, c))
 }
 
+func writeWithoutReview(ctx context.Context, c *cluster) error {
+	return errors.Join(asRoot("/datum/v1/policy/remove", object{"prefix": []byte(reviewedPrefix)})(ctx, c),
+		overwrite(reviewedKey)(ctx, c))
+}
+
 func addBackups(_ context.Context, c *cluster) (err error) {
 	for i := range 3 * backupsKept {
 		name := fmt.Sprintf("n9-20000101T000000Z-0-%d.db.age", i)
@@ -91,6 +96,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		{instances(), overwrite(servicePrefix + "DEFAULT#10.0.0.1#80+overlay"), "is listed as"},
 		{keyLimit(), overwrite(keysLimited + "uncounted"), "and the limits are"},
 		{watchers(), overwrite("unwatched"), "follows revision"},
+		{reviews(), writeWithoutReview, "another author or approver"},
 		{backups(), addBackups, "too many"},
 		{leases(), asRoot("/v3/kv/deleterange", object{"key": []byte("/lease/renewed")}), "lost its key"},
 		{rights(), asRoot("/v3/auth/user/grant", object{"user": appUser, "role": "root"}), "may read"},

@@ -130,7 +130,12 @@ Command GuardModel::FromClient(Command request, bool has_messages) {
   if (has_messages && request.has_txn() && random_.Chance(0.4)) {
     request.set_apply_message(random_.Chance(0.5) ? Bytes() : Text(kMessageBytesMax));
   }
+  policies_.AddChecks(&request);
   return request;
+}
+
+Command GuardModel::NextPolicyCommand(RandomRequests* requests) {
+  return policies_.NextCommand(users_[random_.Below(3)], requests);
 }
 
 Limit GuardModel::NextLimit(const std::string& prefix, bool refuses_bytes) {
@@ -207,6 +212,8 @@ std::string GuardModel::Check(const Command& command) {
   if (!Allows(txn) || !MayUseLease(command.lease_revoke().id())) {
     return TextOf(Error::kPermissionDenied);
   }
+  if (command.has_policy()) return "";
+  if (const auto refusal = policies_.CheckWrite(command)) return TextOf(*refusal);
   return command.has_put() && model_.CheckPut(command.put()).empty() ? CheckLimits(command.put())
                                                                      : "";
 }
@@ -214,6 +221,11 @@ std::string GuardModel::Check(const Command& command) {
 std::optional<std::string> GuardModel::Apply(const Command& command, std::string* refusal) {
   *refusal = Check(command);
   if (!refusal->empty()) return std::nullopt;
+  if (command.has_policy()) {
+    const auto error = policies_.Apply(command, !alarms_.contains(etcdserverpb::NOSPACE));
+    if (error) *refusal = TextOf(*error);
+    return std::nullopt;
+  }
   if (command.has_put() || command.has_delete_range() || command.has_txn() ||
       command.has_compaction() || command.has_lease_grant() || command.has_lease_revoke()) {
     return model_.Apply(command, refusal);

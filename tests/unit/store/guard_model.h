@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// guard_model.h: a simple model of what refuses a request: its texts, alarms, rights and limits.
+// guard_model.h: a simple model of what refuses a request: its texts, alarms, rights, policies
+// and limits.
 
 #pragma once
 
@@ -12,6 +13,7 @@
 
 #include "base/random.h"
 #include "store/kv/limit_table.h"
+#include "tests/unit/store/policy_model.h"
 #include "tests/unit/store/version_model.h"
 
 namespace store {
@@ -34,6 +36,8 @@ class GuardModel {
   static Command Alarm(etcdserverpb::AlarmType type, bool is_raised);
   // Gives a client's request its sender, and perhaps a message.
   Command FromClient(Command request, bool has_messages);
+  Command NextPolicyCommand(RandomRequests* requests);
+  const PolicyModel& policies() const { return policies_; }
   Limit NextLimit(const std::string& prefix, bool refuses_bytes);
 
   // Like VersionModel::Apply, for any command. Nothing if the model does not know the response.
@@ -58,6 +62,10 @@ class GuardModel {
   std::map<std::string, Limit> limits_;
   // That of the command which is being checked.
   std::string user_;
+  PolicyModel policies_{&model_, &random_, [this](const std::string& user, const auto& plan) {
+                          user_ = user;
+                          return Allows(plan);
+                        }};
 };
 
 }  // namespace store

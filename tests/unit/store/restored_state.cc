@@ -63,7 +63,8 @@ absl::Status Describe(const View& view, Family family, const Cursor& record, std
 absl::Status Describe(const View& view, std::ostream& out) {
   const AppliedRecord& numbers = view.numbers;
   out << numbers.revision << ' ' << numbers.compact_revision << ' ' << numbers.live_bytes << ' '
-      << numbers.retained_bytes << ' ' << view.auth->enabled << ' ' << view.auth->revision << '\n';
+      << numbers.retained_bytes << ' ' << numbers.policy_bytes << ' ' << view.auth->enabled << ' '
+      << view.auth->revision << '\n';
   for (size_t number = 0; number < kFamilyCount; ++number) {
     const auto family = static_cast<Family>(number);
     const std::unique_ptr<Cursor> records = view.reader->NewCursor(family, {});

@@ -214,6 +214,10 @@ absl::Status RetentionModel::CheckOwners(const KvMachine& machine) const {
     for (auto change = shown.rbegin(); change != shown.rend(); ++change) {
       const auto& [user, message] = model_.NoteOf(change->mod_revision());
       message_bytes += std::ssize(base::AsUtf8(message.substr(0, kMessageBytesMax)));
+      if (const auto review = model_.reviews.find(change->mod_revision());
+          review != model_.reviews.end()) {
+        message_bytes += 1 + static_cast<int64_t>(review->second.ByteSizeLong());
+      }
       if (replaced.insert(change->key()).second || IsDelete(*change)) continue;
       if (!limit.user().empty() && limit.user() != user) continue;
       bytes += std::ssize(change->key()) + std::ssize(change->value());
@@ -251,7 +255,12 @@ absl::StatusOr<RetentionModel::Changes> RetentionModel::HistoryOf(
       if (!change.message().empty() || change.mod_revision() > model_.compact_revision()) {
         RETURN_IF_ERROR(SameAnswer("the message of a change", change.message(),
                                    base::AsUtf8(message.substr(0, kMessageBytesMax))));
+        const auto review = model_.reviews.find(change.mod_revision());
+        RETURN_IF_ERROR(
+            SameAnswer("the review of a change", change.review().ShortDebugString(),
+                       review == model_.reviews.end() ? "" : review->second.ShortDebugString()));
       }
+      change.clear_review();
       change.clear_written_by();
       change.clear_message();
       change.clear_written_at_ms();

@@ -81,11 +81,28 @@ INSTANTIATE_TEST_SUITE_P(State, PlantedTest, testing::ValuesIn(Bugs()));
 // The kinds of events that the seeds have not reached.
 std::vector<std::string> Missing(const Happened& happened) {
   std::vector<std::string> missing;
-  for (const char* what :
-       {"backup", "clean restart", "compaction", "crash", "damage reported", "interruption",
-        "limit", "purge", "reclaim", "recount", "refusal by a limit", "refusal by an alarm",
-        "refusal by rights", "refusal of a text", "restore", "space", "retained copy",
-        "retained drop", "snapshot"}) {
+  for (const char* what : {"approved write",
+                           "refusal for a review",
+                           "refusal by a newer policy",
+                           "backup",
+                           "clean restart",
+                           "compaction",
+                           "crash",
+                           "damage reported",
+                           "interruption",
+                           "limit",
+                           "purge",
+                           "reclaim",
+                           "recount",
+                           "refusal by a limit",
+                           "refusal by an alarm",
+                           "refusal by rights",
+                           "refusal of a text",
+                           "restore",
+                           "space",
+                           "retained copy",
+                           "retained drop",
+                           "snapshot"}) {
     const auto found = happened.find(what);
     if (found == happened.end() || found->second == 0) missing.emplace_back(what);
   }

@@ -15,6 +15,7 @@
 #include "store/format/errors.h"
 #include "store/format/state_format.h"
 #include "store/history/retention_pass.h"
+#include "store/policy/policy_state.h"
 #include "tests/unit/store/file_damage.h"
 #include "tests/unit/store/forwarding_engine.h"
 #include "tests/unit/store/restored_state.h"
@@ -74,8 +75,17 @@ const std::map<std::optional<Error>, std::string> kRefusals = {
     {Error::kPermissionDenied, "refusal by rights"},
     {Error::kLimitReached, "refusal by a limit"},
     {Error::kNoSpace, "refusal by an alarm"},
+    {Error::kReviewNeeded, "refusal for a review"},
+    {Error::kValuesNotChecked, "refusal by a newer policy"},
     {Error::kUndecodable, "refusal of a text"},
 };
+
+// The model does not know the details in the errors of policies.
+std::string RefusalOf(const absl::Status& result) {
+  const std::optional<Error> error = ErrorOf(result);
+  return std::string(
+      (error && *error >= Error::kPolicyNotFound ? ErrorStatus(*error) : result).message());
+}
 
 }  // namespace
 
@@ -91,6 +101,7 @@ StateScenario::StateScenario(uint64_t seed, std::string directory, Happened* hap
   std::filesystem::create_directories(root_ + "/last-snapshot");
   state_ = NewStatePath();
   if (retains_) AppendFormat(kFormatOfHistory);
+  if (seed % 3 == 2) AppendFormat(kFormatOfPolicies);
   for (const InternalRaftRequest& command : guards_.FirstCommands()) Append(command);
 }
 
@@ -144,6 +155,7 @@ absl::Status StateScenario::Step() {
   }
   if (what == 143 || what == 144) return MoveToBackup();
   if (what == 145 || what == 146) return CheckSpace();
+  if (has_policies_ && what >= 147 && what < 159) return Review();
   if (retains_ && what >= 190) return Retain();
   if (retains_ && what >= 175) {
     RETURN_IF_ERROR(retention_.CheckHistory(*machine_));
@@ -200,6 +212,7 @@ void StateScenario::AppendFormat(base::Format format) {
   entry->kind = raft::EntryKind::kFormat;
   entry->command = EncodeFormat(format);
   log_.push_back({entry});
+  has_policies_ |= format >= kFormatOfPolicies;
 }
 
 void StateScenario::AppendCompaction(int64_t revision) {
@@ -260,6 +273,17 @@ absl::Status StateScenario::SetLimit() {
   return On(Thread::kApply, [&] { return CatchUp(); });
 }
 
+absl::Status StateScenario::Review() {
+  for (int i = 0; i < 10; ++i) {
+    const int64_t before = model_.revision();
+    Append(guards_.NextPolicyCommand(&requests_));
+    if (model_.revision() > before) ++happened_["approved write"];
+    if (random_.Chance(0.3)) Append(guards_.FromClient(requests_.Next(), retains_));
+  }
+  RETURN_IF_ERROR(On(Thread::kApply, [&] { return CatchUp(); }));
+  return guards_.policies().CheckState(*machine_);
+}
+
 absl::Status StateScenario::Retain() {
   InternalRaftRequest request;
   if (retention_.is_finished() && random_.Chance(0.6)) {
@@ -314,8 +338,15 @@ absl::Status StateScenario::CheckSpace() {
   if (retains_) RETURN_IF_ERROR(retention_.CheckOwners(*machine_));
   const uint64_t live = model_.live_bytes();
   const uint64_t retained = machine_->retained_bytes();
+  uint64_t policy_bytes = 0;
+  RETURN_IF_ERROR(machine_->WithView([&](const auto& view) {
+    return ForEachPolicyRecord(*view->reader, kPolicyRecords, [&](auto, std::string_view bytes) {
+      policy_bytes += bytes.size();
+      return absl::OkStatus();
+    });
+  }));
   RETURN_IF_ERROR(SameAnswer("the size for the quota", absl::StrCat(machine_->size_bytes()),
-                             absl::StrCat(live + retained)));
+                             absl::StrCat(live + retained + policy_bytes)));
   RETURN_IF_ERROR(FinishCompaction());
   uint64_t stored = 0;
   // RocksDB compacts on its own threads.
@@ -346,8 +377,8 @@ absl::Status StateScenario::CatchUp() {
       const auto refusal = kRefusals.find(ErrorOf(result.status));
       if (refusal != kRefusals.end()) ++happened_[refusal->second];
       const bool compared = result.status.ok() && logged.answer.has_value();
-      const std::string got = compared ? WithoutTerm(logged.request, result.response, kTerm)
-                                       : std::string(result.status.message());
+      const std::string got =
+          compared ? WithoutTerm(logged.request, result.response, kTerm) : RefusalOf(result.status);
       const std::string expected = logged.refusal + logged.answer.value_or("");
       if (got != expected) return SameAnswer(logged.request.ShortDebugString(), got, expected);
     }

@@ -2,9 +2,9 @@
 //
 // state_scenario.h: one random life of a KvMachine on RocksDB with tiny buffers, blocks and files.
 //
-// It mixes requests, reads, background work, rights, limits, alarms, retention, snapshots,
-// restores, restarts and flipped bits. It has one thread. But at any read of the engine, it may do
-// the work of the server's other threads.
+// It mixes requests, reads, background work, rights, limits, alarms, policies, retention,
+// snapshots, restores, restarts and flipped bits. It has one thread. But at any read of the engine,
+// it may do the work of the server's other threads.
 //
 // Each answer must equal that of VersionModel. The only exception is damage, and only if a bit of
 // this state was flipped and the state then counts as lost.
@@ -72,6 +72,8 @@ class StateScenario {
   void AppendReadOfOldest();
   absl::Status Write();
   absl::Status SetLimit();
+  // Changes policies and proposals, with writes in between.
+  absl::Status Review();
   // Perhaps changes a rule, and runs the leader's pass.
   absl::Status Retain();
   // Unless `is_quiet`, it has writes between its steps, and may be cut off.
@@ -110,6 +112,7 @@ class StateScenario {
   const bool flips_bits_;
   // The cluster has history from the start, and uses retention.
   const bool retains_;
+  bool has_policies_ = false;
   VersionModel model_;
   RetentionModel retention_{&model_, &random_};
   GuardModel guards_{&model_, &random_};

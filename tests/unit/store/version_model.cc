@@ -59,6 +59,15 @@ const google::protobuf::RepeatedPtrField<RequestOp>& Branch(const TxnRequest& tx
   return succeeded ? txn.success() : txn.failure();
 }
 
+void CollectWrites(const TxnRequest& txn, const std::vector<bool>& branches, size_t* next,
+                   std::vector<RequestOp>* writes) {
+  for (const RequestOp& operation : Branch(txn, branches[(*next)++])) {
+    if (operation.has_request_txn()) CollectWrites(operation.request_txn(), branches, next, writes);
+    if (operation.has_request_put() || operation.has_request_delete_range())
+      writes->push_back(operation);
+  }
+}
+
 template <typename Response>
 std::string StripTerm(const std::string& bytes, uint64_t term) {
   Response response;
@@ -221,6 +230,23 @@ void VersionModel::Run(const TxnRequest& txn, const std::vector<bool>& branches,
     }
   }
   response->mutable_header();
+}
+
+std::vector<RequestOp> VersionModel::WritesOf(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  TxnRequest txn = request.txn();
+  if (request.has_put()) *txn.add_success()->mutable_request_put() = request.put();
+  if (request.has_delete_range())
+    *txn.add_success()->mutable_request_delete_range() = request.delete_range();
+  std::vector<bool> branches;
+  Choose(txn, &branches);
+  size_t checked = 0;
+  size_t collected = 0;
+  std::vector<std::string> deleted_from;
+  std::vector<RequestOp> writes;
+  if (Check(txn, branches, &checked, &deleted_from).empty())
+    CollectWrites(txn, branches, &collected, &writes);
+  return writes;
 }
 
 void VersionModel::EndWrite() {

@@ -30,11 +30,18 @@ class VersionModel {
   // The refusal of the put, or an empty text.
   std::string CheckPut(const etcdserverpb::PutRequest& put) const;
 
+  // The puts and deletes that a request would run. Empty if it is refused.
+  std::vector<etcdserverpb::RequestOp> WritesOf(
+      const etcdserverpb::InternalRaftRequest& request) const;
+  bool Holds(const etcdserverpb::Compare& compare) const;
+
   struct Note {
     std::string user;
     std::string message;
   };
   const Note& NoteOf(int64_t revision) const { return notes_.at(revision); }
+  // By revision.
+  std::map<int64_t, datum::config::Review> reviews;
   // All changes in order, also compacted ones. A delete has only the key and the revision.
   const std::vector<mvccpb::KeyValue>& changes() const { return changes_; }
   int64_t revision() const { return revision_; }
@@ -53,7 +60,6 @@ class VersionModel {
   void Put(const etcdserverpb::PutRequest& put, etcdserverpb::PutResponse* response);
   void Delete(const std::string& key, const std::string& range_end, bool prev_kv,
               etcdserverpb::DeleteRangeResponse* response);
-  bool Holds(const etcdserverpb::Compare& compare) const;
   void Choose(const etcdserverpb::TxnRequest& txn, std::vector<bool>* branches) const;
   // `deleted_from` has the first key of each delete so far whose range has no end.
   std::string Check(const etcdserverpb::TxnRequest& txn, const std::vector<bool>& branches,

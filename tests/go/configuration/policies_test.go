@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+	"datum.dev/tests/nacos"
+)
+
+func poolSchema(t testing.TB) string {
+	const schema = "\ufeff{\"properties\": {\"pool\": {\"type\": \"integer\", \"maximum\": 100}}}\r\n"
+	return "--schema=" + filepath.Join(folder(t, files{"schema.json": schema}), "schema.json")
+}
+
+// as returns the rig with another user for datumctl.
+func (r *rig) as(user string) *rig {
+	other := *r
+	other.flags = []string{"--user=" + user + ":" + launcher.Password}
+	return &other
+}
+
+func TestASchemaStopsApplyItsDryRunAndRollback(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/old.yaml", "name: a\npool: 500\n")
+	r.has(r.ctl("policy", "set", "/p/", poolSchema(t), "--dry-run"), "that break it: 1")
+	r.refused("no policy", "policy", "remove", "/p/")
+	r.has(r.ctl("policy", "set", "/p/", poolSchema(t)), `"/p/old.yaml", line 2, at /pool: `)
+	bad := folder(t, files{"a.json": `{"pool": 101}`, "b.properties": "pool=many", "good.yaml": "pool: 1"})
+	for _, flag := range []string{"--dry-run", "--no-check"} {
+		r.has(r.says(1, "apply", bad, "--prefix=/p/", flag), `"/p/a.json"`, `"/p/b.properties"`)
+	}
+	r.ctl("put", "/p/old.yaml", "pool: 5")
+	r.refused("at /pool", "rollback", "/p/", "--to=2")
+	gateway := launcher.Gateway{URL: r.Member(0).ClientURL, Client: http.DefaultClient}
+	err := gateway.Call(t.Context(), "/v3/kv/put", launcher.Object{"key": []byte("/p/a.json"), "value": []byte("{\n,")}, nil)
+	r.has(fmt.Sprint(err), "status 400", "line 2")
+	r.holds("/p/", files{"old.yaml": "pool: 5"})
+	r.refused("loses its schema", "policy", "set", "/p/", "--syntax", "--strict")
+	remote := filepath.Join(folder(t, files{"s": `{"$ref": "other.json"}`}), "s")
+	r.refused("$ref", "policy", "set", "/q/", "--schema", remote)
+}
+
+func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {
+	t.Parallel()
+	audit := filepath.Join(t.TempDir(), "audit.log")
+	r := newRig(t, 1, "--audit-log="+audit)
+	r.write("/staging/a.yaml", "pool: 2\n", "/prod/a.yaml", "pool: 1\n", "/prod/gone", "\x1b[2K")
+	must.Succeed(t, r.TurnOnAuthentication(t.Context()))
+	root, app := r.as("root"), r.as("app")
+	root.ctl("policy", "set", "/prod/", "--approvals=1")
+	app.refused("--propose", "copy", "/staging", "/prod")
+	app.refused("--propose", "copy", "/staging", "/prod", "--dry-run")
+	r.has(app.ctl("copy", "/staging", "/prod", "--prune", "--propose"), "Proposal 1 is open")
+	r.killAll()
+	must.Succeed(t, r.RestartAll())
+	r.has(root.ctl("proposal", "list", "--for-me"), "1, open, app")
+	r.has(root.ctl("proposal", "show", "1"), "-pool: 1\n+pool: 2\n", "delete /prod/gone")
+	app.refused("your own", "proposal", "approve", "1")
+	r.has(root.ctl("proposal", "approve", "1"), "written as revision 3")
+
+	app.ctl("rollback", "/prod/", "--undo=3", "--propose")
+	r.has(root.ctl("proposal", "show", "2"), `\x1b[2K`)
+	app.refused("permission denied", "put", "/prod/a.yaml", "pool: 9", "--bypass=urgent")
+	root.ctl("put", "/prod/a.yaml", "pool: 9", "--bypass=outage 17")
+	root.refused(`"/prod/a.yaml" was written at revision 4`, "proposal", "approve", "2")
+	for i, closes := range []func(id string){
+		func(id string) { root.ctl("proposal", "reject", id, "-m", "still needed") },
+		func(id string) { app.ctl("proposal", "withdraw", id) },
+	} {
+		app.ctl("del", "/prod/", "--prefix", "--propose")
+		closes(fmt.Sprint(3 + i))
+		root.refused("is closed", "proposal", "approve", fmt.Sprint(3+i))
+	}
+	app.ctl("put", "/prod/b", "v", "--propose", "--expires-in=1s")
+	must.Happen(t, "the leader ends the proposal", func() bool {
+		return must.Return[float64](t)(r.Member(0).Metric("datum_open_proposals")) == 0
+	})
+	r.has(app.ctl("proposal", "list", "--all"), "5, expired", "4, withdrawn", "3, rejected", "2, outdated", "1, written")
+
+	// A later rule copies the reviews too.
+	root.ctl("retention", "set", "/prod/", "--versions=9")
+	root.ctl("compaction", "--physical", "4")
+	r.has(app.ctl("history", "/prod/a.yaml"), "app (proposal 1 approved by root)", "root (bypassed the review: outage 17)")
+	must.Happen(t, "the audit log has the reason", func() bool {
+		return strings.Contains(string(must.Return[[]byte](t)(os.ReadFile(audit))), "outage 17")
+	})
+}
+
+func TestWritesOnAllMembersRaceWithANewPolicy(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	for round := range 5 {
+		prefix := fmt.Sprintf("/%d/", round)
+		var writers sync.WaitGroup
+		for i := range 9 {
+			writers.Go(func() {
+				for {
+					if _, err := r.client.Put(t.Context(), fmt.Sprint(prefix, "good", i, ".json"), "{}"); err != nil {
+						t.Errorf("a good value: %v", err)
+					}
+					if _, err := r.client.Put(t.Context(), prefix+"bad.json", "{"); err != nil {
+						if !strings.Contains(err.Error(), "breaks its policy") {
+							t.Errorf("a bad value: %v", err)
+						}
+						return
+					}
+				}
+			})
+		}
+		r.ctl("policy", "set", prefix, "--syntax")
+		r.write(prefix+"bad.json", "{}")
+		writers.Wait()
+		r.holds(prefix+"bad.json", files{"": "{}"})
+	}
+}
+
+func TestNacosClientsFollowPoliciesAlsoWithBetasAndTags(t *testing.T) {
+	t.Parallel()
+	r := &rig{TB: t, Cluster: nacos.Start(t, 1)}
+	address := r.Member(0).NacosAddress
+	for i, client := range []interface {
+		Publish(config nacos.Config, content string, with nacos.With) error
+		Remove(config nacos.Config) error
+	}{nacos.HTTP{Address: address}, nacos.Connect(t, address, "10.0.0.1")} {
+		refused := func(text string, err error) {
+			t.Helper()
+			r.has(fmt.Sprint(err), "refused with 400", text)
+		}
+		named, typed := nacos.Named(fmt.Sprint(i, ".yaml")), nacos.Named(fmt.Sprint("typed", i))
+		releases := []nacos.With{{"type": "yaml", "desc": "its metadata need not fit"}, {"betaIps": "10.0.0.1"}, {"tag": "blue"}}
+		r.ctl("policy", "set", "/nacos/config/", "--syntax")
+		r.ctl("policy", "set", "/nacos/config/public/", "--match=*.yaml", poolSchema(t))
+		for _, with := range releases {
+			refused("at /pool", client.Publish(named, "pool: 500", with))
+			must.Succeed(t, client.Publish(named, "pool: 5", with))
+			refused("breaks its policy", client.Publish(typed, "a: [", with))
+			must.Succeed(t, client.Publish(typed, "a: []", with))
+		}
+		must.Succeed(t, client.Publish(typed, "a: [", nacos.With{"type": "text"}))
+		r.ctl("policy", "set", "/nacos/config/", "--match="+named.DataID, "--approvals=1")
+		for _, with := range releases {
+			refused("needs a review", client.Publish(named, "pool: 6", with))
+		}
+		refused("needs a review", client.Remove(named))
+		must.Succeed(t, client.Remove(typed))
+	}
+}

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/unit/store/policy_model.h"
+
+#include <fnmatch.h>
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "store/kv/txn.h"
+#include "store/policy/policy_state.h"
+#include "tests/unit/store/model_reads.h"
+
+namespace store {
+namespace {
+
+bool IsCoveredBy(const Policy& policy, const std::string& key) {
+  return key.starts_with(policy.prefix()) &&
+         (policy.match().empty() ||
+          fnmatch(policy.match().c_str(), key.c_str() + policy.prefix().size(), 0) == 0);
+}
+
+}  // namespace
+
+Proposal::State PolicyModel::Proposed::StateAt(uint64_t time_ms) const {
+  const bool is_over =
+      time_ms >= command.time_ms() + 1000 * command.policy().propose().ttl_seconds();
+  return state == Proposal::OPEN && is_over ? Proposal::EXPIRED : state;
+}
+
+PolicyModel::Command PolicyModel::NextPolicy(RandomRequests* requests) {
+  Command command;
+  if (policies_.size() >= 4) {
+    const auto& [prefix, match] =
+        std::next(policies_.begin(), static_cast<int>(random_.Below(4)))->first;
+    command.mutable_policy()->mutable_remove()->set_prefix(prefix);
+    command.mutable_policy()->mutable_remove()->set_match(match);
+    return command;
+  }
+  Policy& policy = *command.mutable_policy()->mutable_set();
+  policy.set_prefix(requests->Key().substr(0, random_.Below(3)));
+  if (policy.prefix().empty() || random_.Chance(0.3))
+    policy.set_match(random_.Chance(0.5) ? "*1" : "?2");
+  policy.set_syntax(random_.Chance(0.5));
+  policy.set_approvals(static_cast<int>(random_.Below(3)));
+  return command;
+}
+
+PolicyModel::Command PolicyModel::NextProposal(RandomRequests* requests) {
+  Command command;
+  etcdserverpb::TxnRequest& plan = *command.mutable_txn();
+  for (const std::string& key : std::set<std::string>{requests->Key(), requests->Key()}) {
+    const std::vector<mvccpb::KeyValue> present = model_.Range(key, "", 0);
+    etcdserverpb::Compare& compare = *plan.add_compare();
+    compare.set_key(key);
+    compare.set_target(etcdserverpb::Compare::MOD);
+    compare.set_mod_revision(present.empty() || random_.Chance(0.05) ? 0
+                                                                     : present[0].mod_revision());
+    if (!present.empty() && random_.Chance(0.3)) {
+      plan.add_success()->mutable_request_delete_range()->set_key(key);
+    } else {
+      etcdserverpb::PutRequest& put = *plan.add_success()->mutable_request_put();
+      put.set_key(key);
+      put.set_value(std::string(random_.Below(200), 'p'));
+    }
+  }
+  command.set_apply_message(std::string(random_.Between(1, 60), 'm'));
+  command.mutable_policy()->mutable_propose()->set_digest(absl::StrCat(proposals_.size() + 1));
+  command.mutable_policy()->mutable_propose()->set_ttl_seconds(random_.Chance(0.2) ? 2 : 200);
+  return command;
+}
+
+PolicyModel::Command PolicyModel::NextCommand(const std::string& user, RandomRequests* requests) {
+  const uint64_t what = random_.Below(20);
+  if (what < 3) return NextPolicy(requests);
+  Command command;
+  const int64_t id = std::ssize(proposals_) - static_cast<int64_t>(random_.Below(2));
+  if (what == 3) {
+    command.mutable_policy()->set_expire(true);
+    return command;
+  }
+  if (what < 9) {
+    command = NextProposal(requests);
+  } else if (what < 18) {
+    command.mutable_policy()->mutable_approve()->set_id(id);
+    command.mutable_policy()->mutable_approve()->set_digest(
+        absl::StrCat(random_.Chance(0.9) ? id : 0));
+  } else {
+    (what == 18 ? command.mutable_policy()->mutable_reject()
+                : command.mutable_policy()->mutable_withdraw())
+        ->set_id(id);
+  }
+  command.mutable_header()->set_username(user);
+  // As for each Txn of GuardModel.
+  command.set_unlimited(true);
+  AddChecks(&command);
+  return command;
+}
+
+void PolicyModel::AddChecks(Command* request) {
+  if (edition_ == 0) return;
+  request->set_checked_edition(random_.Chance(0.8) ? edition_ : std::max<int64_t>(edition_ - 2, 0));
+  if (request->has_txn() && !request->has_policy() && random_.Chance(0.5)) {
+    request->set_apply_message("at once");
+    request->set_bypass_reason("an outage");
+  }
+}
+
+int PolicyModel::ApprovalsOf(const std::string& key) const {
+  int most = 0;
+  for (const auto& [name, policy] : policies_) {
+    if (IsCoveredBy(policy, key)) most = std::max(most, policy.approvals());
+  }
+  return most;
+}
+
+PolicyModel::Refusal PolicyModel::CheckPuts(const Command& write, int64_t checked_edition) const {
+  for (const etcdserverpb::RequestOp& operation : model_.WritesOf(write)) {
+    const etcdserverpb::PutRequest& put = operation.request_put();
+    for (auto each = policies_.rbegin(); each != policies_.rend(); ++each) {
+      const Policy& policy = each->second;
+      if (!operation.has_request_put() || !IsCoveredBy(policy, put.key())) continue;
+      if (policy.approvals() > 0 && put.lease() != 0) return Error::kLeaseUnderReview;
+      if (policy.syntax() && !put.ignore_value() && checked_edition < policy.edition())
+        return Error::kValuesNotChecked;
+    }
+  }
+  return std::nullopt;
+}
+
+PolicyModel::Refusal PolicyModel::CheckWrite(const Command& command) {
+  if (const Refusal refusal = CheckPuts(command, command.checked_edition())) return refusal;
+  int approvals = 0;
+  for (const etcdserverpb::RequestOp& operation : model_.WritesOf(command)) {
+    if (operation.has_request_put()) approvals += ApprovalsOf(operation.request_put().key());
+    const etcdserverpb::DeleteRangeRequest& range = operation.request_delete_range();
+    for (const auto& datum : model_.Range(range.key(), range.range_end(), 0))
+      approvals += ApprovalsOf(datum.key());
+  }
+  if (approvals == 0) return std::nullopt;
+  if (command.bypass_reason().empty()) return Error::kReviewNeeded;
+  if (command.header().username() != "root") return Error::kPermissionDenied;
+  model_.reviews[model_.revision() + 1].set_bypass_reason(command.bypass_reason());
+  return std::nullopt;
+}
+
+bool PolicyModel::IsCurrent(const etcdserverpb::TxnRequest& plan) const {
+  return std::ranges::all_of(plan.compare(), [&](const auto& each) { return model_.Holds(each); });
+}
+
+PolicyModel::Refusal PolicyModel::Set(Policy policy) {
+  for (const mvccpb::KeyValue& datum : model_.Range("a", "~", 0)) {
+    if (policy.approvals() > 0 && datum.lease() != 0 && IsCoveredBy(policy, datum.key()))
+      return Error::kLeaseUnderReview;
+  }
+  policy.set_edition(++edition_);
+  policies_[{policy.prefix(), policy.match()}] = policy;
+  return std::nullopt;
+}
+
+PolicyModel::Refusal PolicyModel::Propose(const Command& command) {
+  if (!IsCurrent(command.txn())) return Error::kPlanOutdated;
+  const Refusal refusal = CheckPuts(command, command.checked_edition());
+  if (!refusal) proposals_.push_back({command});
+  return refusal;
+}
+
+PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space,
+                                          Proposed* proposed) {
+  const std::string& user = command.header().username();
+  const datum::policy::ApproveRequest& request = command.policy().approve();
+  const etcdserverpb::TxnRequest& plan = proposed->command.txn();
+  if (request.digest() != proposed->command.policy().propose().digest()) return Error::kOtherDigest;
+  std::vector<std::string> approvers = proposed->approvers;
+  const bool repeats = std::ranges::count(approvers, user) > 0;
+  const Proposal::State state = proposed->StateAt(command.time_ms());
+  if (state == Proposal::OUTDATED || (state == Proposal::WRITTEN && repeats)) return std::nullopt;
+  if (state != Proposal::OPEN) return Error::kProposalClosed;
+  if (!allows_(proposed->author(), plan)) return Error::kAuthorLacksRights;
+  if (!IsCurrent(plan)) {
+    proposed->state = Proposal::OUTDATED;
+    return std::nullopt;
+  }
+  if (const Refusal refusal = CheckPuts(proposed->command, command.checked_edition()))
+    return refusal;
+  std::erase_if(approvers, [&](const std::string& each) { return !allows_(each, plan); });
+  if (!repeats) approvers.push_back(user);
+  const auto is_approved = [&](const auto& each) {
+    return ApprovalsOf(each.key()) <= std::ssize(approvers);
+  };
+  if (std::ranges::all_of(plan.compare(), is_approved)) {
+    if (!has_space && HasPut(plan)) return Error::kNoSpace;
+    const int64_t before = model_.revision();
+    std::string never_refused;
+    model_.Apply(proposed->command, &never_refused);
+    proposed->state = Proposal::WRITTEN;
+    if (model_.revision() > before) {
+      datum::config::Review& review = model_.reviews[model_.revision()];
+      review.set_proposal(request.id());
+      review.mutable_approvers()->Assign(approvers.begin(), approvers.end());
+    }
+  }
+  proposed->approvers = approvers;
+  return std::nullopt;
+}
+
+PolicyModel::Refusal PolicyModel::Close(const Command& command, Proposed* proposed) {
+  const std::string& user = command.header().username();
+  const bool rejects = command.policy().has_reject();
+  if (!rejects && user != proposed->author() && user != "root") return Error::kPermissionDenied;
+  const Proposal::State wanted = rejects ? Proposal::REJECTED : Proposal::WITHDRAWN;
+  const bool repeats = proposed->state == wanted && proposed->closed_by == user;
+  if (!repeats && proposed->StateAt(command.time_ms()) != Proposal::OPEN)
+    return Error::kProposalClosed;
+  proposed->state = wanted;
+  proposed->closed_by = user;
+  return std::nullopt;
+}
+
+PolicyModel::Refusal PolicyModel::Apply(const Command& command, bool has_space) {
+  const datum::policy::Command& wanted = command.policy();
+  if (wanted.has_set()) return has_space ? Set(wanted.set()) : Error::kNoSpace;
+  if (wanted.has_propose()) return Propose(command);
+  if (wanted.has_remove()) {
+    policies_.erase({wanted.remove().prefix(), wanted.remove().match()});
+    return std::nullopt;
+  }
+  if (wanted.has_expire()) {
+    for (Proposed& each : proposals_) each.state = each.StateAt(command.time_ms());
+    return std::nullopt;
+  }
+  const std::string& user = command.header().username();
+  const int64_t id = wanted.approve().id() + wanted.reject().id() + wanted.withdraw().id();
+  if (id < 1 || !allows_(user, proposals_[id - 1].command.txn())) return Error::kProposalNotFound;
+  Proposed* const proposed = &proposals_[id - 1];
+  if (!wanted.has_withdraw() && user == proposed->author()) return Error::kOwnProposal;
+  return wanted.has_approve() ? Approve(command, has_space, proposed) : Close(command, proposed);
+}
+
+absl::Status PolicyModel::CheckState(const KvMachine& machine) const {
+  std::string wanted;
+  for (const auto& [name, policy] : policies_) wanted += policy.DebugString();
+  for (const Proposed& each : proposals_) {
+    absl::StrAppend(&wanted, each.state, each.author(), absl::StrJoin(each.approvers, ","), "\n");
+  }
+  return machine.WithView([&](const std::shared_ptr<const View>& view) {
+    std::string found;
+    for (const Policy& policy : view->policy->policies->all()) found += policy.DebugString();
+    for (const auto& [id, record] : view->policy->proposals) {
+      const Proposal& each = record->proposal();
+      absl::StrAppend(&found, each.state(), each.author(), absl::StrJoin(each.approvers(), ","),
+                      "\n");
+    }
+    return SameAnswer("the policies and proposals", found, wanted);
+  });
+}
+
+}  // namespace store
