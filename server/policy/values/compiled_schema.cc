@@ -193,7 +193,7 @@ class SchemaCompiler {
       if (!keyword.ok()) return inner.Error(keyword.status().message());
       Json value;
       RETURN_IF_ERROR(AddKeyword(*keyword, inner, outline, &value));
-      if (!value.is_null()) (*constraints)[child.name] = std::move(value);
+      if (!value.is_null()) (*constraints)[std::string(child.name)] = std::move(value);
     }
     outline->has_parts |= !outline->named.empty() || !outline->others.empty();
     return outline;
@@ -276,15 +276,15 @@ class SchemaCompiler {
       case SchemaKeyword::kPatternProperties:
       case SchemaKeyword::kDependencies:
         for (const TreeNode::Child& child : value.children) {
-          RETURN_IF_ERROR(
-              AddEntry(keyword, child.name, place.Inner(child), outline, &(*json)[child.name]));
+          RETURN_IF_ERROR(AddEntry(keyword, child.name, place.Inner(child), outline,
+                                   &(*json)[std::string(child.name)]));
         }
         break;
     }
     return absl::OkStatus();
   }
 
-  absl::Status AddEntry(const SchemaKeyword& keyword, const std::string& name,
+  absl::Status AddEntry(const SchemaKeyword& keyword, std::string_view name,
                         const SchemaPlace& place, Outline* outline, Json* json) {
     if (keyword.value == SchemaKeyword::kPatternProperties)
       RETURN_IF_ERROR(AddPattern(name, place));
@@ -308,8 +308,8 @@ class SchemaCompiler {
     return inner;
   }
 
-  absl::Status AddPattern(const std::string& pattern, const SchemaPlace& place) {
-    const absl::Status status = schema_->patterns.Add(pattern);
+  absl::Status AddPattern(std::string_view pattern, const SchemaPlace& place) {
+    const absl::Status status = schema_->patterns.Add(std::string(pattern));
     return status.ok() ? status : place.Error(status.message());
   }
 

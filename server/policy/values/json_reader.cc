@@ -54,7 +54,7 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   bool string(std::string& text) override { return Add({.kind = TreeNode::kString, .text = text}); }
   bool binary(binary_t& /*bytes*/) override { return true; }
   bool key(std::string& name) override {
-    name_ = name;
+    name_ = tree_->Keep(name);
     return true;
   }
   bool start_object(size_t /*size*/) override { return Add({.kind = TreeNode::kObject}); }
@@ -78,7 +78,7 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   }
 
  private:
-  bool Add(TreeNode value) {
+  bool Add(TreeNode&& value) {
     line_ += static_cast<size_t>(std::count(counted_, last_read_, '\n'));
     counted_ = last_read_;
     TreeNode* const node = tree_->Add(std::move(value));
@@ -99,7 +99,7 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   // `line_` is the line of this byte.
   const char* counted_ = text_.data();
   size_t line_ = 1;
-  std::string name_;
+  std::string_view name_;
   std::vector<TreeNode*> open_;
   std::optional<Mistake> mistake_;
 };

@@ -154,8 +154,7 @@ std::string ProblemOfPlace(const Keyword& keyword, const TreeNode& schema) {
 
 absl::StatusOr<SchemaKeyword> VetKeyword(const TreeNode& schema, const TreeNode::Child& property) {
   if (property.name.starts_with("x-")) return Keyword{property.name};
-  const Keyword* const keyword =
-      std::ranges::find(kKeywords, std::string_view(property.name), &Keyword::name);
+  const Keyword* const keyword = std::ranges::find(kKeywords, property.name, &Keyword::name);
   if (keyword == std::end(kKeywords)) {
     std::vector<std::string> names;
     for (const Keyword& known : kKeywords) names.emplace_back(known.name);

@@ -46,13 +46,14 @@ absl::Status SchemaPatterns::Add(const std::string& pattern) {
       Abridged(added.error()));
 }
 
-bool SchemaPatterns::Matches(std::string_view pattern, const std::string& text,
+bool SchemaPatterns::Matches(std::string_view pattern, std::string_view text,
                              StepBudget* budget) const {
   const auto found = compiled_.find(pattern);
   CHECK(found != compiled_.end());
   // At worst each byte runs the whole program, but nearly always it takes one lookup.
   const size_t worst_case = text.size() * static_cast<size_t>(found->second.ProgramSize());
-  return budget->Spend(4 + worst_case / 32) && RE2::PartialMatch(text, found->second);
+  return budget->Spend(4 + worst_case / 32) &&
+         RE2::PartialMatch({text.data(), text.size()}, found->second);
 }
 
 }  // namespace server::policy

@@ -22,7 +22,7 @@ class SchemaPatterns {
   absl::Status Add(const std::string& pattern);
 
   // Whether an added pattern matches a part of `text`. False if the budget is spent.
-  bool Matches(std::string_view pattern, const std::string& text, StepBudget* budget) const;
+  bool Matches(std::string_view pattern, std::string_view text, StepBudget* budget) const;
 
  private:
   std::map<std::string, RE2, std::less<>> compiled_;

@@ -12,7 +12,7 @@ namespace {
 bool NamesProfile(const TreeNode& node, const std::string& prefix) {
   return std::ranges::any_of(node.children, [&](const TreeNode::Child& child) {
     constexpr std::string_view kActivate = "spring.config.activate.";
-    const std::string name = prefix + child.name + ".";
+    const std::string name = prefix + std::string(child.name) + ".";
     if (name == "spring.profiles.") return !child.node->Is(TreeNode::kObject);
     return name.starts_with(kActivate) ||
            (kActivate.starts_with(name) && NamesProfile(*child.node, name));

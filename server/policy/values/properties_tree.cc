@@ -132,7 +132,7 @@ class PropertyNester {
       }
       if (tree_->nodes.size() >= kTreeNodesMax) return TooManyNodes(line);
       TreeNode* const child = tree_->Add({});
-      node->children.push_back({std::string(is_array ? "" : step), line, child});
+      node->children.push_back({tree_->Keep(is_array ? "" : step), line, child});
       const auto found = place.named.find(step);
       Expectation* const inner = found == place.named.end() ? place.others : found->second;
       if (auto mistake = Fill(all.first(count), inner, depth + 1, child)) {

@@ -21,6 +21,7 @@ bool IsWordOf(absl::string_view text, std::initializer_list<absl::string_view> w
 }
 
 bool ReadTruth(absl::string_view text, TreeNode* node) {
+  if (text.empty() || text.size() > 5 || !absl::ascii_isalpha(text[0])) return false;
   node->truth = IsWordOf(text, {"true", "yes", "on", "y"});
   return node->truth || IsWordOf(text, {"false", "no", "off", "n"});
 }

@@ -13,8 +13,17 @@ bool TreeNode::IsInteger() const {
 
 const TreeNode::Child* TreeNode::Find(std::string_view name) const {
   if (kind != kObject) return nullptr;
-  const auto found = std::ranges::lower_bound(children, name, std::less<>(), &Child::name);
+  // Most objects are small, and most of their names differ in length.
+  const auto found = children.size() <= 8
+                         ? std::ranges::find(children, name, &Child::name)
+                         : std::ranges::lower_bound(children, name, {}, &Child::name);
   return found != children.end() && found->name == name ? &*found : nullptr;
+}
+
+std::string_view ValueTree::Keep(std::string_view name) {
+  if (name.empty()) return "";
+  char* const copy = static_cast<char*>(names.allocate(name.size(), 1));
+  return {copy, name.copy(copy, name.size())};
 }
 
 std::optional<Mistake> SortProperties(TreeNode* object) {

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory_resource>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,8 +24,8 @@ struct TreeNode {
   enum Kind : uint8_t { kNull, kBoolean, kNumber, kString, kArray, kObject, kTagged };
 
   struct Child {
-    // Empty in an array.
-    std::string name;
+    // Empty in an array. The tree keeps the bytes.
+    std::string_view name;
     size_t line = 0;
     // Aliases share nodes, but form no cycles.
     const TreeNode* node = nullptr;
@@ -57,8 +58,11 @@ struct ValueTree {
   ValueTree(const ValueTree&) = delete;
   ValueTree& operator=(const ValueTree&) = delete;
 
-  TreeNode* Add(TreeNode node) { return &nodes.emplace_back(std::move(node)); }
+  TreeNode* Add(TreeNode&& node) { return &nodes.emplace_back(std::move(node)); }
+  // A copy that lives as long as the tree.
+  std::string_view Keep(std::string_view name);
 
+  std::pmr::monotonic_buffer_resource names;
   std::deque<TreeNode> nodes;
   std::vector<TreeDocument> documents;
   // Set if the syntax is valid, but the tree cannot stand for the text.

@@ -296,7 +296,7 @@ class ValueVisitor final : public valijson::constraints::ConstraintVisitor {
     if (!node_.Is(TreeNode::kObject)) return true;
     for (const TreeNode::Child& child : node_.children) {
       run_.budget.SpendOnBytes(child.name.size());
-      const TreeNode name = {.kind = TreeNode::kString, .text = child.name};
+      const TreeNode name = {.kind = TreeNode::kString, .text = std::string(child.name)};
       if (ChildSatisfies({child.name, child.line, &name}, constraint.getSubschema())) continue;
       if (explains_) run_.mistake.reason.insert(0, "its name ");
       return false;

@@ -80,7 +80,7 @@ class YamlTreeReader {
   struct Key {
     enum Kind { kName, kMerge, kComplex };
     Kind kind = kName;
-    std::string name;
+    std::string_view name;
     size_t line = 0;
   };
 
@@ -125,7 +125,7 @@ class YamlTreeReader {
     const bool merges = event.tag.empty() ? event.is_plain && event.value == "<<" : tag == "merge";
     // With !!binary, for one, readers would see another name than the schema does.
     if (!merges && !event.tag.empty() && tag != "str") MarkUnfit("has a key with a tag");
-    open_.back().key = Key{merges ? Key::kMerge : Key::kName, std::string(event.value), line_};
+    open_.back().key = Key{merges ? Key::kMerge : Key::kName, tree_->Keep(event.value), line_};
     open_.back().subtree.bytes += scalar.bytes;
     return std::nullopt;
   }
@@ -197,7 +197,7 @@ class YamlTreeReader {
     if (parent.subtree.node->Is(TreeNode::kArray)) {
       parent.subtree.node->children.push_back({"", line_, node});
     } else if (parent.key.has_value()) {
-      AddProperty(std::move(*parent.key), node, &parent);
+      AddProperty(*parent.key, node, &parent);
       parent.key.reset();
     } else if (subtree.depth > 0 || node->Is(TreeNode::kTagged) || node->text == "<<") {
       MarkUnfit("has a key that is not a name. Put a text such as {{name}} in quotes");
@@ -208,9 +208,9 @@ class YamlTreeReader {
     return std::nullopt;
   }
 
-  void AddProperty(Key key, const TreeNode* value, Collection* mapping) {
+  void AddProperty(const Key& key, const TreeNode* value, Collection* mapping) {
     if (key.kind == Key::kName)
-      mapping->subtree.node->children.push_back({std::move(key.name), key.line, value});
+      mapping->subtree.node->children.push_back({key.name, key.line, value});
     if (key.kind != Key::kMerge) return;
     // Readers disagree about which of the two wins.
     if (!mapping->merged.empty()) MarkUnfit("has << twice in a mapping. Write <<: [*a, *b]");
