@@ -107,6 +107,7 @@ scene("a user with one prefix works there, and sees nothing else", async ({ clus
   assert.deepEqual(await ann.page.getByRole("navigation").getByRole("link").allTextContents(), [
     "Configuration",
     "History",
+    "Review",
     "Folders",
     "Import & export",
     "Cluster",

@@ -9,6 +9,7 @@ import { type Bytes, fromUrl, toUrl } from "./data/bytes";
 export type View =
   | "keys"
   | "history"
+  | "review"
   | "folders"
   | "transfer"
   | "nacos"
@@ -22,6 +23,7 @@ export interface Place {
   prefix?: Bytes;
   other?: Bytes;
   tab?: string;
+  proposal?: string;
 }
 
 export interface Route extends Place {
@@ -51,6 +53,7 @@ function routeOf(hash: string): Route {
     prefix: field("prefix"),
     other: field("other"),
     tab: field("tab"),
+    proposal: field("proposal"),
   };
 }
 

@@ -3,9 +3,9 @@
 // Plans for all keys of a prefix, and the comparison of two prefixes.
 
 import { type Bytes, join, shown, slice } from "../data/bytes";
-import { type Plan, type Step, planOf } from "../data/plan";
+import { type Plan, type Step, type Wish, planOf } from "../data/plan";
 import { withPrefix } from "../data/range";
-import { surprisesOfLeases } from "../data/surprises";
+import { surprisesOfLeases, surprisesOfPrefix } from "../data/surprises";
 import { t } from "../language/translate";
 import { type Snapshot, readKeys } from "./keys";
 
@@ -13,6 +13,12 @@ async function readExisting(prefix: Bytes): Promise<Snapshot> {
   const keys = await readKeys(withPrefix(prefix));
   if (keys.datums.size === 0) throw new Error(t("No key has this prefix."));
   return keys;
+}
+
+async function readSource(from: Bytes, to: Bytes): Promise<Snapshot> {
+  if (from.startsWith(to) || to.startsWith(from))
+    throw new Error(t("One of the prefixes contains the other."));
+  return readExisting(from);
 }
 
 function planRemoval(prefix: Bytes, present: Snapshot): Plan {
@@ -26,9 +32,7 @@ export async function planDeletion(prefix: Bytes): Promise<Plan> {
 
 /** A copy gets the lease of its original, because nobody else would delete it. */
 export async function planCopy(from: Bytes, to: Bytes, renames: boolean): Promise<Plan> {
-  if (from.startsWith(to) || to.startsWith(from))
-    throw new Error(t("One of the prefixes contains the other."));
-  const source = await readExisting(from);
+  const source = await readSource(from, to);
   const wishes = new Map(
     [...source.datums].map(([key, datum]) => [join(to, slice(key, from.length)), datum]),
   );
@@ -45,6 +49,20 @@ export async function planCopy(from: Bytes, to: Bytes, renames: boolean): Promis
     guard: removal.guard,
     surprises: surprises.concat(removal.surprises ?? []),
   };
+}
+
+/** From staging to production. Keys with a lease belong to running programs, and stay behind. */
+export async function planPromotion(from: Bytes, to: Bytes, prunes: boolean): Promise<Plan> {
+  const { datums } = await readSource(from, to);
+  const wishes = new Map<Bytes, Wish>(
+    [...datums].map(([key, { value, lease }]) => [
+      join(to, slice(key, from.length)),
+      lease === "0" ? { value } : "leased",
+    ]),
+  );
+  const present = await readKeys(withPrefix(to));
+  const plan = planOf(wishes, present, prunes ? to : undefined);
+  return { ...plan, surprises: surprisesOfPrefix(plan, present) };
 }
 
 /** Reads both at one revision. The keys of the steps leave out the prefixes. */

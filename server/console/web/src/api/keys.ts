@@ -15,6 +15,13 @@ export const READ_BYTES_MAX = 64 << 20;
 const CALLS_MAX = 25;
 const ROWS = 50;
 
+/** How a change has passed its review: by a proposal, or by a bypass. */
+export interface Review {
+  proposal?: string;
+  approvers?: string[];
+  bypass_reason?: string;
+}
+
 /** A put or a deletion of a key. */
 export interface Datum {
   key: Bytes;
@@ -27,6 +34,7 @@ export interface Datum {
   user: string;
   message: string;
   deleted: boolean;
+  review?: Review;
 }
 
 interface WireChange {
@@ -39,6 +47,7 @@ interface WireChange {
   written_by?: string;
   message?: string;
   deleted?: boolean;
+  review?: Review;
 }
 
 function datumOf(change: WireChange): Datum {
@@ -52,6 +61,7 @@ function datumOf(change: WireChange): Datum {
     user: change.written_by ?? "",
     message: change.message ?? "",
     deleted: change.deleted ?? false,
+    review: change.review,
   };
 }
 
@@ -230,9 +240,18 @@ export interface Guard {
   revision: string;
 }
 
-/** Returns the new revision. Fails with Code.aborted if a key has changed. */
-export async function apply(edits: Edit[], message: string, guard?: Guard): Promise<string> {
-  const answer = await call<{ header: { revision: string } }>("/datum/v1/apply", {
+/** What one revision does. */
+export interface Write {
+  edits: Edit[];
+  guard?: Guard;
+}
+
+export function hasLeases({ edits }: Write): boolean {
+  return edits.some(({ lease = "0" }) => lease !== "0");
+}
+
+export function wireOfWrite({ edits, guard }: Write): object {
+  return {
     edits: edits.map(({ key, action, revision, value, lease }) => ({
       key: toBase64(key),
       action,
@@ -240,10 +259,15 @@ export async function apply(edits: Edit[], message: string, guard?: Guard): Prom
       value: value && toBase64(value),
       lease,
     })),
-    message,
     prefix: guard && toBase64(guard.prefix),
     unchanged_since: guard?.revision,
-  });
+  };
+}
+
+/** Returns the new revision. Fails with Code.aborted if a key has changed. */
+export async function apply(write: Write, message: string, bypassReason: string): Promise<string> {
+  const request = { ...wireOfWrite(write), message, bypass_reason: bypassReason || undefined };
+  const answer = await call<{ header: { revision: string } }>("/datum/v1/apply", request);
   return answer.header.revision;
 }
 

@@ -13,7 +13,7 @@ function checkSession(error: Error): void {
   if (rightsHaveChanged) void queries.invalidateQueries({ queryKey: ["session"] });
 }
 
-function mayPass(error: Error): boolean {
+export function mayPass(error: unknown): boolean {
   return (
     error instanceof ApiError && [Code.noAnswer, Code.unavailable].some((c) => c === error.code)
   );

@@ -54,7 +54,7 @@ export function fieldsOf(form: HTMLFormElement): Fields {
   };
 }
 
-interface FormDialogProps extends DialogProps {
+export interface FormDialogProps extends DialogProps {
   verb: string;
   danger?: boolean;
   disabled?: boolean;

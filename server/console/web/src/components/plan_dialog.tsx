@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shows a plan, takes a message, and writes the plan as one revision.
+// Shows a plan, takes a message, and writes or proposes the plan as one revision.
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useId, useState } from "react";
-import { apply } from "../api/keys";
+import { hasLeases } from "../api/keys";
 import { FIXED } from "../api/queries";
 import { useSession } from "../api/session";
 import { visible } from "../data/bytes";
 import { type Plan, type Step, excessOf, writesOf } from "../data/plan";
 import { t } from "../language/translate";
 import { Button, Checkbox, Field, Notice } from "./basics";
-import { FormDialog } from "./dialog";
 import { Loaded } from "./failure";
 import { Steps } from "./steps";
-import { toast } from "./toast";
+import { useVerdict } from "./violations";
+import { WriteDialog } from "./write_dialog";
 
 const SURPRISES_SHOWN = 10;
 
@@ -97,19 +97,18 @@ export function PlanDialog(props: {
   const { limits } = useSession();
   const excess = plan && excessOf(plan, limits);
   const isPartial = plan?.incomplete || plan?.steps.some((step) => step.kind === "notRetained");
-  const write = async (message: string): Promise<void> => {
-    if (!plan) return;
-    const revision = await apply(plan.edits, message, plan.guard);
-    toast(t("Saved as revision {revision}", { revision }));
-  };
+  const write = plan && writesOf(plan) > 0 && !excess ? plan : undefined;
+  const verdict = useVerdict(write, query.dataUpdatedAt);
   return (
-    <FormDialog
+    <WriteDialog
       wide
       title={props.title}
       verb={props.verb}
       danger={plan?.steps.some((step) => step.kind === "delete")}
-      disabled={!plan || query.isFetching || writesOf(plan) === 0 || Boolean(excess)}
-      onSubmit={(fields) => write(fields("message"))}
+      disabled={!write || query.isFetching}
+      verdict={verdict}
+      writeOf={() => write ?? { edits: [] }}
+      hasLeases={write && hasLeases(write)}
       onClose={props.onClose}
       remedy={(_, reset) => (
         <Button onClick={() => void query.refetch().then(reset)}>{t("Preview again")}</Button>
@@ -131,6 +130,6 @@ export function PlanDialog(props: {
         </Notice>
       )}
       <MessageField initial={props.message} />
-    </FormDialog>
+    </WriteDialog>
   );
 }

@@ -7,6 +7,7 @@ import { shown } from "../data/bytes";
 import { type Step } from "../data/plan";
 import { Difference } from "../editor/lazy";
 import { type Phrase, t } from "../language/translate";
+import { linkTo } from "../route";
 import { Badge, Button, type Tone } from "./basics";
 
 const STEPS_AT_ONCE = 100;
@@ -15,6 +16,7 @@ const KINDS: Record<Step["kind"], [Phrase, Tone]> = {
   add: ["Add", "good"],
   change: ["Change", "info"],
   delete: ["Delete", "bad"],
+  leased: ["Skip: its original has a lease", "warn"],
   leaseEnded: ["Skip: its lease has ended", "warn"],
   notRetained: ["Skip: its old state is not retained", "warn"],
   excluded: ["Skip: .datumignore", "warn"],
@@ -41,7 +43,10 @@ function StepRow(props: { step: Step; wording: Wording; startsOpen: boolean }): 
         {isOpen && (
           <Difference
             name={step.key}
-            left={{ title: wording.before, value: step.before }}
+            left={{
+              title: step.lacksBefore ? t("The present value is left out") : wording.before,
+              value: step.before,
+            }}
             right={{ title: wording.after, value: step.after }}
           />
         )}
@@ -50,18 +55,43 @@ function StepRow(props: { step: Step; wording: Wording; startsOpen: boolean }): 
   );
 }
 
-export function Steps({ steps, wording }: { steps: Step[]; wording: Wording }): ReactNode {
+function StepList({
+  steps,
+  rowOf,
+}: {
+  steps: Step[];
+  rowOf: (step: Step) => ReactNode;
+}): ReactNode {
   const [limit, setLimit] = useState(STEPS_AT_ONCE);
   return (
     <>
-      <ul className="steps">
-        {steps.slice(0, limit).map((step) => (
-          <StepRow key={step.key} step={step} wording={wording} startsOpen={steps.length <= 2} />
-        ))}
-      </ul>
+      <ul className="steps">{steps.slice(0, limit).map(rowOf)}</ul>
       {steps.length > limit && (
         <Button onClick={() => setLimit(limit + STEPS_AT_ONCE)}>{t("Show more")}</Button>
       )}
     </>
   );
+}
+
+export function Steps({ steps, wording }: { steps: Step[]; wording: Wording }): ReactNode {
+  const rowOf = (step: Step): ReactNode => (
+    <StepRow key={step.key} step={step} wording={wording} startsOpen={steps.length <= 2} />
+  );
+  return <StepList steps={steps} rowOf={rowOf} />;
+}
+
+/** For steps without values. Each leads to the history of its key. */
+export function StepLinks({ steps }: { steps: Step[] }): ReactNode {
+  const rowOf = ({ key, kind }: Step): ReactNode => {
+    const [name, tone] = KINDS[kind];
+    return (
+      <li key={key} className="skipped">
+        <Badge tone={tone}>{t(name)}</Badge>
+        <a className="key" href={linkTo("keys", { key, tab: "history" })}>
+          {shown(key)}
+        </a>
+      </li>
+    );
+  };
+  return <StepList steps={steps} rowOf={rowOf} />;
 }

@@ -8,12 +8,14 @@ import { t } from "../language/translate";
 import { type Bytes, shown } from "./bytes";
 
 /** Why a key stays as it is. */
-type Skip = "leaseEnded" | "notRetained" | "excluded";
+type Skip = "leased" | "leaseEnded" | "notRetained" | "excluded";
 
 export interface Step {
   key: Bytes;
   kind: "add" | "change" | "delete" | Skip;
   before?: Bytes;
+  /** The key has a value, but `before` is empty because of its size. */
+  lacksBefore?: boolean;
   after?: Bytes;
 }
 

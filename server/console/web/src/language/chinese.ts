@@ -7,9 +7,15 @@ export const CHINESE = {
   "A compaction ends the history, except for prefixes with a rule.":
     "压缩会清除历史，设有保留规则的前缀除外。",
   "A compaction has removed the version to compare with.": "用于对比的版本已被压缩清除。",
+  "A key follows all policies that cover it, whichever client writes it.":
+    "无论由哪个客户端写入，键都须符合覆盖它的所有策略。",
+  "A key has changed since. Make a new proposal.": "提交后有键发生了变化，请重新提交提案。",
   "A limit keeps one user or prefix from using up the cluster.":
     "限额可防止某个用户或前缀耗尽集群资源。",
+  "A policy checks values, or asks for approvals.": "策略可以检查值，也可以要求审批。",
+  "A policy refuses this change": "策略拒绝了此变更",
   "A program holds {key} by a lease.": "有程序通过租约持有 {key}。",
+  "A proposal writes keys without their leases.": "提案写入的键不带租约。",
   "A proxy has answered in place of the member": "应答来自代理，而非节点",
   "A proxy must pass on the header X-Datum-Console.": "代理必须转发请求头 X-Datum-Console。",
   "A role gives its users the right to read or write some keys.":
@@ -22,6 +28,7 @@ export const CHINESE = {
   Actions: "操作",
   Add: "新增",
   "Add a limit": "添加限额",
+  "Add a policy": "添加策略",
   "Add a role": "添加角色",
   "Add a rule": "添加规则",
   "Add a user": "添加用户",
@@ -34,8 +41,10 @@ export const CHINESE = {
   "All keys with the prefix, as they are at one revision. A ZIP archive has one file for each key. JSON can hold any key.":
     "导出该前缀下所有键在同一修订版本时的值。ZIP 中每个键对应一个文件；JSON 可容纳任意键。",
   "All keys with this prefix": "此前缀下的所有键",
+  "All proposals": "全部提案",
   "All users": "所有用户",
   "Also delete keys with this prefix that have no file": "同时删除此前缀下没有对应文件的键",
+  "Also delete the keys that only {other} has": "同时删除仅存在于 {other} 的键",
   "An administrator can give you the right.": "管理员可以授予你该权限。",
   "An ending such as .yaml, .json or .properties chooses the syntax check.":
     ".yaml、.json、.properties 等后缀决定使用哪种语法检查。",
@@ -47,6 +56,10 @@ export const CHINESE = {
   "Applications: {all}. Refusing: {refusing}.": "应用：{all}。拒绝：{refusing}。",
   Applied: "已应用",
   "Applies to": "适用范围",
+  Approvals: "批准人数",
+  "Approvals: {count} of {needed}": "已批准 {count}/{needed}",
+  Approve: "批准",
+  "approved by {users}": "由 {users} 批准",
   Archive: "归档",
   "Archived up to": "已归档至",
   "At least {count} keys": "至少 {count} 个键",
@@ -57,19 +70,24 @@ export const CHINESE = {
   "Beta release": "Beta 发布",
   "Both edits changed these lines. Keep what is right, and delete the markers.":
     "两处修改都改动了这些行。请保留正确的内容并删除标记。",
+  "Bypass the review": "跳过审批",
   Cancel: "取消",
   Candidate: "候选者",
   "Certificates expire": "证书到期时间",
   Change: "修改",
   Changed: "修改",
   Changes: "变更记录",
+  "Changes that another person must approve before they are written.":
+    "须经他人批准才能写入的变更。",
   "Check the password and try again. A few seconds after the loss, you can log in to see the cluster.":
     "请检查密码后重试。失去法定人数几秒之后，即可登录查看集群状态。",
+  "Check the present keys": "检查现有的键",
   "Check the process, the log, and the network to the peer URL.":
     "请检查进程、日志以及到对等地址的网络。",
   "Check this first": "请先确认",
   "Check your network, or open the console of another member.":
     "请检查网络，或打开其他节点的控制台。",
+  Checks: "检查项",
   "Choose a key": "请选择一个键",
   "Choose a longer prefix, or open the history of one key.":
     "请选择更长的前缀，或查看单个键的历史。",
@@ -122,6 +140,7 @@ export const CHINESE = {
     "第 {number} 条记录需要 base64 编码的键和值。",
   Event: "事件",
   "Everybody who can connect may change everything.": "任何能连接的人都可以修改全部数据。",
+  Expired: "已过期",
   Export: "导出",
   Files: "文件",
   "Filter by name": "按名称筛选",
@@ -162,9 +181,13 @@ export const CHINESE = {
     "该证书带有通用名称（CN）。请为浏览器或代理配置不带通用名称的证书，并使用密码登录。",
   "It has lost entries, and votes again when a leader has sent them.":
     "它丢失了日志条目，待领导者补齐后才会再次投票。",
+  "It is written when others have approved it. Approvals needed: {count}.":
+    "经他人批准后才会写入。需要 {count} 人批准。",
   "It needs a full backup, which a member writes by itself.":
     "归档需要一份全量备份，节点会自动写入。",
   "It stops applying at once.": "该限额将立即失效。",
+  "It was not approved in time": "未在期限内获得批准",
+  "Its checks and its review end at once.": "该策略的检查和审批将立即停止。",
   "Its clients stop working at once.": "其客户端将立即无法访问。",
   "Its log names the cause. Check the space and the rights of --backup-dir.":
     "原因见其日志。请检查 --backup-dir 的空间和权限。",
@@ -173,6 +196,8 @@ export const CHINESE = {
   Key: "键",
   "Key or prefix": "键或前缀",
   Keys: "键",
+  "Keys that are not checked, because their format is unknown: {count}":
+    "有 {count} 个键因格式未知而未检查",
   "Keys that begin like this": "以此开头的键",
   "Keys: {keys}, with {size}, at revision {revision}.":
     "共 {keys} 个键，{size}，修订版本 {revision}。",
@@ -241,6 +266,8 @@ export const CHINESE = {
     "没有节点在做备份。请用 --backup-dir 启动一个节点。",
   "No member uses TLS.": "没有节点使用 TLS。",
   "No permissions": "没有权限",
+  "No policies": "没有策略",
+  "No proposals": "没有提案",
   "No quorum: {present} of {all} voters are here, and {needed} are needed":
     "未达到法定人数：{all} 个投票节点中有 {present} 个在线，需要 {needed} 个",
   "No report from {names}, so this may be incomplete.": "{names} 没有上报，内容可能不完整。",
@@ -250,6 +277,8 @@ export const CHINESE = {
   "Not text: shown as hex": "非文本，以十六进制显示",
   "Nothing found": "没有找到",
   "Nothing found so far": "暂未找到",
+  "Nothing is written yet": "尚未写入任何内容",
+  "Nothing waits for you": "没有待你审批的提案",
   "Nothing was written.": "没有写入任何内容。",
   Now: "当前",
   "Older release": "旧版本",
@@ -261,16 +290,28 @@ export const CHINESE = {
   "Open the console of {name}": "打开 {name} 的控制台",
   "Other prefix": "另一个前缀",
   "Out of rotation": "已下线",
+  Outdated: "已失效",
   Password: "密码",
+  Pattern: "匹配模式",
   "Peer URL": "对等地址",
   Permissions: "权限",
   Persistent: "持久实例",
+  Policies: "策略",
+  Policy: "策略",
   "Pre-candidate": "预候选者",
   Prefix: "前缀",
   Preview: "预览",
   "Preview again": "重新预览",
   "Preview the export": "预览导出内容",
+  Promote: "发布",
   "Promote the beta": "全量发布",
+  "Promote {prefix} to {other}": "将 {prefix} 发布到 {other}",
+  Proposal: "提案",
+  "Proposal {id}": "提案 {id}",
+  Proposals: "提案",
+  Propose: "提交提案",
+  Proposed: "提案内容",
+  "proposed by {user}": "由 {user} 提交",
   "Publish one with a client, or run “datumctl nacos import”.":
     "请用客户端发布配置，或运行“datumctl nacos import”。",
   Published: "已发布",
@@ -285,8 +326,13 @@ export const CHINESE = {
   "Read-only": "只读",
   "Read-only console": "只读控制台",
   Reads: "读",
+  Reason: "原因",
+  "Reason for the bypass": "跳过审批的原因",
   "Recoverable from": "最早可恢复到",
+  "Refuse values with broken syntax": "拒绝有语法错误的值",
   "Refused revision {revision}": "已拒绝修订版本 {revision}",
+  Reject: "驳回",
+  Rejected: "已驳回",
   Release: "软件版本",
   Releases: "发布",
   Reload: "重新加载",
@@ -295,6 +341,7 @@ export const CHINESE = {
   Remove: "移除",
   "Remove the limit {name}": "移除限额 {name}",
   "Remove the permission for {name}": "移除对 {name} 的权限",
+  "Remove the policy for {name}": "移除 {name} 的策略",
   "Remove the role {name}": "移除角色 {name}",
   "Remove the rule for {name}": "移除 {name} 的规则",
   "Remove the user {name}": "移除用户 {name}",
@@ -308,7 +355,9 @@ export const CHINESE = {
   "Restore these keys without a lease": "不带租约恢复这些键",
   Retention: "保留规则",
   "Retention rule": "保留规则",
+  Review: "审批",
   "Review and save": "检查并保存",
+  "Review bypassed": "已跳过审批",
   Revision: "修订版本",
   "Revision {revision}": "修订版本 {revision}",
   Right: "权限",
@@ -322,12 +371,15 @@ export const CHINESE = {
   "Roll back to {moment}": "回滚到{moment}",
   Save: "保存",
   "Saved as revision {revision}": "已保存为修订版本 {revision}",
+  Schema: "Schema",
   "Search further": "继续搜索",
   "Search names and values": "搜索名称和值",
   "See its history": "查看历史",
   "See its value, its history and who has it. Changes by others appear at once.":
     "查看它的值、历史和监听者。他人的修改会实时显示。",
   "See what is wrong": "查看原因",
+  "Send the address of this page to somebody else who may write these keys.":
+    "请将本页地址发给另一位有权写入这些键的人。",
   Sent: "已发送",
   "Sent up to revision": "已发送至修订版本",
   Separator: "分隔符",
@@ -342,6 +394,7 @@ export const CHINESE = {
   "Skip: .datumignore": "跳过：.datumignore",
   "Skip: its lease has ended": "跳过：租约已结束",
   "Skip: its old state is not retained": "跳过：旧状态未保留",
+  "Skip: its original has a lease": "跳过：源键带有租约",
   Somebody: "有人",
   "Somebody else has ended the beta. Saving starts it again.":
     "其他人已结束此 Beta 发布。保存将重新开始。",
@@ -353,6 +406,7 @@ export const CHINESE = {
   State: "状态",
   "Stop the beta": "停止 Beta",
   Subscribers: "订阅者",
+  Syntax: "语法",
   "Tag {tag}": "标签 {tag}",
   "Take out of rotation": "下线",
   Term: "任期",
@@ -364,6 +418,8 @@ export const CHINESE = {
   "The backup of {name} is overdue": "{name} 的备份已逾期",
   "The certificate {flag} of {name} expires {when}": "{name} 的证书 {flag} 将于{when}过期",
   "The certificate {flag} of {name} has expired": "{name} 的证书 {flag} 已过期",
+  "The change is written with the last approval.": "最后一位审批人批准后，变更才会写入。",
+  "The check has stopped here. There may be more.": "检查到此为止，可能还有更多。",
   "The cluster can lose {spare} and go on.": "集群还可容忍 {spare} 个节点故障。",
   "The cluster cannot serve this now": "集群暂时无法处理此请求",
   "The cluster is open": "集群未设防",
@@ -371,6 +427,7 @@ export const CHINESE = {
   "The edit of {user}": "{user} 的修改",
   "The file name {name} cannot be a key.": "文件名 {name} 不能用作键。",
   "The file name {name} is not in UTF-8.": "文件名 {name} 不是 UTF-8 编码。",
+  "The history and the audit log keep it.": "原因会记入历史和审计日志。",
   "The history does not have the old state of all keys": "历史中没有全部键的旧状态",
   "The history does not have this moment": "历史中没有这一时刻",
   "The history that only this rule has kept is dropped at once and for good.":
@@ -383,8 +440,10 @@ export const CHINESE = {
   "The other edit": "对方的修改",
   "The other edit is saved, and stays in the history. Yours is not saved yet.":
     "对方的修改已保存，并会留在历史中。你的修改尚未保存。",
+  "The policy for {name}": "{name} 的策略",
   "The prefix has no slash at its end, so it includes {key}.":
     "前缀末尾没有斜杠，因此也包含 {key}。",
+  "The present value is left out": "当前值已省略",
   "The quota or the disk is full. Remove history with “datumctl compaction REVISION”, delete keys, or free the disk. Then run “datumctl alarm disarm”.":
     "配额或磁盘已满。请用“datumctl compaction REVISION”压缩历史、删除键或释放磁盘空间，然后运行“datumctl alarm disarm”。",
   "The reason may quote keys that you may not read.": "拒绝原因可能包含你无权读取的键。",
@@ -403,9 +462,14 @@ export const CHINESE = {
   "There is no beta release.": "没有 Beta 发布。",
   "There is no such page": "页面不存在",
   "There is nothing to change.": "没有需要变更的内容。",
+  "These keys have a policy already. Edit that one.": "这些键已有策略，请编辑该策略。",
+  "They keep their values. Their next change must follow the policy.":
+    "这些键的值保持不变，但下次修改必须符合策略。",
   "This alias has no anchor.": "此别名没有对应的锚点。",
   "This change is too large. One revision can write {size}.":
     "此次变更太大。一个修订版本最多写入 {size}。",
+  "This change needs a review": "此变更需要审批",
+  "This closes the proposal, and drops its values.": "这会关闭提案，并丢弃其中的值。",
   "This cluster is fenced, and is read-only": "此集群已被隔离，只能读取",
   "This connection has no TLS, so the network can read your password.":
     "此连接未使用 TLS，密码可能在网络中被窃取。",
@@ -466,6 +530,7 @@ export const CHINESE = {
   "Version {version}": "第 {version} 版",
   Versions: "版本数",
   Views: "页面",
+  "Waiting for me": "待我审批",
   Watches: "监听范围",
   "Watches: {all}. Behind: {behind}. Browsers are left out.":
     "监听数：{all}，落后：{behind}。不含浏览器。",
@@ -475,9 +540,14 @@ export const CHINESE = {
     "按命名空间和分组查看 Nacos 客户端看到的配置。",
   "What needs attention, and how the cluster is used.": "需要关注的问题，以及集群的使用情况。",
   "When you began": "开始编辑时",
+  "Where a policy asks for approvals, saving makes a proposal.":
+    "若策略要求审批，保存时会生成提案。",
   "Who changed what, and the way back.": "查看谁改了什么，并可随时回退。",
   "Who has it": "监听者",
   "Why this change?": "为什么修改？",
+  "With 0, changes need no review.": "为 0 时，变更无需审批。",
+  Withdraw: "撤回",
+  Withdrawn: "已撤回",
   "Work on all keys of a prefix. You see each change before it is written as one revision.":
     "操作某个前缀下的所有键。所有变更先预览，再作为一个修订版本写入。",
   Write: "写",
@@ -486,6 +556,8 @@ export const CHINESE = {
     "读写请求都在等待。请重新启动 {names} 或修复网络。如果它们仍在运行，其控制台可能显示集群正常。如果它们已永久丢失，请参阅手册中的“Emergencies”。",
   "Writes wait until a quorum has chosen one. That usually takes less than a second.":
     "写入将等待多数节点选出领导者，通常不到一秒。",
+  Written: "已写入",
+  "Written as revision {revision}": "已写入为修订版本 {revision}",
   "You can restore a deleted key as long as the history has it.":
     "只要历史中还有记录，就可以恢复已删除的键。",
   "You do not have the right to do this": "你没有执行此操作的权限",
@@ -495,13 +567,17 @@ export const CHINESE = {
   "You may not read this key": "你无权读取此键",
   "You may not write all keys with this prefix": "你无权写入此前缀下的全部键",
   "You may not write this key.": "你无权写入此键。",
+  "Your approval is counted": "已记录你的批准",
   "Your edit": "你的修改",
   "Your session has ended": "会话已结束",
   "Your unsaved edits are still here.": "未保存的修改仍然保留着。",
   "Your unsaved edits will be lost.": "未保存的修改将会丢失。",
+  "Yours is the last approval, so the change is written at once.":
+    "你是最后一位审批人，批准后变更将立即写入。",
   "ZIP or JSON export": "ZIP 或 JSON 导出文件",
   "\\u needs four hex digits.": "\\u 后需要四位十六进制数字。",
   "a wider range": "更大的范围",
+  "By the ending of the key": "按键的后缀判断",
   "by {user}": "修改人 {user}",
   days: "天",
   "does not exist": "不存在",
@@ -512,12 +588,19 @@ export const CHINESE = {
     "{key} 被 git 忽略。可用 .datumignore 文件将其排除。",
   hours: "小时",
   "interval: {time}": "间隔 {time}",
+  "Keys that break it: {count} of {covered}": "{covered} 个键中有 {count} 个不符合策略",
   "keys: {count}": "{count} 个键",
   "last hour": "最近一小时",
+  Mine: "我的提案",
   "mixed line ends": "混合换行符",
   nobody: "无",
   "none yet": "暂无",
   now: "现在",
+  "open until {time}": "有效期至 {time}",
+  "Optional: a JSON Schema of draft 7, as JSON or YAML.":
+    "可选：JSON Schema（draft 7），用 JSON 或 YAML 编写。",
+  "Optional: only some keys of the prefix, such as *.yaml.":
+    "可选：只匹配前缀下的部分键，例如 *.yaml。",
   "or revision": "或修订版本",
   "revision {revision}": "修订版本 {revision}",
   seconds: "秒",
@@ -559,4 +642,6 @@ export const CHINESE = {
   "{present} of {all} voters are here.": "{all} 个投票节点中有 {present} 个在线。",
   "{type} on {name}": "{name} 出现 {type}",
   "{who} has changed this key while you were editing": "在你编辑期间，{who} 修改了此键",
+  "{who} has rejected it": "{who} 已驳回此提案",
+  "{who} has withdrawn it": "{who} 已撤回此提案",
 };

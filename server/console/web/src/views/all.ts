@@ -11,6 +11,7 @@ import {
   History,
   type LucideIcon,
   Network,
+  ShieldCheck,
   Users,
   Waypoints,
 } from "lucide-react";
@@ -24,6 +25,7 @@ import { HistoryView } from "./history/history_view";
 import { KeysView } from "./keys/keys_view";
 import { NacosView } from "./nacos/nacos_view";
 import { ServicesView } from "./nacos/services_view";
+import { ReviewView } from "./review/review_view";
 import { UsersView } from "./users/users_view";
 
 // Only views with a large library load later. The cluster's must open when its member is gone.
@@ -39,6 +41,7 @@ export const VIEWS: {
 }[] = [
   { id: "keys", name: "Configuration", icon: FolderTree, Component: KeysView },
   { id: "history", name: "History", icon: History, Component: HistoryView },
+  { id: "review", name: "Review", icon: ShieldCheck, Component: ReviewView },
   { id: "folders", name: "Folders", icon: Folders, Component: FoldersView },
   { id: "transfer", name: "Import & export", icon: ArrowDownUp, Component: TransferView },
   ...(SERVES_NACOS

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Compares two prefixes, and copies, renames or deletes all keys of one.
+// Compares two prefixes, and copies, promotes, renames or deletes all keys of one.
 
 import { useQuery } from "@tanstack/react-query";
-import { Copy, FolderPen, GitCompareArrows, type LucideIcon, Trash2 } from "lucide-react";
-import { type ReactNode } from "react";
-import { compare, planCopy, planDeletion } from "../api/folders";
+import { Copy, FolderPen, GitCompareArrows, type LucideIcon, Rocket, Trash2 } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { compare, planCopy, planDeletion, planPromotion } from "../api/folders";
 import { FIXED } from "../api/queries";
 import { mayEdit, useSession } from "../api/session";
-import { Notice, Page } from "../components/basics";
+import { Checkbox, Notice, Page } from "../components/basics";
 import { Change, Dialog, Opens } from "../components/dialog";
 import { Loaded } from "../components/failure";
 import { PlanDialog } from "../components/plan_dialog";
@@ -56,6 +56,8 @@ function Job(props: {
   title: string;
   writes: Bytes[];
   plan: () => Promise<Plan>;
+  choices?: unknown;
+  children?: ReactNode;
 }): ReactNode {
   const { icon, verb, title, writes } = props;
   const session = useSession();
@@ -74,8 +76,11 @@ function Job(props: {
           verb={verb}
           message={title}
           makePlan={makePlan}
+          choices={props.choices}
           onClose={close}
-        />
+        >
+          {props.children}
+        </PlanDialog>
       )}
     </Change>
   );
@@ -86,6 +91,7 @@ export function FoldersView(): ReactNode {
   const route = useRoute();
   const prefix = asFolder(route.prefix ?? usualPrefix(session));
   const other = asFolder(route.other ?? NO_BYTES);
+  const [prunes, setPruning] = useState(false);
   const names = { prefix: shown(prefix), other: shown(other) };
   return (
     <Page
@@ -118,6 +124,20 @@ export function FoldersView(): ReactNode {
           writes={[other]}
           plan={() => planCopy(prefix, other, false)}
         />
+        <Job
+          icon={Rocket}
+          verb={t("Promote")}
+          title={t("Promote {prefix} to {other}", names)}
+          writes={[other]}
+          plan={() => planPromotion(prefix, other, prunes)}
+          choices={prunes}
+        >
+          <Checkbox
+            label={t("Also delete the keys that only {other} has", names)}
+            checked={prunes}
+            onChange={({ target }) => setPruning(target.checked)}
+          />
+        </Job>
         <Job
           icon={FolderPen}
           verb={t("Rename")}

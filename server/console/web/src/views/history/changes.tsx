@@ -67,11 +67,25 @@ function KeyLink({ name }: { name: Bytes }): ReactNode {
 }
 
 function WhoAndWhy({ change }: { change: Datum }): ReactNode {
+  const { proposal, approvers, bypass_reason } = change.review ?? {};
   return (
     <>
       <td className="tight muted">{change.time > 0 ? dateAndTime(change.time) : "–"}</td>
-      <td>{visible(change.user) || "–"}</td>
-      <td className="message">{visible(change.message)}</td>
+      <td>
+        {visible(change.user) || "–"}
+        {approvers && (
+          <small>{t("approved by {users}", { users: approvers.map(visible).join(", ") })}</small>
+        )}
+      </td>
+      <td className="message">
+        {visible(change.message)}
+        {proposal && <small>{t("Proposal {id}", { id: proposal })}</small>}
+        {bypass_reason && (
+          <small>
+            <Badge tone="warn">{t("Review bypassed")}</Badge> {visible(bypass_reason)}
+          </small>
+        )}
+      </td>
     </>
   );
 }

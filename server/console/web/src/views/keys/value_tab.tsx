@@ -5,13 +5,14 @@
 
 import { FileX } from "lucide-react";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
-import { type Datum, apply, readKey } from "../../api/keys";
+import { type Datum, type Write, hasLeases, readKey } from "../../api/keys";
 import { queries } from "../../api/queries";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Button, Empty, Notice } from "../../components/basics";
 import { FormDialog, Opens } from "../../components/dialog";
 import { MessageField } from "../../components/plan_dialog";
-import { toast } from "../../components/toast";
+import { Refusal, useSettled, useVerdict } from "../../components/violations";
+import { WriteDialog } from "../../components/write_dialog";
 import { type Bytes, NO_BYTES, hexDump, visible } from "../../data/bytes";
 import { oneKey } from "../../data/range";
 import { editorText, lineEndsOf, valueOf } from "../../data/text";
@@ -31,16 +32,26 @@ function valueOfDraft(draft: Draft): Bytes {
   return valueOf(draft.text, (draft.base ?? draft.former)?.value ?? NO_BYTES);
 }
 
+function writeOf({ name, datum }: Props, value: Bytes): Write {
+  const revision = datum?.revision ?? "0";
+  return { edits: [{ key: name, action: "PUT", revision, value, lease: datum?.lease }] };
+}
+
+/** After a refusal, the editor shows what is still wrong while the person mends it. */
+function LiveRefusal(props: Props & { draft: Draft }): ReactNode {
+  const value = useSettled(valueOfDraft(props.draft));
+  return <Refusal violations={useVerdict(writeOf(props, value)).violations} />;
+}
+
 function SaveDialog(
-  props: Props & { draft: Draft; format: Format; onClose: () => void },
+  props: Props & { draft: Draft; format: Format; onClose: (wasRefused: boolean) => void },
 ): ReactNode {
   const { name, datum, draft } = props;
   const value = valueOfDraft(draft);
   const lostLease = !datum && draft.former && draft.former.lease !== "0";
-  const save = async (message: string): Promise<void> => {
-    const edit = { key: name, revision: datum?.revision ?? "0", value, lease: datum?.lease };
-    const revision = await apply([{ ...edit, action: "PUT" }], message);
-    toast(t("Saved as revision {revision}", { revision }));
+  const write = writeOf(props, value);
+  const verdict = useVerdict(write);
+  const dropDraft = async (): Promise<void> => {
     // Otherwise the editor would show the old value until the next read.
     const read = queries.fetchQuery({
       queryKey: ["keys", "datum", name],
@@ -50,12 +61,15 @@ function SaveDialog(
     setDraft(name, undefined);
   };
   return (
-    <FormDialog
+    <WriteDialog
       wide
       title={t("Review and save")}
       verb={t("Save")}
-      onSubmit={(fields) => save(fields("message"))}
-      onClose={props.onClose}
+      verdict={verdict}
+      writeOf={() => write}
+      hasLeases={hasLeases(write)}
+      onDone={dropDraft}
+      onClose={() => props.onClose(verdict.violations.length > 0)}
     >
       <Difference
         name={name}
@@ -73,7 +87,7 @@ function SaveDialog(
         initial={draft.message}
         onChange={(message) => setDraft(name, { ...draft, message })}
       />
-    </FormDialog>
+    </WriteDialog>
   );
 }
 
@@ -141,6 +155,7 @@ export function ValueTab({ name, datum }: Props): ReactNode {
   const draft = useDrafts().get(name);
   const [chosen, setChosen] = useState<Format | "hex">();
   const [isReviewing, setReviewing] = useState(false);
+  const [wasRefused, setRefused] = useState(false);
   const value = datum?.value;
   const stored = useMemo(() => (value === undefined ? undefined : editorText(value)), [value]);
   const ends = useMemo(() => lineEndsOf(value ?? NO_BYTES), [value]);
@@ -205,6 +220,7 @@ export function ValueTab({ name, datum }: Props): ReactNode {
         readOnly={isHex || !edits}
         onChange={(typed) => setDraft(name, { base: datum, ...draft, text: typed })}
       />
+      {wasRefused && draft && <LiveRefusal name={name} datum={datum} draft={draft} />}
       {isReviewing && draft && hasConflict && (
         <Conflict
           name={name}
@@ -215,7 +231,16 @@ export function ValueTab({ name, datum }: Props): ReactNode {
         />
       )}
       {isReviewing && draft && !hasConflict && (
-        <SaveDialog name={name} datum={datum} draft={draft} format={syntax} onClose={close} />
+        <SaveDialog
+          name={name}
+          datum={datum}
+          draft={draft}
+          format={syntax}
+          onClose={(refused) => {
+            setRefused(refused);
+            close();
+          }}
+        />
       )}
     </div>
   );

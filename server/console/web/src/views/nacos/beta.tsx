@@ -7,13 +7,14 @@ import { useQuery } from "@tanstack/react-query";
 import { FlaskConical } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { ApiError, Code } from "../../api/call";
-import { type Datum, type Snapshot, apply, readKeys } from "../../api/keys";
+import { type Datum, type Snapshot, type Write, readKeys } from "../../api/keys";
 import { FIXED } from "../../api/queries";
 import { Button, Field, Notice } from "../../components/basics";
-import { Change, type Fields, FormDialog } from "../../components/dialog";
+import { Change, type Fields } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
 import { MessageField, PlanDialog } from "../../components/plan_dialog";
-import { toast } from "../../components/toast";
+import { useSettled, useVerdict } from "../../components/violations";
+import { WriteDialog } from "../../components/write_dialog";
 import { type Bytes, NO_BYTES, fromText, join, toText, visible } from "../../data/bytes";
 import { type Plan, type Wish, planOf } from "../../data/plan";
 import { editorText, valueOf } from "../../data/text";
@@ -103,24 +104,27 @@ function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): Re
     await query.refetch();
     setConflict(true);
   };
-  const save = async (fields: Fields): Promise<void> => {
+  const put = (content: string, ips: string): Write => {
+    const value = fromText(JSON.stringify({ ips, content: toText(valueOf(content, original)) }));
+    return {
+      edits: [{ key: join(name, BETA), action: "PUT", revision: stored?.revision ?? "0", value }],
+    };
+  };
+  // Policies judge only the content, so any address will do.
+  const settled = useSettled(typed) ?? editorText(original) ?? "";
+  const verdict = useVerdict(query.data && put(settled, "127.0.0.1"));
+  const writeOf = (fields: Fields): Write => {
     if (!text.trim()) throw new Error(t("The content is empty."));
-    const ips = addressesIn(fields("ips"));
-    const value = fromText(JSON.stringify({ ips, content: toText(valueOf(text, original)) }));
-    const edit = { key: join(name, BETA), revision: stored?.revision ?? "0", value };
-    toast(
-      t("Saved as revision {revision}", {
-        revision: await apply([{ ...edit, action: "PUT" }], fields("message")),
-      }),
-    );
+    return put(text, addressesIn(fields("ips")));
   };
   return (
-    <FormDialog
+    <WriteDialog
       wide
       title={t("Beta release")}
       verb={t("Save")}
       disabled={!query.data}
-      onSubmit={save}
+      verdict={verdict}
+      writeOf={writeOf}
       remedy={(error, reset) =>
         error instanceof ApiError &&
         error.code === Code.aborted && (
@@ -152,7 +156,7 @@ function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): Re
         )}
       </Loaded>
       <MessageField />
-    </FormDialog>
+    </WriteDialog>
   );
 }
 

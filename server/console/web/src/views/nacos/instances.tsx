@@ -4,11 +4,13 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { apply, readKey, readKeys } from "../../api/keys";
+import { type Write, readKey, readKeys } from "../../api/keys";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Button, Field, Notice, Table } from "../../components/basics";
-import { Change, FormDialog } from "../../components/dialog";
+import { Change, type DialogProps, type Fields } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
+import { useVerdict } from "../../components/violations";
+import { WriteDialog } from "../../components/write_dialog";
 import { type Bytes, fromText, join, visible } from "../../data/bytes";
 import { type Instance, OVERLAY, fieldsIn, instancesOf } from "../../data/instances";
 import { oneKey, withPrefix } from "../../data/range";
@@ -20,11 +22,31 @@ function getsCalls({ enabled, healthy, weight }: Instance): boolean {
   return enabled && healthy && weight > 0;
 }
 
-async function amend(instance: Instance, change: object, message: string): Promise<void> {
+interface OverlayDialogProps extends Omit<DialogProps, "title"> {
+  instance: Instance;
+  verb: string;
+  danger?: boolean;
+  message: string;
+  changeOf: (fields: Fields) => object;
+}
+
+function OverlayDialog({ instance, changeOf, ...dialog }: OverlayDialogProps): ReactNode {
   const key = join(instance.key, OVERLAY);
-  const old = await readKey(key);
-  const value = fromText(JSON.stringify({ ...fieldsIn(old?.value), ...change }));
-  await apply([{ key, action: "PUT", revision: old?.revision ?? "0", value }], message);
+  // The value is not known yet. A deletion needs the same review.
+  const verdict = useVerdict({ edits: [{ key, action: "DELETE", revision: "0" }] });
+  const writeOf = async (fields: Fields): Promise<Write> => {
+    const old = await readKey(key);
+    const value = fromText(JSON.stringify({ ...fieldsIn(old?.value), ...changeOf(fields) }));
+    return { edits: [{ key, action: "PUT", revision: old?.revision ?? "0", value }] };
+  };
+  return (
+    <WriteDialog
+      {...dialog}
+      title={visible(instance.address)}
+      verdict={verdict}
+      writeOf={writeOf}
+    />
+  );
 }
 
 function Actions({ instance, isLast }: { instance: Instance; isLast: boolean }): ReactNode {
@@ -33,29 +55,29 @@ function Actions({ instance, isLast }: { instance: Instance; isLast: boolean }):
     <div className="row">
       <Change key={turn} button={{ children: turn }}>
         {(close) => (
-          <FormDialog
-            title={visible(instance.address)}
+          <OverlayDialog
+            instance={instance}
             verb={turn}
             danger={isLast}
             onClose={close}
-            onSubmit={() => amend(instance, { enabled: !instance.enabled }, turn)}
+            message={turn}
+            changeOf={() => ({ enabled: !instance.enabled })}
           >
             <p>
               {t("This outlasts a restart of the instance. It ends a minute after the instance.")}
             </p>
             {isLast && <Notice tone="warn" title={t("No other instance takes calls.")} />}
-          </FormDialog>
+          </OverlayDialog>
         )}
       </Change>
       <Change button={{ children: t("Set the weight") }}>
         {(close) => (
-          <FormDialog
-            title={visible(instance.address)}
+          <OverlayDialog
+            instance={instance}
             verb={t("Save")}
             onClose={close}
-            onSubmit={(fields) =>
-              amend(instance, { weight: Number(fields("weight")) }, t("Set the weight"))
-            }
+            message={t("Set the weight")}
+            changeOf={(fields) => ({ weight: Number(fields("weight")) })}
           >
             <Field
               label={t("Weight")}
@@ -67,7 +89,7 @@ function Actions({ instance, isLast }: { instance: Instance; isLast: boolean }):
               defaultValue={instance.weight}
               required
             />
-          </FormDialog>
+          </OverlayDialog>
         )}
       </Change>
     </div>

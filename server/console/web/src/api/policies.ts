@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Policies, and what they say about a change (proto/policy.proto).
+
+import { type Bytes, fromBase64, toBase64 } from "../data/bytes";
+import { call } from "./call";
+import { type Write, wireOfWrite } from "./keys";
+
+const VIOLATIONS_MAX = 100;
+
+export interface Policy {
+  prefix: Bytes;
+  match?: string;
+  syntax?: boolean;
+  schema?: string;
+  approvals?: number;
+  language?: string;
+}
+
+export interface Violation {
+  key: Bytes;
+  line?: number;
+  path?: string;
+  reason: string;
+}
+
+type WireViolation = Omit<Violation, "key"> & { key: string };
+
+function violationsOf(all: WireViolation[] = []): Violation[] {
+  return all.map((one) => ({ ...one, key: fromBase64(one.key) }));
+}
+
+function wireOfPolicy(policy: Policy): object {
+  return { ...policy, prefix: toBase64(policy.prefix) };
+}
+
+export async function listPolicies(): Promise<Policy[]> {
+  const { policies = [] } = await call<{
+    policies?: (Omit<Policy, "prefix"> & { prefix?: string })[];
+  }>("/datum/v1/policy/list");
+  return policies.map((one) => ({ ...one, prefix: fromBase64(one.prefix) }));
+}
+
+export async function setPolicy(policy: Policy): Promise<void> {
+  await call("/datum/v1/policy/set", { policy: wireOfPolicy(policy) });
+}
+
+export async function removePolicy({ prefix, match }: Policy): Promise<void> {
+  await call("/datum/v1/policy/remove", { prefix: toBase64(prefix), match });
+}
+
+export interface Scan {
+  violations: Violation[];
+  covered: number;
+  /** Keys whose language is not known. */
+  unchecked: number;
+  isComplete: boolean;
+}
+
+/** Stops when it has found enough to fill a dialog. */
+export async function scanKeys(policy: Policy, signal: AbortSignal): Promise<Scan> {
+  const scan: Scan = { violations: [], covered: 0, unchecked: 0, isComplete: false };
+  let page: string | undefined;
+  while (!scan.isComplete && scan.violations.length < VIOLATIONS_MAX) {
+    signal.throwIfAborted();
+    const answer = await call<{
+      violations?: WireViolation[];
+      covered?: string;
+      unchecked?: string;
+      next?: string;
+    }>("/datum/v1/policy/scan", { policy: wireOfPolicy(policy), page });
+    scan.violations.push(...violationsOf(answer.violations));
+    scan.covered += Number(answer.covered ?? 0);
+    scan.unchecked += Number(answer.unchecked ?? 0);
+    page = answer.next;
+    scan.isComplete = !page;
+  }
+  return scan;
+}
+
+export interface Verdict {
+  violations: Violation[];
+  /** 0: it may be written directly. */
+  approvals: number;
+  mayBypass: boolean;
+}
+
+export async function checkWrite(write: Write): Promise<Verdict> {
+  const answer = await call<{
+    violations?: WireViolation[];
+    approvals_needed?: number;
+    may_bypass?: boolean;
+  }>("/datum/v1/policy/check", { plan: wireOfWrite(write) });
+  return {
+    violations: violationsOf(answer.violations),
+    approvals: answer.approvals_needed ?? 0,
+    mayBypass: answer.may_bypass ?? false,
+  };
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The view Review: lists of proposals, and the policies.
+
+import { useQuery } from "@tanstack/react-query";
+import { Inbox } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { POLLED, type Proposal, listProposals } from "../../api/proposals";
+import { useSession } from "../../api/session";
+import { Button, Empty, Page, Table } from "../../components/basics";
+import { Loaded } from "../../components/failure";
+import { type Tab, Tabs } from "../../components/tabs";
+import { fromBase64, shown, visible } from "../../data/bytes";
+import { dateAndTime } from "../../language/format";
+import { t } from "../../language/translate";
+import { goTo, linkTo, useRoute } from "../../route";
+import { Policies } from "./policies";
+import { ProposalPage, ProposalState } from "./proposal_page";
+
+const ROWS = 100;
+
+function Row({ proposal }: { proposal: Proposal }): ReactNode {
+  const { id, change_count: count } = proposal;
+  return (
+    <tr>
+      <td className="tight">
+        <a href={linkTo("review", { proposal: id })}>{t("Proposal {id}", { id })}</a>
+      </td>
+      <td className="message">{visible(proposal.message ?? "")}</td>
+      <td>
+        <span className="key">
+          {shown(fromBase64(proposal.common_prefix))}
+          {count > 1 && "*"}
+        </span>
+        {count > 1 && <small>{t("{count} keys", { count })}</small>}
+      </td>
+      <td>{visible(proposal.author ?? "–")}</td>
+      <td className="tight muted">{dateAndTime(Number(proposal.proposed_at_ms))}</td>
+      <td className="tight">
+        <ProposalState proposal={proposal} />
+      </td>
+    </tr>
+  );
+}
+
+function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode {
+  const [rows, setRows] = useState(ROWS);
+  if (all.length === 0)
+    return (
+      <Empty
+        icon={Inbox}
+        title={none}
+        text={t("Where a policy asks for approvals, saving makes a proposal.")}
+      />
+    );
+  return (
+    <>
+      <Table
+        label={t("Proposals")}
+        columns={[t("Proposal"), t("Message"), t("Keys"), t("User"), t("Time"), t("State")]}
+      >
+        {all.slice(0, rows).map((one) => (
+          <Row key={one.id} proposal={one} />
+        ))}
+      </Table>
+      {all.length > rows && <Button onClick={() => setRows(rows + ROWS)}>{t("Show more")}</Button>}
+    </>
+  );
+}
+
+export function ReviewView(): ReactNode {
+  const { isAdmin } = useSession();
+  const { tab, proposal } = useRoute();
+  const query = useQuery({ ...POLLED, queryKey: ["proposals"], queryFn: listProposals });
+  if (proposal)
+    return (
+      <ProposalPage
+        key={proposal}
+        id={proposal}
+        listed={query.data?.find(({ id }) => id === proposal)}
+      />
+    );
+  const list = (keeps: (one: Proposal) => unknown, none = t("No proposals")): ReactNode => (
+    <Loaded query={query}>{(all) => <Proposals all={all.filter(keeps)} none={none} />}</Loaded>
+  );
+  const tabs: Tab[] = [
+    {
+      id: "waiting",
+      name: t("Waiting for me"),
+      content: list((one) => one.waits_for_me, t("Nothing waits for you")),
+    },
+    { id: "mine", name: t("Mine"), content: list((one) => one.is_mine) },
+    { id: "all", name: t("All proposals"), content: list(() => true) },
+    ...(isAdmin ? [{ id: "policies", name: t("Policies"), content: <Policies /> }] : []),
+  ];
+  return (
+    <Page
+      title={t("Review")}
+      about={t("Changes that another person must approve before they are written.")}
+    >
+      <Tabs tabs={tabs} current={tab} onChange={(id) => goTo("review", { tab: id })} />
+    </Page>
+  );
+}
