@@ -97,10 +97,10 @@ HealthSources ProbesOf(LocalMember* member, const AutoMembership* automatic) {
 }  // namespace
 
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
-         const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
-         PreparedArchive archive, Signals signals)
+         const std::shared_ptr<const Tokens>& tokens, const oidc::Settings& issuers,
+         std::unique_ptr<Logger> audit_log, PreparedArchive archive, Signals signals)
     : member_(config, std::move(storage), std::move(tls), [this, signals] { OnEnd(signals); }),
-      calls_(&member_, tokens, std::move(audit_log)),
+      calls_(&member_, tokens, issuers, std::move(audit_log)),
       services_(&member_, &calls_),
       archiving_(&member_, &calls_, std::move(archive),
                  std::bind_front(signals.restart, base::Duration::zero())),
@@ -144,6 +144,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(config));
   ASSIGN_OR_RETURN(const auto tokens,
                    OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)));
+  ASSIGN_OR_RETURN(const oidc::Settings issuers, oidc::ReadSettings(config.oidc_config_file));
   ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(config));
   ASSIGN_OR_RETURN(auto joining_port, JoiningPort::Open(config, tls, &clock));
   for (; clock.Now() < began + pause; base::Pause(std::chrono::milliseconds(50))) {
@@ -169,8 +170,8 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
             << " data_dir=" << config.data_dir << " duration_ms=" << took << " " << storage->found;
   for (const std::string& flag : storage->ignored_flags) LOG(WARNING) << flag;
   const std::function<bool()> stop_asked = signals.stop_asked;
-  std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, std::move(audit_log),
-                                   std::move(archive), std::move(signals)));
+  std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, issuers,
+                                   std::move(audit_log), std::move(archive), std::move(signals)));
   app->etcd_lock_ = std::move(etcd_lock);
   RETURN_IF_ERROR(app->StartArchiving(stop_asked));
   if (app->archiving_.restarts()) return app;

@@ -60,8 +60,8 @@ class App {
 
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
-      const std::shared_ptr<const Tokens>& tokens, std::unique_ptr<Logger> audit_log,
-      PreparedArchive archive, Signals signals);
+      const std::shared_ptr<const Tokens>& tokens, const oidc::Settings& issuers,
+      std::unique_ptr<Logger> audit_log, PreparedArchive archive, Signals signals);
 
   absl::Status StartArchiving(const std::function<bool()>& stop_asked);
   absl::Status StartParts();

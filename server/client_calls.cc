@@ -19,18 +19,21 @@ constexpr Method kReflection = {
     .keys = kNoKeys,
 };
 
+std::function<int64_t()> UnixSecondsOf(LocalMember* member) {
+  return [member] {
+    return absl::ToUnixSeconds(member->cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));
+  };
+}
+
 }  // namespace
 
 ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
-                         std::unique_ptr<Logger> audit_log)
-    : authenticator(
+                         const oidc::Settings& issuers, std::unique_ptr<Logger> audit_log)
+    : sign_on(issuers, UnixSecondsOf(member)),
+      authenticator(
           {std::move(tokens), member->config.client_tls.client_cert_auth,
            KnowsRights(member->storage->start), static_cast<int>(member->config.bcrypt_cost),
-           member->config.min_password_length,
-           [member] {
-             return absl::ToUnixSeconds(
-                 member->cluster_time.Now(absl::FromUnixMillis(base::CalendarMs())));
-           }},
+           member->config.min_password_length, UnixSecondsOf(member), sign_on.tokens()},
           &member->state, &member->clock,
           [this](std::function<void()> job) { return password_thread_.Post(std::move(job)); }),
       gate(GateOptionsOf(member->config, *member->storage, member->CalendarMs()),
@@ -80,6 +83,7 @@ void ClientCalls::Audit(const RootChange& change, const absl::Status& status) co
 }
 
 void ClientCalls::Seal() {
+  sign_on.Register(&registry);
   registry.AddService({kReflection}, rpc::RegisterReflection);
   BuildCallPath({.metrics = &member_->metrics.calls(),
                  .long_work = &long_work,
@@ -88,11 +92,13 @@ void ClientCalls::Seal() {
                  .callers = &authenticator,
                  .state = &member_->state,
                  .limits = &request_limits,
-                 .has_root_password_file = root_keeper_ != nullptr},
+                 .has_root_password_file = root_keeper_ != nullptr,
+                 .sign_on = &sign_on},
                 &registry);
 }
 
 void ClientCalls::Start() {
+  sign_on.Start(&member_->state);
   token_reporter_.Start(&member_->clock);
   if (root_keeper_ != nullptr) root_keeper_->Start();
   checker_.Repeat("deadlines", [this] {
@@ -106,6 +112,7 @@ void ClientCalls::BeginStop() {
   if (root_keeper_ != nullptr) root_keeper_->Stop();
   clocks_.Stop();
   gate.BeginStop();
+  sign_on.Stop();
 }
 
 void ClientCalls::FinishStop() {

@@ -18,6 +18,7 @@
 #include "server/api/answer_memory.h"
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
+#include "server/auth/oidc/single_sign_on.h"
 #include "server/auth/token_reporter.h"
 #include "server/calls/long_work.h"
 #include "server/limits/request_limits.h"
@@ -38,7 +39,7 @@ class ClientCalls {
  public:
   // `member` must outlive this object. `audit_log` is null without --audit-log.
   ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
-              std::unique_ptr<Logger> audit_log);
+              const oidc::Settings& issuers, std::unique_ptr<Logger> audit_log);
 
   // `check` ends calls that have waited too long. It runs several times in each election timeout.
   // Requires: Start was not called yet.
@@ -56,6 +57,7 @@ class ClientCalls {
   void DrainAuditLog(base::Duration within);
 
   MethodRegistry registry;
+  oidc::SingleSignOn sign_on;
   Authenticator authenticator;
   Gate gate;
   SpaceGate space_gate;

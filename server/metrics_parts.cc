@@ -6,6 +6,21 @@
 #include <vector>
 
 namespace server {
+namespace {
+
+std::vector<ServerMetrics::Issuer> IssuerMetricsOf(const oidc::SingleSignOn& sign_on) {
+  std::vector<ServerMetrics::Issuer> issuers;
+  for (const auto& issuer : sign_on.issuers()) {
+    const oidc::Issuer::Known known = issuer->known();
+    issuers.push_back({.name = issuer->settings().name,
+                       .is_up = known.discovery != nullptr && known.failure.ok(),
+                       .keys = known.keys->size(),
+                       .failures = known.failures});
+  }
+  return issuers;
+}
+
+}  // namespace
 
 ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls* calls,
                                     const Services* services, const Archiving* archiving,
@@ -56,7 +71,8 @@ ServerMetrics::Parts MetricsPartsOf(const LocalMember* member, const ClientCalls
         if (backups == nullptr) return std::nullopt;
         return {{backups->last_success(), backups->failures(), backups->interval()}};
       },
-      .archive = [=] { return archiving->role().Status(); }};
+      .archive = [=] { return archiving->role().Status(); },
+      .issuers = [=] { return IssuerMetricsOf(calls->sign_on); }};
 }
 
 }  // namespace server

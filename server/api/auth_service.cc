@@ -240,6 +240,8 @@ void AuthService::AddReads(MethodRegistry* registry) const {
 
 void AuthService::AddUser(const rpc::Call& call, etcdserverpb::AuthUserAddRequest request,
                           rpc::UnaryDone done) const {
+  const absl::Status named = authenticator_->CheckNewUser(request.name());
+  if (!named.ok()) return done(named, "");
   const std::string password = std::move(*request.mutable_password());
   request.clear_password();
   request.clear_hashedpassword();

@@ -80,6 +80,7 @@ std::optional<absl::StatusOr<store::Caller>> Authenticator::CallerIfKnown(
     const rpc::Call& call) const {
   if (const auto token = options_.tokens == nullptr ? std::nullopt : TokenIn(call)) {
     if (auto caller = CallerOfUsedToken(*token)) return *std::move(caller);
+    if (auto caller = CallerOfOutsideToken(*token)) return caller;
     if (options_.tokens->IsAhead(*token, ScopeOf(*state_->auth()))) return std::nullopt;
   }
   return CallerOf(call);
@@ -110,14 +111,41 @@ absl::StatusOr<store::Caller> Authenticator::CallerOf(const rpc::Call& call) con
   if (const auto token = TokenIn(call)) return CallerOfToken(*token);
   const auto certificate = options_.certificates ? call.certificate() : nullptr;
   if (certificate == nullptr) return store::Caller();
-  return store::Caller{certificate->common_name()};
+  store::Caller caller{certificate->common_name()};
+  // It would have no rights, but would count as the outside user in limits and in the audit log.
+  if (IsReserved(caller.user) && state_->auth()->Find(caller.user) == nullptr) caller.user.clear();
+  return caller;
+}
+
+bool Authenticator::IsReserved(std::string_view name) const {
+  return options_.outside != nullptr && name.starts_with(kOutsidePrefix);
+}
+
+absl::Status Authenticator::CheckNewUser(std::string_view name) const {
+  if (!IsReserved(name)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrFormat(
+      "datum: names that begin with \"%s\" are reserved for single sign-on", kOutsidePrefix));
+}
+
+std::optional<absl::StatusOr<store::Caller>> Authenticator::CallerOfOutsideToken(
+    std::string_view text) const {
+  if (options_.outside == nullptr || !state_->auth_enabled()) return std::nullopt;
+  auto caller = options_.outside->CallerOf(text);
+  if (caller && caller->ok() && state_->auth()->Find((*caller)->user) != nullptr) {
+    return absl::PermissionDeniedError(absl::StrFormat(
+        "datum: a local user has the name %s; an administrator must delete it", (*caller)->user));
+  }
+  return caller;
 }
 
 absl::StatusOr<store::Caller> Authenticator::CallerOfToken(std::string_view text) const {
+  if (options_.tokens != nullptr) {
+    if (auto caller = CallerOfUsedToken(text)) return *std::move(caller);
+  }
+  if (auto caller = CallerOfOutsideToken(text)) return *std::move(caller);
   if (options_.tokens == nullptr || text.size() > kTokenBytesMax) {
     return ErrorStatus(WireError::kInvalidAuthToken);
   }
-  if (auto caller = CallerOfUsedToken(text)) return *std::move(caller);
   // As above, the scope is read before the users.
   const SeenTokens::Scope scope = SeenScope();
   ASSIGN_OR_RETURN(const Used used, Use(text, *state_->auth()));

@@ -25,6 +25,7 @@
 #include "base/time.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "rpc/handler.h"
+#include "server/auth/outside_tokens.h"
 #include "server/auth/password_checker.h"
 #include "server/auth/seen_tokens.h"
 #include "server/auth/tokens.h"
@@ -50,6 +51,8 @@ struct AuthenticatorOptions {
   uint64_t min_password_length = 0;
   // Tokens of one member are checked by others, so their times are those of the calendar.
   std::function<int64_t()> unix_seconds = [] { return int64_t{time(nullptr)}; };
+  // Null without single sign-on.
+  const OutsideTokens* outside = nullptr;
 };
 
 class Authenticator final : public Callers {
@@ -74,6 +77,9 @@ class Authenticator final : public Callers {
                     bool provisional, TokenDone done) const;
   // True if the cluster must first choose a key for its tokens.
   bool lacks_key() const;
+
+  // Errors: InvalidArgument if the name is reserved for outside users.
+  absl::Status CheckNewUser(std::string_view name) const;
 
   // Calls `done` with the hash of a password (password.h). Errors: as above, Unknown for a
   // password that is too long, and InvalidArgument for one that is too short. `request_bytes`: what
@@ -105,6 +111,9 @@ class Authenticator final : public Callers {
   // member and is still valid.
   std::optional<store::Caller> CallerOfUsedToken(std::string_view text) const;
   absl::StatusOr<store::Caller> CallerOfToken(std::string_view text) const;
+  // Empty if the token is not one of an identity provider.
+  std::optional<absl::StatusOr<store::Caller>> CallerOfOutsideToken(std::string_view text) const;
+  bool IsReserved(std::string_view name) const;
   // Checks the token and postpones its end.
   absl::StatusOr<Used> Use(std::string_view text, const store::AuthView& view) const;
   // Postpones the end of a token. False if it is no longer valid. Requires: mutex_ is held.

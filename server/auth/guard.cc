@@ -58,11 +58,12 @@ class ConfirmedTokens {
 
 class Guard {
  public:
-  Guard(const Gate* gate, const Callers* callers, const State* state,
+  Guard(const Gate* gate, const Callers* callers, const State* state, const OutsideTokens* outside,
         std::shared_ptr<ConfirmedTokens> confirmed, const Method& method)
       : gate_(gate),
         callers_(callers),
         state_(state),
+        outside_(outside),
         confirmed_(std::move(confirmed)),
         right_(*method.right),
         is_for_emergencies_(method.for_emergencies),
@@ -77,14 +78,20 @@ class Guard {
       return IsEmergency() ? std::optional(Judge(callers_->CallerOf(call))) : std::nullopt;
     }
     const uint64_t version = state_->auth_version();
-    const auto caller = callers_->CallerIfKnown(call);
+    auto caller = callers_->CallerIfKnown(call);
+    if (caller && !caller->ok() && outside_ != nullptr) {
+      if (LacksKey(call)) return std::nullopt;
+      // The key may have arrived between the two questions.
+      caller = callers_->CallerIfKnown(call);
+    }
     if (!caller) {
       // No newer state is in sight, so a token that is valid in this one does not wait.
       if (!IsEmergency()) return std::nullopt;
       const absl::StatusOr<store::Caller> by_this_state = callers_->CallerOf(call);
       return by_this_state.ok() ? std::optional(Judge(by_this_state)) : std::nullopt;
     }
-    if (is_unary && caller->ok()) {
+    // An identity has no roles, so an outside user is looked up each time.
+    if (is_unary && caller->ok() && !(*caller)->is_outside()) {
       call.set_identity({(*caller)->user, (*caller)->token_revision, version});
     }
     return Judge(*caller);
@@ -105,6 +112,14 @@ class Guard {
   }
   // Calls `go_on` when this member has everything that was committed, or cannot get it in time.
   void WaitForState(const rpc::Call& call, std::function<void(bool is_current)> go_on) const {
+    if (!LacksKey(call)) return WaitForReadIndex(call, std::move(go_on));
+    // `call` is valid until `go_on` has run.
+    outside_->FetchKey(*TokenIn(call),
+                       [this, &call, go_on = std::move(go_on)] { WaitForReadIndex(call, go_on); });
+  }
+
+ private:
+  void WaitForReadIndex(const rpc::Call& call, std::function<void(bool is_current)> go_on) const {
     base::TimePoint deadline = gate_->DeadlineOf(call);
     if (IsEmergency() && callers_->knows_rights()) {
       // Long enough for a member that has just started to hear from a leader.
@@ -117,8 +132,10 @@ class Guard {
                                  go_on(is_current);
                                });
   }
-
- private:
+  bool LacksKey(const rpc::Call& call) const {
+    const std::optional<std::string_view> token = TokenIn(call);
+    return outside_ != nullptr && token && outside_->LacksKey(*token);
+  }
   bool LacksConfirmation(const rpc::Call& call) const {
     if (!state_->auth_enabled()) return false;
     const std::optional<std::string_view> token = TokenIn(call);
@@ -133,6 +150,10 @@ class Guard {
     return hides_code_ ? absl::UnknownError(refusal.message()) : refusal;
   }
   absl::Status CheckRight(const absl::StatusOr<store::Caller>& caller) const {
+    // Clients give up a watch that is cancelled, but try again if its stream is unavailable.
+    if (right_ == MethodRight::kStateInResponses && absl::IsUnavailable(caller.status())) {
+      return caller.status();
+    }
     if (right_ == MethodRight::kStateInResponses || right_ == MethodRight::kAnyToken) {
       return absl::OkStatus();
     }
@@ -155,6 +176,7 @@ class Guard {
   const Gate* const gate_;
   const Callers* const callers_;
   const State* const state_;
+  const OutsideTokens* const outside_;
   const std::shared_ptr<ConfirmedTokens> confirmed_;
   const MethodRight right_;
   const bool is_for_emergencies_;
@@ -293,10 +315,11 @@ rpc::StreamOpener GuardStream(std::shared_ptr<const Guard> guard, rpc::StreamOpe
 }  // namespace
 
 void GuardMethods(const Gate* gate, const Callers* callers, const State* state,
-                  MethodRegistry* registry) {
+                  MethodRegistry* registry, const OutsideTokens* outside) {
   const auto confirmed = std::make_shared<ConfirmedTokens>();
   registry->Wrap([=](const Method& declared, rpc::Registry::Method method) {
-    const auto guard = std::make_shared<const Guard>(gate, callers, state, confirmed, declared);
+    const auto guard =
+        std::make_shared<const Guard>(gate, callers, state, outside, confirmed, declared);
     if (!guard->needed()) return method;
     if (auto* const unary = std::get_if<rpc::UnaryHandler>(&method)) {
       return rpc::Registry::Method(GuardUnary(guard, std::move(*unary)));

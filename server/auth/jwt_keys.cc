@@ -9,6 +9,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rsa.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -239,20 +240,26 @@ bool JwtKeys::IsSignature(std::string_view signature, std::string_view text,
   if (method_.family == Family::kHmac) {
     return base::EqualInConstantTime(signature, HmacOf(method_.hash(), keys->secret, text));
   }
-  for (const Key& key : keys->to_check) {
-    const std::string bytes = method_.family == Family::kEc
-                                  ? FromNumbers(signature, NumberBytes(key.get()))
-                                  : std::string(signature);
-    const Context context(EVP_MD_CTX_new());
-    EVP_PKEY_CTX* options = nullptr;
-    const EVP_MD* const hash = method_.hash == nullptr ? nullptr : method_.hash();
-    if (EVP_DigestVerifyInit(context.get(), &options, hash, nullptr, key.get()) == 1 &&
-        method_.Prepare(options) &&
-        EVP_DigestVerify(context.get(), reinterpret_cast<const unsigned char*>(bytes.data()),
-                         bytes.size(), reinterpret_cast<const unsigned char*>(text.data()),
-                         text.size()) == 1) {
-      return true;
-    }
+  return std::ranges::any_of(keys->to_check, [&](const Key& key) {
+    return IsSignatureBy(key.get(), method_.name, signature, text);
+  });
+}
+
+bool JwtKeys::IsSignatureBy(EVP_PKEY* key, std::string_view method, std::string_view signature,
+                            std::string_view text) {
+  const Method* const found = Method::Find(method);
+  if (found == nullptr || EVP_PKEY_get_base_id(key) != found->key_type) return false;
+  const std::string bytes = found->family == Family::kEc ? FromNumbers(signature, NumberBytes(key))
+                                                         : std::string(signature);
+  const Context context(EVP_MD_CTX_new());
+  EVP_PKEY_CTX* options = nullptr;
+  const EVP_MD* const hash = found->hash == nullptr ? nullptr : found->hash();
+  if (EVP_DigestVerifyInit(context.get(), &options, hash, nullptr, key) == 1 &&
+      found->Prepare(options) &&
+      EVP_DigestVerify(context.get(), reinterpret_cast<const unsigned char*>(bytes.data()),
+                       bytes.size(), reinterpret_cast<const unsigned char*>(text.data()),
+                       text.size()) == 1) {
+    return true;
   }
   // TLS connections on this thread look at the same list of errors.
   ERR_clear_error();

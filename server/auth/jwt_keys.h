@@ -20,6 +20,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
+// As OpenSSL declares it.
+using EVP_PKEY = struct evp_pkey_st;
+
 namespace server {
 
 struct JwtKeyFiles {
@@ -42,6 +45,10 @@ class JwtKeys {
   bool IsSignature(std::string_view signature, std::string_view text, int64_t unix_seconds) const;
   // The number of times that the keys were read.
   uint64_t Generation(int64_t unix_seconds) const;
+
+  // For a public key from elsewhere. False if `method` is not one for such a key.
+  static bool IsSignatureBy(EVP_PKEY* key, std::string_view method, std::string_view signature,
+                            std::string_view text);
 
  private:
   struct Method;

@@ -19,7 +19,10 @@ void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
     // On both sides of the guard, because it may wait for a newer state.
     RefuseWhileAuthIsOff(&steps.gate->replica(), steps.state, registry);
   }
-  GuardMethods(steps.gate, steps.callers, steps.state, registry);
+  // Behind the guard, which waits for the key of a token.
+  if (steps.sign_on != nullptr) steps.sign_on->FollowStreams(registry);
+  GuardMethods(steps.gate, steps.callers, steps.state, registry,
+               steps.sign_on != nullptr ? steps.sign_on->tokens() : nullptr);
   if (steps.has_root_password_file) {
     RefuseWhileAuthIsOff(&steps.gate->replica(), steps.state, registry);
   }

@@ -7,6 +7,7 @@
 
 #include "server/audit/audit_trail.h"
 #include "server/auth/guard.h"
+#include "server/auth/oidc/single_sign_on.h"
 #include "server/calls/long_work.h"
 #include "server/limits/request_limits.h"
 #include "server/methods/method_registry.h"
@@ -25,6 +26,8 @@ struct CallSteps {
   const State* state = nullptr;
   RequestLimits* limits = nullptr;
   bool has_root_password_file = false;
+  // May be null.
+  oidc::SingleSignOn* sign_on = nullptr;
 };
 
 // Puts the steps in front of all handlers. No method may be added afterwards.

@@ -10,7 +10,7 @@ namespace server {
 namespace {
 
 // Reads TLS1.2 or TLS1.3. Empty: the newest.
-FlagValue SetVersion(int TlsLimits::*field) {
+FlagValue SetVersion(int TlsLimits::* field) {
   return {FlagKind::kText, [field](const std::string& value, Config* config) -> absl::Status {
             const int version = value == "TLS1.2" ? 0x0303 : value == "TLS1.3" ? 0x0304 : 0;
             if (version == 0 && !value.empty()) {
@@ -45,7 +45,7 @@ FlagValue SetAuditRotation() {
 // The flags that exist for clients and for members. `side` is "client" or "peer", and `others` says
 // whose connections they are for.
 template <typename Tls>
-std::vector<Flag> FlagsOfSide(Tls Config::*tls, const std::string& side,
+std::vector<Flag> FlagsOfSide(Tls Config::* tls, const std::string& side,
                               const std::string& others) {
   const std::string kGroup = "TLS";
   const std::string prefix = side == "peer" ? "peer-" : "";
@@ -164,6 +164,10 @@ std::vector<Flag> AuthFlags() {
        "The member turns authentication on before it serves a client, and gives root the password "
        "in this file. It notices when the file changes.",
        SetText(&Config::root_password_file)},
+      {"oidc-config-file", kGroup, "path", "none",
+       "A YAML file with the OpenID Connect issuers whose tokens are accepted, and the roles of "
+       "their groups and subjects.",
+       SetText(&Config::oidc_config_file)},
   };
 }
 

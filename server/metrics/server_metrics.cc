@@ -79,6 +79,7 @@ MetricsPage ServerMetrics::Page() const {
   received_snapshots_.WriteTo(&page);
   WriteLeases(&page);
   WriteLimits(&page);
+  WriteIssuers(&page);
   WriteCompactions(&page);
   WriteHealth(&page);
   WriteResources(&page);
@@ -230,6 +231,21 @@ void ServerMetrics::WriteBackups(MetricsPage* page) const {
   MetricsPage::Metric interval = page->Gauge("datum_backup_interval_seconds",
                                              "`--backup-interval`. Only with `--backup-dir`.");
   if (backups) interval.Add(std::chrono::duration<double>(backups->interval).count());
+}
+
+void ServerMetrics::WriteIssuers(MetricsPage* page) const {
+  const std::vector<Issuer> issuers = parts_.issuers ? parts_.issuers() : std::vector<Issuer>();
+  const auto fill = [&](MetricsPage::Metric metric, auto field) {
+    for (const Issuer& issuer : issuers) {
+      metric.Add(static_cast<double>(issuer.*field), {{"issuer", issuer.name}});
+    }
+  };
+  fill(page->Gauge("datum_oidc_issuer_up", "1 if the last fetch of the issuer's keys succeeded."),
+       &Issuer::is_up);
+  fill(page->Gauge("datum_oidc_keys", "The issuer's keys that this member accepts."),
+       &Issuer::keys);
+  fill(page->Counter("datum_oidc_fetch_failures_total", "Failed fetches of the issuer's keys."),
+       &Issuer::failures);
 }
 
 void ServerMetrics::WriteWatches(MetricsPage* page) const {

@@ -63,6 +63,13 @@ class ServerMetrics {
     uint64_t failures = 0;
     base::Duration interval{};
   };
+  // An issuer of single sign-on.
+  struct Issuer {
+    std::string name;
+    bool is_up = false;
+    size_t keys = 0;
+    uint64_t failures = 0;
+  };
   // The sources of the values that are read when the page is requested. All must outlive this
   // object. Null pointers and empty functions leave out their metrics. The functions must not
   // block.
@@ -86,6 +93,7 @@ class ServerMetrics {
     // Empty without --backup-dir.
     std::function<std::optional<Backups>()> backups;
     std::function<datum::archive::StatusResponse()> archive;
+    std::function<std::vector<Issuer>()> issuers;
   };
 
   struct Options {
@@ -120,6 +128,7 @@ class ServerMetrics {
   void WriteCache(MetricsPage* page) const;
   void WriteScrub(MetricsPage* page) const;
   void WriteBackups(MetricsPage* page) const;
+  void WriteIssuers(MetricsPage* page) const;
   void WriteWatches(MetricsPage* page) const;
   void WritePeers(MetricsPage* page) const;
   void WriteHealth(MetricsPage* page) const;

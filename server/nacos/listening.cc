@@ -72,6 +72,11 @@ void Listening::CheckRights(const rpc::Call& call, const std::string& request,
     // Not all requests come from Interests: any client can call the method.
     if (std::cmp_greater(decoded.keys_size(), kInterestsMax)) return TooManyInterests();
     ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+    // A listener outlives this call, so nothing would end it with its token.
+    if (caller.is_outside()) {
+      return absl::PermissionDeniedError(
+          "datum: Nacos's listeners and service lookups need a local user");
+    }
     const auto rights = state_->auth();
     const store::Access access(*rights, caller);
     for (int i = 0; i < decoded.keys_size() && !access.has_all_keys(); ++i) {

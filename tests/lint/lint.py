@@ -34,8 +34,9 @@ HOMES_OF_LIBRARIES = [
     ("nghttp2", ("nghttp2/", "openssl/"),
      r"^(rpc/|tests/bench/|tests/unit/rpc/|base/(md5|sha1|sha256)\.cc|"
      r"server/backups/age/primitives\.cc|"
+     r"server/auth/oidc/web_keys\.cc|tests/unit/server/auth/oidc/web_token_test\.cc|"
      r"server/auth/jwt_keys\.cc|tests/unit/server/auth/jwt_tokens_test\.cc)",
-     "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc, server/auth/jwt_keys.cc and "
+     "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc, server/auth/**/*_keys.cc and "
      "server/backups/age/primitives.cc; use rpc/handler.h"),
     ("curl", ("curl/",), r"^server/http_client/.*\.cc$", "use server/http_client/client.h"),
     ("gflags", ("gflags/",),

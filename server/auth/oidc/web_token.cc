@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/auth/oidc/web_token.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "server/auth/jwt_keys.h"
+#include "server/auth/outside_tokens.h"
+#include "server/replica/errors.h"
+
+namespace server::oidc {
+namespace {
+
+// A token is used right after it was made, perhaps by a clock that is ahead. Its end has no leeway.
+constexpr int64_t kLeewaySeconds = 60;
+// That of a subject (OpenID Connect Core, section 2).
+constexpr size_t kUserBytesMax = 255;
+// Each write carries them.
+constexpr size_t kRolesMax = 64;
+
+// Takes only the canonical spelling, so that spaces and padding make no new token of an old one.
+bool DecodePart(absl::string_view part, std::string* bytes) {
+  return absl::WebSafeBase64Unescape(part, bytes) && absl::WebSafeBase64Escape(*bytes) == part;
+}
+
+// "/a/b" is b inside a. Dots do not nest, because names such as "kubernetes.io" have them.
+const Json& ClaimAt(const Json& claims, const std::string& path) {
+  if (!path.starts_with('/')) return FieldOf(claims, path);
+  const Json* value = &claims;
+  for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
+    value = &FieldOf(*value, std::string(name));
+  }
+  return *value;
+}
+
+// Providers differ in whether they put true and numbers into quotes.
+bool HasValue(const Json& claim, const std::string& wanted) {
+  if (claim.is_boolean() || claim.is_number_integer()) return claim.dump() == wanted;
+  return std::ranges::count(TextsIn(claim), wanted) > 0;
+}
+
+absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& issuer) {
+  const Json& claim = ClaimAt(claims, issuer.name_claim);
+  std::string name = claim.is_string() ? claim.get<std::string>() : "";
+  if (name.empty() || name.size() > kUserBytesMax || base::Printable(name) != name) {
+    return TokenRefusal(absl::StrCat("the token needs the claim ", issuer.name_claim,
+                                     ", with a printable text of up to ", kUserBytesMax, " bytes"));
+  }
+  if (&claim == &FieldOf(claims, "email")) {
+    if (!HasValue(FieldOf(claims, "email_verified"), "true")) {
+      return TokenRefusal("the provider has not verified the e-mail address");
+    }
+    // Another spelling must not make a second user.
+    absl::AsciiStrToLower(&name);
+  }
+  return absl::StrCat(kOutsidePrefix, issuer.name, ":", name);
+}
+
+std::vector<std::string> RolesOf(const Json& claims, const IssuerSettings& issuer) {
+  std::set<std::string> roles;
+  const auto add = [&](const RolesByName& mapping, const std::string& name) {
+    const auto found = mapping.find(name);
+    if (found != mapping.end()) roles.insert(found->second.begin(), found->second.end());
+  };
+  add(issuer.subjects, TextOf(claims, "sub"));
+  for (const std::string& group : TextsIn(ClaimAt(claims, issuer.groups_claim))) {
+    add(issuer.groups, group);
+  }
+  return {roles.begin(), roles.end()};
+}
+
+}  // namespace
+
+absl::Status TokenRefusal(const std::string& cause) {
+  return absl::UnauthenticatedError(
+      absl::StrCat("datum: ", cause, ": ", ErrorStatus(WireError::kInvalidAuthToken).message()));
+}
+
+std::optional<WebToken> WebToken::Parse(std::string_view text) {
+  if (text.size() > kWebTokenBytesMax || std::ranges::count(text, '.') != 2) return std::nullopt;
+  const std::vector<absl::string_view> parts =
+      absl::StrSplit(absl::string_view(text.data(), text.size()), '.');
+  WebToken token;
+  std::string header;
+  std::string claims;
+  if (!DecodePart(parts[0], &header) || !DecodePart(parts[1], &claims) ||
+      !DecodePart(parts[2], &token.signature_)) {
+    return std::nullopt;
+  }
+  token.header_ = ParseJson(header);
+  token.claims_ = ParseJson(claims);
+  if (!token.header_.is_object() || !token.claims_.is_object()) return std::nullopt;
+  token.signed_part_ = text.substr(0, text.rfind('.'));
+  return token;
+}
+
+bool WebToken::LacksKeyIn(const WebKeys& keys) const {
+  const std::string algorithm = TextOf(header_, "alg");
+  return IsAcceptedAlgorithm(algorithm) && keys.Find(TextOf(header_, "kid"), algorithm) == nullptr;
+}
+
+absl::Status WebToken::CheckSignature(const WebKeys& keys) const {
+  const std::string algorithm = TextOf(header_, "alg");
+  if (!IsAcceptedAlgorithm(algorithm)) {
+    return TokenRefusal("the algorithm \"" + Excerpt(algorithm) + "\" is not accepted");
+  }
+  // RFC 7515, section 4.1.11.
+  if (header_.contains("crit")) return TokenRefusal("the token has a critical extension");
+  EVP_PKEY* const key = keys.Find(TextOf(header_, "kid"), algorithm);
+  if (key == nullptr) return TokenRefusal("the issuer has no key for the token");
+  if (!JwtKeys::IsSignatureBy(key, algorithm, signature_, signed_part_)) {
+    return TokenRefusal("the token's signature is wrong");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WebToken::CheckClaims(const IssuerSettings& issuer, int64_t unix_seconds) const {
+  if (TextOf(claims_, "iss") != issuer.url) return TokenRefusal("the token has another issuer");
+  const std::vector<std::string> audiences = TextsIn(FieldOf(claims_, "aud"));
+  if (std::ranges::find_first_of(audiences, issuer.audiences) == audiences.end()) {
+    return TokenRefusal("the token is for the audience \"" +
+                        Excerpt(absl::StrJoin(audiences, ", ")) + "\", not for this cluster");
+  }
+  if (!NumberOf(claims_, "exp")) return TokenRefusal("the token has no expiry");
+  if (expires_at() <= unix_seconds) return TokenRefusal("the token has expired");
+  if (claims_.contains("nbf") &&
+      NumberOf(claims_, "nbf").value_or(INT64_MAX) > unix_seconds + kLeewaySeconds) {
+    return TokenRefusal("the token is not valid yet");
+  }
+  if (TextOf(claims_, "sub").empty()) return TokenRefusal("the token has no subject");
+  // The notice of a logout has the same issuer, audience and key as an ID token.
+  if (claims_.contains("events")) return TokenRefusal("the token reports an event, not a user");
+  for (const auto& [name, value] : issuer.required_claims) {
+    if (!HasValue(ClaimAt(claims_, name), value)) {
+      return TokenRefusal("the token's claim " + name + " lacks the required value");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<store::Caller> WebToken::Check(const IssuerSettings& issuer, const WebKeys& keys,
+                                              int64_t unix_seconds) const {
+  RETURN_IF_ERROR(CheckSignature(keys));
+  RETURN_IF_ERROR(CheckClaims(issuer, unix_seconds));
+  store::Caller caller;
+  ASSIGN_OR_RETURN(caller.user, UserOf(claims_, issuer));
+  caller.outside_roles = RolesOf(claims_, issuer);
+  if (caller.outside_roles.empty()) {
+    return absl::PermissionDeniedError(absl::StrCat(
+        "datum: ", caller.user, " has no role: --oidc-config-file names neither the subject \"",
+        Excerpt(TextOf(claims_, "sub")), "\" nor one of the groups [",
+        Excerpt(absl::StrJoin(TextsIn(ClaimAt(claims_, issuer.groups_claim)), ", ")), "]"));
+  }
+  if (caller.outside_roles.size() > kRolesMax) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("datum: ", caller.user, " has more than ", kRolesMax, " roles"));
+  }
+  return caller;
+}
+
+}  // namespace server::oidc
