@@ -31,6 +31,9 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Create(Options options) {
     return absl::InvalidArgumentError(
         "a token must be without blanks, and cannot be given together with a user name");
   }
+  if (options.token_source && !(options.token.empty() && options.username.empty())) {
+    return absl::InvalidArgumentError("token_source cannot be given with a token or a user name");
+  }
   auto connections = std::make_unique<Connections>(std::move(options));
   const absl::Status opened = connections->Open();
   if (!opened.ok()) return opened;

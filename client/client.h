@@ -44,6 +44,7 @@
 #include "proto/etcd/v3lock.pb.h"
 #include "proto/limits.pb.h"
 #include "proto/policy.pb.h"
+#include "proto/sign_on.pb.h"
 
 namespace client {
 
@@ -96,6 +97,9 @@ struct Options {
   std::string password;
   // A token that was made elsewhere (JWT), instead of a user and a password. It is not renewed.
   std::string token;
+  // Instead of both, for tokens that are replaced. It is asked before each call and stream.
+  // `refused` is the last token that a server has refused, if any. Threads: any.
+  std::function<absl::StatusOr<std::string>(const std::string& refused)> token_source;
 
   // Used for endpoints with https://. Also used for endpoints without a scheme, if any of these
   // options is set.
@@ -192,6 +196,12 @@ class Client {
   absl::StatusOr<etcdserverpb::AuthEnableResponse> AuthEnable() const;
   absl::StatusOr<etcdserverpb::AuthDisableResponse> AuthDisable() const;
   absl::StatusOr<etcdserverpb::AuthStatusResponse> AuthStatus() const;
+
+  // The device flow of single sign-on (proto/sign_on.proto).
+  absl::StatusOr<datum::signon::BeginDeviceResponse> SignOnBeginDevice() const;
+  absl::StatusOr<datum::signon::TokenResponse> SignOnToken(
+      const datum::signon::TokenRequest& request) const;
+  absl::Status SignOnRevoke(const std::string& refresh_token) const;
 
   // A user with the option no_password is only known by its certificate.
   absl::StatusOr<etcdserverpb::AuthUserAddResponse> UserAdd(

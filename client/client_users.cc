@@ -136,4 +136,25 @@ absl::StatusOr<datum::limits::LimitListResponse> Client::LimitList() const {
   return connections_->Ask(Repeat::kFreely, &Endpoint::limits, &Limits::List, request);
 }
 
+absl::StatusOr<datum::signon::BeginDeviceResponse> Client::SignOnBeginDevice() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::sign_on,
+                           &datum::signon::SignOn::Stub::BeginDevice,
+                           datum::signon::BeginDeviceRequest());
+}
+
+absl::StatusOr<datum::signon::TokenResponse> Client::SignOnToken(
+    const datum::signon::TokenRequest& request) const {
+  // A provider may take the second use of a refresh token for theft.
+  return connections_->Ask(Repeat::kOnlyUnsent, &Endpoint::sign_on,
+                           &datum::signon::SignOn::Stub::Token, request);
+}
+
+absl::Status Client::SignOnRevoke(const std::string& refresh_token) const {
+  datum::signon::RevokeRequest request;
+  request.set_refresh_token(refresh_token);
+  return connections_
+      ->Ask(Repeat::kFreely, &Endpoint::sign_on, &datum::signon::SignOn::Stub::Revoke, request)
+      .status();
+}
+
 }  // namespace client

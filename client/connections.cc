@@ -123,6 +123,7 @@ absl::Status Connections::Open() {
     endpoint.cluster = etcdserverpb::Cluster::NewStub(channel);
     endpoint.maintenance = etcdserverpb::Maintenance::NewStub(channel);
     endpoint.auth = etcdserverpb::Auth::NewStub(channel);
+    endpoint.sign_on = datum::signon::SignOn::NewStub(channel);
     endpoint.lock = v3lockpb::Lock::NewStub(channel);
     endpoint.election = v3electionpb::Election::NewStub(channel);
     endpoint.limits = datum::limits::Limits::NewStub(channel);

@@ -35,6 +35,7 @@
 #include "proto/etcd/v3lock.grpc.pb.h"
 #include "proto/limits.grpc.pb.h"
 #include "proto/policy.grpc.pb.h"
+#include "proto/sign_on.grpc.pb.h"
 
 namespace client {
 
@@ -58,6 +59,7 @@ struct Endpoint {
   std::unique_ptr<etcdserverpb::Cluster::Stub> cluster;
   std::unique_ptr<etcdserverpb::Maintenance::Stub> maintenance;
   std::unique_ptr<etcdserverpb::Auth::Stub> auth;
+  std::unique_ptr<datum::signon::SignOn::Stub> sign_on;
   std::unique_ptr<v3lockpb::Lock::Stub> lock;
   std::unique_ptr<v3electionpb::Election::Stub> election;
   std::unique_ptr<datum::limits::Limits::Stub> limits;

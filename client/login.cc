@@ -42,10 +42,12 @@ Login::Login(const Options& options, std::function<absl::Duration(int round)> pa
     : username_(options.username),
       password_(options.password),
       fixed_token_(options.token),
+      source_(options.token_source),
       pause_longest_(options.pause_longest),
       pause_of_round_(std::move(pause_of_round)) {}
 
 absl::StatusOr<std::string> Login::Token(const Endpoint& endpoint, base::TimePoint deadline) {
+  if (source_) return AskSource();
   if (username_.empty()) return fixed_token_;
   base::TimePoint begin;
   {
@@ -67,6 +69,11 @@ absl::StatusOr<std::string> Login::Token(const Endpoint& endpoint, base::TimePoi
 
 bool Login::Refused(const std::string& token, absl::string_view reason) {
   if (!IsTokenTooOld(reason) && !absl::EndsWith(reason, kNoToken)) return false;
+  if (source_) {
+    absl::MutexLock lock(&mutex_);
+    refused_token_ = token;
+    return true;
+  }
   // A server may know the user by its certificate. Then no token is too old, but the rights have
   // changed during the call.
   if (username_.empty()) return fixed_token_.empty() && HasOldRevision(reason);
@@ -74,6 +81,15 @@ bool Login::Refused(const std::string& token, absl::string_view reason) {
   // Another thread may have replaced the token already.
   if (token_ == token) has_token_ = false;
   return true;
+}
+
+absl::StatusOr<std::string> Login::AskSource() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const std::string refused = refused_token_;
+  lock.Release();
+  absl::StatusOr<std::string> token = source_(refused);
+  if (!token.ok() || IsValidToken(*token)) return token;
+  return absl::InvalidArgumentError("a token must be ASCII without blanks");
 }
 
 absl::StatusOr<std::string> Login::Ask(const Endpoint& endpoint, base::TimePoint begin,

@@ -49,6 +49,7 @@ class Login {
   bool Refused(const std::string& token, absl::string_view reason);
 
  private:
+  absl::StatusOr<std::string> AskSource();
   // Sends the name and the password, but not before `begin`.
   absl::StatusOr<std::string> Ask(const Endpoint& endpoint, base::TimePoint begin,
                                   base::TimePoint deadline) const;
@@ -57,6 +58,7 @@ class Login {
   const std::string username_;
   const std::string password_;
   const std::string fixed_token_;
+  const decltype(Options::token_source) source_;
   const absl::Duration pause_longest_;
   const std::function<absl::Duration(int round)> pause_of_round_;
   const base::SystemClock clock_;
@@ -65,6 +67,8 @@ class Login {
   bool asking_ ABSL_GUARDED_BY(mutex_) = false;
   bool has_token_ ABSL_GUARDED_BY(mutex_) = false;
   std::string token_ ABSL_GUARDED_BY(mutex_);
+  // Only with source_.
+  std::string refused_token_ ABSL_GUARDED_BY(mutex_);
   // Why the user was refused last time. OK if it was not.
   absl::Status refusal_ ABSL_GUARDED_BY(mutex_);
   // How many requests followed each other closely, and when the next one may begin.

@@ -28,6 +28,7 @@ constexpr Advice kAdvice[] = {
      "Check --user and --password, and the variables ETCDCTL_USER and ETCDCTL_PASSWORD."},
     {"password was given for no password user",
      "This user has no password. Use its certificate (--cert, --key) instead of --user."},
+    {"the login has ended", "Run datumctl login again."},
     {"etcdserver: invalid auth token", "Use a newer --auth-jwt-token, or --user."},
     {"etcdserver: permission denied",
      "\"datumctl user get NAME --detail\" shows what a user may do."},

@@ -338,6 +338,8 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kArchiveClaim:
     case Verb::kStandbyPromote:
       return !table && !fields;
+    case Verb::kLogin:
+    case Verb::kLogout:
     case Verb::kNacosGrant:
     case Verb::kNacosRevoke:
       return arguments.format == OutputFormat::kSimple;
@@ -378,7 +380,8 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
     const bool table = arguments->format == OutputFormat::kTable;
     return BadLine(absl::StrCat(table ? "table" : "fields", " not supported as output format"));
   }
-  const absl::Status chosen = ChoosePassword(paired->global_flags, &arguments->login);
+  absl::Status chosen = ChoosePassword(paired->global_flags, &arguments->login);
+  chosen.Update(ChooseTokenFile(paired->global_flags, arguments));
   if (!chosen.ok()) return BadLine(std::string(chosen.message()));
   if (const std::string& flag = paired->spaced_flag; !flag.empty()) {
     parsed.error =

@@ -54,6 +54,8 @@ enum class Verb {
   kAuthEnable,
   kAuthDisable,
   kAuthStatus,
+  kLogin,
+  kLogout,
   kUserAdd,
   kUserDelete,
   kUserGet,
@@ -193,12 +195,13 @@ struct CheckArguments {
   bool auto_defrag = false;
 };
 
-// --user, --password and --password-file.
+// --user, --password, --password-file and --token-file.
 struct LoginArguments {
   std::string user;
   std::string password;
   // It is read if the other two have no password.
   std::string password_file;
+  std::string token_file;
 };
 
 struct MirrorArguments {

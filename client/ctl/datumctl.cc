@@ -24,6 +24,7 @@
 #include "client/ctl/past.h"
 #include "client/ctl/planned_write.h"
 #include "client/ctl/print.h"
+#include "client/ctl/sign_on.h"
 #include "client/ctl/text.h"
 #include "client/ctl/txn.h"
 
@@ -265,6 +266,10 @@ int Run(Command* command) {
     case Verb::kAuthDisable:
     case Verb::kAuthStatus:
       return RunAuth(command);
+    case Verb::kLogin:
+      return RunLogin(command);
+    case Verb::kLogout:
+      return RunLogout(command);
     case Verb::kUserAdd:
     case Verb::kUserDelete:
     case Verb::kUserGet:
@@ -367,8 +372,10 @@ int Main(const std::vector<std::string>& line) {
   Command command{.arguments = std::move(parsed.arguments)};
   Arguments& arguments = command.arguments;
   const Verb verb = arguments.verb;
+  const bool has_sender = NeedsServer(arguments) && verb != Verb::kLogin && verb != Verb::kLogout;
+  if (has_sender) ChooseTokenSource(arguments.login, &arguments.options);
   // As in etcdctl, a token takes precedence over a user, who may come from the environment.
-  if (NeedsServer(arguments) && arguments.options.token.empty()) {
+  if (has_sender && arguments.options.token.empty() && !arguments.options.token_source) {
     const absl::Status user = CompleteUser(arguments.login, &arguments.options);
     if (!user.ok()) return Fail(user, kBadUsage);
   }

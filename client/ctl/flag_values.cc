@@ -46,7 +46,8 @@ std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::s
     if (name == "--user" && !value.empty()) {
       flags.push_back("--user=" + value.substr(0, value.find(':')));
     } else if (name == "--endpoints" || name == "--cacert" || name == "--cert" || name == "--key" ||
-               name == "--password-file" || name.starts_with("--insecure-")) {
+               name == "--password-file" || name == "--token-file" ||
+               name.starts_with("--insecure-")) {
       if (!value.empty()) flags.push_back(absl::StrCat(name, "=", value));
     }
   }

@@ -68,5 +68,7 @@ void AddAccessVerbs(CLI::App* app, Arguments* arguments);  // auth, user, role a
 // Drops the passwords from variables that the flags of the line override.
 // Errors: InvalidArgument if those flags contradict each other.
 absl::Status ChoosePassword(const std::set<std::string>& given_flags, LoginArguments* login);
+// The same for --token-file against a user or a token.
+absl::Status ChooseTokenFile(const std::set<std::string>& given_flags, Arguments* arguments);
 
 }  // namespace client

@@ -25,6 +25,22 @@ void AddUserFlags(CLI::App* app, Arguments* arguments) {
   app->add_option("--auth-jwt-token", arguments->options.token,
                   "a token that was made elsewhere, instead of --user")
       ->envname("ETCDCTL_AUTH_JWT_TOKEN");
+  app->add_option("--token-file", arguments->login.token_file,
+                  "a file with such a token. It is read again for each request")
+      ->envname("DATUMCTL_TOKEN_FILE");
+}
+
+absl::Status ChooseTokenFile(const std::set<std::string>& given_flags, Arguments* arguments) {
+  if (arguments->login.token_file.empty()) return absl::OkStatus();
+  if (!given_flags.contains("--user") && !given_flags.contains("--auth-jwt-token")) {
+    arguments->options.token.clear();
+  } else if (given_flags.contains("--token-file")) {
+    return absl::InvalidArgumentError(
+        "--token-file cannot be given together with --user or --auth-jwt-token");
+  } else {
+    arguments->login.token_file.clear();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ChoosePassword(const std::set<std::string>& given_flags, LoginArguments* login) {
@@ -57,6 +73,14 @@ void AddAuthVerbs(CLI::App* app, Arguments* arguments) {
   AddVerb(auth, "disable", "Disables authentication. Users and roles are kept", Verb::kAuthDisable,
           arguments);
   AddVerb(auth, "status", "Shows whether authentication is enabled", Verb::kAuthStatus, arguments);
+}
+
+void AddSignOnVerbs(CLI::App* app, Arguments* arguments) {
+  AddNote(
+      AddVerb(app, "login", "Logs in with single sign-on", Verb::kLogin, arguments),
+      "Confirm the code in a browser, on any device. Later commands with these --endpoints use\n"
+      "the login, unless they name a user or a token. It is kept in ~/.config/datumctl/logins.");
+  AddVerb(app, "logout", "Ends the login for these --endpoints", Verb::kLogout, arguments);
 }
 
 void AddUserVerbs(CLI::App* app, Arguments* arguments) {
@@ -151,6 +175,7 @@ void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* argume
 }  // namespace
 
 void AddAccessVerbs(CLI::App* app, Arguments* arguments) {
+  AddSignOnVerbs(app, arguments);
   AddAuthVerbs(app, arguments);
   AddUserVerbs(app, arguments);
   AddRoleVerbs(app, arguments);

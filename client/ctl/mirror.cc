@@ -141,6 +141,7 @@ int RunMakeMirror(Command* command) {
   options.endpoints = wanted.destination;
   // The other cluster must not see the password or the token of this one.
   options.token.clear();
+  options.token_source = nullptr;
   const absl::Status user = CompleteUser(wanted.login, &options);
   if (!user.ok()) return Fail(user, kBadUsage);
   const auto destination = Client::Create(options);
