@@ -6,7 +6,8 @@ import { useQuery } from "@tanstack/react-query";
 import { Compass, Lock } from "lucide-react";
 import { type ReactNode, Suspense, useEffect, useMemo } from "react";
 import { modeOf, useArchive } from "./api/archive";
-import { Code, hasCode, token } from "./api/call";
+import { Code, hasCode } from "./api/call";
+import { sessionNumber } from "./api/credentials";
 import { queries } from "./api/queries";
 import { type Rights, type Session, SessionContext, readSession } from "./api/session";
 import { Empty, Loading, Notice } from "./components/basics";
@@ -72,7 +73,7 @@ export function App(): ReactNode {
     document.documentElement.lang = locale();
   }, [language]);
   const query = useQuery({
-    queryKey: ["session", useStore(token)],
+    queryKey: ["session", useStore(sessionNumber)],
     queryFn: readSession,
     gcTime: 0,
   });

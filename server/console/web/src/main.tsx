@@ -3,6 +3,7 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { createRoot } from "react-dom/client";
 import { queries } from "./api/queries";
+import { finishSignOn } from "./api/sign_on";
 import { App } from "./app";
 import { NONCE } from "./page";
 import "./styles/tokens.css";
@@ -16,8 +17,10 @@ import "uplot/dist/uPlot.min.css";
 // Radix's dialog adds a style, and looks for the nonce under this name.
 Object.assign(globalThis, { __webpack_nonce__: NONCE });
 
-createRoot(document.getElementById("root") ?? document.body).render(
-  <QueryClientProvider client={queries}>
-    <App />
-  </QueryClientProvider>,
+void finishSignOn().then(() =>
+  createRoot(document.getElementById("root") ?? document.body).render(
+    <QueryClientProvider client={queries}>
+      <App />
+    </QueryClientProvider>,
+  ),
 );

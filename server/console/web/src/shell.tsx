@@ -4,8 +4,7 @@
 
 import { Eye, Languages, LockOpen, LogOut, Moon, Sun, User } from "lucide-react";
 import { type ReactNode } from "react";
-import { token } from "./api/call";
-import { useSession } from "./api/session";
+import { endSession, useSession } from "./api/session";
 import { Button } from "./components/basics";
 import { ClusterLabel } from "./components/cluster_label";
 import { FormDialog, Opens } from "./components/dialog";
@@ -18,6 +17,7 @@ import { linkTo, useRoute } from "./route";
 import { isDark, switchTheme } from "./theme";
 import { VIEWS } from "./views/all";
 import { dropAllDrafts, useDrafts } from "./views/keys/drafts";
+import { OwnPassword } from "./views/own_password";
 
 export function Brand(): ReactNode {
   return (
@@ -51,7 +51,7 @@ export function Preferences(): ReactNode {
 
 function logOut(): void {
   dropAllDrafts();
-  token.set(null);
+  endSession();
 }
 
 function LogOutButton(): ReactNode {
@@ -116,12 +116,13 @@ export function Shell({ children }: { children: ReactNode }): ReactNode {
         </div>
         <div className="account">
           {session.user && (
-            <span className="user">
+            <span className="user" title={visible(session.user)}>
               <User />
               <span>{visible(session.user)}</span>
             </span>
           )}
           <Preferences />
+          <OwnPassword />
           {session.user && <LogOutButton />}
         </div>
         <a className="licences" href={LICENCES_URL} target="_blank" rel="noreferrer">

@@ -5,10 +5,7 @@
 
 import { fromBase64, toBase64 } from "../data/bytes";
 import { type KeyRange } from "../data/range";
-import { keptStore } from "../data/store";
-
-/** Only this tab has it, and only a header of its calls carries it. */
-export const token = keptStore("sessionStorage", "token");
+import { type Granted, keepGranted, refreshToken, renewAt, token } from "./credentials";
 
 /** gRPC's codes, and ours for a call without an answer, or with one that is not the gateway's. */
 export const Code = {
@@ -26,6 +23,7 @@ export const Code = {
 export const READ_ONLY = "datum: read-only:";
 
 const TIMEOUT_MS = 30_000;
+const RENEWAL_PAUSE_MS = 5000;
 
 export class ApiError extends Error {
   constructor(
@@ -40,8 +38,33 @@ export function hasCode(error: unknown, code: number): boolean {
   return error instanceof ApiError && error.code === code;
 }
 
+let renewal: Promise<void> | undefined;
+
+async function askForToken(): Promise<void> {
+  const used = refreshToken.get();
+  if (!used) return;
+  try {
+    const granted = await call<Granted>("/datum/v1/signon/token", { refresh_token: used });
+    // The person may have logged out meanwhile.
+    if (refreshToken.get() === used) keepGranted(granted);
+  } catch (error) {
+    if (refreshToken.get() !== used) return;
+    if (hasCode(error, Code.unauthenticated) || hasCode(error, Code.permissionDenied))
+      refreshToken.set(null);
+    else if (hasCode(error, Code.unavailable)) renewAt.set(String(Date.now() + RENEWAL_PAUSE_MS));
+  }
+}
+
+/** All calls share one renewal, because a refresh token may be good for one use. */
+export function renewToken(): Promise<void> {
+  return (renewal ??= askForToken().finally(() => (renewal = undefined)));
+}
+
 /** The path is relative, so the console also works below a path of a proxy. */
-export function post(path: string, body: string, signal: AbortSignal): Promise<Response> {
+export async function post(path: string, body: string, signal: AbortSignal): Promise<Response> {
+  // A timer would not run while the computer sleeps.
+  const isDue = Date.now() >= Number(renewAt.get() ?? Infinity);
+  if (isDue && !path.startsWith("/datum/v1/signon/")) await renewToken();
   // This header shows the page's origin also behind a proxy that changes Host.
   const headers: Record<string, string> = { "x-datum-console": "1" };
   // Authorization stays free for a proxy's own log-in.

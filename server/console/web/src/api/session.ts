@@ -7,7 +7,8 @@ import { type Limits } from "../data/plan";
 import { type KeyRange, covers } from "../data/range";
 import { IS_READ_ONLY } from "../page";
 import { type Mode } from "./archive";
-import { type WireRange, call, fromWire, token } from "./call";
+import { type WireRange, call, fromWire, renewToken } from "./call";
+import { refreshToken, replaceSession } from "./credentials";
 
 export interface Rights {
   authEnabled: boolean;
@@ -22,7 +23,7 @@ export interface Session extends Rights {
   mode: Mode;
 }
 
-export async function readSession(): Promise<Rights> {
+async function readRights(): Promise<Rights> {
   const answer = await call<{
     auth_enabled?: boolean;
     user?: string;
@@ -45,8 +46,27 @@ export async function readSession(): Promise<Rights> {
   };
 }
 
+export async function readSession(): Promise<Rights> {
+  const rights = await readRights();
+  if (!rights.authEnabled || rights.user || !refreshToken.get()) return rights;
+  // A token also ends early, if the provider withdraws its key.
+  await renewToken();
+  return readRights();
+}
+
+export async function authenticate(name: string, password: string): Promise<string> {
+  return (await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token;
+}
+
 export async function logIn(name: string, password: string): Promise<void> {
-  token.set((await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token);
+  replaceSession(await authenticate(name, password));
+}
+
+export function endSession(): void {
+  const refresh_token = refreshToken.get();
+  replaceSession(null);
+  // The tab has forgotten it, also if the provider cannot be told.
+  if (refresh_token) call("/datum/v1/signon/revoke", { refresh_token }).catch(() => undefined);
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined);

@@ -4,8 +4,11 @@
 
 import { keptStore } from "../data/store";
 import { CHINESE } from "./chinese";
+import { CHINESE_SIGN_ON } from "./chinese_sign_on";
 
-export type Phrase = keyof typeof CHINESE;
+const PHRASES = { ...CHINESE, ...CHINESE_SIGN_ON };
+
+export type Phrase = keyof typeof PHRASES;
 
 export const chosenLanguage = keptStore("localStorage", "language");
 
@@ -20,7 +23,7 @@ export function locale(): string {
 
 /** Replaces each {name} by its value. */
 export function t(phrase: Phrase, values: Record<string, string | number> = {}): string {
-  const text = isChinese() ? CHINESE[phrase] : phrase;
+  const text = isChinese() ? PHRASES[phrase] : phrase;
   return text.replace(
     /\{(\w+)\}/g,
     (_, name: string) => values[name]?.toLocaleString(locale()) ?? "",

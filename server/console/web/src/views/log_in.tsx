@@ -1,17 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode } from "react";
-import { Code, hasCode, token } from "../api/call";
+import { Code, hasCode } from "../api/call";
+import { token } from "../api/credentials";
 import { logIn } from "../api/session";
+import { beginSignOn, readProvider, signOnFailure } from "../api/sign_on";
 import { Button, Field, Notice } from "../components/basics";
 import { type Fields, fieldsOf } from "../components/dialog";
 import { Failure } from "../components/failure";
+import { useStore } from "../data/store";
 import { t } from "../language/translate";
 import { Brand, Preferences } from "../shell";
 import { useDrafts } from "./keys/drafts";
 
+function SignOn({ provider, hasDrafts }: { provider: string; hasDrafts: boolean }): ReactNode {
+  // Drafts are only in memory, so this page must stay.
+  const { mutate, error, isPending } = useMutation({ mutationFn: () => beginSignOn(hasDrafts) });
+  const failure = useStore(signOnFailure) || error?.message;
+  return (
+    <>
+      {failure && (
+        <Notice tone="bad" title={t("Single sign-on has failed")}>
+          {failure}
+        </Notice>
+      )}
+      <Button kind="primary" data-sign-on disabled={isPending} onClick={() => mutate()}>
+        {t("Log in with {provider}", { provider })}
+      </Button>
+      <p className="muted">{t("Or as a local user:")}</p>
+    </>
+  );
+}
+
 export function LogIn(): ReactNode {
+  const { data: provider } = useQuery({ queryKey: ["session", "provider"], queryFn: readProvider });
   const hasDrafts = useDrafts().size > 0;
   const { mutate, error, isPending } = useMutation({
     mutationFn: (fields: Fields) => logIn(fields("name"), fields("password")),
@@ -39,6 +62,7 @@ export function LogIn(): ReactNode {
             {hasDrafts && t("Your unsaved edits are still here.")}
           </Notice>
         )}
+        {provider && <SignOn provider={provider} hasDrafts={hasDrafts} />}
         <Field label={t("User name")} name="name" autoComplete="username" required autoFocus />
         <Field
           label={t("Password")}
@@ -56,7 +80,7 @@ export function LogIn(): ReactNode {
         ) : (
           <Failure error={error} />
         )}
-        <Button type="submit" kind="primary" disabled={isPending}>
+        <Button type="submit" kind={provider ? undefined : "primary"} disabled={isPending}>
           {t("Log in")}
         </Button>
         {!window.isSecureContext && (
