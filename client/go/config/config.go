@@ -37,6 +37,9 @@ type Options struct {
 
 	Username string
 	Password string
+	// In place of a user: a file with a token of single sign-on, such as that of a service account.
+	// Each connection reads it again, and a connection ends with its token.
+	TokenFile string
 
 	// A member that is silent for this time is left for the next one. The default is 5 s.
 	Timeout time.Duration
@@ -90,6 +93,9 @@ func Open(ctx context.Context, options Options) (*Config, error) {
 		options.OnError = func(err error) { slog.Warn("datum", "error", err) }
 	}
 	if _, err := options.loadTLS(); err != nil {
+		return nil, fmt.Errorf("config: %w", err)
+	}
+	if _, err := options.loadToken(); err != nil {
 		return nil, fmt.Errorf("config: %w", err)
 	}
 	life, stop := context.WithCancel(context.Background())

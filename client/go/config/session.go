@@ -52,9 +52,13 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 	if err != nil {
 		return err
 	}
+	token, err := options.loadToken()
+	if err != nil {
+		return err
+	}
 	s.client, err = clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: []string{endpoint}, Logger: zap.NewNop(),
-		TLS: settings, Username: options.Username, Password: options.Password,
+		TLS: settings, Username: options.Username, Password: options.Password, Token: token,
 		DialOptions: []grpc.DialOption{
 			grpc.WithChainUnaryInterceptor(s.call), grpc.WithStatsHandler(s),
 			// To size its windows, gRPC would answer each change with a ping.

@@ -29,6 +29,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"tutorial": made.runTutorial, "faults": made.runFaults, "values in Java": made.decodeInJava,
 		"values": made.decodeTheTable, "outages": made.runOutages, "cache": made.restartOnABadValue,
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
+		"token file": made.runWithATokenFile,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}

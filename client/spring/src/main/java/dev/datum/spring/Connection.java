@@ -14,6 +14,7 @@ record Connection(
     @DefaultValue("127.0.0.1:2379") List<String> endpoints,
     @DefaultValue("") String username,
     @DefaultValue("") String password,
+    String tokenFile,
     String caFile,
     String certFile,
     String keyFile,
@@ -29,6 +30,9 @@ record Connection(
             .login(username, password)
             .timeout(timeout)
             .openTimeout(openTimeout);
+    if (pathOf(tokenFile) != null) {
+      options.tokenFile(pathOf(tokenFile));
+    }
     if (pathOf(caFile) != null || pathOf(certFile) != null) {
       options.tls(pathOf(caFile), pathOf(certFile), pathOf(keyFile));
     }

@@ -34,6 +34,7 @@ public final class Options {
   boolean awaitsBinding;
   String username = "";
   String password = "";
+  Path tokenFile;
   Duration timeout = Duration.ofSeconds(5);
   Duration openTimeout = Duration.ofSeconds(30);
   Path cacheFile;
@@ -133,6 +134,18 @@ public final class Options {
   public Options login(String username, String password) {
     this.username = username;
     this.password = password;
+    return this;
+  }
+
+  /**
+   * Sends a token of single sign-on, such as that of a service account, and ignores a login. Each
+   * connection reads the file again, and a connection ends with its token.
+   *
+   * @throws IOException if the file has no token now
+   */
+  public Options tokenFile(Path file) throws IOException {
+    TokenFile.read(file);
+    tokenFile = file;
     return this;
   }
 

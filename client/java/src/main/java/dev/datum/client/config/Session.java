@@ -63,6 +63,8 @@ final class Session implements AutoCloseable {
   private final Options options;
   private volatile long patienceMs;
   private final ManagedChannel channel;
+  // Null without a token file.
+  private final String fileToken;
   // Null before the login. Empty if the cluster needs none.
   private String token;
   private boolean stale;
@@ -70,6 +72,7 @@ final class Session implements AutoCloseable {
   Session(Options options, String endpoint, Duration patience) throws IOException {
     this.options = options;
     patienceMs = patience.toMillis();
+    fileToken = options.tokenFile == null ? null : TokenFile.read(options.tokenFile);
     ChannelCredentials credentials = options.tls.load();
     if (credentials == null) {
       credentials =
@@ -222,7 +225,9 @@ final class Session implements AutoCloseable {
   }
 
   private synchronized Metadata headers() {
-    if (token == null) {
+    if (fileToken != null) {
+      token = fileToken;
+    } else if (token == null) {
       token = options.username.isEmpty() ? "" : login();
     }
     Metadata headers = new Metadata();
