@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Person, scenesOn } from "./browser";
 import { type Cluster, eventually } from "./cluster";
+import { Provider } from "./provider";
 
 const LABEL = '<i>"生产"';
 const home = mkdtempSync(join(tmpdir(), "nginx-"));
@@ -18,6 +19,8 @@ const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=ann -keyout key -ou
 execFileSync("openssl", request.split(" "), { cwd: home, stdio: "ignore" });
 
 const withTls = (url: string) => url.replace("http", "https").replace(":2379", ":2479");
+
+const provider = await Provider.start({ users: { ann: ["ops"] }, roles: { ops: ["root"] } });
 
 const scene = scenesOn({
   names: ["n1"],
@@ -29,6 +32,7 @@ const scene = scenesOn({
     `--key-file=${home}/key`,
     `--trusted-ca-file=${home}/certificate`,
     "--client-cert-auth",
+    ...provider.flags(),
   ],
 });
 
@@ -109,6 +113,19 @@ scene(
       },
     );
   },
+);
+
+scene("single sign-on returns to the proxy's path, also without TLS", ({ cluster, enter }) =>
+  behind(cluster, `location /tools/datum/ { ${PASS} }`, async (site) => {
+    const ann = await enter();
+    const place = `${site}/tools/datum/console/#/keys?key=/a`;
+    await cluster.put("/a", "small");
+    await ann.page.goto(place);
+    await provider.logIn(ann.page, "ann");
+    assert.equal(ann.page.url(), place);
+    await seesChanges(ann, cluster);
+    await ann.page.close();
+  }),
 );
 
 scene("a certificate with a common name gets advice", async ({ cluster, enter }) => {

@@ -229,6 +229,17 @@ ETCD_LOG = {
     "many_leaders": repeated("\6\0\7\0", 6),
 }
 
+# --- oidc_fuzz ---
+
+OIDC = {
+    "settings": b"issuers:\n- {name: a, url: 'https://a', client-id: a, groups: {a: [a]}}",
+    "discovery": b'{"issuer":"https://a","jwks_uri":"https://a/k","scopes_supported":["email"]}',
+    "keys": b'{"alg":"EdDSA","iss":"https://a","aud":"a","sub":"a","exp":9,'
+            b'"keys":[{"kty":"OKP","crv":"Ed25519","x":"' + b"E" * 43 + b'"}]}',
+    "token": b"e30.e30.AA",
+}
+OIDC_WORDS = ["RSA", "RS256", "ES256", "P-256", "kid", "key_ops", "crit", "required-claims"]
+
 # --- moment_fuzz ---
 
 MOMENTS = {
@@ -303,6 +314,7 @@ def main():
                                         ("nacos_fuzz", NACOS, NACOS_WORDS, (None,)),
                                         ("nacos_request_fuzz", REQUESTS, REQUEST_WORDS, (None,)),
                                         ("etcd_log_fuzz", ETCD_LOG, [], (None,)),
+                                        ("oidc_fuzz", OIDC, OIDC_WORDS, (None,)),
                                         ("moment_fuzz", MOMENTS, MOMENT_WORDS, (None,)),
                                         ("archive_fuzz", ARCHIVE, ARCHIVE_WORDS, (None,)),
                                         ("value_fuzz", VALUES, VALUE_WORDS, (None,)),

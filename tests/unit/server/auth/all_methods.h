@@ -19,6 +19,7 @@
 #include "proto/etcd/v3lock.pb.h"
 #include "proto/limits.pb.h"
 #include "proto/policy.pb.h"
+#include "proto/sign_on.pb.h"
 
 namespace server {
 
@@ -33,6 +34,7 @@ inline Methods ListMethods() {
         v3electionpb::LeaderRequest::descriptor()->file(),
         datum::limits::Limit::descriptor()->file(), datum::config::Change::descriptor()->file(),
         datum::policy::Policy::descriptor()->file(),
+        datum::signon::CodeGrant::descriptor()->file(),
         datum::format::MemberBuild::descriptor()->file(),
         datum::archive::StatusRequest::descriptor()->file(),
         datum::applications::Application::descriptor()->file(),

@@ -23,6 +23,7 @@
 #include "server/archive/writer/fence.h"
 #include "server/auth/authenticator.h"
 #include "server/auth/guard.h"
+#include "server/auth/oidc/single_sign_on.h"
 #include "server/auth/simple_tokens.h"
 #include "server/configuration/configuration_service.h"
 #include "server/configuration/retention_service.h"
@@ -75,6 +76,7 @@ class GuardedMember {
     maintenance.Register(&registry);
     cluster.Register(&registry);
     auth.Register(&registry);
+    sign_on.Register(&registry);
     limits.Register(&registry);
     configuration.Register(&registry);
     browse.Register(&registry);
@@ -225,6 +227,7 @@ class GuardedMember {
   ClusterService cluster{&gate, &state, &changer, {.strict_reconfig_check = false, .salt = [] {
                                                      return uint64_t{1};
                                                    }}};
+  oidc::SingleSignOn sign_on{{}, [this] { return unix_seconds; }};
   AuthService auth{&gate, &state, &authenticator};
   LimitService limits{&gate, &state, RunNow};
   ConfigurationService configuration{&gate, &space, &state, &memory, RunNow};

@@ -120,6 +120,12 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.console.Console/Watchers", Field("key", key), user},
       {"/datum.console.Console/Cluster", "", user},
       {"/datum.console.Console/Health", "", admin},
+      // docs/operations/single-sign-on.md
+      {"/datum.signon.SignOn/Provider", "", Answer::kAllowed},
+      {"/datum.signon.SignOn/BeginCode", "", Answer::kAllowed},
+      {"/datum.signon.SignOn/BeginDevice", "", Answer::kAllowed},
+      {"/datum.signon.SignOn/Token", "", Answer::kAllowed},
+      {"/datum.signon.SignOn/Revoke", "", Answer::kAllowed},
       // docs/api/applications.md
       {"/datum.applications.Applications/Report", "", user},
       {"/datum.applications.Applications/List", Field("key", key), user},

@@ -91,6 +91,7 @@ TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
                                     ".Archive/",
                                     ".Applications/",
                                     ".Console/",
+                                    ".SignOn/",
                                     ".Policies/",
                                     "/Retention",
                                     "/LeaseGrant",
