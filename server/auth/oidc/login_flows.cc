@@ -2,7 +2,6 @@
 
 #include "server/auth/oidc/login_flows.h"
 
-#include <openssl/rand.h>
 #include <algorithm>
 #include <set>
 #include <utility>

@@ -6,7 +6,6 @@
 
 #pragma once
 
-#include <openssl/types.h>
 #include <memory>
 #include <string>
 #include <string_view>
