@@ -118,7 +118,7 @@ export function Shell({ children }: { children: ReactNode }): ReactNode {
           {session.user && (
             <span className="user" title={visible(session.user)}>
               <User />
-              <span>{visible(session.user)}</span>
+              <span>{visible(session.user).replace(/^sso:[^:]+:/, "")}</span>
             </span>
           )}
           <Preferences />

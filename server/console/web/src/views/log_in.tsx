@@ -22,7 +22,7 @@ function SignOn({ provider, hasDrafts }: { provider: string; hasDrafts: boolean 
     <>
       {failure && (
         <Notice tone="bad" title={t("Single sign-on has failed")}>
-          {failure}
+          {failure.replace(/^datum: /, "")}
         </Notice>
       )}
       <Button kind="primary" data-sign-on disabled={isPending} onClick={() => mutate()}>
