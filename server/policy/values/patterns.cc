@@ -17,7 +17,8 @@ std::string InSyntaxOfRe2(const std::string& pattern) {
   std::string result;
   for (size_t i = 0; i < pattern.size(); ++i) {
     result += pattern[i];
-    if (pattern[i] != '\\' || ++i == pattern.size()) continue;
+    if (pattern[i] != '\\' || i + 1 == pattern.size()) continue;
+    ++i;
     if (pattern[i] == 'u' && i + 4 < pattern.size()) {
       result += "x{" + pattern.substr(i + 1, 4) + "}";
       i += 4;
@@ -41,6 +42,9 @@ absl::Status SchemaPatterns::Add(const std::string& pattern) {
     return absl::InvalidArgumentError("a schema may have at most 100 different patterns");
   }
   if (added.ok()) return absl::OkStatus();
+  if (added.error_code() == RE2::ErrorPatternTooLarge) {
+    return absl::InvalidArgumentError("is too large a pattern. Use maxLength in place of {m,n}");
+  }
   return absl::InvalidArgumentError(
       "is no pattern for RE2, which has no lookaround and no backreferences: " +
       Abridged(added.error()));

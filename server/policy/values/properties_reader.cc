@@ -55,7 +55,7 @@ bool Unescape(std::string_view text, std::string* plain) {
       uint16_t unit = 0;
       const char* const end = text.data() + 6;
       if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return false;
-      units += unit;
+      units += static_cast<char16_t>(unit);
     }
     AppendUtf16(units, plain);
   }

@@ -45,6 +45,7 @@ TEST(Schema, RefusesWhatWouldNotBeChecked) {
       {"items: {$id: other.json}", "only the whole schema"},
       {"pattern: (?=a)", "no lookaround"},
       {"patternProperties: {'(': true}", "no pattern for RE2"},
+      {R"(pattern: \pL{1,500})", "too large a pattern"},
       {"type: int", "/type: must be array"},
       {"required: true", "array of names"},
       {R"(required: ["a\0b"])", "array of names"},
