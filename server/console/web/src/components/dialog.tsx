@@ -58,6 +58,8 @@ export interface FormDialogProps extends DialogProps {
   verb: string;
   danger?: boolean;
   disabled?: boolean;
+  /** Why it is disabled. This stays in sight while the body scrolls. */
+  objection?: ReactNode;
   /** The dialog closes if this succeeds, and otherwise shows the error and keeps the input. */
   onSubmit: (fields: Fields) => Promise<void> | void;
   /** Stands beside an error. It gets the function that removes the error. */
@@ -65,7 +67,7 @@ export interface FormDialogProps extends DialogProps {
 }
 
 export function FormDialog(props: FormDialogProps): ReactNode {
-  const { verb, danger, disabled, onSubmit, remedy, children, ...dialog } = props;
+  const { verb, danger, disabled, objection, onSubmit, remedy, children, ...dialog } = props;
   const { mutate, error, isPending, reset } = useMutation({
     mutationFn: async (fields: Fields) => onSubmit(fields),
     onSuccess: dialog.onClose,
@@ -81,6 +83,7 @@ export function FormDialog(props: FormDialogProps): ReactNode {
         }}
       >
         <div className="dialog-body">{children}</div>
+        {objection}
         <Failure error={error} action={error && remedy?.(error, reset)} />
         <footer>
           <ClusterLabel />

@@ -73,9 +73,10 @@ function StepList({
   );
 }
 
-export function Steps({ steps, wording }: { steps: Step[]; wording: Wording }): ReactNode {
+export function Steps(props: { steps: Step[]; wording: Wording; openMax?: number }): ReactNode {
+  const { steps, wording, openMax = 2 } = props;
   const rowOf = (step: Step): ReactNode => (
-    <StepRow key={step.key} step={step} wording={wording} startsOpen={steps.length <= 2} />
+    <StepRow key={step.key} step={step} wording={wording} startsOpen={steps.length <= openMax} />
   );
   return <StepList steps={steps} rowOf={rowOf} />;
 }

@@ -40,7 +40,7 @@ export function useVerdict(write: Write | undefined, version?: number): Verdict 
 
 export function ViolationList({ all, linked }: { all: Violation[]; linked?: boolean }): ReactNode {
   return (
-    <ul className="violations">
+    <ul className="violations" tabIndex={linked ? undefined : 0}>
       {all.map(({ key, line, path, reason }) => {
         const message = visible(path ? `${path} ${reason}` : reason);
         return (

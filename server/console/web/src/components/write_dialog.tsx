@@ -50,15 +50,17 @@ export function WriteDialog(props: WriteDialogProps): ReactNode {
       verb={proposes ? t("Propose") : form.verb}
       danger={needsReview ? bypasses : form.danger}
       disabled={form.disabled || isRefused}
+      objection={<Refusal violations={verdict.violations} />}
       onSubmit={submit}
     >
-      <Refusal violations={verdict.violations} />
       {needsReview && !isRefused && (
         <Notice tone={bypasses ? "warn" : "info"} title={t("This change needs a review")}>
           <p>
-            {t("It is written when others have approved it. Approvals needed: {count}.", {
-              count: verdict.approvals,
-            })}
+            {bypasses
+              ? t("It is written at once, without approvals.")
+              : t("It is written when others have approved it. Approvals needed: {count}.", {
+                  count: verdict.approvals,
+                })}
           </p>
           {proposes && hasLeases && <p>{t("A proposal writes keys without their leases.")}</p>}
           {verdict.mayBypass && (

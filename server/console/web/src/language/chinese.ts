@@ -41,7 +41,7 @@ export const CHINESE = {
   "All keys with the prefix, as they are at one revision. A ZIP archive has one file for each key. JSON can hold any key.":
     "导出该前缀下所有键在同一修订版本时的值。ZIP 中每个键对应一个文件；JSON 可容纳任意键。",
   "All keys with this prefix": "此前缀下的所有键",
-  "All proposals": "全部提案",
+  All: "全部",
   "All users": "所有用户",
   "Also delete keys with this prefix that have no file": "同时删除此前缀下没有对应文件的键",
   "Also delete the keys that only {other} has": "同时删除仅存在于 {other} 的键",
@@ -181,6 +181,7 @@ export const CHINESE = {
     "该证书带有通用名称（CN）。请为浏览器或代理配置不带通用名称的证书，并使用密码登录。",
   "It has lost entries, and votes again when a leader has sent them.":
     "它丢失了日志条目，待领导者补齐后才会再次投票。",
+  "It is written at once, without approvals.": "变更将不经批准立即写入。",
   "It is written when others have approved it. Approvals needed: {count}.":
     "经他人批准后才会写入。需要 {count} 人批准。",
   "It needs a full backup, which a member writes by itself.":

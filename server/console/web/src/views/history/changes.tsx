@@ -70,8 +70,8 @@ function WhoAndWhy({ change }: { change: Datum }): ReactNode {
   const { proposal, approvers, bypass_reason } = change.review ?? {};
   return (
     <>
-      <td className="tight muted">{change.time > 0 ? dateAndTime(change.time) : "–"}</td>
-      <td>
+      <td className="muted">{change.time > 0 ? dateAndTime(change.time) : "–"}</td>
+      <td className="who">
         {visible(change.user) || "–"}
         {approvers && (
           <small>{t("approved by {users}", { users: approvers.map(visible).join(", ") })}</small>
@@ -82,7 +82,9 @@ function WhoAndWhy({ change }: { change: Datum }): ReactNode {
         {proposal && <small>{t("Proposal {id}", { id: proposal })}</small>}
         {bypass_reason && (
           <small>
-            <Badge tone="warn">{t("Review bypassed")}</Badge> {visible(bypass_reason)}
+            <Badge tone="warn">{t("Review bypassed")}</Badge>
+            <br />
+            {visible(bypass_reason)}
           </small>
         )}
       </td>

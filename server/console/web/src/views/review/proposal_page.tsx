@@ -145,7 +145,7 @@ function Content(content: ProposalContent): ReactNode {
         {state ? (
           <StepLinks steps={steps} />
         ) : (
-          <Steps steps={steps} wording={{ before: t("Now"), after: t("Proposed") }} />
+          <Steps openMax={10} steps={steps} wording={{ before: t("Now"), after: t("Proposed") }} />
         )}
       </Card>
     </>

@@ -34,8 +34,10 @@ function Row({ proposal }: { proposal: Proposal }): ReactNode {
         </span>
         {count > 1 && <small>{t("{count} keys", { count })}</small>}
       </td>
-      <td>{visible(proposal.author ?? "–")}</td>
-      <td className="tight muted">{dateAndTime(Number(proposal.proposed_at_ms))}</td>
+      <td className="message">
+        {visible(proposal.author ?? "–")}
+        <small>{dateAndTime(Number(proposal.proposed_at_ms))}</small>
+      </td>
       <td className="tight">
         <ProposalState proposal={proposal} />
       </td>
@@ -57,7 +59,7 @@ function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode 
     <>
       <Table
         label={t("Proposals")}
-        columns={[t("Proposal"), t("Message"), t("Keys"), t("User"), t("Time"), t("State")]}
+        columns={[t("Proposal"), t("Message"), t("Keys"), t("User"), t("State")]}
       >
         {all.slice(0, rows).map((one) => (
           <Row key={one.id} proposal={one} />
@@ -90,7 +92,7 @@ export function ReviewView(): ReactNode {
       content: list((one) => one.waits_for_me, t("Nothing waits for you")),
     },
     { id: "mine", name: t("Mine"), content: list((one) => one.is_mine) },
-    { id: "all", name: t("All proposals"), content: list(() => true) },
+    { id: "all", name: t("All"), content: list(() => true) },
     ...(isAdmin ? [{ id: "policies", name: t("Policies"), content: <Policies /> }] : []),
   ];
   return (
