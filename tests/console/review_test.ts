@@ -58,11 +58,13 @@ scene("an administrator sets a policy, and sees the keys that break it", async (
   await root.press("Add a policy");
   await root.fill("Prefix", "/shop/prod/");
   await root.fill("Approvals", "1");
-  await root.editor.fill("maximun: 1");
+  await root.editor.press("Control+a");
+  await root.page.keyboard.insertText("maximun: 1");
   await root.press("Save");
   await root.sees("did you mean maximum?");
   await root.expectsFailed(/400.*policy\/set/);
-  await root.editor.fill(SCHEMA);
+  await root.editor.press("Control+a");
+  await root.page.keyboard.insertText(SCHEMA);
   await root.checks("policy");
   await root.confirm("Save");
   await root.sees("Keys that break it: 1 of 2");
@@ -152,7 +154,7 @@ scene("a deletion is rejected, and a bypass outdates a rollback", async (stage) 
   await root.checks("bypass");
   await root.confirm("Save");
   await root.visit("history?prefix=/shop/");
-  await root.row("Review bypassed The database is down").waitFor();
+  await root.row("Review bypassedThe database is down").waitFor();
   await root.checks("history");
   await root.visit(rollback);
   await root.sees("A key has changed since");
