@@ -18,6 +18,7 @@ using store::Policy;
 constexpr size_t kPrefixBytesMax = 1024;
 constexpr int kApprovalsMax = 10;
 constexpr size_t kExplanationBytesMax = 400;
+constexpr size_t kCompiledBytesMax = 32 << 20;
 
 Language LanguageOf(const Policy& policy, Language of_key) {
   switch (policy.language()) {
@@ -51,9 +52,15 @@ absl::Status InvalidPolicy(const Parts&... parts) {
 Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
   if (policy.schema().empty()) return nullptr;
   const std::lock_guard lock(mutex_);
-  const auto [entry, is_new] = schemas_.try_emplace(&policy);
-  if (is_new) entry->second = Schema::Compile(policy.schema());
-  return entry->second;
+  if (const auto known = schemas_.find(&policy); known != schemas_.end()) return known->second;
+  ASSIGN_OR_RETURN(std::shared_ptr<const Schema> schema, Schema::Compile(policy.schema()));
+  schema_bytes_ += schema->memory_bytes();
+  // Those that are still in use are compiled again.
+  if (schema_bytes_ > kCompiledBytesMax) {
+    schemas_.clear();
+    schema_bytes_ = schema->memory_bytes();
+  }
+  return schemas_[&policy] = std::move(schema);
 }
 
 absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view value,

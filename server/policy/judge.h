@@ -49,7 +49,8 @@ class Judge {
   const std::shared_ptr<const store::PolicySet> policies_;
   mutable std::mutex mutex_;
   // Compiled at their first use. Guarded by mutex_.
-  mutable std::map<const store::Policy*, Compiled> schemas_;
+  mutable std::map<const store::Policy*, std::shared_ptr<const Schema>> schemas_;
+  mutable size_t schema_bytes_ = 0;
 };
 
 // Errors: InvalidArgument with the cause, also for a schema that cannot be checked in full.

@@ -50,6 +50,8 @@ absl::Status SchemaPatterns::Add(const std::string& pattern) {
       Abridged(added.error()));
 }
 
+size_t SchemaPatterns::memory_bytes_max() const { return compiled_.size() * kPatternMemoryMax; }
+
 bool SchemaPatterns::Matches(std::string_view pattern, std::string_view text,
                              StepBudget* budget) const {
   const auto found = compiled_.find(pattern);

@@ -23,6 +23,7 @@ class SchemaPatterns {
 
   // Whether an added pattern matches a part of `text`. False if the budget is spent.
   bool Matches(std::string_view pattern, std::string_view text, StepBudget* budget) const;
+  size_t memory_bytes_max() const;
 
  private:
   std::map<std::string, RE2, std::less<>> compiled_;

@@ -27,10 +27,13 @@ absl::StatusOr<std::shared_ptr<const Schema>> Schema::Compile(std::string_view t
   if (compiled->source.documents.size() != 1)
     return absl::InvalidArgumentError("a schema must have exactly one document");
   RETURN_IF_ERROR(CompileSource(compiled.get()));
-  return std::make_shared<const Schema>(std::move(compiled));
+  return std::make_shared<const Schema>(std::move(compiled), text.size());
 }
 
-Schema::Schema(std::unique_ptr<const CompiledSchema> compiled) : compiled_(std::move(compiled)) {}
+Schema::Schema(std::unique_ptr<const CompiledSchema> compiled, size_t text_bytes)
+    : compiled_(std::move(compiled)),
+      // Two bytes of text can make a node.
+      memory_bytes_(64 * text_bytes + compiled_->patterns.memory_bytes_max()) {}
 
 Schema::~Schema() = default;
 

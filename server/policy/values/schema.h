@@ -22,13 +22,16 @@ class Schema {
   // checked.
   static absl::StatusOr<std::shared_ptr<const Schema>> Compile(std::string_view text);
 
-  explicit Schema(std::unique_ptr<const CompiledSchema> compiled);
+  Schema(std::unique_ptr<const CompiledSchema> compiled, size_t text_bytes);
   ~Schema();
 
   const CompiledSchema& compiled() const { return *compiled_; }
+  // A high estimate. The caches of its patterns grow with their use.
+  size_t memory_bytes() const { return memory_bytes_; }
 
  private:
   const std::unique_ptr<const CompiledSchema> compiled_;
+  const size_t memory_bytes_;
 };
 
 }  // namespace server::policy
