@@ -7,8 +7,9 @@ import { execFile, execFileSync } from "node:child_process";
 import { constants, generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { createServer } from "node:https";
-import { type AddressInfo } from "node:net";
+import { type AddressInfo, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
@@ -199,6 +200,27 @@ void test("a watch ends with its token, and with its key", async () => {
   assert.match(await watches[0].text(), /"created":true}.*has expired/s);
   assert.match(await watches[1].text(), /"created":true}.*has no key/s);
   for (const token of [brief, lasting]) assert.match(await put(token), /^401/);
+});
+
+void test("a WebSocket takes a token, and ends with it", { timeout: PATIENCE_MS }, async () => {
+  const headers = {
+    connection: "Upgrade",
+    upgrade: "websocket",
+    "sec-websocket-version": "13",
+    "sec-websocket-key": base64(Buffer.alloc(16)),
+    "sec-websocket-protocol": `Bearer, ${podToken("ES384")}`,
+  };
+  const socket = (await once(get(`${first.url}/v3/watch`, { headers }), "upgrade"))[1] as Socket;
+  const create = Buffer.from(JSON.stringify({ create_request: KEY }));
+  // Node 18 has no WebSocket. This is one short text frame with a mask of zeros.
+  socket.write(Buffer.from([0x81, 0x80 | create.length, 0, 0, 0, 0, ...create]));
+  let received = "";
+  for await (const piece of socket) {
+    delete pairs.ES384;
+    received += piece;
+    if (received.includes("has no key")) break;
+  }
+  assert.match(received, /"created":true}.*has no key/s);
 });
 
 void test("a new key works at once, and unknown keys cause few fetches", async () => {
