@@ -56,7 +56,7 @@ class RenewedLogin {
   absl::StatusOr<std::string> Token(const std::string& refused) {
     std::lock_guard lock(mutex_);
     if (IsGoodUntil(login_.renew_at, refused)) return login_.token;
-    const absl::Status renewed = WithLoginsLocked([&] { return Renew(refused); });
+    absl::Status renewed = WithLoginsLocked([&] { return Renew(refused); });
     if (renewed.ok() || IsGoodUntil(login_.expires_at, refused)) return login_.token;
     if (!absl::IsUnauthenticated(renewed)) return renewed;
     return absl::UnauthenticatedError(absl::StrCat(renewed.message(), ", so the login has ended"));
