@@ -2,6 +2,7 @@
 
 #include "server/audit/request_summary.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>
@@ -42,6 +43,9 @@ class Summarizer {
     message.GetReflection()->ListFields(message, &fields);
     std::erase_if(fields,
                   [this](const FieldDescriptor* field) { return !shown_.contains(field->name()); });
+    // A long list must not crowd out a message, or the reason of a bypass.
+    std::ranges::stable_partition(
+        fields, [](const FieldDescriptor* field) { return !field->is_repeated(); });
     summary_.json += '{';
     for (const FieldDescriptor* field : fields) {
       if (field != fields.front()) summary_.json += ',';
