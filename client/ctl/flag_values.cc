@@ -62,6 +62,8 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
   PairedLine paired;
   std::multimap<std::string, std::string> global;
   absl::Status slip;
+  // put and del are etcdctl's commands, unless they write a plan.
+  bool has_plan = false;
   const CLI::App* command = &app;
   auto word = line.begin();
   for (; word != line.end() && *word != "--"; ++word) {
@@ -72,6 +74,7 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
       continue;
     }
     const std::string name = flag->get_name();
+    has_plan |= name == "--message" || name == "--propose" || name == "--bypass";
     const size_t equals = word->find('=');
     std::string value = equals == std::string::npos ? "true" : word->substr(equals + 1);
     const bool takes_value = flag->get_items_expected_min() > 0;
@@ -98,7 +101,7 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
   paired.words.insert(paired.words.end(), word, line.end());
   for (const auto& [name, value] : global) paired.global_flags.insert(name);
   // Only Datum's own commands have this flag.
-  if (FindFlag(command, "--yes") == nullptr) return paired;
+  if (FindFlag(command, "--yes") == nullptr && !has_plan) return paired;
   if (!paired.spaced_flag.empty()) return PairFlagsWithValues(app, line, /*allows_space=*/false);
   if (!slip.ok()) return slip;
   paired.connection_flags = ConnectionFlags(global);

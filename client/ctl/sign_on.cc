@@ -58,7 +58,12 @@ class RenewedLogin {
     if (IsGoodUntil(login_.renew_at, refused)) return login_.token;
     absl::Status renewed = WithLoginsLocked([&] { return Renew(refused); });
     if (renewed.ok() || IsGoodUntil(login_.expires_at, refused)) return login_.token;
-    if (!absl::IsUnauthenticated(renewed)) return renewed;
+    if (!absl::IsUnauthenticated(renewed)) {
+      return absl::Status(
+          renewed.code(),
+          absl::StrCat(renewed.message(),
+                       ". To work as a local user, give --user, or run `datumctl logout`"));
+    }
     return absl::UnauthenticatedError(absl::StrCat(renewed.message(), ", so the login has ended"));
   }
 
