@@ -17,8 +17,6 @@ constexpr size_t kHashThreads = 2;
 constexpr size_t kHashJobsMax = 64;
 // The same two numbers for backups.
 constexpr size_t kBackupsMax = 2;
-// With two, a slow check of values does not hold up all others. CheckQueue bounds the jobs.
-constexpr size_t kCheckThreads = 2;
 // --strict-reconfig-check counts a member as connected after this time, as in etcd.
 constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
 
@@ -104,7 +102,9 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
-      value_checks_("value checks", kCheckThreads, SIZE_MAX),
+      // A check can take tens of MiB, so each has one thread. CheckQueue bounds the jobs.
+      value_checks_("value checks", 1, SIZE_MAX),
+      dry_runs_("dry runs", 1, SIZE_MAX),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
           &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
           AnswerFilesOf(*member)),
@@ -129,8 +129,9 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
       retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
       retention_keeper_(&calls->gate, &member->state, &member->quota),
-      policies_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
-                large_reads_.Poster(), value_checks_.Poster()),
+      policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
+                &calls->answer_memory,
+                {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()}),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
   MethodRegistry* const registry = &calls->registry;
@@ -184,6 +185,7 @@ void Services::BeginStop() {
 void Services::FinishStop() {
   hashes_.Stop();
   value_checks_.Stop();
+  dry_runs_.Stop();
   large_reads_.Stop();
   backup_threads_.Stop();
   formats_.Join();

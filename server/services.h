@@ -66,6 +66,7 @@ class Services {
   base::ThreadPool large_reads_;
   base::ThreadPool backup_threads_;
   base::ThreadPool value_checks_;
+  base::ThreadPool dry_runs_;
   KvService kv_;
   RangeStreamService range_streams_;
   WatchService watches_;

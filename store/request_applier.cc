@@ -192,7 +192,7 @@ absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& comman
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/command.has_set()));
   if (command.has_set()) return policies_.SetPolicy(command.set());
   return command.has_remove() ? policies_.RemovePolicy(command.remove())
-                              : policies_.Expire(time_ms_);
+                              : policies_.Expire(time_ms_, cluster_->Raised(AlarmKind::kNoSpace));
 }
 
 absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequest& request) {
@@ -237,8 +237,8 @@ absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnReq
 template <typename... Writes>
 absl::Status RequestApplier::CheckPolicies(const Writes&... writes) const {
   const PolicySet* const policies = policies_.state()->policies.get();
-  // The server only deletes what locks and ephemeral instances have left behind.
-  if (policies->empty() || caller_.is_server) return absl::OkStatus();
+  // Also for the server, because a client chooses which key a cancelled lock makes it delete.
+  if (policies->empty()) return absl::OkStatus();
   PolicyCheck check(policies, checked_edition_);
   check.Add(writes...);
   RETURN_IF_ERROR(check.CheckPuts());

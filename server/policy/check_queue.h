@@ -17,7 +17,7 @@ namespace server::policy {
 
 class CheckQueue {
  public:
-  static constexpr size_t kBytesMax = 32 << 20;
+  static constexpr size_t kBytesMax = 16 << 20;
   // What each job counts besides its request.
   static constexpr size_t kJobBytes = 2048;
 

@@ -15,10 +15,16 @@ void Expiry::Step() {
   const raft::NodeStatus status = gate_->replica().status();
   if (status.leader != status.self || !gate_->CheckInCharge().ok()) return;
   const int64_t time_ms = gate_->CalendarMs();
+  // Until then, a client may still repeat the call that has closed it.
+  constexpr int64_t kKeptIfFullMs = 10'000;
+  const bool is_full = state_->no_space();
   bool is_due = false;
   const auto look = [&](const std::shared_ptr<const store::View>& view) {
     for (const auto& [id, record] : view->policy->proposals) {
-      is_due |= store::DueTimeMs(record->proposal()) <= time_ms;
+      const store::Proposal& proposal = record->proposal();
+      const bool must_go = is_full && proposal.state() != store::Proposal::OPEN;
+      is_due |= (must_go ? proposal.closed_at_ms() + kKeptIfFullMs : store::DueTimeMs(proposal)) <=
+                time_ms;
     }
     return absl::OkStatus();
   };

@@ -33,6 +33,12 @@ Language LanguageOf(const Policy& policy, Language of_key) {
   }
 }
 
+// Its clients do that, by the beginning of the data id.
+bool IsEncryptedByNacos(std::string_view key) {
+  return key.starts_with(nacos::kConfigPrefix) &&
+         key.substr(key.rfind('/')).starts_with("/cipher-");
+}
+
 Violation ViolationOf(std::string_view key, const Mistake& mistake) {
   Violation violation;
   violation.set_key(std::string(key));
@@ -81,7 +87,9 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
     name = key;
   }
   Language of_key = LanguageOfName(name);
-  if (of_key == Language::kNone) {
+  if (IsEncryptedByNacos(name)) {
+    of_key = Language::kNone;
+  } else if (of_key == Language::kNone) {
     ASSIGN_OR_RETURN(of_key, types.Of(name));
   }
   policies_->Find(key, [&](const Policy& policy) {

@@ -6,8 +6,6 @@
 
 #pragma once
 
-#include <utility>
-
 #include "server/policy/expiry.h"
 #include "server/policy/policy_service.h"
 #include "server/policy/proposal_service.h"
@@ -16,15 +14,23 @@ namespace server::policy {
 
 class Policies {
  public:
-  // All, and this object, must outlive the calls. From now on, `gate` has its values checked, on
-  // the threads of `run_check`.
-  Policies(Gate* gate, const SpaceGate* space, const State* state, AnswerMemory* memory,
-           ViewReads::RunLong run_read, ViewReads::RunLong run_check)
-      : reads_(gate, state, memory, std::move(run_read)),
-        queue_(gate, ThreadsOf(std::move(run_check))),
-        checks_(gate, state, &queue_),
-        policies_(gate, state, &reads_, &queue_, &checks_),
-        proposals_(gate, space, state, &reads_),
+  struct Runners {
+    ViewReads::RunLong reads;
+    // Checks the values of writes.
+    ViewReads::RunLong writes;
+    // Dry runs and scans. They must not hold up writes.
+    ViewReads::RunLong trials;
+  };
+
+  // All, and this object, must outlive the calls. From now on, `gate` has its values checked.
+  Policies(Gate* gate, const SpaceGate* space, const Quota* quota, const State* state,
+           AnswerMemory* memory, const Runners& run)
+      : reads_(gate, state, memory, run.reads),
+        writes_(gate, ThreadsOf(run.writes)),
+        trials_(gate, ThreadsOf(run.trials)),
+        checks_(gate, state, &writes_),
+        policies_(gate, state, &reads_, &writes_, &trials_, &checks_),
+        proposals_(gate, space, quota, state, &reads_, &writes_),
         expiry_(gate, state) {
     gate->set_value_checks(&checks_);
   }
@@ -37,7 +43,8 @@ class Policies {
 
  private:
   const ViewReads reads_;
-  CheckQueue queue_;
+  CheckQueue writes_;
+  CheckQueue trials_;
   WriteChecks checks_;
   const PolicyService policies_;
   const ProposalService proposals_;

@@ -21,7 +21,7 @@ namespace {
 namespace api = datum::policy;
 
 constexpr size_t kViolationsMax = 100;
-// Writes under policies wait for a page.
+// Dry runs wait for a page.
 constexpr base::Duration kScanPageTime = std::chrono::milliseconds(100);
 
 void KeysOfPolicy(const auto& request, RequestKeys* keys) {
@@ -103,7 +103,7 @@ void PolicyService::Set(const rpc::Call& call, api::SetRequest request,
   etcdserverpb::InternalRaftRequest command;
   command.mutable_policy()->mutable_set()->Swap(request.mutable_policy());
   // `call` is valid until `done` is called.
-  queue_->Run(
+  writes_->Run(
       call, command.ByteSizeLong(), [this, &call, command, done](const absl::Status& ready) {
         const absl::Status checked = ready.ok() ? CheckPolicy(command.policy().set()) : ready;
         if (!checked.ok()) return done(checked, "");
@@ -128,7 +128,7 @@ void PolicyService::ReadInQueue(const rpc::Call& call, size_t bytes, Read read,
       return read(*view, caller, response);
     }));
   };
-  queue_->RunWhenCurrent(call, bytes, [answer, done = std::move(done)](const absl::Status& ready) {
+  trials_->RunWhenCurrent(call, bytes, [answer, done = std::move(done)](const absl::Status& ready) {
     Response response;
     const absl::Status status = ready.ok() ? answer(&response) : ready;
     rpc::Reply(done, status, response);

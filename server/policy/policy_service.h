@@ -15,9 +15,14 @@ namespace server::policy {
 class PolicyService {
  public:
   // All, and this object, must outlive the handlers.
-  PolicyService(const Gate* gate, const State* state, const ViewReads* reads, CheckQueue* queue,
-                WriteChecks* checks)
-      : gate_(gate), state_(state), reads_(reads), queue_(queue), checks_(checks) {}
+  PolicyService(const Gate* gate, const State* state, const ViewReads* reads, CheckQueue* writes,
+                CheckQueue* trials, WriteChecks* checks)
+      : gate_(gate),
+        state_(state),
+        reads_(reads),
+        writes_(writes),
+        trials_(trials),
+        checks_(checks) {}
 
   void Register(MethodRegistry* registry) const;
 
@@ -30,14 +35,15 @@ class PolicyService {
             rpc::UnaryDone done) const;
   void Check(const rpc::Call& call, datum::policy::CheckRequest request, rpc::UnaryDone done) const;
   // Responds with what `read(view, caller, Response*)` finds in the current state. It runs in the
-  // queue, and keeps `bytes`.
+  // queue of trials, and keeps `bytes`.
   template <typename Response, typename Read>
   void ReadInQueue(const rpc::Call& call, size_t bytes, Read read, rpc::UnaryDone done) const;
 
   const Gate* const gate_;
   const State* const state_;
   const ViewReads* const reads_;
-  CheckQueue* const queue_;
+  CheckQueue* const writes_;
+  CheckQueue* const trials_;
   WriteChecks* const checks_;
 };
 

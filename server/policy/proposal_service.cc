@@ -16,6 +16,7 @@
 #include "server/policy/proposal_reads.h"
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
+#include "store/kv/write_cost.h"
 #include "store/policy/policy_state.h"
 
 namespace server::policy {
@@ -114,6 +115,20 @@ absl::Status CheckProposal(const api::ProposeRequest& request) {
   return has_change ? absl::OkStatus() : NotProposed("the plan changes no key");
 }
 
+// The values of a proposal count already, but their write may add a retained copy.
+absl::Status CheckQuota(const Quota& quota, const store::View& view, int64_t id) {
+  const store::ProposalRecord* const record = view.policy->FindProposal(id);
+  if (record == nullptr || record->proposal().state() != api::Proposal::OPEN)
+    return absl::OkStatus();
+  etcdserverpb::InternalRaftRequest write;
+  ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
+  const uint64_t freed = static_cast<uint64_t>(record->plan_bytes()) - write.txn().ByteSizeLong();
+  RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
+  ASSIGN_OR_RETURN(const uint64_t cost, store::WriteCost(write, record->proposal().author(), view));
+  return cost <= freed || quota.Fits(cost - freed) ? absl::OkStatus()
+                                                   : ErrorStatus(WireError::kNoSpace);
+}
+
 absl::Status PlanOutdated() { return FromStore(store::ErrorStatus(store::Error::kPlanOutdated)); }
 
 }  // namespace
@@ -152,7 +167,9 @@ rpc::UnaryDone ProposalService::Responder(rpc::UnaryDone done, FindConflict find
     const bool is_outdated = is_applied ? response.proposal().state() == api::Proposal::OUTDATED
                                         : status == PlanOutdated();
     if (!is_outdated || !find_conflict) {
-      FillHeader(*gate_, state_->revision(), response.mutable_header());
+      // The audit log takes its revision from the header.
+      const int64_t written = response.proposal().revision();
+      FillHeader(*gate_, written != 0 ? written : state_->revision(), response.mutable_header());
       return rpc::Reply(done, status, response);
     }
     // Apply has checked the right to read all these keys.
@@ -177,7 +194,10 @@ void ProposalService::Propose(const rpc::Call& call, api::ProposeRequest request
   propose.set_digest(absl::BytesToHexString(digest.Finish()));
   propose.set_ttl_seconds(request.ttl_seconds() == 0 ? kDefaultTtlSeconds : request.ttl_seconds());
   done = Responder(std::move(done), [plan](const auto& view) { return ConflictIn(view, *plan); });
-  if (store::HasPut(command->txn())) return space_->Publish(call, *command, std::move(done));
+  // Under review, a proposal to delete is the way out of a full store.
+  const bool is_full = state_->no_space() || !quota_->HasSpaceAgain();
+  if (store::HasPut(command->txn()) || !is_full)
+    return space_->Publish(call, *command, std::move(done));
   gate_->Publish(call, *command, std::move(done));
 }
 
@@ -195,8 +215,16 @@ void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& 
     ASSIGN_OR_RETURN(auto plan, store::ReadOutline(*view.reader, id));
     return ConflictIn(view, RequestOfPlan(std::move(plan)));
   };
-  // The values count towards the quota already.
-  gate_->Publish(call, command, Responder(std::move(done), find_conflict));
+  done = Responder(std::move(done), find_conflict);
+  // `call` is valid until `done` is called.
+  queue_->RunWhenCurrent(call, 0, [this, &call, command, done](const absl::Status& ready) {
+    const auto check = [&](const std::shared_ptr<const store::View>& view) {
+      return CheckQuota(*quota_, *view, command.policy().approve().id());
+    };
+    const absl::Status fits = ready.ok() ? FromStore(state_->WithView(check)) : ready;
+    if (!fits.ok()) return done(fits, "");
+    gate_->Publish(call, command, done);
+  });
 }
 
 void ProposalService::Close(bool rejects, const rpc::Call& call, api::CloseRequest request,

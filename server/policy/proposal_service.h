@@ -12,6 +12,8 @@
 #include "absl/status/status.h"
 #include "server/configuration/view_reads.h"
 #include "server/methods/method_registry.h"
+#include "server/policy/check_queue.h"
+#include "server/replica/quota.h"
 #include "server/replica/space_gate.h"
 
 namespace server::policy {
@@ -19,9 +21,9 @@ namespace server::policy {
 class ProposalService {
  public:
   // All, and this object, must outlive the handlers.
-  ProposalService(const Gate* gate, const SpaceGate* space, const State* state,
-                  const ViewReads* reads)
-      : gate_(gate), space_(space), state_(state), reads_(reads) {}
+  ProposalService(const Gate* gate, const SpaceGate* space, const Quota* quota, const State* state,
+                  const ViewReads* reads, CheckQueue* queue)
+      : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads), queue_(queue) {}
 
   void Register(MethodRegistry* registry) const;
 
@@ -41,8 +43,10 @@ class ProposalService {
 
   const Gate* const gate_;
   const SpaceGate* const space_;
+  const Quota* const quota_;
   const State* const state_;
   const ViewReads* const reads_;
+  CheckQueue* const queue_;
 };
 
 }  // namespace server::policy

@@ -24,6 +24,25 @@ bool Exceeds(const ProposalBounds& use, const ProposalBounds& most) {
   return use.count > most.count || use.bytes > most.bytes;
 }
 
+// The oldest closed proposals that must go for `added`.
+std::vector<int64_t> ClosedBeyondBounds(const PolicyState& state, const ProposalRecord& added,
+                                        bool only_own) {
+  ProposalBounds use = {1, added.plan_bytes()};
+  std::vector<const ProposalRecord*> closed;
+  for (const auto& [id, record] : state.proposals) {
+    if (only_own && record->proposal().author() != added.proposal().author()) continue;
+    AddTo(&use, *record);
+    if (record->proposal().state() != Proposal::OPEN) closed.push_back(record.get());
+  }
+  std::vector<int64_t> ids;
+  for (const ProposalRecord* record : closed) {
+    if (!Exceeds(use, only_own ? kProposalsOfUserMax : kProposalsMax)) break;
+    AddTo(&use, *record, -1);
+    ids.push_back(record->proposal().id());
+  }
+  return ids;
+}
+
 absl::Status NoRoom(const char* whose, const ProposalBounds& most) {
   return ErrorStatus(Error::kTooManyProposals,
                      absl::StrCat(whose, " may have ", most.count, " with ", most.bytes >> 20,
@@ -132,14 +151,11 @@ absl::Status PolicyTable::AddProposal(etcdserverpb::TxnRequest plan, ProposalRec
   }
   record->set_plan_bytes(static_cast<int64_t>(plan.ByteSizeLong() + values.ByteSizeLong()));
   RETURN_IF_ERROR(CheckRoom(*record));
-  const std::shared_ptr<const PolicyState> before = state_;
   PolicyState* const state = Change();
-  ProposalBounds use = {1, record->plan_bytes()};
-  for (const auto& [id, other] : before->proposals) AddTo(&use, *other);
-  for (const auto& [id, other] : before->proposals) {
-    if (!Exceeds(use, kProposalsMax) || other->proposal().state() == Proposal::OPEN) continue;
-    AddTo(&use, *other, -1);
-    RETURN_IF_ERROR(Forget(id, state));
+  // The author's own go first, so that nobody pushes out those of all others.
+  for (const bool only_own : {true, false}) {
+    for (const int64_t id : ClosedBeyondBounds(*state, *record, only_own))
+      RETURN_IF_ERROR(Forget(id, state));
   }
   const int64_t id = state->counters.proposal_id() + 1;
   state->counters.set_proposal_id(id);
@@ -171,12 +187,13 @@ absl::Status PolicyTable::Forget(int64_t id, PolicyState* state) {
   return Write(PolicyRecordName(kProposalRecords, id), nullptr).status();
 }
 
-absl::Status PolicyTable::Expire(int64_t time_ms) {
+absl::Status PolicyTable::Expire(int64_t time_ms, bool is_full) {
   const std::shared_ptr<const PolicyState> before = state_;
   PolicyState* const state = Change();
   for (const auto& [id, record] : before->proposals) {
-    if (time_ms < DueTimeMs(record->proposal())) continue;
-    if (record->proposal().state() != Proposal::OPEN) {
+    const bool is_closed = record->proposal().state() != Proposal::OPEN;
+    if (time_ms < DueTimeMs(record->proposal()) && !(is_closed && is_full)) continue;
+    if (is_closed) {
       RETURN_IF_ERROR(Forget(id, state));
       continue;
     }

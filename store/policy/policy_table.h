@@ -49,7 +49,8 @@ class PolicyTable {
   absl::Status AddProposal(etcdserverpb::TxnRequest plan, ProposalRecord* record);
   // A proposal that is no longer open loses its values.
   absl::Status UpdateProposal(ProposalRecord record);
-  absl::Status Expire(int64_t time_ms);
+  // A full store forgets all closed proposals, because nothing else frees their space.
+  absl::Status Expire(int64_t time_ms, bool is_full);
 
  private:
   // Replaces the state by a copy, and returns that.

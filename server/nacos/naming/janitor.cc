@@ -16,6 +16,7 @@
 #include "server/nacos/listener_index.h"
 #include "server/nacos/naming/instance.h"
 #include "store/kv/view.h"
+#include "store/policy/policy_state.h"
 #include "store/retention/rules.h"
 
 namespace server::nacos {
@@ -100,6 +101,7 @@ absl::Status Janitor::Sweep(const store::View& view) {
     if (const auto known = orphans_.find(key);
         known != orphans_.end() && known->second.revision == revision)
       orphan = known->second;
+    if (view.policy->policies->ReviewOf(key + kOverlaySuffix) != nullptr) continue;
     if (now >= orphan.since + kOverlayLife) DeleteOverlay(key, revision);
   }
   orphans_ = std::move(found);

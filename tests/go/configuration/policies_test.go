@@ -71,7 +71,8 @@ func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {
 	app.ctl("rollback", "/prod/", "--undo=3", "--propose")
 	r.has(root.ctl("proposal", "show", "2"), `\x1b[2K`)
 	app.refused("permission denied", "put", "/prod/a.yaml", "pool: 9", "--bypass=urgent")
-	root.ctl("put", "/prod/a.yaml", "pool: 9", "--bypass=outage 17")
+	root.refused("has no value", "put", "/prod/a.yaml", "pool: 9", "--bypass", "--propose")
+	r.has(root.says(0, "put", "/prod/a.yaml", "pool: 9", "--bypass=outage 17"), "--endpoints=")
 	root.refused(`"/prod/a.yaml" was written at revision 4`, "proposal", "approve", "2")
 	for i, closes := range []func(id string){
 		func(id string) { root.ctl("proposal", "reject", id, "-m", "still needed") },
@@ -91,9 +92,24 @@ func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {
 	root.ctl("retention", "set", "/prod/", "--versions=9")
 	root.ctl("compaction", "--physical", "4")
 	r.has(app.ctl("history", "/prod/a.yaml"), "app (proposal 1 approved by root)", "root (bypassed the review: outage 17)")
+	root.ctl("apply", folder(t, manyFiles(3000, 1)), "--prefix=/prod/many/", "--no-check", "--bypass=outage 18")
 	must.Happen(t, "the audit log has the reason", func() bool {
-		return strings.Contains(string(must.Return[[]byte](t)(os.ReadFile(audit))), "outage 17")
+		return strings.Contains(string(must.Return[[]byte](t)(os.ReadFile(audit))), "outage 18")
 	})
+}
+
+func TestAnApprovalWhoseRetainedCopyDoesNotFitIsRefusedWithoutAnAlarm(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, "--quota-backend-bytes=3500000")
+	must.Succeed(t, r.TurnOnAuthentication(t.Context()))
+	root, app := r.as("root"), r.as("app")
+	root.ctl("retention", "set", "/p/", "--versions=9")
+	for _, name := range []string{"a", "b"} {
+		app.ctl("apply", folder(t, files{name: strings.Repeat("v", 1_000_000)}), "--prefix=/p/", "--propose")
+	}
+	root.ctl("proposal", "approve", "1")
+	root.refused("space exceeded", "proposal", "approve", "2")
+	app.ctl("put", "/other", "v")
 }
 
 func TestWritesOnAllMembersRaceWithANewPolicy(t *testing.T) {
@@ -146,6 +162,7 @@ func TestNacosClientsFollowPoliciesAlsoWithBetasAndTags(t *testing.T) {
 			refused("breaks its policy", client.Publish(typed, "a: [", with))
 			must.Succeed(t, client.Publish(typed, "a: []", with))
 		}
+		must.Succeed(t, client.Publish(nacos.Named("cipher-aes-db.json"), "c2VjcmV0", nil))
 		must.Succeed(t, client.Publish(typed, "a: [", nacos.With{"type": "text"}))
 		r.ctl("policy", "set", "/nacos/config/", "--match="+named.DataID, "--approvals=1")
 		for _, with := range releases {

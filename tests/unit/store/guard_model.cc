@@ -207,13 +207,13 @@ std::string GuardModel::Check(const Command& command) {
       command.limit_set().counted_at() < model_.compact_revision()) {
     return TextOf(Error::kCountOutdated);
   }
-  if (command.by_server()) return "";
   user_ = command.header().username();
-  if (!Allows(txn) || !MayUseLease(command.lease_revoke().id())) {
+  if (!command.by_server() && (!Allows(txn) || !MayUseLease(command.lease_revoke().id()))) {
     return TextOf(Error::kPermissionDenied);
   }
   if (command.has_policy()) return "";
   if (const auto refusal = policies_.CheckWrite(command)) return TextOf(*refusal);
+  if (command.by_server()) return "";
   return command.has_put() && model_.CheckPut(command.put()).empty() ? CheckLimits(command.put())
                                                                      : "";
 }

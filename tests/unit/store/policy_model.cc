@@ -141,7 +141,8 @@ PolicyModel::Refusal PolicyModel::CheckWrite(const Command& command) {
   }
   if (approvals == 0) return std::nullopt;
   if (command.bypass_reason().empty()) return Error::kReviewNeeded;
-  if (command.header().username() != "root") return Error::kPermissionDenied;
+  if (!command.by_server() && command.header().username() != "root")
+    return Error::kPermissionDenied;
   model_.reviews[model_.revision() + 1].set_bypass_reason(command.bypass_reason());
   return std::nullopt;
 }
@@ -228,12 +229,16 @@ PolicyModel::Refusal PolicyModel::Apply(const Command& command, bool has_space) 
     return std::nullopt;
   }
   if (wanted.has_expire()) {
-    for (Proposed& each : proposals_) each.state = each.StateAt(command.time_ms());
+    for (Proposed& each : proposals_) {
+      each.is_forgotten |= !has_space && each.state != Proposal::OPEN;
+      each.state = each.StateAt(command.time_ms());
+    }
     return std::nullopt;
   }
   const std::string& user = command.header().username();
   const int64_t id = wanted.approve().id() + wanted.reject().id() + wanted.withdraw().id();
-  if (id < 1 || !allows_(user, proposals_[id - 1].command.txn())) return Error::kProposalNotFound;
+  if (id < 1 || proposals_[id - 1].is_forgotten || !allows_(user, proposals_[id - 1].command.txn()))
+    return Error::kProposalNotFound;
   Proposed* const proposed = &proposals_[id - 1];
   if (!wanted.has_withdraw() && user == proposed->author()) return Error::kOwnProposal;
   return wanted.has_approve() ? Approve(command, has_space, proposed) : Close(command, proposed);
@@ -243,6 +248,7 @@ absl::Status PolicyModel::CheckState(const KvMachine& machine) const {
   std::string wanted;
   for (const auto& [name, policy] : policies_) wanted += policy.DebugString();
   for (const Proposed& each : proposals_) {
+    if (each.is_forgotten) continue;
     absl::StrAppend(&wanted, each.state, each.author(), absl::StrJoin(each.approvers, ","), "\n");
   }
   return machine.WithView([&](const std::shared_ptr<const View>& view) {

@@ -37,7 +37,7 @@ class PolicyModel {
   // Adds what the member does that takes a client's request. It may lag behind.
   void AddChecks(Command* request);
 
-  // For a client's write that its rights allow. Notes a bypass.
+  // For a write that its rights allow. Notes a bypass.
   Refusal CheckWrite(const Command& command);
   // For a command with `policy`.
   Refusal Apply(const Command& command, bool has_space);
@@ -49,6 +49,7 @@ class PolicyModel {
     datum::policy::Proposal::State state = datum::policy::Proposal::OPEN;
     std::vector<std::string> approvers;
     std::string closed_by;
+    bool is_forgotten = false;
 
     const std::string& author() const { return command.header().username(); }
     datum::policy::Proposal::State StateAt(uint64_t time_ms) const;
@@ -70,7 +71,7 @@ class PolicyModel {
   // By prefix and match.
   std::map<std::pair<std::string, std::string>, datum::policy::Policy> policies_;
   int64_t edition_ = 0;
-  // Proposal 1 comes first. The time is too short to forget one.
+  // Proposal 1 comes first. Only a full store forgets one, because they are few and young.
   std::vector<Proposed> proposals_;
 };
 

@@ -229,6 +229,10 @@ void StateScenario::AppendReadOfOldest() {
   range->set_range_end("z");
   range->set_revision(std::max<int64_t>(model_.compact_revision(), 1));
   request.mutable_txn()->add_success()->mutable_request_put()->set_key(requests_.Key());
+  if (has_policies_) {
+    request.set_checked_edition(INT64_MAX);
+    request.set_bypass_reason("no policy may refuse this put");
+  }
   Append(request);
 }
 

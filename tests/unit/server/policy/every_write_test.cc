@@ -139,6 +139,23 @@ TEST(EveryWriteTest, NoLeaseCanTakeAKeyUnderReviewWithIt) {
   EXPECT_EQ(member.state.revision(), 3);
 }
 
+TEST(EveryWriteTest, ACancelledLockDeletesNoKeyUnderReview) {
+  for (const bool is_reviewed : {false, true}) {
+    PolicyMember member;
+    member.Must("ann", "KV/Put", "key: '/p/older'");
+    member.Must("ann", "KV/Put", "key: '/p/db'");
+    if (is_reviewed) member.SetPolicy("prefix: '/p/' approvals: 1");
+    // The lock takes the existing key for its own.
+    v3lockpb::LockRequest request;
+    request.set_name("/p");
+    request.set_lease(0xdb);
+    Asked<v3lockpb::LockResponse> lock(member.registry, "/v3lockpb.Lock/Lock", request,
+                                       PolicyMember::MetadataOf(member.tokens["ann"]));
+    lock.call.Cancel();
+    EXPECT_EQ(member.state.revision(), is_reviewed ? 3 : 4);
+  }
+}
+
 TEST(EveryWriteTest, AMemberThatLagsRefusesNoGoodWrite) {
   PolicyMember member;
   member.Elsewhere("policy { set { prefix: '/p/' syntax: true } }");

@@ -46,6 +46,8 @@ TEST_F(ProposalTest, TheLastApprovalOfOtherUsersWritesOneRevisionOnce) {
   EXPECT_THAT(
       Do("ann", "/History", "key: '/p/b'"),
       HasSubstr(R"("ann" message: "why" review { proposal: 1 approvers: "bob" approvers: "cy" })"));
+  Must("ann", "KV/Put", "key: '/later'");
+  EXPECT_THAT(Do("cy", "/Approve", approval), HasSubstr("revision: 2 raft_term"));
   EXPECT_THAT(Do("ann", "/Show", "id: 1"), Not(HasSubstr("secret")));
 }
 
@@ -107,7 +109,7 @@ TEST_F(ProposalTest, TheyAreBoundedCountTowardsTheQuotaAndExpire) {
 
 TEST_F(ProposalTest, ClosedOnesMakeRoomForNewOnes) {
   Propose("bob", kTwoKeys);
-  for (int id = 2; id <= 1001; ++id) {
+  for (int id = 2; id <= 102; ++id) {
     Propose("ann", kTwoKeys);
     Must("ann", "/Withdraw", absl::StrCat("id: ", id));
   }
@@ -124,6 +126,8 @@ TEST_F(ProposalTest, AFullStoreStillLetsKeysUnderReviewBeDeleted) {
       Propose("ann", "edits { key: '/p/c' action: DELETE mod_revision: 2 }");
   Must("bob", "/Approve", approval);
   EXPECT_THAT(Do("cy", "/Approve", approval), HasSubstr("WRITTEN"));
+  PassTime(10'000);
+  EXPECT_THAT(Do("cy", "/Show", "id: 1"), HasSubstr("no such proposal"));
 }
 
 }  // namespace
