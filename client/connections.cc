@@ -67,6 +67,12 @@ bool IsLearnerRefusal(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && status.message() == kLearnerRefuses;
 }
 
+// The member could not check the token, so it has not run the request.
+bool LacksKeysOfProvider(const absl::Status& status) {
+  return absl::IsUnavailable(status) &&
+         absl::StartsWith(status.message(), "datum: the identity provider ");
+}
+
 void AddToken(const std::string& token, grpc::ClientContext* context) {
   if (!token.empty()) context->AddMetadata("token", token);
 }
@@ -187,7 +193,7 @@ absl::Status Connections::TryOne(const Endpoint& endpoint, Repeat repeat, base::
   const absl::Status status = SendTo(endpoint, deadline, patience, attempt, &sent);
   const bool time_left = clock_.Now() < deadline;
   const bool may_repeat = repeat != Repeat::kOnlyUnsent || !sent || IsLearnerRefusal(status) ||
-                          IsReadOnlyRefusal(status);
+                          IsReadOnlyRefusal(status) || LacksKeysOfProvider(status);
   *elsewhere = time_left && may_repeat && MayRespondElsewhere(status);
   return status;
 }

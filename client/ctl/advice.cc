@@ -12,6 +12,9 @@ struct Advice {
   absl::string_view sentence;
 };
 
+constexpr char kCheckIssuer[] =
+    "Compare the token with its issuer in the members' --oidc-config-file.";
+
 constexpr Advice kAdvice[] = {
     {"the server expects TLS",
      "Use https:// in --endpoints, and name the server's CA with --cacert."},
@@ -29,6 +32,12 @@ constexpr Advice kAdvice[] = {
     {"password was given for no password user",
      "This user has no password. Use its certificate (--cert, --key) instead of --user."},
     {"the login has ended", "Run datumctl login again."},
+    // The refusal of an outside token begins with its cause.
+    {"datum: the token has expired", "Get a newer token from its provider."},
+    {"datum: the token", kCheckIssuer},
+    {"datum: the provider has not verified", kCheckIssuer},
+    {"datum: the issuer has no key", kCheckIssuer},
+    {"datum: the algorithm", kCheckIssuer},
     {"etcdserver: invalid auth token", "Use a newer --auth-jwt-token, or --user."},
     {"etcdserver: permission denied",
      "\"datumctl user get NAME --detail\" shows what a user may do."},

@@ -183,9 +183,11 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks,
                           wanted.propose ? "Propose this?" : "Write this?"));
   const absl::StatusOr<int64_t> submitted = writes ? Submit(command) : 0;
-  // A refusal names only the first bad value.
-  if (absl::IsInvalidArgument(submitted.status())) {
-    if (absl::Status all = AskPolicies(command, request_); absl::IsInvalidArgument(all)) return all;
+  // A refusal names only the first bad value, and not the right that a bypass lacks.
+  if (absl::IsInvalidArgument(submitted.status()) ||
+      (absl::IsPermissionDenied(submitted.status()) && !wanted.bypass_reason.empty())) {
+    absl::Status explained = AskPolicies(command, request_);
+    if (explained.code() == submitted.status().code()) return explained;
   }
   RETURN_IF_ERROR(submitted.status());
   const int64_t revision = *submitted;

@@ -150,6 +150,9 @@ absl::Status SetPolicy(const Command& command, const datum::policy::ListResponse
     std::cerr << "Keys that are not checked, because their names tell no language: "
               << found.unchecked() << ". --language names one\n";
   }
+  if (wanted.dry_run && command.arguments.strict && !found.violations().empty()) {
+    return absl::FailedPreconditionError("some keys break this policy");
+  }
   return absl::OkStatus();
 }
 

@@ -166,6 +166,14 @@ absl::Status RunProposalVerb(const Command& command) {
 
 int RunProposal(Command* command) {
   const absl::Status done = RunProposalVerb(*command);
+  if (absl::IsDeadlineExceeded(done) || absl::IsUnavailable(done)) {
+    return Fail(absl::UnavailableError(
+                    absl::StrCat(done.message(), ". It is safe to run the command again")),
+                kFailed);
+  }
+  if (absl::IsPermissionDenied(done) && command->arguments.verb == Verb::kProposalWithdraw) {
+    std::cerr << "Only the author or an administrator can withdraw a proposal. Others reject it\n";
+  }
   return done.ok() ? kDone : Fail(done, kFailed);
 }
 

@@ -252,6 +252,9 @@ void test("members start and serve while the provider is down", async () => {
   // A failed fetch keeps the known keys.
   assert.match(await put(provider.mint({}, "unknown")), /^503/);
   assert.equal(await put(jobToken({ sub: "new" })), "ok");
+  // A write moves on to the member that has them.
+  const line = [`--endpoints=${second.url},${first.url}`, `--auth-jwt-token=${jobToken()}`];
+  await promisify(execFile)(program("DATUMCTL"), [...line, "put", "/app/a", "1"]);
   provider.isDown = false;
   await eventually(async () => assert.equal(await put(jobToken(), second), "ok"));
 });
