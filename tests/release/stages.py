@@ -43,7 +43,8 @@ STAGES = [
           uses_go=True),
     Stage("tsan", "the soak under TSan", "tools/dev soak --tsan --minutes 5", uses_go=True),
     Stage("fuzz", "each fuzzer for a CPU minute, and those of the newest parsers for five",
-          "tools/dev fuzz; tools/dev fuzz --minutes 4 etcd_log moment nacos nacos_request",
+          "tools/dev fuzz; tools/dev fuzz --minutes 4 "
+          "etcd_log moment nacos nacos_request oidc value",
           ("tests/fuzz/", "tests/unit/")),
     Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
