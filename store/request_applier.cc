@@ -143,6 +143,9 @@ absl::Status RequestApplier::CheckRights(const Request& request) const {
 
 absl::Status RequestApplier::ChangeAuth(const etcdserverpb::InternalRaftRequest& request) {
   RETURN_IF_ERROR(auth_->Apply(request, caller_, pending_));
+  if (request.has_auth_user_delete()) {
+    RETURN_IF_ERROR(WithdrawAllOf(request.auth_user_delete().name(), time_ms_, &policies_));
+  }
   // The responses to all these requests have only a header, so they are encoded alike.
   etcdserverpb::AuthEnableResponse answer;
   return Answer(&answer);

@@ -39,6 +39,13 @@ bool IsEncryptedByNacos(std::string_view key) {
          key.substr(key.rfind('/')).starts_with("/cipher-");
 }
 
+// The tree of a large value can take 70 MiB, so the process builds one at a time.
+std::unique_lock<std::mutex> TurnToCheck(std::string_view value) {
+  constexpr size_t kLargeBytes = 256 << 10;
+  static std::mutex large;
+  return value.size() < kLargeBytes ? std::unique_lock<std::mutex>() : std::unique_lock(large);
+}
+
 Violation ViolationOf(std::string_view key, const Mistake& mistake) {
   Violation violation;
   violation.set_key(std::string(key));
@@ -92,6 +99,7 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
   } else if (of_key == Language::kNone) {
     ASSIGN_OR_RETURN(of_key, types.Of(name));
   }
+  const std::unique_lock turn = TurnToCheck(value);
   policies_->Find(key, [&](const Policy& policy) {
     if (!store::ChecksValues(policy)) return false;
     const Language language = LanguageOf(policy, of_key);
@@ -111,6 +119,10 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
 absl::Status CheckPolicy(const Policy& policy) {
   if (policy.prefix().size() > kPrefixBytesMax) {
     return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");
+  }
+  if (policy.prefix().find('*') != std::string::npos) {
+    return InvalidPolicy(
+        "a prefix is no pattern. End it before the *, and give the rest as the match");
   }
   if (policy.approvals() < 0 || policy.approvals() > kApprovalsMax) {
     return InvalidPolicy("it can ask for 0 to ", kApprovalsMax, " approvals");

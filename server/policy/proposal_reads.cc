@@ -2,6 +2,7 @@
 
 #include "server/policy/proposal_reads.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -42,6 +43,25 @@ std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View&
   return proposal;
 }
 
+// Nobody should be asked to review what cannot be written. A list has many plans, so this reads
+// only the first changed keys. Show and Approve compare all.
+absl::Status MarkIfOutdated(const store::View& view, const etcdserverpb::TxnRequest& plan,
+                            Proposal* proposal) {
+  constexpr int kComparedMax = 100;
+  etcdserverpb::TxnRequest first;
+  for (const etcdserverpb::Compare& compare : plan.compare()) {
+    const int next = first.compare_size();
+    if (next == std::min(plan.success_size(), kComparedMax)) break;
+    if (compare.key() == store::KeyOfEdit(plan.success(next))) *first.add_compare() = compare;
+  }
+  ASSIGN_OR_RETURN(const store::Branches branches, store::ChooseBranches(first, view.keys()));
+  if (!branches.front()) {
+    proposal->set_state(Proposal::OUTDATED);
+    proposal->set_waits_for_me(false);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AddPresentValues(const store::View& view, datum::policy::ShowResponse* response) {
   size_t bytes = 0;
   for (datum::policy::ProposedChange& change : *response->mutable_changes()) {
@@ -68,7 +88,9 @@ absl::Status ListProposals(const store::View& view, const store::Caller& caller,
     if (!is_open && !request.with_closed()) continue;
     ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, each->first));
     std::optional<Proposal> seen = AsSeenBy(caller, view, time_ms, record, plan);
-    if (seen.has_value()) *response->add_proposals() = *std::move(seen);
+    if (!seen.has_value()) continue;
+    if (is_open) RETURN_IF_ERROR(MarkIfOutdated(view, plan, &*seen));
+    *response->add_proposals() = *std::move(seen);
   }
   return absl::OkStatus();
 }

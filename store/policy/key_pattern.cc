@@ -20,6 +20,10 @@ absl::Status KeyPattern::Check(std::string_view pattern) {
     return absl::InvalidArgumentError(
         absl::StrCat("the pattern has more than ", kPatternBytesMax, " bytes"));
   }
+  if (pattern.starts_with("./")) {
+    return absl::InvalidArgumentError(
+        "for keys right below the prefix, begin the pattern with / and not ./");
+  }
   if (pattern.find_first_of("[]{}\\,|") == std::string_view::npos && !pattern.starts_with('!')) {
     return absl::OkStatus();
   }

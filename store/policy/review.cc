@@ -3,6 +3,8 @@
 #include "store/policy/review.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "base/status.h"
@@ -42,6 +44,11 @@ std::string CommonPrefixOf(const etcdserverpb::TxnRequest& plan) {
                                                                 : common.substr(0, slash + 1);
 }
 
+void DropApproval(int index, ProposalRecord* record) {
+  record->mutable_approvers()->DeleteSubrange(index, 1);
+  record->mutable_proposal()->mutable_approvers()->DeleteSubrange(index, 1);
+}
+
 absl::Status ClosedError(const Proposal& proposal) {
   return ErrorStatus(Error::kProposalClosed,
                      "it is " + absl::AsciiStrToLower(Proposal::State_Name(proposal.state())));
@@ -58,10 +65,31 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
   Proposal& proposal = *record->mutable_proposal();
   proposal.set_approvals_needed(std::max(ApprovalsFor(plan, policies), 1));
   for (int i = std::min(record->approvers_size(), proposal.approvers_size()) - 1; i >= 0; --i) {
-    if (SignerMayWrite(record->approvers(i), plan, auth)) continue;
-    record->mutable_approvers()->DeleteSubrange(i, 1);
-    proposal.mutable_approvers()->DeleteSubrange(i, 1);
+    if (!SignerMayWrite(record->approvers(i), plan, auth)) DropApproval(i, record);
   }
+}
+
+absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table) {
+  const std::shared_ptr<const PolicyState> before = table->state();
+  for (const auto& [id, stored] : before->proposals) {
+    ProposalRecord record = *stored;
+    Proposal& proposal = *record.mutable_proposal();
+    if (proposal.state() != Proposal::OPEN) continue;
+    const auto& names = proposal.approvers();
+    const auto approval =
+        static_cast<int>(std::find(names.begin(), names.end(), user) - names.begin());
+    if (proposal.author() == user) {
+      proposal.set_state(Proposal::WITHDRAWN);
+      proposal.set_closed_at_ms(time_ms);
+      proposal.set_reason("its author was deleted");
+    } else if (approval < std::min(names.size(), record.approvers_size())) {
+      DropApproval(approval, &record);
+    } else {
+      continue;
+    }
+    RETURN_IF_ERROR(table->UpdateProposal(std::move(record)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Review::CheckPuts(const etcdserverpb::TxnRequest& plan,

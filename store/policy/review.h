@@ -68,6 +68,10 @@ class Review {
 void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                     const PolicySet& policies, ProposalRecord* record);
 
+// Withdraws the open proposals and approvals of a deleted user, so that a new user with that name
+// does not inherit them.
+absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table);
+
 bool HasApproved(const Proposal& proposal, std::string_view user);
 
 }  // namespace store

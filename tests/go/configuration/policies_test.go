@@ -33,6 +33,8 @@ func TestASchemaStopsApplyItsDryRunAndRollback(t *testing.T) {
 	r := newRig(t, 1)
 	r.write("/p/old.yaml", "name: a\npool: 500\n")
 	r.has(r.ctl("policy", "set", "/p/", poolSchema(t), "--dry-run"), "that break it: 1")
+	r.refused("some keys break", "policy", "set", "/p/", poolSchema(t), "--dry-run", "--strict")
+	r.refused("a prefix is no pattern", "policy", "set", "/p/*", "--syntax")
 	r.refused("no policy", "policy", "remove", "/p/")
 	r.has(r.ctl("policy", "set", "/p/", poolSchema(t)), `"/p/old.yaml", line 2, at /pool: `)
 	bad := folder(t, files{"a.json": `{"pool": 101}`, "b.properties": "pool=many", "good.yaml": "pool: 1"})
@@ -70,9 +72,10 @@ func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {
 
 	app.ctl("rollback", "/prod/", "--undo=3", "--propose")
 	r.has(root.ctl("proposal", "show", "2"), `\x1b[2K`)
-	app.refused("permission denied", "put", "/prod/a.yaml", "pool: 9", "--bypass=urgent")
+	app.refused("only an administrator", "put", "/prod/a.yaml", "pool: 9", "--bypass=urgent")
 	root.refused("has no value", "put", "/prod/a.yaml", "pool: 9", "--bypass", "--propose")
 	r.has(root.says(0, "put", "/prod/a.yaml", "pool: 9", "--bypass=outage 17"), "--endpoints=")
+	r.has(root.ctl("proposal", "list"), "2, outdated")
 	root.refused(`"/prod/a.yaml" was written at revision 4`, "proposal", "approve", "2")
 	for i, closes := range []func(id string){
 		func(id string) { root.ctl("proposal", "reject", id, "-m", "still needed") },

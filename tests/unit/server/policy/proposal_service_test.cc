@@ -77,9 +77,15 @@ TEST_F(ProposalTest, RightsDecideWhoSeesItAndWhoseApprovalCounts) {
   EXPECT_THAT(Do("reader", "/Reject", "id: 1"), HasSubstr("permission denied"));
   Must("bob", "/Approve", approval);
   Must("root", "/UserDelete", "name: 'bob'");
+  Must("root", "/RoleDelete", "role: 'bob'");
+  Add("bob", authpb::Permission::READWRITE, "/", "0");
   Must("cy", "/Approve", approval);
-  Must("root", "/UserDelete", "name: 'ann'");
+  Must("root", "/RoleDelete", "role: 'cy'");
+  Must("bob", "/Approve", approval);
+  Must("root", "/RoleDelete", "role: 'ann'");
   EXPECT_THAT(Do("root", "/Approve", approval), HasSubstr("the author may no longer"));
+  Must("root", "/UserDelete", "name: 'ann'");
+  EXPECT_THAT(Do("root", "/Approve", approval), HasSubstr("it is withdrawn"));
   EXPECT_EQ(state.revision(), 1);
 }
 

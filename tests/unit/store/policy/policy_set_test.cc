@@ -40,7 +40,7 @@ TEST(KeyPatternTest, FoldersAreAsInGitignore) {
     EXPECT_TRUE(KeyPattern(each.pattern).Matches(each.fits)) << each.pattern;
     EXPECT_FALSE(KeyPattern(each.pattern).Matches(each.misses)) << each.pattern;
   }
-  for (const char* pattern : {"*.{yaml,yml}", "[ab]", "!a", "*.json,*.yaml"}) {
+  for (const char* pattern : {"*.{yaml,yml}", "[ab]", "!a", "./a", "*.json,*.yaml"}) {
     EXPECT_FALSE(KeyPattern::Check(pattern).ok()) << pattern;
   }
 }
