@@ -104,7 +104,6 @@ var ourOwn = map[string]bool{
 	"field etcdserverpb.InternalRaftRequest.policy":          true,
 	"field etcdserverpb.InternalRaftRequest.checked_edition": true,
 	"field etcdserverpb.InternalRaftRequest.bypass_reason":   true,
-	"field etcdserverpb.RequestHeader.outside_roles":         true,
 	"field etcdserverpb.Member.isCatchingUp":                 true,
 	"field etcdserverpb.RangeRequest.with_writer":            true,
 	"field mvccpb.KeyValue.written_at_ms":                    true,

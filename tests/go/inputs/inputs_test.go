@@ -159,7 +159,8 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 			return
 		}
 		limit := bodyMax
-		if to.path == "/datum/v1/apply" {
+		switch to.path {
+		case "/datum/v1/apply", "/datum/v1/policy/check", "/datum/v1/proposal/propose":
 			limit = applyBodyMax
 		}
 		body = to.begun(length, limit+mib)
