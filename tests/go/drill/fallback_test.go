@@ -76,6 +76,8 @@ func (p programs) runFence(t *testing.T) {
 
 func (p programs) runOutdatedPassword(t *testing.T) {
 	s := startSites(t)
+	// The first call of a JVM is slow on a busy machine. After a timeout, only the refusal would count.
+	p = programs{"go": p["go"], "java": slices.Insert(slices.Clone(p["java"]), 1, "-Dtimeout=60")}
 	s.onPrimary("user", "delete", "app")
 	s.onPrimary("user", "add", "app:changed")
 	s.onPrimary("user", "grant-role", "app", "app")
