@@ -161,7 +161,7 @@ func TestTheShellCompletesCommandsAndFlags(t *testing.T) {
 	const script = `source <("$DATUMCTL" completion bash); COMP_WORDS=(datumctl "$@"); COMP_CWORD=$#
 		_datumctl "$DATUMCTL"; echo "${COMPREPLY[@]}"`
 	for line, want := range map[string]string{"ro": "role rollback", "retention p": "purge",
-		"apply x --pr": "--prefix --prune", "apply ./": ""} {
+		"apply x --pr": "--prefix --propose --prune", "apply ./": ""} {
 		output, err := exec.Command("bash", append([]string{"-c", script, "-"}, strings.Fields(line)...)...).Output()
 		if err != nil || strings.TrimSpace(string(output)) != want {
 			t.Errorf("%s: %v: %q", line, err, output)

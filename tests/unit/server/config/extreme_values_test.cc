@@ -156,6 +156,7 @@ void AddSecurityRows(std::map<std::string, Row>* rows) {
       {"auth-token-ttl", Number(FIELD(auth_token_ttl_s), kDefault, "315360000")},
       {"bcrypt-cost", Number(FIELD(bcrypt_cost), kDefault, kDefault)},
       {"min-password-length", Number(FIELD(min_password_length), "0", kRefused)},
+      {"oidc-config-file", Text(FIELD(oidc_config_file))},
       {"root-password-file", Text(FIELD(root_password_file))},
       {"audit-log", Text(FIELD(audit_log))},
       {"audit-log-methods", Text(FIELD(audit_log_methods))},
