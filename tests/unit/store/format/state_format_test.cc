@@ -57,7 +57,7 @@ TEST(StateFormatTest, ANewerStateIsNoDamage) {
   for (const absl::Status& status : {
            OpenWithRecord(kFormatName, EncodeFormat(base::kNewestFormat + 1)),
            OpenWithRecord(kFormatName, EncodeFormat(2) + "more"),
-           OpenWithRecord(kPositionName, EncodeAppliedRecord({.retained_bytes = 1}) + "12345678"),
+           OpenWithRecord(kPositionName, EncodeAppliedRecord({.policy_bytes = 1}) + "12345678"),
        }) {
     EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
     EXPECT_NE(status.message().find("A newer Datum"), std::string::npos) << status;
