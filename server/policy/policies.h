@@ -28,9 +28,9 @@ class Policies {
       : reads_(gate, state, memory, run.reads),
         writes_(gate, ThreadsOf(run.writes)),
         trials_(gate, ThreadsOf(run.trials)),
-        checks_(gate, state, &writes_),
+        checks_(gate, state, quota, &writes_),
         policies_(gate, state, &reads_, &writes_, &trials_, &checks_),
-        proposals_(gate, space, quota, state, &reads_, &writes_),
+        proposals_(gate, space, quota, state, &reads_),
         expiry_(gate, state) {
     gate->set_value_checks(&checks_);
   }

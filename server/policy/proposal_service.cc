@@ -16,7 +16,6 @@
 #include "server/policy/proposal_reads.h"
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
-#include "store/kv/write_cost.h"
 #include "store/policy/policy_state.h"
 
 namespace server::policy {
@@ -115,20 +114,6 @@ absl::Status CheckProposal(const api::ProposeRequest& request) {
   return has_change ? absl::OkStatus() : NotProposed("the plan changes no key");
 }
 
-// The values of a proposal count already, but their write may add a retained copy.
-absl::Status CheckQuota(const Quota& quota, const store::View& view, int64_t id) {
-  const store::ProposalRecord* const record = view.policy->FindProposal(id);
-  if (record == nullptr || record->proposal().state() != api::Proposal::OPEN)
-    return absl::OkStatus();
-  etcdserverpb::InternalRaftRequest write;
-  ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
-  const uint64_t freed = static_cast<uint64_t>(record->plan_bytes()) - write.txn().ByteSizeLong();
-  RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
-  ASSIGN_OR_RETURN(const uint64_t cost, store::WriteCost(write, record->proposal().author(), view));
-  return cost <= freed || quota.Fits(cost - freed) ? absl::OkStatus()
-                                                   : ErrorStatus(WireError::kNoSpace);
-}
-
 absl::Status PlanOutdated() { return FromStore(store::ErrorStatus(store::Error::kPlanOutdated)); }
 
 }  // namespace
@@ -215,16 +200,7 @@ void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& 
     ASSIGN_OR_RETURN(auto plan, store::ReadOutline(*view.reader, id));
     return ConflictIn(view, RequestOfPlan(std::move(plan)));
   };
-  done = Responder(std::move(done), find_conflict);
-  // `call` is valid until `done` is called.
-  queue_->RunWhenCurrent(call, 0, [this, &call, command, done](const absl::Status& ready) {
-    const auto check = [&](const std::shared_ptr<const store::View>& view) {
-      return CheckQuota(*quota_, *view, command.policy().approve().id());
-    };
-    const absl::Status fits = ready.ok() ? FromStore(state_->WithView(check)) : ready;
-    if (!fits.ok()) return done(fits, "");
-    gate_->Publish(call, command, done);
-  });
+  gate_->Publish(call, command, Responder(std::move(done), find_conflict));
 }
 
 void ProposalService::Close(bool rejects, const rpc::Call& call, api::CloseRequest request,

@@ -12,7 +12,6 @@
 #include "absl/status/status.h"
 #include "server/configuration/view_reads.h"
 #include "server/methods/method_registry.h"
-#include "server/policy/check_queue.h"
 #include "server/replica/quota.h"
 #include "server/replica/space_gate.h"
 
@@ -22,8 +21,8 @@ class ProposalService {
  public:
   // All, and this object, must outlive the handlers.
   ProposalService(const Gate* gate, const SpaceGate* space, const Quota* quota, const State* state,
-                  const ViewReads* reads, CheckQueue* queue)
-      : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads), queue_(queue) {}
+                  const ViewReads* reads)
+      : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads) {}
 
   void Register(MethodRegistry* registry) const;
 
@@ -46,7 +45,6 @@ class ProposalService {
   const Quota* const quota_;
   const State* const state_;
   const ViewReads* const reads_;
-  CheckQueue* const queue_;
 };
 
 }  // namespace server::policy

@@ -8,10 +8,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/status.h"
+#include "server/policy/approved_write.h"
 #include "server/policy/violation_text.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
-#include "store/policy/plans.h"
 #include "store/policy/policy_state.h"
 
 namespace server::policy {
@@ -37,30 +37,17 @@ bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
   return command.has_put() ? is_new(command.put()) : AnyPut(command.txn(), is_new);
 }
 
-// The command that writes what an approval would. Nothing if apply will not get to its values.
-absl::StatusOr<std::optional<InternalRaftRequest>> ApprovedWrite(const store::View& view,
-                                                                 int64_t id,
-                                                                 const store::Access& access) {
-  const store::ProposalRecord* const record = view.policy->FindProposal(id);
-  if (record == nullptr || record->proposal().state() != store::Proposal::OPEN) return std::nullopt;
-  InternalRaftRequest write;
-  ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
-  if (!store::CheckMayWrite(write.txn(), access).ok()) return std::nullopt;
-  RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
-  return write;
-}
-
 }  // namespace
 
 bool WriteChecks::Concerns(const InternalRaftRequest& command) const {
+  if (command.policy().has_approve()) return true;
   bool concerns = false;
   const auto look = [&](const std::shared_ptr<const store::View>& view) {
     const store::PolicySet& policies = *view->policy->policies;
     const auto is_covered = [&](const PutRequest& put) {
       return policies.Find(put.key(), store::ChecksValues) != nullptr;
     };
-    concerns =
-        !policies.empty() && (command.policy().has_approve() || AnyNewValue(command, is_covered));
+    concerns = !policies.empty() && AnyNewValue(command, is_covered);
     return absl::OkStatus();
   };
   return state_->WithView(look).ok() && concerns;
@@ -71,12 +58,17 @@ void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& comman
   const auto check = [this, &call, &command](const absl::Status& ready) {
     return ready.ok() ? CheckNow(call, command) : ready;
   };
-  queue_->Run(call, bytes, [this, &call, bytes, check, done](const absl::Status& ready) {
+  const auto check_when_current = [this, &call, bytes, check, done] {
+    queue_->RunWhenCurrent(call, bytes, [check, done](const auto& ready) { done(check(ready)); });
+  };
+  // This member may not have the proposal yet.
+  if (command.policy().has_approve()) return check_when_current();
+  queue_->Run(call, bytes, [check, check_when_current, done](const absl::Status& ready) {
     const absl::StatusOr<int64_t> checked = check(ready);
     if (!absl::IsInvalidArgument(checked.status())) return done(checked);
-    // This member may not know yet that the policy is gone. Apply would not see a wrong refusal.
-    queue_->RunWhenCurrent(call, bytes,
-                           [check, done](const auto& current) { done(check(current)); });
+    // This member may not know yet that the policy, or the type of a Nacos configuration, has
+    // changed. Apply would not see a wrong refusal.
+    check_when_current();
   });
 }
 
@@ -90,7 +82,8 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
     const store::Access access(*view->auth, caller);
     std::optional<InternalRaftRequest> approved;
     if (command.policy().has_approve()) {
-      ASSIGN_OR_RETURN(approved, ApprovedWrite(*view, command.policy().approve().id(), access));
+      ASSIGN_OR_RETURN(approved,
+                       ApprovedWrite(*view, command.policy().approve().id(), access, *quota_));
       if (!approved.has_value()) return absl::OkStatus();
     }
     // A stranger learns nothing about a schema, and gets no time for a check.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // write_checks.h: checks the values of each write that passes the gate, and those of a proposal
-// again at each approval. All branches of a Txn are checked, because only apply knows which one
-// runs.
+// again at each approval, which must also fit into the quota. All branches of a Txn are checked,
+// because only apply knows which one runs.
 //
 // Threads: any.
 
@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "server/policy/check_queue.h"
 #include "server/policy/judge.h"
+#include "server/replica/quota.h"
 #include "server/replica/replica.h"
 #include "server/replica/value_checks.h"
 
@@ -24,8 +25,8 @@ namespace server::policy {
 class WriteChecks final : public ValueChecks {
  public:
   // All must outlive this.
-  WriteChecks(const Gate* gate, const State* state, CheckQueue* queue)
-      : gate_(gate), state_(state), queue_(queue) {}
+  WriteChecks(const Gate* gate, const State* state, const Quota* quota, CheckQueue* queue)
+      : gate_(gate), state_(state), quota_(quota), queue_(queue) {}
 
   bool Concerns(const etcdserverpb::InternalRaftRequest& command) const override;
   void Check(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& command,
@@ -45,6 +46,7 @@ class WriteChecks final : public ValueChecks {
 
   const Gate* const gate_;
   const State* const state_;
+  const Quota* const quota_;
   CheckQueue* const queue_;
   std::mutex mutex_;
   std::shared_ptr<const Judge> judge_;  // guarded by mutex_

@@ -112,6 +112,8 @@ func TestAnApprovalWhoseRetainedCopyDoesNotFitIsRefusedWithoutAnAlarm(t *testing
 	}
 	root.ctl("proposal", "approve", "1")
 	root.refused("space exceeded", "proposal", "approve", "2")
+	root.ctl("user", "add", "stranger:"+launcher.Password)
+	r.as("stranger").refused("no such proposal", "proposal", "approve", "2", "--digest="+strings.Repeat("0", 64))
 	app.ctl("put", "/other", "v")
 }
 
