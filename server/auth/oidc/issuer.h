@@ -40,7 +40,7 @@ class Issuer {
   ~Issuer() { Stop(); }
 
   void Start();
-  // Ends all requests, and calls those who wait.
+  // Cancels all requests, and runs the callbacks that wait for a fetch.
   void Stop();
 
   const IssuerSettings& settings() const { return settings_; }
