@@ -19,6 +19,7 @@ import (
 
 	"datum.dev/tests/archive"
 	"datum.dev/tests/fault"
+	"datum.dev/tests/issuer"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/nacos"
 )
@@ -37,6 +38,7 @@ type object = launcher.Object
 type cluster struct {
 	*fault.Rig
 	archive  *archive.Archive
+	issuer   *issuer.Issuer
 	timeline int // each restore begins one
 	standby  *launcher.Member
 	// Calls to the standby may fail until it has caught up.
@@ -66,8 +68,10 @@ func startCluster(options Options) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	pods := issuer.New()
+	prepare := func(c *launcher.Cluster, member *launcher.Member) error { return prepareMember(pods, c, member) }
 	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
-		Prepare: prepareMember, Flags: append(archiveFlags(a),
+		Prepare: prepare, Flags: append(archiveFlags(a),
 			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
 			"--backup-dir="+backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),
 			// A slow server must not spend all its time on backups, and a token must last for a round.
@@ -79,9 +83,10 @@ func startCluster(options Options) (*cluster, error) {
 		)}, options.Local, 0)
 	if err != nil {
 		a.Close()
+		pods.Close()
 		return nil, err
 	}
-	c := &cluster{Rig: rig, archive: a, timeline: 1}
+	c := &cluster{Rig: rig, archive: a, issuer: pods, timeline: 1}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience())
 	defer cancel()
 	for _, do := range []action{addUsers, connect, addRules, addPolicy, startStandby} {
@@ -101,6 +106,7 @@ func (c *cluster) end() {
 		_ = c.standby.Kill9()
 	}
 	c.archive.Close()
+	c.issuer.Close()
 }
 
 // servers returns the members, and the standby once it exists.

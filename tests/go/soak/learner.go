@@ -8,15 +8,16 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"datum.dev/tests/issuer"
 	"datum.dev/tests/launcher"
 )
 
 // prepareMember lets the third voter stand for a small site.
-func prepareMember(c *launcher.Cluster, member *launcher.Member) error {
+func prepareMember(pods *issuer.Issuer, c *launcher.Cluster, member *launcher.Member) error {
 	if member == c.Member(2) {
 		member.AddFlags("--avoid-leadership")
 	}
-	return launcher.ServeNacos(c, member)
+	return errors.Join(launcher.ServeNacos(c, member), trustIssuer(pods, c, member))
 }
 
 // roundWithLearner kills a member while a learner has its share of all workloads.
@@ -37,7 +38,7 @@ func addLearner(ctx context.Context, c *cluster) error {
 		return err
 	}
 	learner.AddFlags("--learner-serves")
-	return errors.Join(launcher.ServeNacos(c.Cluster, learner), learner.Restart())
+	return errors.Join(prepareMember(c.issuer, c.Cluster, learner), learner.Restart())
 }
 
 func removeLearner(ctx context.Context, c *cluster) error {

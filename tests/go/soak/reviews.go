@@ -27,7 +27,7 @@ func addPolicy(ctx context.Context, c *cluster) error {
 // refusedWith is nil for the wanted refusal, and wrong for a success.
 func refusedWith(text string, err error) error {
 	if err == nil {
-		return wrong("a write got past its policy, without %q", text)
+		return wrong("a write was not refused with %q", text)
 	}
 	if strings.Contains(err.Error(), text) {
 		return nil

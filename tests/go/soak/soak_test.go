@@ -97,6 +97,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		{keyLimit(), overwrite(keysLimited + "uncounted"), "and the limits are"},
 		{watchers(), overwrite("unwatched"), "follows revision"},
 		{reviews(), writeWithoutReview, "another author or approver"},
+		{signOn(), overwrite(podKey), "another writer"},
 		{backups(), addBackups, "too many"},
 		{leases(), asRoot("/v3/kv/deleterange", object{"key": []byte("/lease/renewed")}), "lost its key"},
 		{rights(), asRoot("/v3/auth/user/grant", object{"user": appUser, "role": "root"}), "may read"},

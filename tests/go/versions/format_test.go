@@ -84,21 +84,30 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	must.Succeed(t, err)
 }
 
-func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
-	// The founders are restarted before the third member comes, so the format stays 1.
+// The founders stop before the third member comes, so the format stays 1.
+func stoppedInFormat1(t *testing.T) *launcher.Cluster {
 	cluster := wipedCluster(t)
-	first := cluster.Member(0)
 	must.Succeed(t, cluster.Member(1).Launch())
-	must.Succeed(t, first.Restart())
+	must.Succeed(t, cluster.Member(0).Restart())
 	for _, member := range cluster.Members[:2] {
 		must.Succeed(t, member.Stop())
 	}
+	return cluster
+}
+
+func waitForConnections(t *testing.T, member *launcher.Member) {
+	must.Happen(t, "all members are connected", func() bool {
+		return !strings.Contains(datumctl(t, "--endpoints="+member.Endpoint(), "cluster", "status"), "not connected")
+	})
+}
+
+func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
+	cluster := stoppedInFormat1(t)
+	first := cluster.Member(0)
 	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-6"), nil, 0o600))
 	must.Succeed(t, cluster.RestartAll())
 	endpoints := "--endpoints=" + first.Endpoint()
-	must.Happen(t, "all members are connected", func() bool {
-		return !strings.Contains(datumctl(t, endpoints, "cluster", "status"), "not connected")
-	})
+	waitForConnections(t, first)
 	wanted := "Cluster format: 1\nA raise of the format is unfinished"
 	if said := datumctl(t, endpoints, "cluster", "status"); !strings.HasPrefix(said, wanted) {
 		t.Errorf("before the raise, the status is\n%s", said)
