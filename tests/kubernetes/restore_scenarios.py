@@ -100,7 +100,9 @@ def reinstall(release: Release) -> None:
     release.check()
     with refused("empty cluster"):
         release.upgrade("clusterName=other")
-    release.sh("helm uninstall datum --wait --cascade=foreground")
+    # With --cascade=foreground, the next install could adopt objects that are being deleted.
+    release.sh("helm uninstall datum")
+    until("the pods are gone", lambda: not release.pods())
     release.install()
     release.check(downtime=True)
 
