@@ -8,6 +8,7 @@ from authority import Authority
 from commands import run, start, until
 from network import NODE_ADDRESS
 
+API_NAME = "kubernetes.default.svc.cluster.local"
 # Many clusters cache answers for 30 s. Here only one scenario does, because it takes long.
 COREFILE = """
 cached-names-helm.svc.cluster.local {
@@ -32,15 +33,16 @@ cluster.local {
 
 def launch(work: Path, store: Path, definitions: list[Path], gates: str) -> Api:
     """`store` is the datum-server that holds Kubernetes's objects."""
-    files = Authority(work / "api-ca").issue(["IP:127.0.0.1"])
+    files = Authority(work / "api-ca").issue(
+        ["IP:127.0.0.1", f"IP:{NODE_ADDRESS}", f"DNS:{API_NAME}"])
     api = Api(files / "ca.crt")
     config = api.write_config(work / "kubeconfig")
     (work / "tokens").write_text(f"{api.token},test,test,system:masters\n")
     start(work / "store.log", store, "--data-dir=store")
     start(work / "api.log", "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
-          "--bind-address=127.0.0.1", f"--advertise-address={NODE_ADDRESS}",
+          f"--advertise-address={NODE_ADDRESS}", f"--service-account-issuer=https://{API_NAME}",
           f"--tls-cert-file={files}/tls.crt", f"--tls-private-key-file={files}/tls.key",
-          "--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-account-issuer=test",
+          "--token-auth-file=tokens", "--authorization-mode=RBAC",
           f"--service-account-key-file={files}/tls.crt", "--service-cluster-ip-range=10.96.0.0/16",
           f"--service-account-signing-key-file={files}/tls.key", f"--feature-gates={gates}")
     until("the API server is ready", lambda: api.send("GET", "/readyz").status == 200)
@@ -53,7 +55,7 @@ def launch(work: Path, store: Path, definitions: list[Path], gates: str) -> Api:
     start(work / "controllers.log", "kube-controller-manager", f"--kubeconfig={config}",
           "--leader-elect=false", "--secure-port=0", "--controllers=*,-node-lifecycle-controller",
           f"--flex-volume-plugin-dir={work}/plugins", "--pvclaimbinder-sync-period=2s",
-          f"--feature-gates={gates}")
+          f"--root-ca-file={files}/ca.crt", f"--feature-gates={gates}")
     # The size of the table of connections is a setting of the whole machine. 0 leaves it alone.
     start(work / "proxy.log", "kube-proxy", f"--kubeconfig={config}", "--hostname-override=node",
           "--conntrack-max-per-core=0")

@@ -34,7 +34,10 @@ def pod_network() -> Iterator[tuple[Path, str]]:
     run("ip", "netns", "add", name)
     run("ip", *f"link add {name} up master pods type veth peer name eth0 netns {name}".split())
     run("ip", "-netns", name, "-batch", "-",
-        given=f"address add {address}/16 dev eth0\nlink set eth0 up\nlink set lo up\n")
+        given=f"""address add {address}/16 dev eth0
+        link set eth0 up
+        link set lo up
+        route add 10.96.0.0/16 via {NODE_ADDRESS}\n""")
     try:
         yield Path("/run/netns", name), str(address)
     finally:

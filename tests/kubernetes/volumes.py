@@ -20,6 +20,7 @@ class Volumes:
         self.claims = Mirror(api, "/api/v1/persistentvolumeclaims")
         self.secrets = Mirror(api, "/api/v1/secrets")
         self.maps = Mirror(api, "/api/v1/configmaps")
+        self.tokens: dict[str, str] = {}
         default = {"storageclass.kubernetes.io/is-default-class": "true"}
         api.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
             "metadata": {"name": "folders", "annotations": default},
@@ -58,16 +59,33 @@ class Volumes:
         """Returns None while the source is missing. Later calls update the files."""
         if source := volume.get("persistentVolumeClaim"):
             return self.of_claim(namespace, source["claimName"])
-        if source := volume.get("secret"):
+        files: dict[str, str] = {}
+        for part in volume.get("projected", {}).get("sources", [volume]):
+            if (found := self.files_of(namespace, part)) is None:
+                return None
+            files |= found
+        return project(files, home / volume["name"])
+
+    def files_of(self, namespace: str, part: Object) -> dict[str, str] | None:
+        if source := part.get("serviceAccountToken"):
+            return {source["path"]: self.token(namespace)}
+        if source := part.get("secret"):
             files = self.secret(namespace, source["secretName"])
         else:
-            source = volume["configMap"]
+            source = part["configMap"]
             files = self.maps.objects.get((namespace, source["name"]), {}).get("data")
-        if files is None and not source.get("optional"):
-            return None
+        if files is None:
+            return {} if source.get("optional") else None
         if files and "items" in source:
-            files = {item["path"]: files[item["key"]] for item in source["items"]}
-        return project(files or {}, home / volume["name"])
+            return {item["path"]: files[item["key"]] for item in source["items"]}
+        return files
+
+    def token(self, namespace: str) -> str:
+        """That of the default service account. It lasts for an hour."""
+        if namespace not in self.tokens:
+            path = f"/api/v1/namespaces/{namespace}/serviceaccounts/default/token"
+            self.tokens[namespace] = self.api.call("POST", path, {"spec": {}})["status"]["token"]
+        return self.tokens[namespace]
 
 
 def project(files: dict[str, str], folder: Path) -> Path:
