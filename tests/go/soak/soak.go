@@ -96,7 +96,12 @@ func (s *soak) run() error {
 	}
 	// A restart would hide a leak. So one process runs for the rest of the time.
 	survivor, steadyFrom := s.cluster.Member(0), time.Now()
-	for time.Since(began) < s.options.Length {
+	end := began.Add(s.options.Length)
+	if s.options.Length >= lengthForTrends {
+		// The first rounds of a slow server may have used the time that a trend needs.
+		end = steadyFrom.Add(s.options.Length * 2 / 3)
+	}
+	for time.Now().Before(end) {
 		name := s.nextFault()
 		if slices.Contains(endsAll, name) {
 			continue
