@@ -26,7 +26,10 @@ std::string OldNameOf(const ConfigId& id) {
 }
 
 // By OldNameOf.
-absl::StatusOr<std::map<std::string, std::string>> ReadApplications(const std::string& text) {
+absl::StatusOr<std::map<std::string, std::string>> ReadApplications(std::string text) {
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  // Invalid bytes spoil only the name of an application, so the import goes on.
+  text = base::AsUtf8(text);
   std::map<std::string, std::string> applications;
   for (const absl::string_view line :
        absl::StrSplit(text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {

@@ -53,6 +53,15 @@ TEST(Archive, OldFormHasApplicationsAndTakesTypesFromNames) {
   EXPECT_EQ(DescribedFiles({{"G/a.xml", "1"}}), "/nacos/config/dev/G/a.xml 1 {\"type\":\"xml\"}\n");
 }
 
+TEST(Archive, OldFormMayHaveAByteOrderMarkOrInvalidBytes) {
+  const auto application = [](const std::string& lines) {
+    const std::string zip = Zip({{"G/a", "1"}, {".meta.yml", lines}}).value();
+    return ReadArchive(zip, "dev").value().at(0).meta.app_name;
+  };
+  EXPECT_EQ(application("\ufeffG.a.app=shop\r\n"), "shop");
+  EXPECT_EQ(application("G.a.app=s\xe1\x8fp"), "s\ufffd\ufffdp");
+}
+
 TEST(Archive, MayBeEmpty) {
   EXPECT_EQ(Described(WriteArchive({}, ArchiveForm::kV2).value()), "");
   EXPECT_EQ(Described(WriteArchive({}, ArchiveForm::kOld).value()), "");
