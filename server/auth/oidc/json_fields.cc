@@ -10,7 +10,7 @@ Json ParseJson(std::string_view text) {
   return Json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
 }
 
-const Json& FieldOf(const Json& object, const std::string& name) {
+const Json& FieldOf(const Json& object, std::string_view name) {
   static const auto* const kNull = new Json();
   return object.contains(name) ? object[name] : *kNull;
 }

@@ -22,7 +22,7 @@ using Json = nlohmann::json;
 Json ParseJson(std::string_view text);
 
 // Null if there is no such field.
-const Json& FieldOf(const Json& object, const std::string& name);
+const Json& FieldOf(const Json& object, std::string_view name);
 // Empty unless the field is a string.
 std::string TextOf(const Json& object, const std::string& name);
 // A number from 0 to 2^53, without its fraction.

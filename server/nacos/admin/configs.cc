@@ -6,6 +6,7 @@
 #include <cstring>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -120,8 +121,8 @@ absl::StatusOr<Selection> SelectionOf(const HttpRequest& request, bool has_wildc
           },
       .needs_values = meta_bytes > 0,
       .filters = absl::StrJoin(
-          {tenant, group, data_id, tags, types, detail, application,
-           std::to_string(int{has_wildcards})},
+          std::vector<std::string>{tenant, group, data_id, tags, types, detail, application,
+                                   std::to_string(int{has_wildcards})},
           "&", [](std::string* all, const std::string& one) { *all += UrlEncoded(one); })};
 }
 
