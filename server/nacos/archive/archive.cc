@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "server/nacos/archive/metadata.h"
@@ -26,10 +27,8 @@ std::string OldNameOf(const ConfigId& id) {
 }
 
 // By OldNameOf.
-absl::StatusOr<std::map<std::string, std::string>> ReadApplications(std::string text) {
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  // Invalid bytes spoil only the name of an application, so the import goes on.
-  text = base::AsUtf8(text);
+absl::StatusOr<std::map<std::string, std::string>> ReadApplications(absl::string_view text) {
+  absl::ConsumePrefix(&text, "\xef\xbb\xbf");
   std::map<std::string, std::string> applications;
   for (const absl::string_view line :
        absl::StrSplit(text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
@@ -122,7 +121,7 @@ absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
     ASSIGN_OR_RETURN(ArchivedConfig config, std::move(read));
     if (v2.empty()) {
       config.meta.type = TypeByEnding(config.id.data_id);
-      config.meta.app_name = applications[OldNameOf(config.id)];
+      config.meta.app_name = base::AsUtf8(applications[OldNameOf(config.id)]);
     } else if (entry.empty()) {
       return BadFile(path, absl::StrCat("is not listed in ", kMetadataFile));
     } else {
