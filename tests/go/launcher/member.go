@@ -60,7 +60,8 @@ func (m *Member) DataDir() string { return filepath.Join(m.Place.Directory, m.Na
 // LogPath is the file with stdout and stderr of all processes of this member.
 func (m *Member) LogPath() string { return filepath.Join(m.home, m.Name+".log") }
 
-// Log returns the content of LogPath.
+// Log returns the content of LogPath. A thread of its own writes the server's log, so a line may
+// come after the answer to its request. Wait for it.
 func (m *Member) Log() string {
 	text, err := os.ReadFile(m.LogPath())
 	if err != nil {

@@ -75,9 +75,9 @@ func passwordOfAUserWithoutOne(g *guarded) {
 			g.t.Errorf("the password %q for a user without one: %v", password, err)
 		}
 	}
-	if !strings.Contains(g.Members[0].Log(), "the user has no password") {
-		g.t.Error("the log does not tell about these attempts")
-	}
+	must.Happen(g.t, "the log tells about these attempts", func() bool {
+		return strings.Contains(g.Members[0].Log(), "the user has no password")
+	})
 }
 
 func keysOfALease(g *guarded) {
