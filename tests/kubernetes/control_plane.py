@@ -6,7 +6,7 @@ from pathlib import Path
 from api import Api
 from authority import Authority
 from commands import run, start, until
-from network import NODE_ADDRESS
+from network import NODE_ADDRESS, SERVICE_RANGE
 
 API_NAME = "kubernetes.default.svc.cluster.local"
 # Many clusters cache answers for 30 s. Here only one scenario does, because it takes long.
@@ -43,7 +43,8 @@ def launch(work: Path, store: Path, definitions: list[Path], gates: str) -> Api:
           f"--advertise-address={NODE_ADDRESS}", f"--service-account-issuer=https://{API_NAME}",
           f"--tls-cert-file={files}/tls.crt", f"--tls-private-key-file={files}/tls.key",
           "--token-auth-file=tokens", "--authorization-mode=RBAC",
-          f"--service-account-key-file={files}/tls.crt", "--service-cluster-ip-range=10.96.0.0/16",
+          f"--service-account-key-file={files}/tls.crt",
+          f"--service-cluster-ip-range={SERVICE_RANGE}",
           f"--service-account-signing-key-file={files}/tls.key", f"--feature-gates={gates}")
     until("the API server is ready", lambda: api.send("GET", "/readyz").status == 200)
     for definition in definitions:

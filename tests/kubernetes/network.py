@@ -10,6 +10,7 @@ from pathlib import Path
 from commands import run
 
 NODE_ADDRESS = "10.0.0.1"
+SERVICE_RANGE = "10.96.0.0/16"
 numbers = itertools.count(1)
 
 
@@ -23,7 +24,7 @@ def create(work: Path) -> None:
     run("ip", "-batch", "-", given=f"""link set lo up
         link add pods address 02:00:00:00:00:01 up type bridge
         address add {NODE_ADDRESS}/16 dev pods
-        route add 10.96.0.0/16 dev pods\n""")
+        route add {SERVICE_RANGE} dev pods\n""")
 
 
 @contextmanager
@@ -37,7 +38,7 @@ def pod_network() -> Iterator[tuple[Path, str]]:
         given=f"""address add {address}/16 dev eth0
         link set eth0 up
         link set lo up
-        route add 10.96.0.0/16 via {NODE_ADDRESS}\n""")
+        route add {SERVICE_RANGE} via {NODE_ADDRESS}\n""")
     try:
         yield Path("/run/netns", name), str(address)
     finally:
