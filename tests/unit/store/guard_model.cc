@@ -134,8 +134,28 @@ Command GuardModel::FromClient(Command request, bool has_messages) {
   return request;
 }
 
+// Each token of a name may have other roles. Some tokens claim the name of a local user.
+PolicyModel::Sender GuardModel::NextOutsider() {
+  const std::vector<std::vector<std::string>> choices = {
+      {"a"}, {"a", "g"}, {"a", "unknown"}, {"root"}};
+  PolicyModel::Sender sender;
+  sender.set_username(random_.Chance(0.15) ? users_[random_.Below(3)]
+                                           : absl::StrCat("provider:", random_.Below(2)));
+  for (const std::string& role : choices[random_.Below(choices.size())])
+    sender.add_outside_roles(role);
+  return sender;
+}
+
+Command GuardModel::FromOutside(Command request, bool has_messages) {
+  request = FromClient(std::move(request), has_messages);
+  *request.mutable_header() = NextOutsider();
+  return request;
+}
+
 Command GuardModel::NextPolicyCommand(RandomRequests* requests) {
-  return policies_.NextCommand(users_[random_.Below(3)], requests);
+  PolicyModel::Sender local;
+  local.set_username(users_[random_.Below(3)]);
+  return policies_.NextCommand(random_.Chance(0.4) ? NextOutsider() : local, requests);
 }
 
 Limit GuardModel::NextLimit(const std::string& prefix, bool refuses_bytes) {
@@ -150,9 +170,12 @@ Limit GuardModel::NextLimit(const std::string& prefix, bool refuses_bytes) {
 }
 
 bool GuardModel::MayUse(const std::string& key, const std::string& range_end) const {
-  if (trusted_.contains(user_)) return true;
-  return std::ranges::count(users_, user_) == 1 && key < "g" && range_end != kZero &&
-         range_end <= "g";
+  const auto& roles = sender_.outside_roles();
+  const bool is_local = std::ranges::count(users_, sender_.username()) == 1;
+  if (is_local != roles.empty()) return false;
+  const auto has = [&](const char* role) { return std::ranges::count(roles, role) > 0; };
+  if (trusted_.contains(sender_.username()) || has("g") || has("root")) return true;
+  return key < "g" && range_end != kZero && range_end <= "g";
 }
 
 bool GuardModel::MayUseLease(int64_t lease) const {
@@ -179,7 +202,7 @@ std::string GuardModel::CheckLimits(const etcdserverpb::PutRequest& put) const {
   const int64_t bytes =
       std::ssize(put.key()) + std::ssize(put.ignore_value() ? prior.at(0).value() : put.value());
   for (const auto& [name, limit] : limits_) {
-    if (!Counts(limit, put.key(), user_)) continue;
+    if (!Counts(limit, put.key(), sender_.username())) continue;
     const Use use = UseOf(model_, limit);
     const Use freed = UseOf(model_, limit, prior);
     const bool keys = freed.keys == 0 && use.keys >= limit.keys_max();
@@ -207,7 +230,7 @@ std::string GuardModel::Check(const Command& command) {
       command.limit_set().counted_at() < model_.compact_revision()) {
     return TextOf(Error::kCountOutdated);
   }
-  user_ = command.header().username();
+  sender_ = command.header();
   if (!command.by_server() && (!Allows(txn) || !MayUseLease(command.lease_revoke().id()))) {
     return TextOf(Error::kPermissionDenied);
   }

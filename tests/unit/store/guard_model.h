@@ -36,6 +36,8 @@ class GuardModel {
   static Command Alarm(etcdserverpb::AlarmType type, bool is_raised);
   // Gives a client's request its sender, and perhaps a message.
   Command FromClient(Command request, bool has_messages);
+  // The same for a user of single sign-on.
+  Command FromOutside(Command request, bool has_messages);
   Command NextPolicyCommand(RandomRequests* requests);
   const PolicyModel& policies() const { return policies_; }
   Limit NextLimit(const std::string& prefix, bool refuses_bytes);
@@ -47,6 +49,7 @@ class GuardModel {
   // Any characters, of about this size.
   std::string Text(size_t bytes);
   std::string Bytes();
+  PolicyModel::Sender NextOutsider();
   bool MayUse(const std::string& key, const std::string& range_end) const;
   bool MayUseLease(int64_t lease) const;
   bool Allows(const etcdserverpb::TxnRequest& txn) const;
@@ -61,9 +64,9 @@ class GuardModel {
   std::set<int> alarms_;
   std::map<std::string, Limit> limits_;
   // That of the command which is being checked.
-  std::string user_;
-  PolicyModel policies_{&model_, &random_, [this](const std::string& user, const auto& plan) {
-                          user_ = user;
+  PolicyModel::Sender sender_;
+  PolicyModel policies_{&model_, &random_, [this](const auto& sender, const auto& plan) {
+                          sender_ = sender;
                           return Allows(plan);
                         }};
 };

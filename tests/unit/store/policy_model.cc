@@ -22,6 +22,17 @@ bool IsCoveredBy(const Policy& policy, const std::string& key) {
           fnmatch(policy.match().c_str(), key.c_str() + policy.prefix().size(), 0) == 0);
 }
 
+bool IsAdministrator(const PolicyModel::Sender& sender) {
+  return sender.username() == "root" || std::ranges::count(sender.outside_roles(), "root") > 0;
+}
+
+std::vector<std::string> NamesOf(const std::vector<PolicyModel::Sender>& senders) {
+  std::vector<std::string> names;
+  names.reserve(senders.size());
+  for (const PolicyModel::Sender& each : senders) names.push_back(each.username());
+  return names;
+}
+
 }  // namespace
 
 Proposal::State PolicyModel::Proposed::StateAt(uint64_t time_ms) const {
@@ -72,7 +83,7 @@ PolicyModel::Command PolicyModel::NextProposal(RandomRequests* requests) {
   return command;
 }
 
-PolicyModel::Command PolicyModel::NextCommand(const std::string& user, RandomRequests* requests) {
+PolicyModel::Command PolicyModel::NextCommand(const Sender& sender, RandomRequests* requests) {
   const uint64_t what = random_.Below(20);
   if (what < 3) return NextPolicy(requests);
   Command command;
@@ -92,7 +103,7 @@ PolicyModel::Command PolicyModel::NextCommand(const std::string& user, RandomReq
                 : command.mutable_policy()->mutable_withdraw())
         ->set_id(id);
   }
-  command.mutable_header()->set_username(user);
+  *command.mutable_header() = sender;
   // As for each Txn of GuardModel.
   command.set_unlimited(true);
   AddChecks(&command);
@@ -141,8 +152,7 @@ PolicyModel::Refusal PolicyModel::CheckWrite(const Command& command) {
   }
   if (approvals == 0) return std::nullopt;
   if (command.bypass_reason().empty()) return Error::kReviewNeeded;
-  if (!command.by_server() && command.header().username() != "root")
-    return Error::kPermissionDenied;
+  if (!command.by_server() && !IsAdministrator(command.header())) return Error::kPermissionDenied;
   model_.reviews[model_.revision() + 1].set_bypass_reason(command.bypass_reason());
   return std::nullopt;
 }
@@ -174,20 +184,20 @@ PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space
   const datum::policy::ApproveRequest& request = command.policy().approve();
   const etcdserverpb::TxnRequest& plan = proposed->command.txn();
   if (request.digest() != proposed->command.policy().propose().digest()) return Error::kOtherDigest;
-  std::vector<std::string> approvers = proposed->approvers;
-  const bool repeats = std::ranges::count(approvers, user) > 0;
+  std::vector<Sender> approvers = proposed->approvers;
+  const bool repeats = std::ranges::count(NamesOf(approvers), user) > 0;
   const Proposal::State state = proposed->StateAt(command.time_ms());
   if (state == Proposal::OUTDATED || (state == Proposal::WRITTEN && repeats)) return std::nullopt;
   if (state != Proposal::OPEN) return Error::kProposalClosed;
-  if (!allows_(proposed->author(), plan)) return Error::kAuthorLacksRights;
+  if (!allows_(proposed->command.header(), plan)) return Error::kAuthorLacksRights;
   if (!IsCurrent(plan)) {
     proposed->state = Proposal::OUTDATED;
     return std::nullopt;
   }
   if (const Refusal refusal = CheckPuts(proposed->command, command.checked_edition()))
     return refusal;
-  std::erase_if(approvers, [&](const std::string& each) { return !allows_(each, plan); });
-  if (!repeats) approvers.push_back(user);
+  std::erase_if(approvers, [&](const Sender& each) { return !allows_(each, plan); });
+  if (!repeats) approvers.push_back(command.header());
   const auto is_approved = [&](const auto& each) {
     return ApprovalsOf(each.key()) <= std::ssize(approvers);
   };
@@ -200,7 +210,7 @@ PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space
     if (model_.revision() > before) {
       datum::config::Review& review = model_.reviews[model_.revision()];
       review.set_proposal(request.id());
-      review.mutable_approvers()->Assign(approvers.begin(), approvers.end());
+      for (const Sender& each : approvers) review.add_approvers(each.username());
     }
   }
   proposed->approvers = approvers;
@@ -210,7 +220,8 @@ PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space
 PolicyModel::Refusal PolicyModel::Close(const Command& command, Proposed* proposed) {
   const std::string& user = command.header().username();
   const bool rejects = command.policy().has_reject();
-  if (!rejects && user != proposed->author() && user != "root") return Error::kPermissionDenied;
+  if (!rejects && user != proposed->author() && !IsAdministrator(command.header()))
+    return Error::kPermissionDenied;
   const Proposal::State wanted = rejects ? Proposal::REJECTED : Proposal::WITHDRAWN;
   const bool repeats = proposed->state == wanted && proposed->closed_by == user;
   if (!repeats && proposed->StateAt(command.time_ms()) != Proposal::OPEN)
@@ -237,7 +248,8 @@ PolicyModel::Refusal PolicyModel::Apply(const Command& command, bool has_space) 
   }
   const std::string& user = command.header().username();
   const int64_t id = wanted.approve().id() + wanted.reject().id() + wanted.withdraw().id();
-  if (id < 1 || proposals_[id - 1].is_forgotten || !allows_(user, proposals_[id - 1].command.txn()))
+  if (id < 1 || proposals_[id - 1].is_forgotten ||
+      !allows_(command.header(), proposals_[id - 1].command.txn()))
     return Error::kProposalNotFound;
   Proposed* const proposed = &proposals_[id - 1];
   if (!wanted.has_withdraw() && user == proposed->author()) return Error::kOwnProposal;
@@ -249,7 +261,8 @@ absl::Status PolicyModel::CheckState(const KvMachine& machine) const {
   for (const auto& [name, policy] : policies_) wanted += policy.DebugString();
   for (const Proposed& each : proposals_) {
     if (each.is_forgotten) continue;
-    absl::StrAppend(&wanted, each.state, each.author(), absl::StrJoin(each.approvers, ","), "\n");
+    absl::StrAppend(&wanted, each.state, each.author(), absl::StrJoin(NamesOf(each.approvers), ","),
+                    "\n");
   }
   return machine.WithView([&](const std::shared_ptr<const View>& view) {
     std::string found;

@@ -25,15 +25,16 @@ class PolicyModel {
  public:
   using Command = etcdserverpb::InternalRaftRequest;
   using Refusal = std::optional<Error>;
-  // True if the user may read and write the keys of the plan.
-  using Allows = std::function<bool(const std::string& user, const etcdserverpb::TxnRequest& plan)>;
+  using Sender = etcdserverpb::RequestHeader;
+  // True if the sender may read and write the keys of the plan.
+  using Allows = std::function<bool(const Sender& sender, const etcdserverpb::TxnRequest& plan)>;
 
   // Both must outlive this.
   PolicyModel(VersionModel* model, base::Random* random, Allows allows)
       : model_(*model), random_(*random), allows_(std::move(allows)) {}
 
   // Changes a policy or a proposal.
-  Command NextCommand(const std::string& user, RandomRequests* requests);
+  Command NextCommand(const Sender& sender, RandomRequests* requests);
   // Adds what the member does that takes a client's request. It may lag behind.
   void AddChecks(Command* request);
 
@@ -47,7 +48,7 @@ class PolicyModel {
   struct Proposed {
     Command command;
     datum::policy::Proposal::State state = datum::policy::Proposal::OPEN;
-    std::vector<std::string> approvers;
+    std::vector<Sender> approvers;
     std::string closed_by;
     bool is_forgotten = false;
 

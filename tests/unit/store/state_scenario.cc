@@ -283,6 +283,7 @@ absl::Status StateScenario::Review() {
     Append(guards_.NextPolicyCommand(&requests_));
     if (model_.revision() > before) ++happened_["approved write"];
     if (random_.Chance(0.3)) Append(guards_.FromClient(requests_.Next(), retains_));
+    if (random_.Chance(0.3)) Append(guards_.FromOutside(requests_.Next(), retains_));
   }
   RETURN_IF_ERROR(On(Thread::kApply, [&] { return CatchUp(); }));
   return guards_.policies().CheckState(*machine_);
