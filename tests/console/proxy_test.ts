@@ -43,9 +43,10 @@ async function behind(cluster: Cluster, location: string, visit: (site: string) 
   );
   const port = 20_000 + (process.pid % 10_000);
   const server = location.replaceAll("http://127.0.0.1:2379", cluster.members[0].url);
+  // As root, nginx gives its folders to "nobody", whom own_network.sh's user namespace lacks.
   writeFileSync(
     `${home}/conf`,
-    `daemon off; master_process off; pid pid; events {}
+    `user root; daemon off; master_process off; pid pid; events {}
     http { access_log off; ${paths.join("")} server { listen 127.0.0.1:${port}; ${server} } }`,
   );
   const nginx = spawn("nginx", ["-p", home, "-c", "conf", "-e", "stderr"], { stdio: "inherit" });
