@@ -95,7 +95,10 @@ async function lease(client) {
     assert.strictEqual(await insist('get', () => client.get('npm/lease').string()), 'kept',
       'a lease that is kept alive');
   }
-  await insist('revoke', () => kept.revoke());
+  await insist('revoke', () => kept.revoke().catch((error) => {
+    // If a kill takes the answer, the next attempt finds no lease.
+    if (!error.message.includes('requested lease not found')) throw error;
+  }));
   assert.strictEqual(await insist('get', () => client.get('npm/lease').string()), null,
     'a lease that was revoked');
 }

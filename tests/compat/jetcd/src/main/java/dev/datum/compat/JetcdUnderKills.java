@@ -14,6 +14,7 @@ import io.etcd.jetcd.options.PutOption;
 import io.etcd.jetcd.options.WatchOption;
 import io.etcd.jetcd.support.CloseableClient;
 import io.etcd.jetcd.watch.WatchEvent;
+import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,7 +116,7 @@ public final class JetcdUnderKills {
     check(insist(() -> client.getLeaseClient().timeToLive(kept, keys)).getKeys().size() == 1,
         "the lease has one key");
     renewing.close();
-    insist(() -> client.getLeaseClient().revoke(kept));
+    revoke(kept);
     check(insist(() -> client.getKVClient().get(bytes("jetcd/lease"))).getCount() == 0,
         "a lease that was revoked takes its key along");
   }
@@ -129,7 +130,7 @@ public final class JetcdUnderKills {
     check(!waiting.isDone() || waiting.isCompletedExceptionally(), "the second waits");
     insist(() -> client.getLockClient().unlock(key));
     insist(() -> client.getLockClient().lock(bytes("jetcd/lock"), second));
-    insist(() -> client.getLeaseClient().revoke(second));
+    revoke(second);
   }
 
   private void election() throws Exception {
@@ -143,6 +144,14 @@ public final class JetcdUnderKills {
     check(insist(() -> client.getElectionClient().leader(name)).getKv().getValue()
         .equals(bytes("again")), "what was proclaimed is told");
     insist(() -> client.getElectionClient().resign(won.getLeader()));
+  }
+
+  /** If a kill takes the answer, the next attempt finds no lease. */
+  private void revoke(long lease) throws Exception {
+    insist(() -> client.getLeaseClient().revoke(lease).exceptionallyCompose(error ->
+        Status.fromThrowable(error).getCode() == Status.Code.NOT_FOUND
+            ? CompletableFuture.completedFuture(null)
+            : CompletableFuture.failedFuture(error)));
   }
 
   /** Repeats a call until it succeeds. Only for calls that may run twice. */
