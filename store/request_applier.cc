@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "base/version.h"
 #include "glog/logging.h"
+#include "store/ancestry/ancestry.h"
 #include "store/auth/auth_change.h"
 #include "store/auth/rights.h"
 #include "store/auth/sender.h"
@@ -49,7 +50,7 @@ void AddAlarm(const Alarm& alarm, etcdserverpb::AlarmResponse* response) {
 // An operator must still be able to log in and look around.
 bool PassesFence(const etcdserverpb::InternalRaftRequest& request) {
   return request.has_fence() || request.has_authenticate() || request.has_token_uses() ||
-         request.has_alarm();
+         request.has_alarm() || request.has_ancestry();
 }
 
 }  // namespace
@@ -116,6 +117,7 @@ absl::Status RequestApplier::Dispatch(const etcdserverpb::InternalRaftRequest& r
   if (request.has_limit_remove()) return RemoveLimit(request.limit_remove());
   if (request.has_retention()) return ChangeRetention(request.retention());
   if (request.has_fence()) return SetFence(request.fence());
+  if (request.has_ancestry()) return SetAncestry(request.ancestry());
   return base::NewerDataError("the command is unknown");
 }
 
@@ -187,6 +189,18 @@ absl::Status RequestApplier::ChangeRetention(const datum::retention::Command& co
 absl::Status RequestApplier::SetFence(bool fenced) {
   RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
   cluster_->SetFence(fenced, pending_);
+  return absl::OkStatus();
+}
+
+// A sender that has lost the race reads the record again.
+absl::Status RequestApplier::SetAncestry(const std::string& record) {
+  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
+  ASSIGN_OR_RETURN(const Ancestry present, ReadAncestry(*pending_));
+  Ancestry next;
+  if (!next.ParseFromString(record)) return ErrorStatus(Error::kUndecodable);
+  if (next.edition() == present.edition() + 1) {
+    pending_->Put(Family::kApplied, kAncestryName, pending_->Copy(record));
+  }
   return absl::OkStatus();
 }
 

@@ -71,6 +71,7 @@ class RequestApplier {
   absl::Status RemoveLimit(const datum::limits::LimitRemoveRequest& request);
   absl::Status ChangeRetention(const datum::retention::Command& command);
   absl::Status SetFence(bool fenced);
+  absl::Status SetAncestry(const std::string& record);
   absl::Status ChangePolicies(const datum::policy::Command& command);
   absl::Status ChangeProposal(const etcdserverpb::InternalRaftRequest& request);
   // A Review::WritePlan.

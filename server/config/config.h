@@ -72,7 +72,7 @@ struct ArchiveConfig {
   std::string identity_file;
 };
 
-// See server/restoring/cluster_restore.h.
+// See server/start/restore_rules.h.
 struct RestoreConfig {
   // Empty: none.
   std::string id;
@@ -127,6 +127,8 @@ struct Config {
   bool join_as_learner = false;
   // The process does only that, and serves nothing.
   bool remove_unlisted_members = false;
+  // The process only prints what it would do.
+  bool dry_run = false;
   uint64_t max_learners = 1;
   bool learner_serves = false;
   bool avoid_leadership = false;

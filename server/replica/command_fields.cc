@@ -73,6 +73,7 @@ std::span<const NewField> NewFields() {
       {"etcdserverpb.InternalRaftRequest.policy", store::kFormatOfPolicies},
       {"etcdserverpb.InternalRaftRequest.checked_edition", store::kFormatOfPolicies},
       {"etcdserverpb.InternalRaftRequest.bypass_reason", store::kFormatOfPolicies},
+      {"etcdserverpb.InternalRaftRequest.ancestry", store::kFormatOfAncestry},
   };
   return kFields;
 }

@@ -146,6 +146,7 @@ absl::Status EtcdSnapshot::AddOwnBuckets() {
   SavedState state{view_->format, revision(), view_->numbers.compact_revision,
                    versions_.present_keys()};
   ASSIGN_OR_RETURN(state.limits, ReadLimits(*view_->reader));
+  ASSIGN_OR_RETURN(state.ancestry, ReadAncestry(*view_->reader));
   file_.AddBucket(kStateBucket, FillWith(StateBucketOf(state)));
   if (view_->policy->was_used()) {
     file_.AddBucket(kPolicyBucket, [this](TreeWriter* tree, bool) {

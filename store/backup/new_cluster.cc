@@ -27,9 +27,8 @@ absl::StatusOr<std::string> ReadNamed(const Reader& state, std::string_view name
   return record;
 }
 
-}  // namespace
-
-absl::Status BumpRevision(const ImportOptions& options, AppliedRecord* numbers) {
+absl::Status BumpRevision(const ImportOptions& options, int64_t highest, AppliedRecord* numbers) {
+  if (options.bump_revision > 0) numbers->revision = std::max(numbers->revision, highest);
   if (options.bump_revision > std::max<int64_t>(kBumpedRevisionMax - numbers->revision, 0)) {
     return absl::InvalidArgumentError(
         absl::StrCat("--bump-revision: the revision must stay below ", kBumpedRevisionMax));
@@ -40,6 +39,19 @@ absl::Status BumpRevision(const ImportOptions& options, AppliedRecord* numbers) 
   numbers->compacted_at = numbers->revision;
   numbers->size_offset = numbers->live_bytes - numbers->written_bytes;
   return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Ancestry> BeginHistory(const ImportOptions& options, const Ancestry& parent,
+                                      AppliedRecord* numbers, PendingWrites* pending) {
+  Ancestry next = SuccessorOf(parent, options.known);
+  RETURN_IF_ERROR(BumpRevision(options, next.highest_revision(), numbers));
+  // A file of etcd or of an older format gives the state that older releases make of it.
+  if (next.ByteSizeLong() == 0) return next;
+  if (next.origin() == Ancestry::UNKNOWN) next.set_origin(Ancestry::RESTORED);
+  pending->Put(Family::kApplied, kAncestryName, pending->Copy(next.SerializeAsString()));
+  return next;
 }
 
 void WriteCluster(const ImportOptions& options, PendingWrites* pending) {
@@ -61,13 +73,14 @@ absl::StatusOr<Imported> BeginCluster(const ImportOptions& options, std::string_
   ASSIGN_OR_RETURN(AppliedRecord numbers, ReadAppliedRecord(*engine));
   ASSIGN_OR_RETURN(const std::string old_first_state, ReadNamed(*engine, kFirstStateName));
   const std::string first_state = EncodeFirstState(options.first_state);
+  ASSIGN_OR_RETURN(Ancestry ancestry, ReadAncestry(*engine));
   if (old_first_state != first_state) {
-    RETURN_IF_ERROR(BumpRevision(options, &numbers));
+    PendingWrites pending(engine);
+    ASSIGN_OR_RETURN(ancestry, BeginHistory(options, ancestry, &numbers, &pending));
     numbers.applied = options.position;
     numbers.state_hash = 0;
     numbers.digest = {};
 
-    PendingWrites pending(engine);
     ClusterRecord old_cluster;
     RETURN_IF_ERROR(old_cluster.Load(*engine));
     old_cluster.DeleteRecords(&pending);
@@ -80,8 +93,10 @@ absl::StatusOr<Imported> BeginCluster(const ImportOptions& options, std::string_
     engine->Flush();
     RETURN_IF_ERROR(engine->damage());
   }
-  return Imported{
-      .revision = numbers.revision, .compact_revision = numbers.compact_revision, .format = format};
+  return Imported{.revision = numbers.revision,
+                  .compact_revision = numbers.compact_revision,
+                  .format = format,
+                  .ancestry = ancestry};
 }
 
 absl::StatusOr<std::string> ReadLineage(const Reader& state) {

@@ -23,7 +23,8 @@ namespace store {
 inline constexpr raft::LogPosition kFirstPosition{raft::Term(1), raft::Index(1)};
 
 // The two steps that an import shares with BeginCluster.
-absl::Status BumpRevision(const ImportOptions& options, AppliedRecord* numbers);
+absl::StatusOr<Ancestry> BeginHistory(const ImportOptions& options, const Ancestry& parent,
+                                      AppliedRecord* numbers, PendingWrites* pending);
 void WriteCluster(const ImportOptions& options, PendingWrites* pending);
 
 // Replaces the members and the position of the state in `engine`, and flushes. The result is that

@@ -198,7 +198,10 @@ class Importer {
     if (saved_.has_value()) {
       numbers_.revision = std::max(numbers_.revision, saved_->revision);
     }
-    return BumpRevision(options_, &numbers_);
+    ASSIGN_OR_RETURN(
+        imported_.ancestry,
+        BeginHistory(options_, saved_.value_or(SavedState()).ancestry, &numbers_, &pending_));
+    return absl::OkStatus();
   }
 
   absl::Status TakeFirstState() {

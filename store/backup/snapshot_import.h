@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "base/progress.h"
 #include "base/version.h"
+#include "store/ancestry/ancestry.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/engine/engine.h"
 #include "store/members/cluster_record.h"
@@ -33,8 +34,8 @@ struct ImportOptions {
   std::vector<Alarm> alarms;
   // The position of the new state.
   raft::LogPosition position;
-  // Added to the revision. So the revisions that clients have seen after the snapshot was taken are
-  // not used again for other changes.
+  // Added to the highest revision that is known. So the revisions that clients have seen after the
+  // snapshot was taken are not used again for other changes.
   int64_t bump_revision = 0;
   // Marks all revisions in the file as compacted, so that watchers notice the restore.
   bool mark_compacted = false;
@@ -49,6 +50,8 @@ struct ImportOptions {
   // See first_state.h. 0: the hash of the content.
   uint64_t first_state = 0;
   base::OnProgress on_progress = base::IgnoreProgress;
+  // For SuccessorOf. Without an origin, the history counts as restored.
+  Ancestry known;
 };
 
 struct Imported {
@@ -62,6 +65,7 @@ struct Imported {
   base::Format format = base::kUnstatedFormat;
   // The file states no format, and has got the newest one because of its size.
   bool is_raised = false;
+  Ancestry ancestry;
 };
 
 // Writes the state into `engine`, which must be empty, and flushes it.

@@ -24,6 +24,7 @@ bool Parse(std::string_view key, const std::string& value, SavedState* state) {
   for (const auto& [name, number] : kNumbers) {
     if (key == name) return absl::SimpleAtoi(value, &(state->*number));
   }
+  if (key == kAncestryName) return state->ancestry.ParseFromString(value);
   return !key.starts_with(kLimitPrefix) || state->limits.emplace_back().ParseFromString(value);
 }
 
@@ -35,6 +36,8 @@ std::map<std::string, std::string> StateBucketOf(const SavedState& state) {
   for (const LimitState& limit : state.limits) {
     bucket[kLimitPrefix + limit.limit().name()] = limit.SerializeAsString();
   }
+  if (state.ancestry.ByteSizeLong() > 0)
+    bucket[std::string(kAncestryName)] = state.ancestry.SerializeAsString();
   return bucket;
 }
 

@@ -5,6 +5,7 @@
 //
 //   datumState   "format", "revision", "compactRevision", "keys" -> a decimal number
 //                "limit/" name -> datum.limits.LimitState
+//                "ancestry" -> datum.ancestry.Ancestry
 //
 // Threads: one. Errors: those of the file's reads; DataLoss.
 
@@ -18,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/version.h"
+#include "store/ancestry/ancestry.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/kv/limit_table.h"
 
@@ -32,6 +34,7 @@ struct SavedState {
   int64_t compact_revision = kNeverCompacted;
   int64_t keys = 0;
   std::vector<LimitState> limits;
+  Ancestry ancestry;
 };
 
 std::map<std::string, std::string> StateBucketOf(const SavedState& state);

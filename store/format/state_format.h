@@ -35,6 +35,10 @@ inline constexpr base::Format kFormatOfFence = 6;
 inline constexpr base::Format kFormatOfOutsideUsers = 6;
 // From this format on, there are policies and proposals.
 inline constexpr base::Format kFormatOfPolicies = 6;
+// From this format on, a history has an identity.
+inline constexpr base::Format kFormatOfAncestry = 7;
+// From this format on, the state remembers root's former passwords.
+inline constexpr base::Format kFormatOfFormerPasswords = 7;
 
 std::string EncodeFormat(base::Format format);
 

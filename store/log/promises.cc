@@ -18,6 +18,7 @@ constexpr char kIdentity[] = "identity";
 constexpr char kBootCount[] = "boot_count";
 constexpr char kCurrentState[] = "current_state";
 constexpr char kConfiguration[] = "configuration";
+constexpr char kNotes[] = "notes";
 
 // Sets *found to whether the record exists.
 absl::Status ReadRecord(const MetaRecords& records, const char* name,
@@ -64,6 +65,9 @@ absl::StatusOr<std::unique_ptr<Promises>> Promises::Load(std::unique_ptr<MetaSto
   promises->configuration_ = {
       raft::Index(configuration.index()),
       raft::Configuration(NodeIds(configuration.voters()), NodeIds(configuration.learners()))};
+  if (const auto notes = records.find(kNotes); notes != records.end())
+    promises->notes_ = notes->second;
+
   datum::disk::BootCount boots;
   RETURN_IF_ERROR(ReadRecord(records, kBootCount, &boots, &found));
   promises->boots_ = boots.boots();
@@ -97,6 +101,12 @@ void Promises::RaiseTerm(raft::Term term) {
 void Promises::SaveIdentity(const datum::disk::Identity& identity) {
   meta_->PutDurably(kIdentity, identity.SerializeAsString());
   identity_ = identity;
+}
+
+void Promises::SaveNotes(std::string notes) {
+  if (notes == notes_) return;
+  meta_->PutDurably(kNotes, notes);
+  notes_ = std::move(notes);
 }
 
 void Promises::SaveConfiguration(raft::Index index, const raft::Configuration& configuration) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -41,6 +42,10 @@ class Promises final : public raft::PromiseStore {
   // Empty until SaveIdentity was called in this data directory.
   const std::optional<datum::disk::Identity>& identity() const { return identity_; }
   void SaveIdentity(const datum::disk::Identity& identity);
+
+  // An encoded datum.start.Notes, or nothing. Threads: one at a time.
+  const std::string& notes() const { return notes_; }
+  void SaveNotes(std::string notes);
 
   // Increases the boot number durably and returns it. The first boot has the number `first`. The
   // result is always higher than HardState::later_boot.
@@ -79,6 +84,7 @@ class Promises final : public raft::PromiseStore {
   raft::HardState hard_state_;
   std::optional<datum::disk::Identity> identity_;
   IndexedConfiguration configuration_;
+  std::string notes_;
   uint64_t boots_ = 0;
   mutable std::mutex state_mutex_;
   // Protected by state_mutex_.

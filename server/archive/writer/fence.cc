@@ -2,12 +2,9 @@
 
 #include "server/archive/writer/fence.h"
 
-#include <future>
-#include <memory>
-
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "server/replica/errors.h"
+#include "server/replica/ancestry_change.h"
 #include "store/format/state_format.h"
 
 namespace server::archive {
@@ -23,15 +20,7 @@ absl::Status SetFence(const Gate& gate, bool fenced) {
   }
   etcdserverpb::InternalRaftRequest command;
   command.set_fence(fenced);
-  command.set_by_server(true);
-  const auto promise = std::make_shared<std::promise<absl::Status>>();
-  gate.replica().Publish(
-      command.SerializeAsString(), gate.Now() + gate.options().request_timeout,
-      [promise](const raft::PublishOutcome& outcome) {
-        const bool is_applied = outcome.kind == raft::PublishOutcome::Kind::kApplied;
-        promise->set_value(is_applied ? outcome.result.status : FromPublish(outcome.kind, false));
-      });
-  return promise->get_future().get();
+  return PublishAsServer(gate, command);
 }
 
 absl::Status NotAStandby() {

@@ -51,7 +51,7 @@ const std::set<std::string> kWithoutRecords = {
     "auth_role_revoke_permission",
     // The cluster.
     "cluster_version_set", "cluster_member_attr_set", "downgrade_info_set",
-    "downgrade_version_test", "fence"};
+    "downgrade_version_test", "fence", "ancestry"};
 
 std::string WithSender(const std::string& command) {
   return command + " time_ms: 1234 header { username: 'root' }";

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/ancestry/ancestry.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+
+namespace store {
+namespace {
+
+template <typename Item, typename List>
+void AddOnce(Item item, List* list) {
+  if (std::ranges::count(*list, item) > 0) return;
+  *list->Add() = std::move(item);
+  if (list->size() > kAncestryItemsMax) list->erase(list->begin());
+}
+
+}  // namespace
+
+absl::StatusOr<Ancestry> ReadAncestry(const Reader& state) {
+  Ancestry ancestry;
+  bool is_valid = true;
+  const auto parse = [&](std::string_view bytes) {
+    is_valid = ancestry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  };
+  RETURN_IF_ERROR(state.Get(Family::kApplied, kAncestryName, parse).status());
+  if (!is_valid) return absl::DataLossError("the record of the ancestry cannot be decoded");
+  return ancestry;
+}
+
+Ancestry SuccessorOf(const Ancestry& parent, const Ancestry& known) {
+  Ancestry next;
+  next.set_origin(known.origin());
+  next.set_archive_id(known.archive_id());
+  next.set_voters_awaited(known.voters_awaited());
+  next.set_edition(parent.edition());
+  *next.mutable_ancestors() = parent.ancestors();
+  if (parent.id() != 0) AddOnce(parent.id(), next.mutable_ancestors());
+  LearnFrom(parent, &next);
+  LearnFrom(known, &next);
+  return next;
+}
+
+Ancestry AncestryIn(uint64_t cluster_id, const Ancestry& recorded) {
+  if (recorded.id() == 0 || recorded.cluster_id() == cluster_id) return recorded;
+  Ancestry forced;
+  forced.set_origin(Ancestry::FORCED);
+  forced.set_archive_id(recorded.archive_id());
+  return SuccessorOf(recorded, forced);
+}
+
+void LearnFrom(const Ancestry& other, Ancestry* ancestry) {
+  for (const std::string& id : other.restore_ids()) AddOnce(id, ancestry->mutable_restore_ids());
+  for (const uint64_t id : other.replaced()) AddOnce(id, ancestry->mutable_replaced());
+  ancestry->set_highest_revision(std::max(ancestry->highest_revision(), other.highest_revision()));
+}
+
+bool HasRestore(const Ancestry& ancestry, const std::string& restore_id) {
+  return std::ranges::count(ancestry.restore_ids(), restore_id) > 0;
+}
+
+bool DescendsFrom(const Ancestry& later, const Ancestry& earlier) {
+  return earlier.id() != 0 && std::ranges::count(later.ancestors(), earlier.id()) > 0;
+}
+
+bool HasReplaced(const Ancestry& later, const Ancestry& earlier) {
+  return earlier.id() != 0 && std::ranges::count(later.replaced(), earlier.id()) > 0;
+}
+
+std::string HistoryText(const Ancestry& ancestry) {
+  std::string text =
+      ancestry.id() == 0 ? "unknown" : absl::StrCat(absl::Hex(ancestry.id(), absl::kZeroPad16));
+  if (ancestry.origin() == Ancestry::UNKNOWN) return text;
+  absl::StrAppend(&text, " (", absl::AsciiStrToLower(Ancestry::Origin_Name(ancestry.origin())));
+  if (!ancestry.ancestors().empty())
+    absl::StrAppend(&text, " from ", absl::Hex(*ancestry.ancestors().rbegin(), absl::kZeroPad16));
+  return text + ")";
+}
+
+}  // namespace store
