@@ -8,7 +8,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.datum</groupId>
   <artifactId>datum-client</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
 
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
@@ -104,7 +104,7 @@
             </configuration>
           </execution>
           <execution>
-            <id>first-version</id>
+            <id>earlier-versions</id>
             <phase>package</phase>
             <goals><goal>copy-resources</goal></goals>
             <configuration>
@@ -156,6 +156,16 @@
             <configuration>
               <file>${project.build.directory}/${project.build.finalName}.jar</file>
               <pomFile>${project.build.directory}/first-version.pom</pomFile>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- Applications that name the version 0.3.0 get this jar. -->
+            <id>version-0.3</id>
+            <phase>install</phase>
+            <goals><goal>install-file</goal></goals>
+            <configuration>
+              <file>${project.build.directory}/${project.build.finalName}.jar</file>
+              <pomFile>${project.build.directory}/version-0.3.pom</pomFile>
             </configuration>
           </execution>
         </executions>

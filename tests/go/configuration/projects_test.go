@@ -101,18 +101,24 @@ func newGoProject(t testing.TB) string {
 func newJavaProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer("</dependencies>", jetcd), "client/java/README.md")
 	build(t, project, "Probe.java", "App.java")
-	// Applications of the first releases name the version 0.1.0, and must get the same jars.
-	shell(t, project, `sed '/datum-client/{n;s/>.*</>0.1.0</}' pom.xml >first.xml; grep -q '>0.1.0<' first.xml
-			flock ~/.m2/datum.lock mvn --batch-mode -q -f first.xml -DoutputDirectory=first \
-				org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
-			diff -r lib first`, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	getsTheSameJars(t, project, "datum-client", "0.1.0")
+	getsTheSameJars(t, project, "datum-client", "0.3.0")
 	return project
+}
+
+// getsTheSameJars checks an application that still names the version of an earlier release.
+func getsTheSameJars(t testing.TB, project, artifact, version string) {
+	shell(t, project, fmt.Sprintf(`sed '/%s/{n;s/>.*</>%[2]s</}' pom.xml >earlier.xml; grep -q '>%[2]s<' earlier.xml
+			flock ~/.m2/datum.lock mvn --batch-mode -q -f earlier.xml -DoutputDirectory=lib-%[2]s \
+				org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+			diff -r lib lib-%[2]s`, artifact, version), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 }
 
 // The folder lib has the Spring Boot of the README, and lib3 has version 3.
 func newSpringProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer(), "client/spring/README.md")
 	build(t, project, "Pool.java")
+	getsTheSameJars(t, project, "datum-spring-boot-starter", "0.3.0")
 	shell(t, project, `mv shop/* classes/shop
 		sed '/starter-parent/{n;s/>.*</>3.5.16</}' pom.xml >three.xml; grep -q '>3.5.16<' three.xml
 		flock ~/.m2/datum.lock mvn --batch-mode -q -f three.xml -DoutputDirectory=lib3 \
