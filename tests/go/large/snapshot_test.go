@@ -31,7 +31,7 @@ func waitForLine(t *testing.T, member *launcher.Member, line string) {
 
 // fillAndRelease writes more than a segment of the log, and waits until only the last one is left.
 func fillAndRelease(t *testing.T, member *launcher.Member, store Store) {
-	waitForLine(t, member, "cluster format in use format=6")
+	waitForLine(t, member, "cluster format in use format=7")
 	must.Succeed(t, store.Fill(t.Context()))
 	must.Succeed(t, store.Age(t.Context(), 0))
 	must.Happen(t, "the release of the log", func() bool {

@@ -21,7 +21,7 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 	output, err := exec.Command(os.Getenv(launcher.ServerVariable), "--version").Output()
 	must.Succeed(t, err)
 	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
-		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 6\n$`
+		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 7\n$`
 	if !regexp.MustCompile(wanted).Match(output) {
 		t.Errorf("--version prints\n%s", output)
 	}
@@ -30,8 +30,8 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	cluster := launcher.ForTest(t, 3)
 	for _, member := range cluster.Members {
-		waitForLine(t, member, "cluster format in use format=6")
-		for _, name := range []string{"format-6", "lock/lock"} {
+		waitForLine(t, member, "cluster format in use format=7")
+		for _, name := range []string{"format-7", "lock/lock"} {
 			_, err := os.Stat(filepath.Join(member.DataDir(), name))
 			must.Succeed(t, err)
 		}
@@ -49,7 +49,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	must.Happen(t, "the status shows the stopped member", func() bool {
 		return strings.Contains(datumctl(t, endpoints, "cluster", "status"), "n3, not connected")
 	})
-	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 6\n" {
+	if said := datumctl(t, endpoints, "cluster", "upgrade"); said != "Cluster format is already 7\n" {
 		t.Errorf("cluster upgrade said %q", said)
 	}
 }
@@ -57,7 +57,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
 	client, wiped := clientOf(t, cluster.Member(0)), cluster.Member(2)
-	waitForLine(t, wiped, "cluster format in use format=6")
+	waitForLine(t, wiped, "cluster format in use format=7")
 	must.Succeed(t, wiped.Stop())
 	must.Succeed(t, wiped.Wipe())
 	// The first segment of the log has the entry that raised the format.
@@ -80,7 +80,7 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	}
 	must.Succeed(t, wiped.Restart())
 	waitForLine(t, wiped, "snapshot received")
-	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-6"))
+	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-7"))
 	must.Succeed(t, err)
 }
 
@@ -104,7 +104,7 @@ func waitForConnections(t *testing.T, member *launcher.Member) {
 func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 	cluster := stoppedInFormat1(t)
 	first := cluster.Member(0)
-	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-6"), nil, 0o600))
+	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-7"), nil, 0o600))
 	must.Succeed(t, cluster.RestartAll())
 	endpoints := "--endpoints=" + first.Endpoint()
 	waitForConnections(t, first)
@@ -147,9 +147,9 @@ func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 	must.Succeed(t, setLogVersion(3))
 	expectRefusal("has a later version of the log's format")
 	must.Succeed(t, setLogVersion(2))
-	stated := filepath.Join(member.DataDir(), "format-7")
+	stated := filepath.Join(member.DataDir(), "format-8")
 	must.Succeed(t, os.WriteFile(stated, nil, 0o600))
-	expectRefusal("has format 7")
+	expectRefusal("has format 8")
 	must.Succeed(t, os.Remove(stated))
 
 	must.Succeed(t, member.Restart())

@@ -109,7 +109,7 @@ func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
 	}
 	must.Succeed(t, cluster.RestartAll())
 	for _, member := range cluster.Members {
-		waitForLine(t, member, "cluster format in use format=6")
+		waitForLine(t, member, "cluster format in use format=7")
 		if strings.Contains(member.LogOfThisProcess(), "flag ignored") {
 			t.Errorf("%s warns without a reason", member.Name)
 		}
