@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "store/auth/auth_record.h"
+#include "store/auth/former_passwords.h"
 #include "store/format/errors.h"
 #include "store/format/keys.h"
 
@@ -238,6 +239,9 @@ absl::Status AuthChange::ChangePassword(
   const auto found = view_.users.find(request.name());
   if (found == view_.users.end()) return ErrorStatus(Error::kUserNotFound);
   AuthView::User user = *found->second;
+  if (request.name() == kRootName) {
+    RETURN_IF_ERROR(AddFormerPassword(user.record.password(), pending_));
+  }
   if (!user.record.options().no_password()) user.record.set_password(request.hashedpassword());
   CountChange();
   user.since = view_.revision;

@@ -13,6 +13,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/auth/former_passwords.h"
 #include "store/backup/key_bucket.h"
 #include "store/backup/origin_bucket.h"
 #include "store/backup/policy_bucket.h"
@@ -147,6 +148,8 @@ absl::Status EtcdSnapshot::AddOwnBuckets() {
                    versions_.present_keys()};
   ASSIGN_OR_RETURN(state.limits, ReadLimits(*view_->reader));
   ASSIGN_OR_RETURN(state.ancestry, ReadAncestry(*view_->reader));
+  const auto keep = [&](std::string_view record) { state.former_passwords = record; };
+  RETURN_IF_ERROR(view_->reader->Get(Family::kAuth, kFormerPasswordsName, keep).status());
   file_.AddBucket(kStateBucket, FillWith(StateBucketOf(state)));
   if (view_->policy->was_used()) {
     file_.AddBucket(kPolicyBucket, [this](TreeWriter* tree, bool) {

@@ -16,6 +16,7 @@
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd_snapshot.pb.h"
 #include "store/auth/auth_record.h"
+#include "store/auth/former_passwords.h"
 #include "store/backup/first_state.h"
 #include "store/backup/key_bucket.h"
 #include "store/backup/new_cluster.h"
@@ -105,6 +106,8 @@ class Importer {
     imported_.format = static_cast<base::Format>(
         std::clamp<int64_t>(saved_->format, options_.format, base::kNewestFormat));
     numbers_.compact_revision = std::max(numbers_.compact_revision, saved_->compact_revision);
+    if (!saved_->former_passwords.empty())
+      Put(Family::kAuth, kFormerPasswordsName, saved_->former_passwords);
     // Their uses are counted again, because etcd may have changed the keys.
     for (const LimitState& state : saved_->limits) {
       RETURN_IF_ERROR(limits_.Set(state.limit(), {}, &pending_));

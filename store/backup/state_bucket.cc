@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "store/auth/former_passwords.h"
 
 namespace store {
 namespace {
@@ -25,6 +26,7 @@ bool Parse(std::string_view key, const std::string& value, SavedState* state) {
     if (key == name) return absl::SimpleAtoi(value, &(state->*number));
   }
   if (key == kAncestryName) return state->ancestry.ParseFromString(value);
+  if (key == kFormerPasswordsName) state->former_passwords = value;
   return !key.starts_with(kLimitPrefix) || state->limits.emplace_back().ParseFromString(value);
 }
 
@@ -38,6 +40,8 @@ std::map<std::string, std::string> StateBucketOf(const SavedState& state) {
   }
   if (state.ancestry.ByteSizeLong() > 0)
     bucket[std::string(kAncestryName)] = state.ancestry.SerializeAsString();
+  if (!state.former_passwords.empty())
+    bucket[std::string(kFormerPasswordsName)] = state.former_passwords;
   return bucket;
 }
 

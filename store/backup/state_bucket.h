@@ -6,6 +6,7 @@
 //   datumState   "format", "revision", "compactRevision", "keys" -> a decimal number
 //                "limit/" name -> datum.limits.LimitState
 //                "ancestry" -> datum.ancestry.Ancestry
+//                "formerRootPasswords" -> the record of store/auth/former_passwords.h
 //
 // Threads: one. Errors: those of the file's reads; DataLoss.
 
@@ -35,6 +36,7 @@ struct SavedState {
   int64_t keys = 0;
   std::vector<LimitState> limits;
   Ancestry ancestry;
+  std::string former_passwords;
 };
 
 std::map<std::string, std::string> StateBucketOf(const SavedState& state);
