@@ -19,7 +19,7 @@ const google::protobuf::Message& RootChange::request() const {
 
 absl::StatusOr<std::optional<RootChange>> NextRootChange(const store::AuthView& view,
                                                          const std::string& password,
-                                                         int bcrypt_cost) {
+                                                         int bcrypt_cost, bool keeps_password) {
   const std::string name(store::kRootName);
   etcdserverpb::InternalRaftRequest command;
   // As if root had logged in now. A new password ends that login, so of the members that race only
@@ -40,7 +40,7 @@ absl::StatusOr<std::optional<RootChange>> NextRootChange(const store::AuthView& 
     command.mutable_auth_user_delete()->set_name(name);
     return RootChange{"UserDelete", command};
   }
-  if (!IsPassword(password, root->record.password())) {
+  if (!keeps_password && !IsPassword(password, root->record.password())) {
     auto* const change = command.mutable_auth_user_change_password();
     change->set_name(name);
     ASSIGN_OR_RETURN(*change->mutable_hashedpassword(), HashPassword(password, bcrypt_cost));

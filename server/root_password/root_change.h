@@ -27,9 +27,10 @@ struct RootChange {
 };
 
 // Empty if nothing is left to do. Several members may publish the same change.
+// With `keeps_password`, a password that root already has stays.
 // Errors: FailedPrecondition if authentication is on, but root cannot have a password.
 absl::StatusOr<std::optional<RootChange>> NextRootChange(const store::AuthView& view,
                                                          const std::string& password,
-                                                         int bcrypt_cost);
+                                                         int bcrypt_cost, bool keeps_password);
 
 }  // namespace server

@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "glog/logging.h"
+#include "server/replica/ancestry_change.h"
 #include "server/replica/errors.h"
 #include "server/root_password/required_auth.h"
 
@@ -20,6 +21,9 @@ namespace server {
 namespace {
 
 constexpr char kRootTask[] = "--root-password-file is not in effect yet";
+constexpr char kStaleText[] =
+    "the file has a former password of root. Write the present one or a new one into it. To go "
+    "back, change the files of all voters while they run";
 constexpr base::Duration kFilePause = std::chrono::seconds(1);
 constexpr base::Duration kLeaderPause = std::chrono::milliseconds(100);
 constexpr size_t kBcryptBytesMax = 72;
@@ -48,12 +52,18 @@ absl::StatusOr<std::string> ReadRootPassword(const std::string& path, size_t min
   return password;
 }
 
-RootKeeper::RootKeeper(Parts parts) : parts_(std::move(parts)) {
+RootKeeper::RootKeeper(Parts parts)
+    : parts_(std::move(parts)), stale_file_(parts_.state, parts_.peers) {
   parts_.start_tasks->Begin(kRootTask);
 }
 
 void RootKeeper::Start() {
   worker_.Repeat("root password", [this] { return Step(); });
+}
+
+void RootKeeper::Stop() {
+  worker_.Stop();
+  stale_file_.Stop();
 }
 
 base::Duration RootKeeper::Step() {
@@ -69,13 +79,30 @@ base::Duration RootKeeper::Step() {
   if (is_due_ && can_write && !password_.empty()) return MakeNextChange();
   if (is_on.ok()) parts_.start_tasks->Finish(kRootTask);
   if (!can_write) WarnIfNew(is_on, &change_error_);
+  if (WatchStaleFile()) is_due_ = true;
   return kFilePause;
+}
+
+bool RootKeeper::WatchStaleFile() {
+  const bool is_stale = stale_file_.Check(password_).value_or(false);
+  WarnIfNew(is_stale ? absl::FailedPreconditionError(kStaleText) : absl::OkStatus(), &stale_error_);
+  waits_for_voters_ &= is_stale;
+  return waits_for_voters_ && MayReturn();
+}
+
+bool RootKeeper::MayReturn() {
+  // A restore, a force and a promotion leave one voter, whose file was one among several.
+  const auto ancestry = AppliedAncestry(*parts_.state, parts_.gate->options().cluster_id);
+  const bool has_only_file =
+      !parts_.lists_others && ancestry.ok() && ancestry->origin() != store::Ancestry::PROMOTED;
+  return stale_file_.AllVotersAgree(/*may_decide_alone=*/has_only_file || file_has_changed_);
 }
 
 void RootKeeper::ReadFile() {
   absl::StatusOr<std::string> read = ReadRootPassword(parts_.path, parts_.min_length);
   WarnIfNew(read.status(), &file_error_);
   if (!read.ok() || *read == password_) return;
+  file_has_changed_ = !password_.empty();
   password_ = *std::move(read);
   is_due_ = true;
 }
@@ -85,7 +112,10 @@ base::Duration RootKeeper::MakeNextChange() {
   const std::shared_ptr<const store::AuthView> view = parts_.state->auth();
   // The wait may have been long, and another member may have set a newer password from this file.
   ReadFile();
-  const auto next = NextRootChange(*view, password_, parts_.bcrypt_cost);
+  const absl::StatusOr<bool> is_stale = stale_file_.Check(password_);
+  if (!is_stale.ok()) return kFilePause;
+  waits_for_voters_ = *is_stale && !MayReturn();
+  const auto next = NextRootChange(*view, password_, parts_.bcrypt_cost, waits_for_voters_);
   if (!next.ok()) {
     WarnIfNew(next.status(), &change_error_);
     is_due_ = !absl::IsFailedPrecondition(next.status());
@@ -93,7 +123,8 @@ base::Duration RootKeeper::MakeNextChange() {
   }
   const std::optional<RootChange>& change = *next;
   if (!change.has_value()) {
-    LOG(INFO) << "root password file in effect path=" << base::Quoted(parts_.path);
+    LOG_IF(INFO, !waits_for_voters_)
+        << "root password file in effect path=" << base::Quoted(parts_.path);
     is_due_ = false;
     return {};
   }

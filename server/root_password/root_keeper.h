@@ -4,7 +4,8 @@
 //
 // It acts at the start, when the password in the file changes, and when authentication is off. It
 // does not act when another member sets another password: files change at different times, and the
-// members would undo each other's change meanwhile.
+// members would undo each other's change meanwhile. It sets a former password only if all voters
+// have it in their files.
 //
 // Threads: it has its own. Its functions from the thread that starts and stops the server.
 
@@ -19,6 +20,7 @@
 #include "server/replica/gate.h"
 #include "server/replica/start_tasks.h"
 #include "server/root_password/root_change.h"
+#include "server/root_password/stale_file.h"
 
 namespace server {
 
@@ -35,6 +37,9 @@ class RootKeeper {
     const Gate* gate = nullptr;
     const State* state = nullptr;
     StartTasks* start_tasks = nullptr;
+    PeerPoll::Parts peers;
+    // --initial-cluster has other members.
+    bool lists_others = false;
     // Gets each change that was proposed, and how it ended.
     std::function<void(const RootChange&, const absl::Status&)> audit;
   };
@@ -42,7 +47,7 @@ class RootKeeper {
   explicit RootKeeper(Parts parts);
 
   void Start();
-  void Stop() { worker_.Stop(); }
+  void Stop();
   // Requires: the node has stopped.
   void Join() { worker_.Join(); }
 
@@ -51,6 +56,9 @@ class RootKeeper {
   base::Duration Step();
   base::Duration MakeNextChange();
   void ReadFile();
+  // Warns of a stale file. True if its password is now wanted back.
+  bool WatchStaleFile();
+  bool MayReturn();
   bool WaitForCurrentState() const;
   absl::Status Publish(const RootChange& change) const;
   base::TimePoint Deadline() const;
@@ -60,9 +68,14 @@ class RootKeeper {
   std::string password_;
   // The state has not been seen with password_ and authentication yet.
   bool is_due_ = false;
+  // The password was due, but is a former one.
+  bool waits_for_voters_ = false;
+  bool file_has_changed_ = false;
+  StaleFile stale_file_;
   // Kept so that a lasting error is logged once.
   absl::Status file_error_;
   absl::Status change_error_;
+  absl::Status stale_error_;
   base::Worker worker_;
 };
 

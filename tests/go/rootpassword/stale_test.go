@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rootpassword
+
+import (
+	"testing"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+const stale = "the file has a former password"
+
+// rotated has changed only the file of the first member to the second password.
+func rotated(t *testing.T, members int) *scene {
+	s := newScene(t, members)
+	s.logs(s.Member(0), 1, "cluster format in use")
+	s.restartWithFlag()
+	s.write(s.Member(0), second)
+	s.logs(s.Member(0), 2, inEffect)
+	return s
+}
+
+func (s *scene) servesAndWarns(member *launcher.Member) {
+	s.Helper()
+	s.run(asSecond + " put key value --endpoints=" + member.ClientURL)
+	s.logs(member, 1, stale)
+	s.refuses(asFirst+" get key", "authentication failed")
+}
+
+func TestAStaleFileDoesNotBringThePasswordBack(t *testing.T) {
+	s := rotated(t, 3)
+	member := s.Member(2)
+	must.Succeed(s, member.Stop())
+	must.Succeed(s, member.Restart())
+	s.servesAndWarns(member)
+
+	must.Succeed(s, member.Stop())
+	must.Succeed(s, member.Wipe())
+	must.Succeed(s, member.Restart())
+	s.servesAndWarns(member)
+
+	// The silence of the member with the right file is no consent.
+	must.Succeed(s, s.Member(0).Stop())
+	must.Succeed(s, member.Stop())
+	must.Succeed(s, member.Restart())
+	s.run(asSecond + " get key --endpoints=" + member.ClientURL)
+}
+
+func TestTheFilesOfAllVotersBringThePasswordBack(t *testing.T) {
+	s := rotated(t, 3)
+	member := s.Member(1)
+	s.write(member, second)
+	s.logs(member, 2, inEffect)
+	s.write(s.Member(0), first)
+	s.logs(s.Member(0), 1, stale)
+	s.servesAndWarns(s.Member(0))
+	s.write(member, first)
+	s.runsSoon(asFirst + " get key")
+}
+
+func TestTheFileOfTheOnlyMemberBringsThePasswordBack(t *testing.T) {
+	s := rotated(t, 1)
+	s.restartWithFlag()
+	s.isGuarded()
+}
+
+func TestAMemberThatIsRestoredAloneKnowsItsFileIsStale(t *testing.T) {
+	s := rotated(t, 2)
+	member, backup := s.Member(0), t.TempDir()+"/db"
+	s.run(asSecond + " snapshot save " + backup)
+	s.giveFlag(s.Members...)
+	must.Succeed(s, member.Wipe())
+	s.run("snapshot restore " + backup + " --name=" + member.Name + " --data-dir=" + member.DataDir() +
+		" --initial-advertise-peer-urls=" + member.PeerURL)
+	must.Succeed(s, member.Restart())
+	s.servesAndWarns(member)
+
+	s.write(member, second)
+	s.logs(member, 1, inEffect)
+	s.write(member, first)
+	s.runsSoon(asFirst + " get key")
+}
