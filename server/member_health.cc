@@ -19,6 +19,16 @@ bool HasAlarm(const State& state, etcdserverpb::AlarmType wanted) {
                      [wanted](const auto& alarm) { return alarm.alarm() == wanted; });
 }
 
+absl::Status CheckHasState(const Replica& replica) {
+  return replica.status().state_lost ? ErrorStatus(WireError::kStateLost) : absl::OkStatus();
+}
+
+// Raft confirms a read also in these cases. A standby is ready for what it serves.
+absl::Status CheckTakesReads(const Replica& replica) {
+  if (replica.mode() == ReplicaMode::kFenced) return ErrorOfMode(ReplicaMode::kFenced);
+  return CheckHasState(replica);
+}
+
 raft::ReadDone Ending(HealthSources::ReadDone done) {
   return [done = std::move(done)](raft::ReadOutcome outcome) {
     done(outcome == raft::ReadOutcome::kReady ? absl::OkStatus() : FromRead(outcome));
@@ -43,12 +53,17 @@ HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* 
   };
   sources.linearizable_read = [replica, clock](base::Duration timeout,
                                                HealthSources::ReadDone done) {
-    // Load balancers must leave a fenced cluster. A standby is ready for what it serves.
-    if (replica->mode() == ReplicaMode::kFenced) return done(ErrorOfMode(ReplicaMode::kFenced));
+    if (const absl::Status takes = CheckTakesReads(*replica); !takes.ok()) return done(takes);
     replica->ReadIndex(clock->Now() + timeout, Ending(std::move(done)));
   };
+  sources.has_state = [replica] { return CheckHasState(*replica); };
   sources.versions = VersionsOfMember;
   return sources;
+}
+
+bool IsServing(const Gate& gate, const State& state, const StartTasks& start_tasks) {
+  return CheckTakesReads(gate.replica()).ok() && gate.CheckMember().ok() && !gate.LeaderIsGone() &&
+         !HasAlarm(state, etcdserverpb::CORRUPT) && start_tasks.Check().ok();
 }
 
 Versions VersionsOfMember() {

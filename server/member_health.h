@@ -6,6 +6,7 @@
 
 #include "base/time.h"
 #include "server/http/health.h"
+#include "server/replica/gate.h"
 #include "server/replica/replica.h"
 #include "server/replica/start_tasks.h"
 
@@ -16,5 +17,8 @@ Versions VersionsOfMember();
 // All must outlive the result.
 HealthSources HealthOf(Replica* replica, const State* state, const base::Clock* clock,
                        const StartTasks* start_tasks, bool learner_serves);
+
+// For gRPC's health service, which cannot wait for a read. An ordinary election does not count.
+bool IsServing(const Gate& gate, const State& state, const StartTasks& start_tasks);
 
 }  // namespace server

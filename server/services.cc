@@ -8,6 +8,7 @@
 
 #include "base/random.h"
 #include "server/disk/space_watch.h"
+#include "server/member_health.h"
 
 namespace server {
 namespace {
@@ -97,7 +98,8 @@ AnswerFileOptions AnswerFilesOf(const LocalMember& member) {
 }  // namespace
 
 Services::Services(LocalMember* member, ClientCalls* calls)
-    : clock_(&member->clock),
+    : member_(member),
+      gate_(&calls->gate),
       is_standby_(member->config.IsStandby()),
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
@@ -157,16 +159,24 @@ Services::Services(LocalMember* member, ClientCalls* calls)
                    .on_installed = [this] { waiters_.WakeAll(); }});
   calls->AddCheck([this] { policies_.expiry().Step(); });
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
-  calls->AddCheck([this, gate = &calls->gate] {
-    const bool is_fenced = gate->replica().mode() == ReplicaMode::kFenced;
+  calls->AddCheck([this] {
     // No key changes behind a fence, so they would wait for ever.
-    if (is_fenced) waiters_.WakeAll();
-    if (has_served_) health_.SetServing("", !is_fenced && !gate->stopping());
+    if (gate_->replica().mode() == ReplicaMode::kFenced) waiters_.WakeAll();
+    UpdateHealth();
   });
 }
 
+void Services::ReportServing() {
+  has_served_ = true;
+  UpdateHealth();
+}
+
+void Services::UpdateHealth() {
+  if (has_served_) health_.SetServing("", IsServing(*gate_, member_->state, member_->start_tasks));
+}
+
 void Services::Start() {
-  if (!is_standby_) formats_.Start(clock_);
+  if (!is_standby_) formats_.Start(&member_->clock);
   if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
   retention_worker_.Repeat("retention", [this] {
     retention_.EndWaits();
@@ -176,7 +186,8 @@ void Services::Start() {
 
 void Services::BeginStop() {
   formats_.Stop();
-  has_served_ = false;
+  // This task never ends, so all probes of readiness fail from now on.
+  member_->start_tasks.Begin("this member stops");
   health_.SetServing("", false);
   health_.Stop();
   if (scheduled_backups_ != nullptr) scheduled_backups_->Stop();

@@ -51,16 +51,16 @@ class Services {
 
   // True if a new cluster is about to get the newest format. Threads: any.
   bool format_raises_soon() const { return formats_.raises_soon(); }
-  // Makes gRPC's health service say so. Threads: any.
-  void ReportServing() {
-    health_.SetServing("", true);
-    has_served_ = true;
-  }
+  // From now on, gRPC's health service says whether this member serves. Threads: any.
+  void ReportServing();
   // Null without --backup-dir. Threads: any.
   const ScheduledBackups* scheduled_backups() const { return scheduled_backups_.get(); }
 
  private:
-  const base::Clock* const clock_;
+  void UpdateHealth();
+
+  LocalMember* const member_;
+  const Gate* const gate_;
   const bool is_standby_;
   base::ThreadPool hashes_;
   base::ThreadPool large_reads_;

@@ -85,7 +85,12 @@ HealthHandlers::HealthHandlers(HealthSources sources)
                  done(sources_.corrupt_alarm() ? absl::DataLossError("alarm activated: CORRUPT")
                                                : absl::OkStatus());
                }},
-              live_.front(),
+              {"serializable_read",
+               [this](auto done) {
+                 const absl::Status state = sources_.has_state();
+                 if (!state.ok()) return done(state);
+                 sources_.serializable_read(kReadTimeout, std::move(done));
+               }},
               {"linearizable_read",
                [this](auto done) { sources_.linearizable_read(kReadTimeout, std::move(done)); }},
               {"non_learner",

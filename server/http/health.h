@@ -53,6 +53,8 @@ struct HealthSources {
   std::function<Versions()> versions;
   // True if this member cannot go on before others restart. /readyz?rollout=true succeeds then.
   std::function<bool()> waits_for_restarts = [] { return false; };
+  // Fails while the state is lost. Only readiness asks, because a restart would delay the repair.
+  std::function<absl::Status()> has_state = absl::OkStatus;
 };
 
 class HealthHandlers {
