@@ -9,9 +9,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "google/protobuf/wrappers.pb.h"
 #include "rpc/typed.h"
 #include "server/members/listed_members.h"
 
@@ -40,6 +42,12 @@ void MemberRemover::Register(rpc::Registry* registry) const {
                      WithIntroductionLimit(rpc::TypedUnary<RemoveUnlistedRequest>(
                          [this](const rpc::Call&, const RemoveUnlistedRequest& request,
                                 const rpc::UnaryDone& done) { RemoveUnlisted(request, done); })));
+  registry->AddUnary(kPatternsMethod,
+                     [this](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
+                       google::protobuf::BytesValue patterns;
+                       patterns.set_value(absl::StrJoin(wanted_.patterns, ","));
+                       rpc::Reply(done, absl::OkStatus(), patterns);
+                     });
 }
 
 void MemberRemover::RemoveUnlisted(const RemoveUnlistedRequest& request,

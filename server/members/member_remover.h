@@ -25,6 +25,8 @@
 namespace server {
 
 inline constexpr char kRemoveUnlistedMethod[] = "/datum.Peer/RemoveUnlisted";
+// Has an empty request, and returns --auto-members as a google.protobuf.BytesValue.
+inline constexpr char kPatternsMethod[] = "/datum.Peer/Patterns";
 
 class MemberRemover {
  public:
@@ -45,11 +47,12 @@ class MemberRemover {
   void Register(rpc::Registry* registry) const;
   void RunOnce();
 
- private:
   // Gets the name of the removed member, or the errors of NextToRemove and of a change.
   using Done = std::function<void(absl::StatusOr<std::string>)>;
-
+  // Threads: any.
   void RemoveOne(std::function<bool(const Member&)> leaving, const char* cause, Done done) const;
+
+ private:
   // Those of `ids` that have been absent for so long.
   void RemoveAbsent(const std::set<uint64_t>& ids, base::Duration patience,
                     const char* cause) const;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -15,10 +16,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/log_values.h"
 #include "base/pause.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "google/protobuf/wrappers.pb.h"
 #include "rpc/typed.h"
 #include "server/members/auto_members.h"
 #include "server/members/listed_members.h"
@@ -36,6 +39,10 @@ constexpr base::Duration kShrinkCallTimeout = std::chrono::seconds(7);
 // The cluster, as one round of answers shows it.
 struct ClusterSight {
   uint64_t cluster_id = 0;
+  // Of the member whose answer counts.
+  std::string address;
+  bool has_our_token = false;
+  std::vector<Member> members;
   bool has_leader = false;
   bool will_be_restored = false;
   std::vector<std::string> leaving;
@@ -54,26 +61,35 @@ ClusterSight SightOf(const Config& config, const WantedMembers& wanted,
                      const std::vector<ListedMembers::Answered>& answers) {
   ClusterSight sight;
   const datum::peer::IntroduceResponse* best = nullptr;
+  // Older releases send no hash.
+  const auto is_ours = [&](const datum::peer::IntroduceResponse& answer) {
+    return answer.token_hash().empty() || answer.token_hash() == TokenHash(config);
+  };
+  const auto rank = [&](const datum::peer::IntroduceResponse& answer) {
+    return std::tuple(is_ours(answer), answer.leader() != 0, answer.leader() == answer.answerer());
+  };
   std::map<uint64_t, std::string> addresses;
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok()) {
       sight.errors.emplace_back(answer.status().message());
       continue;
     }
-    // Older releases send no hash.
-    const bool is_ours = answer->token_hash().empty() || answer->token_hash() == TokenHash(config);
-    if (answer->members().empty() || !is_ours) continue;
-    addresses[answer->answerer()] = address;
-    if (best == nullptr || best->leader() == 0 || answer->leader() == answer->answerer())
-      best = &*answer;
+    if (answer->members().empty()) continue;
+    if (is_ours(*answer)) addresses[answer->answerer()] = address;
+    if (best != nullptr && rank(*answer) < rank(*best)) continue;
+    best = &*answer;
+    sight.address = address;
   }
   if (best == nullptr) return sight;
   sight.cluster_id = best->cluster_id();
+  sight.has_our_token = is_ours(*best);
   sight.has_leader = best->leader() != 0;
   sight.will_be_restored =
       !config.restore.id.empty() && std::ranges::count(best->restore_ids(), config.restore.id) == 0;
   for (const datum::peer::KnownMember& member : best->members()) {
-    const bool stays = wanted.Keeps({member.peer_urls().begin(), member.peer_urls().end()});
+    sight.members.push_back(
+        {member.id(), member.name(), {member.peer_urls().begin(), member.peer_urls().end()}});
+    const bool stays = wanted.Keeps(sight.members.back().peer_urls);
     if (!stays) sight.leaving.push_back(member.name());
     if (member.is_learner()) continue;
     ++sight.voters;
@@ -82,6 +98,62 @@ ClusterSight SightOf(const Config& config, const WantedMembers& wanted,
       sight.present[member.id()] = addresses[member.id()];
   }
   return sight;
+}
+
+// Empty if that member runs an older release, or has no patterns.
+absl::StatusOr<std::vector<std::string>> AskForPatterns(rpc::UnaryClient* member) {
+  const auto bytes = member->CallAndWait(kPatternsMethod, {}, "", kShrinkCallTimeout);
+  if (absl::IsUnimplemented(bytes.status())) return std::vector<std::string>();
+  RETURN_IF_ERROR(bytes.status());
+  ASSIGN_OR_RETURN(const auto patterns, rpc::Decode<google::protobuf::BytesValue>(*bytes));
+  std::vector<std::string> split = absl::StrSplit(patterns.value(), ',');
+  return split;
+}
+
+// Flags may differ while all members are listed, because an upgrade may be about to change them.
+// Errors: InvalidArgument; those of a call.
+absl::Status CheckFlagsFit(const ClusterSight& sight, const UrlsByName& list,
+                           const WantedMembers& wanted, ListedMembers* listed) {
+  std::vector<Member> unlisted = sight.members;
+  std::erase_if(unlisted, [&](const Member& member) {
+    return std::ranges::any_of(member.peer_urls, [&](const std::string& url) {
+      return wanted.urls.contains(CanonicalUrl(url));
+    });
+  });
+  if (unlisted.empty()) return absl::OkStatus();
+  if (!sight.has_our_token) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the member at ", sight.address, " has another --initial-cluster-token"));
+  }
+  const auto is_covered = [&](const Member& member) {
+    return MatchesPatterns(wanted.patterns, member.peer_urls);
+  };
+  if (std::ranges::none_of(sight.members, is_covered))
+    return absl::InvalidArgumentError("--auto-members matches no member of the cluster");
+  ASSIGN_OR_RETURN(const auto patterns, AskForPatterns(&listed->ClientOf(sight.address)));
+  for (const Member& member : unlisted) {
+    if (is_covered(member) && list.contains(member.name)) {
+      return absl::InvalidArgumentError(absl::StrCat("--initial-cluster has a wrong URL for ",
+                                                     member.name, ", which is at ",
+                                                     absl::StrJoin(member.peer_urls, ",")));
+    }
+    if (!patterns.empty() && is_covered(member) != MatchesPatterns(patterns, member.peer_urls)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the members run with --auto-members=", absl::StrJoin(patterns, ","),
+                       ", which differs for ", member.name));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A restore may change the token and the URLs, and leaves only the listed members.
+absl::Status RefuseFlags(const ClusterSight& sight, const absl::Status& cause) {
+  if (!sight.will_be_restored) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the flags do not fit the cluster: ", cause.message(), ". Keep its members running"));
+  }
+  LOG(INFO) << "nothing to remove cause=\"a restore will replace the cluster\"";
+  return absl::OkStatus();
 }
 
 absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::string>& urls,
@@ -97,8 +169,8 @@ absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::str
     if (!bytes.ok()) continue;
     ASSIGN_OR_RETURN(const auto response, rpc::Decode<datum::peer::RemoveUnlistedResponse>(*bytes));
     if (response.removed_name().empty())
-      return absl::FailedPreconditionError(
-          "--auto-members of the running members does not match them");
+      return absl::NotFoundError(
+          "--auto-members of the running members does not match the unlisted ones");
     LOG(INFO) << "member removed member=" << base::Quoted(response.removed_name());
     return absl::OkStatus();
   }
@@ -108,6 +180,8 @@ absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::str
 }
 
 absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
+  if (sight.has_leader && (absl::IsUnimplemented(cause) || absl::IsNotFound(cause)))
+    return RefuseFlags(sight, cause);
   const std::string names = absl::StrJoin(sight.leaving, ", ");
   if (!sight.keeps_quorum() && !sight.will_be_restored) {
     return absl::FailedPreconditionError(
@@ -177,13 +251,15 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
                    << base::Quoted(absl::StrJoin(sight.errors, "; "));
       return absl::OkStatus();
     }
-    if (sight.leaving.empty() || (sight.will_be_restored && !sight.has_leader)) {
+    const absl::Status fits = CheckFlagsFit(sight, list, wanted, &listed);
+    if (absl::IsInvalidArgument(fits)) return RefuseFlags(sight, fits);
+    if ((fits.ok() && sight.leaving.empty()) || (sight.will_be_restored && !sight.has_leader)) {
       LOG(INFO) << "nothing to remove cause="
                 << base::Quoted(!sight.leaving.empty() ? "a restore will replace the cluster"
                                                        : "all members are listed");
       return absl::OkStatus();
     }
-    const absl::Status removed = AskForRemoval(sight, urls, &listed);
+    const absl::Status removed = fits.ok() ? AskForRemoval(sight, urls, &listed) : fits;
     if (removed.ok()) since = clock.Now();
     if (absl::IsUnimplemented(removed) || clock.Now() > since + kShrinkPatience)
       return GiveUp(sight, removed);

@@ -14,7 +14,8 @@
 namespace server {
 
 // It must not block the change that would mend a broken cluster. So it fails only if it has seen
-// that stopping the unlisted members would cost the quorum. Errors: FailedPrecondition; Cancelled.
+// unlisted members, and either its flags do not fit their cluster, or the quorum needs them.
+// Errors: FailedPrecondition; Cancelled.
 absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& stop_asked);
 
 }  // namespace server

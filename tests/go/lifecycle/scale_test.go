@@ -5,6 +5,8 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -73,7 +75,10 @@ func TestScalingKeepsEveryWriteAndUsesOldDirectories(t *testing.T) {
 func TestARestartedVoterRemovesAbsentUnlistedVotersBeforeItIsReady(t *testing.T) {
 	s := startSet(t, 5, auto)
 	s.size = 3
-	s.stop(4, 3, 2)
+	// A kill leaves no time for a goodbye.
+	for _, pod := range s.pods[2:5] {
+		must.Succeed(t, pod.Kill9())
+	}
 	s.start(2)
 	s.whole()
 	s.stop(1)
@@ -96,6 +101,40 @@ func TestShrinkingIsRefusedIfTheRestWouldHaveNoQuorum(t *testing.T) {
 	}
 	if voters, _ := s.count(); voters != 3 {
 		t.Fatalf("%d voters are left", voters)
+	}
+}
+
+func TestShrinkingIsRefusedIfItsFlagsDoNotFit(t *testing.T) {
+	s := startSet(t, 3, auto)
+	all, token := s.list(), "--initial-cluster-token="+s.home
+	s.size = 2
+	shrink := func(flags []string, variables ...string) (string, int) {
+		command := exec.Command(os.Getenv("DATUM_SERVER"), append(flags, "--remove-unlisted-members")...)
+		command.Env = append(os.Environ(), variables...)
+		said, _ := command.CombinedOutput()
+		return string(said), command.ProcessState.ExitCode()
+	}
+	for _, slip := range []struct {
+		cause string
+		flags []string
+	}{
+		{"another --initial-cluster-token", []string{auto, s.list()}},
+		{"matches no member", []string{"--auto-members=https://127.0.0.1:*", token, s.list()}},
+		{"differs for p2", []string{"--auto-members=" + s.pods[0].PeerURL, token, s.list()}},
+		{"wrong URL for p2", []string{auto, token, s.list() + ",p2=" + s.pods[5].PeerURL}},
+	} {
+		if said, code := shrink(slip.flags); code != 1 || !strings.Contains(said, slip.cause) {
+			t.Errorf("exit code %d, want 1 and %q: %s", code, slip.cause, said)
+		}
+		if said, code := shrink(slip.flags, "ETCD_RESTORE_ID=new"); code != 0 {
+			t.Errorf("a restore is blocked: %s", said)
+		}
+		if voters, _ := s.count(); voters != 3 {
+			t.Fatalf("%s: %d voters are left", slip.cause, voters)
+		}
+	}
+	if said, code := shrink([]string{auto, all}); code != 0 {
+		t.Errorf("a change of the token alone is blocked: %s", said)
 	}
 }
 
