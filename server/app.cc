@@ -251,6 +251,13 @@ void App::Stop() {
             << " applied_index=" << machine.applied().index << " revision=" << machine.revision();
 }
 
+std::string App::Leave() {
+  const bool says_goodbye = auto_membership_ != nullptr && why_ended().empty();
+  if (says_goodbye) auto_membership_->SayGoodbye();
+  Stop();
+  return says_goodbye && why_ended() == kRemovedText ? "" : why_ended();
+}
+
 App::~App() { Stop(); }
 
 }  // namespace server

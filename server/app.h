@@ -53,6 +53,8 @@ class App {
   // Stops cleanly: transfers leadership, and ends all pending requests, some of them with the error
   // that the server stops. Idempotent. Threads: the one that called Start.
   void Stop();
+  // Stop for the end of the process. Returns why the member has failed, or nothing.
+  std::string Leave();
 
   // The reason why the member ended by itself. Otherwise empty.
   std::string why_ended() const { return member_.why_ended(); }

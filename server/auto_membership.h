@@ -15,6 +15,7 @@
 
 #include "base/worker.h"
 #include "server/local_member.h"
+#include "server/members/goodbye.h"
 #include "server/members/listed_members.h"
 #include "server/members/member_remover.h"
 #include "server/methods/method_registry.h"
@@ -32,6 +33,7 @@ class AutoMembership {
   bool waits_for_restarts() const { return waits_for_restarts_; }
 
   void Start();
+  void SayGoodbye() { goodbye_.Say(); }
   void Stop();
   // Requires: the node has stopped.
   void Join();
@@ -53,6 +55,11 @@ class AutoMembership {
   const datum::disk::Identity identity_;
   const std::function<void()> restart_;
   MemberRemover remover_;
+  Goodbye goodbye_{{member_->config.auto_members,
+                    &member_->state,
+                    &remover_,
+                    &member_->clock,
+                    {&member_->peers, &member_->dialer, &member_->peer_registry}}};
   ListedMembers others_;
   std::atomic<bool> has_had_leader_{false};
   std::atomic<bool> must_grow_{false};

@@ -216,8 +216,7 @@ std::optional<int> Serve(const server::Config& config, std::atomic<base::Duratio
   if (signal_number == kRestartSignal) return std::nullopt;
   LOG(INFO) << "stopping signal=" << base::Quoted(strsignal(signal_number));
   TellServiceManager("STOPPING=1");
-  (*app)->Stop();
-  const std::string why = (*app)->why_ended();
+  const std::string why = (*app)->Leave();
   server::FlushLog();
   if (!why.empty()) server::SayLastWords("datum: " + why);
   // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
