@@ -43,8 +43,7 @@ def scale_without_hook(release: Release) -> None:
     release.install("members=5", "scaleDownJob.enabled=false")
     release.check(5)
     release.upgrade("members=3")
-    # Only two of five voters run while datum-2 restarts. It then removes the absent ones.
-    release.check(3, downtime=True)
+    release.check(3)
     release.upgrade("members=1")
     until("two pods are gone", lambda: len(release.pods()) == 1)
     release.upgrade("members=3")
@@ -74,10 +73,10 @@ def sync_without_quorum(release: Release) -> None:
 @scenario("kubectl")
 def scale_by_plain(release: Release) -> None:
     # kubectl does not wait for the hook, so the pods may go before their members.
-    for members, downtime in ((3, False), (3, False), (5, False), (3, True)):
+    for members in (3, 3, 5, 3):
         release.sh(f'helm template datum "$CHART" --set image.repository=datum,members={members} |'
                    "kubectl apply -f-")
-        release.check(members, downtime=downtime)
+        release.check(members)
     release.sh("kubectl wait --for=condition=Complete jobs --all")
 
 
