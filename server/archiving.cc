@@ -16,6 +16,7 @@
 #include "server/archive/writer/archiver.h"
 #include "server/archive/writer/fence.h"
 #include "server/disk/space_watch.h"
+#include "server/replica/ancestry_change.h"
 
 namespace server {
 namespace {
@@ -59,18 +60,30 @@ std::unique_ptr<archive::Role> RoleOf(LocalMember* member, const Gate* gate,
         archive::Standby::Parts{&config, storage, &member->clock, std::move(restart)},
         std::move(prepared.store), std::move(prepared.standby));
   }
+  std::vector<std::string> own_urls = config.initial_advertise_peer_urls;
+  own_urls.insert(own_urls.end(), config.advertise_client_urls.begin(),
+                  config.advertise_client_urls.end());
+  const auto& restore_ids = storage->identity().restore_ids();
   archive::Archiver::Parts parts = {
-      .url = config.archive.url,
+      .records = {.url = config.archive.url,
+                  .data_dir = config.data_dir,
+                  .restore_ids = {restore_ids.begin(), restore_ids.end()},
+                  .change_ancestry =
+                      [gate, member](auto change) {
+                        return ChangeAncestry(*gate, member->state, change);
+                      }},
       .interval = config.archive.interval,
       .source = {.cluster_id = storage->identity().cluster_id(),
                  .member_id = storage->identity().member_id(),
                  .data_dir_uuid = storage->identity().data_dir_uuid(),
+                 .own_urls = std::move(own_urls),
                  .machine = storage->machine.get(),
                  .log = storage->log.get(),
                  .status = [member] { return member->node.status(); },
                  .clock = &member->clock,
                  .calendar_ms = member->CalendarMs(),
-                 .recipients = [&config] { return ArchiveRecipients(config); }},
+                 .recipients = [&config] { return ArchiveRecipients(config); },
+                 .mark_log = [gate] { return archive::MarkLog(*gate); }},
       .backups = {.interval = config.archive.backup_interval,
                   .window = config.archive.window,
                   .work_directory = work_directory,

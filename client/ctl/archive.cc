@@ -152,6 +152,11 @@ void ReportMoment(const Arguments& arguments, const archive::Recovered& recovere
   const std::string moment = absl::StrCat(archive::MomentText(recovered.point), " of timeline ",
                                           recovered.backup.timeline());
   WarnOf(recovered.faults);
+  if (recovered.silent_timeline != 0) {
+    std::cerr << "Note: timeline " << recovered.backup.timeline()
+              << " is provisional. --timeline=" << recovered.silent_timeline
+              << " has the data of the archive's owner\n";
+  }
   if (wanted.file == "-") {
     std::cerr << "Snapshot written to standard output: " << moment << "\n";
   } else if (!wanted.file.empty()) {

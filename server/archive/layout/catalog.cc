@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -85,6 +86,16 @@ std::string NewBackupName(uint64_t first_link) {
 }
 
 std::string DataName(const Manifest& backup) { return backup.name() + kDataSuffix; }
+
+std::string RestoreName(const std::string& restore_id) {
+  return "restores/" + absl::BytesToHexString(restore_id);
+}
+
+int64_t Catalog::HighestRevision(const Link& head) const {
+  int64_t highest = std::max(head.highest_revision(), head.end().revision());
+  for (const Manifest& backup : backups_) highest = std::max(highest, backup.point().revision());
+  return highest;
+}
 
 absl::StatusOr<Manifest> Catalog::ManifestOf(const std::string& name) const {
   const std::string stem = name.substr(0, name.rfind('.'));

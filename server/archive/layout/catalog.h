@@ -21,6 +21,9 @@ namespace server::archive {
 std::string NewBackupName(uint64_t first_link);
 std::string DataName(const Manifest& backup);
 
+// The object which says that this --restore-id was used.
+std::string RestoreName(const std::string& restore_id);
+
 class Pin;
 
 class Catalog {
@@ -35,6 +38,9 @@ class Catalog {
   const std::vector<Manifest>& backups() const { return backups_; }
   // Why other backups are not among them.
   const std::vector<absl::Status>& faults() const { return faults_; }
+
+  // The highest revision that the archive with this head knows of.
+  int64_t HighestRevision(const Link& head) const;
 
   // Requires: its data is complete.
   absl::Status Add(const Manifest& backup);

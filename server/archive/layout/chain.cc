@@ -87,6 +87,9 @@ absl::Status CheckLinksExist(ObjectStore* store, uint64_t first, uint64_t last) 
 }
 
 absl::Status Chain::Refresh() {
+  ASSIGN_OR_RETURN(const uint64_t place, store_->Place());
+  // In another folder, the next number may be free although another cluster has the archive.
+  if (std::exchange(place_, place) != place) search_due_ = base::TimePoint::min();
   if (head().number() == 0) return Search();
   for (int step = 0; step < kStepsBeforeSearch && clock_->Now() < search_due_; ++step) {
     absl::StatusOr<HashedLink> next = ReadLink(store_, head().number() + 1);
@@ -118,10 +121,10 @@ absl::Status Chain::Search() {
   return absl::OkStatus();
 }
 
-Link Chain::Next() const {
-  Link next = head();
+Link NextOf(const HashedLink& head) {
+  Link next = head.link;
   next.set_number(next.number() + 1);
-  next.set_previous_hash(head_.hash);
+  next.set_previous_hash(head.hash);
   next.clear_entries();
   next.clear_is_question();
   // This is the answer.

@@ -32,6 +32,9 @@ struct HashedLink {
   std::string hash;
 };
 
+// A successor that changes nothing.
+Link NextOf(const HashedLink& head);
+
 // Removes the header from the front of `object`.
 absl::StatusOr<HashedLink> TakeLink(uint64_t number, std::string_view* object);
 absl::StatusOr<HashedLink> ReadLink(ObjectStore* store, uint64_t number);
@@ -62,8 +65,10 @@ class Chain {
            (head_.hash.empty() || (head().is_question() && head().previous_hash().empty()));
   }
 
-  // A successor of the head that changes nothing.
-  Link Next() const;
+  // The store's, as of the last Refresh.
+  uint64_t place() const { return place_; }
+
+  Link Next() const { return NextOf(head_); }
 
   // `link` is made from Next. Errors: also Aborted if somebody else was first.
   using AddBody = std::function<absl::Status(std::string* object)>;
@@ -73,6 +78,7 @@ class Chain {
   ObjectStore* const store_;
   const base::Clock* const clock_;
   HashedLink head_;
+  uint64_t place_ = 0;
   base::TimePoint search_due_ = base::TimePoint::min();
 };
 

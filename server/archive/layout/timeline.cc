@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/canary.h"
 #include "base/log_values.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -14,15 +15,42 @@ namespace server::archive {
 namespace {
 
 constexpr int kFormerOwnersMax = 16;
+constexpr int kAbandonedMax = 32;
 
 // Long enough for an election with the default timeout, and a look.
 constexpr base::Duration kAnswerPatience = std::chrono::seconds(3);
-constexpr base::Duration kAnswerPause = std::chrono::milliseconds(500);
+constexpr base::Duration kAnswerPause = std::chrono::milliseconds(100);
 constexpr uint32_t kUploadMsMax = 30'000;
 constexpr int kQuestionTries = 10;
 
-bool ShareADirectory(const Owner& a, const Owner& b) {
-  return std::ranges::find_first_of(a.directories(), b.directories()) != a.directories().end();
+bool HasConsent(const Link& link) {
+  return !link.has_unasked() || link.unasked().timeline_id() != link.timeline_id();
+}
+
+uint32_t LastConsented(const Link& link) {
+  return HasConsent(link) ? link.timeline() : link.unasked().consented();
+}
+
+// Each later object repeats the record, so it keeps only what a fence needs.
+void AddFormerOwner(const Owner& owner, Link* link) {
+  Owner* const former = link->add_former_owners();
+  former->set_cluster_id(owner.cluster_id());
+  former->set_history(owner.history());
+  *former->mutable_directories() = owner.directories();
+  if (link->former_owners_size() > kFormerOwnersMax)
+    link->mutable_former_owners()->DeleteSubrange(0, 1);
+}
+
+void NextTimeline(const Owner& owner, const Point& start, Link* link) {
+  if (link->archive_id() == 0) link->set_archive_id(base::EntropySeed());
+  *link->mutable_owner() = owner;
+  link->set_timeline(link->timeline() + 1);
+  link->set_timeline_id(base::EntropySeed());
+  if (link->has_unasked()) link->mutable_unasked()->set_timeline_id(link->timeline_id());
+  link->set_highest_revision(std::max(link->highest_revision(), link->end().revision()));
+  link->clear_gaps();
+  link->clear_upload_ms();
+  BeginRun(start, link);
 }
 
 absl::Status StillArchives(const Link& head) {
@@ -35,15 +63,41 @@ absl::Status StillArchives(const Link& head) {
 
 }  // namespace
 
-bool IsSameCluster(const Owner& a, const Owner& b) {
+bool ShareADirectory(const Owner& a, const Owner& b) {
+  return std::ranges::find_first_of(a.directories(), b.directories()) != a.directories().end();
+}
+
+bool ShareASeat(const Owner& a, const Owner& b) {
+  return std::ranges::find_first_of(a.seat(), b.seat()) != a.seat().end();
+}
+
+bool IsSameHistory(const Owner& a, const Owner& b) {
+  if (a.history() != 0 && b.history() != 0) return a.history() == b.history();
   return a.cluster_id() == b.cluster_id() && ShareADirectory(a, b);
 }
 
-// Without the id, because --force-new-cluster must not lift a fence.
+bool IsSameCluster(const Owner& a, const Owner& b) {
+  if (base::Planted("clone-is-owner")) return IsSameHistory(a, b);
+  return IsSameHistory(a, b) && (a.sole_voter() != b.sole_voter() || a.seat().empty() ||
+                                 b.seat().empty() || ShareASeat(a, b));
+}
+
 bool WasOwner(const Link& link, const Owner& cluster) {
-  return !ShareADirectory(link.owner(), cluster) &&
-         std::ranges::any_of(link.former_owners(),
-                             [&](const Owner& former) { return ShareADirectory(former, cluster); });
+  // Also by a directory alone, because --force-new-cluster must not lift a fence.
+  const auto is_kin = [&](const Owner& other) {
+    return IsSameHistory(other, cluster) || ShareADirectory(other, cluster);
+  };
+  return !is_kin(link.owner()) && !(IsProvisional(link) && is_kin(link.unasked().silent())) &&
+         std::ranges::any_of(link.former_owners(), is_kin);
+}
+
+bool IsProvisional(const Link& link) { return !HasConsent(link) && link.unasked().has_silent(); }
+
+bool MayLoad(const Manifest& backup, const Link& last, const Link& head) {
+  if (backup.timeline_id() == last.timeline_id()) return true;
+  if (backup.timeline_id() != head.timeline_id() || IsProvisional(head)) return false;
+  // A provisional cluster can have a standby too, and the silent owner has other data.
+  return !IsProvisional(last) || LastConsented(head) >= last.timeline();
 }
 
 bool WasRefused(const Link& link, uint64_t asker) {
@@ -58,25 +112,51 @@ void BeginRun(const Point& start, Link* link) {
   link->clear_handed_over();
 }
 
-void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
-  if (link->archive_id() == 0) link->set_archive_id(base::EntropySeed());
-  if (link->has_owner()) *link->add_former_owners() = link->owner();
-  if (link->former_owners_size() > kFormerOwnersMax)
-    link->mutable_former_owners()->DeleteSubrange(0, 1);
-  *link->mutable_owner() = owner;
-  link->set_timeline(link->timeline() + 1);
-  link->set_timeline_id(base::EntropySeed());
-  link->set_highest_revision(std::max(link->highest_revision(), link->end().revision()));
-  link->clear_gaps();
-  link->clear_upload_ms();
-  link->clear_refused();
-  BeginRun(start, link);
+void ConfirmTimeline(Link* link) {
+  if (IsProvisional(*link)) AddFormerOwner(link->unasked().silent(), link);
+  link->clear_unasked();
 }
 
-absl::Status CheckOwnerIsGone(Chain* chain, uint64_t asker, const Wait& wait) {
+void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
+  ConfirmTimeline(link);
+  if (link->has_owner()) AddFormerOwner(link->owner(), link);
+  link->clear_refused();
+  NextTimeline(owner, start, link);
+}
+
+void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link) {
+  if (base::Planted("silence-is-consent")) return BeginTimeline(owner, start, link);
+  if (!IsProvisional(*link)) {
+    datum::archive::Unasked unasked;
+    unasked.set_consented(LastConsented(*link));
+    *unasked.mutable_silent() = link->owner();
+    unasked.set_silent_timeline(link->timeline());
+    *unasked.mutable_silent_end() = link->end();
+    if (link->has_entry_crc()) unasked.set_silent_crc(link->entry_crc());
+    *link->mutable_unasked() = std::move(unasked);
+  }
+  NextTimeline(owner, start, link);
+}
+
+void EndProvisionalTimeline(const Owner& owner, const Point& start, Link* link) {
+  for (uint32_t ended = link->unasked().silent_timeline(); ended < link->timeline();) {
+    link->add_abandoned(++ended);
+    if (link->abandoned_size() > kAbandonedMax)
+      link->mutable_abandoned()->erase(link->abandoned().begin());
+  }
+  const uint32_t consented = LastConsented(*link);
+  link->clear_unasked();
+  link->mutable_unasked()->set_consented(consented);
+  NextTimeline(owner, start, link);
+  // The moments of the silence cannot be restored.
+  link->set_gaps(1);
+}
+
+// The note of a hand-over is no answer, because `claim --force` ends one without the archive.
+absl::StatusOr<Answer> AskOwner(Chain* chain, uint64_t asker, const Wait& wait) {
   for (int tries = 1;; ++tries) {
     RETURN_IF_ERROR(chain->Refresh());
-    if (chain->head().number() == 0 || chain->head().handed_over()) return absl::OkStatus();
+    if (chain->head().number() == 0) return Answer::kNone;
     Link question = chain->Next();
     question.set_is_question(true);
     // The owner has not answered an earlier question.
@@ -96,10 +176,12 @@ absl::Status CheckOwnerIsGone(Chain* chain, uint64_t asker, const Wait& wait) {
     if (!wait(kAnswerPause)) return absl::CancelledError("the server stops");
     RETURN_IF_ERROR(chain->Refresh());
     if (chain->head().number() == question) continue;
-    if (!chain->head().is_question()) return StillArchives(chain->head());
-    return absl::AbortedError("another server wants to take the archive at the same time");
+    if (chain->head().is_question())
+      return absl::AbortedError("another server wants to take the archive at the same time");
+    if (chain->head().handed_over()) return Answer::kHandedOver;
+    return StillArchives(chain->head());
   }
-  return absl::OkStatus();
+  return Answer::kNone;
 }
 
 }  // namespace server::archive

@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "server/archive/layout/chain.h"
 
 namespace server::archive {
@@ -25,19 +25,39 @@ using Wait = std::function<bool(base::Duration)>;
 inline constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
 inline constexpr base::Duration kHeartbeatInterval = std::chrono::minutes(1);
 
+// The same history. Before format 7: the same cluster id, and a common directory.
+bool IsSameHistory(const Owner& a, const Owner& b);
+// The same history, and neither runs elsewhere on a copy of the other's disk.
 bool IsSameCluster(const Owner& a, const Owner& b);
+bool ShareADirectory(const Owner& a, const Owner& b);
+bool ShareASeat(const Owner& a, const Owner& b);
 bool WasOwner(const Link& link, const Owner& cluster);
 
-// True if the owner has answered a question of `asker`.
+// True if `asker` has had its turn.
 bool WasRefused(const Link& link, uint64_t asker);
 
-// Both turn the result of Chain::Next into a first object.
+// A provisional timeline has begun only because the owner was silent. It fences nobody, moves no
+// standby and lets nothing expire, and the silent owner may end it.
+bool IsProvisional(const Link& link);
+
+// True if a standby that has followed up to `last` may replace its state by `backup`.
+bool MayLoad(const Manifest& backup, const Link& last, const Link& head);
+
+// These turn the result of Chain::Next into a first object.
 void BeginRun(const Point& start, Link* link);
 void BeginTimeline(const Owner& owner, const Point& start, Link* link);
+void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link);
+// For the silent owner. Requires: IsProvisional.
+void EndProvisionalTimeline(const Owner& owner, const Point& start, Link* link);
 
-// Asks the owner, unless it has handed over. That needs no clocks that agree. After OK, the head is
-// the question. So the next Append fails if the answer comes late.
-// `asker` is noted in the archive, unless it is 0. Errors: also FailedPrecondition if it answers.
-absl::Status CheckOwnerIsGone(Chain* chain, uint64_t asker, const Wait& wait);
+// Gives consent to the link's timeline, and so fences a silent owner.
+void ConfirmTimeline(Link* link);
+
+enum class Answer { kNone, kHandedOver };
+
+// Asks whether the owner still takes writes. That needs no clocks that agree. Afterwards the head
+// is the question or its answer. So the next Append fails if the owner has more to say. `asker` is
+// noted in the archive, unless it is 0. Errors: also FailedPrecondition if it takes writes.
+absl::StatusOr<Answer> AskOwner(Chain* chain, uint64_t asker, const Wait& wait);
 
 }  // namespace server::archive

@@ -107,6 +107,12 @@ class FolderStore final : public ObjectStore {
     return Run([idle](auto& files) { return files.DeleteDrafts(idle); });
   }
 
+  absl::StatusOr<uint64_t> Place() override {
+    const auto place = std::make_shared<absl::StatusOr<uint64_t>>();
+    RETURN_IF_ERROR(Run([place](auto& files) { return (*place = files.Place()).status(); }));
+    return *place;
+  }
+
   void Cancel() override { disk_.Stop(); }
 
  private:

@@ -70,6 +70,14 @@ absl::Status ObjectFiles::MakeRoot() const {
   return files.MakeDirectory(PathOf(kDrafts));
 }
 
+absl::StatusOr<uint64_t> ObjectFiles::Place() const {
+  struct stat root = {};
+  if (stat(root_.c_str(), &root) == 0) return root.st_ino;
+  if (errno != ENOENT) return absl::ErrnoToStatus(errno, "stat " + root_);
+  RETURN_IF_ERROR(CheckParent());
+  return 0;
+}
+
 std::string ObjectFiles::NewDraft() const {
   return absl::StrCat(PathOf(kDrafts), "/", absl::Hex(base::EntropySeed()));
 }

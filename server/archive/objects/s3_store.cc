@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/hex.h"
 #include "base/md5.h"
 #include "base/status.h"
@@ -28,7 +29,8 @@ constexpr uint64_t kGoodProgressBytes = 1 << 20;
 class S3Store final : public ObjectStore {
  public:
   S3Store(const aws::Location& location, bool may_ask_instance)
-      : bucket_(location, may_ask_instance) {}
+      : place_(base::Crc32c(location.bucket_url + "/" + location.prefix)),
+        bucket_(location, may_ask_instance) {}
 
   absl::Status Create(const std::string& name, std::string bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
@@ -83,6 +85,8 @@ class S3Store final : public ObjectStore {
   absl::Status DeleteUnfinished(base::Duration idle) override {
     return AbortIdleUploads(&bucket_, idle);
   }
+
+  absl::StatusOr<uint64_t> Place() override { return place_; }
 
   void Cancel() override { bucket_.Cancel(); }
 
@@ -202,6 +206,7 @@ class S3Store final : public ObjectStore {
     return absl::OkStatus();
   }
 
+  const uint64_t place_;
   aws::Bucket bucket_;
   std::atomic<bool> keeps_objects_ = false;
 };

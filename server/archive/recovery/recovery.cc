@@ -11,6 +11,7 @@
 #include "server/archive/layout/catalog.h"
 #include "server/archive/layout/entries.h"
 #include "server/archive/layout/full_backup.h"
+#include "server/archive/layout/timeline.h"
 #include "server/archive/recovery/log_reader.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/data_dir.h"
@@ -28,9 +29,12 @@ bool Precedes(const Manifest& backup, const Target& target) {
 }
 
 // The backups that may lead to the target, the best one first.
-std::vector<Manifest> BackupsFor(const Target& target, const std::vector<Manifest>& all) {
+std::vector<Manifest> BackupsFor(const Target& target, const std::vector<Manifest>& all,
+                                 const Link& head) {
   std::vector<Manifest> found;
   for (size_t i = all.size(); i-- > 0;) {
+    if (target.timeline == 0 && std::ranges::count(head.abandoned(), all[i].timeline()) > 0)
+      continue;
     if (Precedes(all[i], target) &&
         (found.empty() || all[i].timeline_id() == found[0].timeline_id()))
       found.push_back(all[i]);
@@ -207,7 +211,7 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
   Chain chain(options.store, &clock);
   RETURN_IF_ERROR(chain.Refresh());
 
-  const std::vector<Manifest> backups = BackupsFor(options.target, catalog.backups());
+  const std::vector<Manifest> backups = BackupsFor(options.target, catalog.backups(), chain.head());
   if (backups.empty()) return NoBackup(options.target, catalog);
   // The log has reached each backup, even if its end is missing now.
   const uint64_t last_link = std::max(chain.head().number(), catalog.backups().back().last_link());
@@ -227,6 +231,10 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
     if (!log_fault.ok()) continue;
     Recovered recovered = replay.TakeResult();
     recovered.newest_timeline_id = chain.head().timeline_id();
+    recovered.highest_revision = catalog.HighestRevision(chain.head());
+    const uint32_t silent = chain.head().unasked().silent_timeline();
+    if (IsProvisional(chain.head()) && backup.timeline() > silent)
+      recovered.silent_timeline = silent;
     recovered.faults = std::move(faults);
     return recovered;
   }

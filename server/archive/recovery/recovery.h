@@ -30,7 +30,7 @@ struct Target {
   std::optional<int64_t> revision;
   // The state before the first later write.
   std::optional<int64_t> time_ms;
-  // 0: the newest one that has begun by that moment.
+  // 0: the newest one that has begun by that moment, and is not abandoned.
   uint32_t timeline = 0;
 };
 
@@ -51,6 +51,10 @@ struct Recovered {
   Point point;
   // The timeline that had the archive at this time.
   uint64_t newest_timeline_id = 0;
+  // The highest revision of all timelines.
+  int64_t highest_revision = 0;
+  // If `backup` is of a provisional timeline: that of the silent owner.
+  uint32_t silent_timeline = 0;
   // Why backups were passed over.
   std::vector<absl::Status> faults;
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/archive/layout/timeline.h"
 #include "server/archive/recovery/recovery.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/space_watch.h"
@@ -84,6 +85,12 @@ absl::Status Follower::Realign(Chain* chain) {
 
 absl::Status Follower::Take() {
   const Link& link = reader_.link();
+  if (link.timeline_id() != last_.timeline_id() && (IsProvisional(link) || IsProvisional(last_))) {
+    return absl::OutOfRangeError(
+        absl::StrCat("another cluster has begun timeline ", link.timeline(),
+                     ", and the standby keeps its data. Run "
+                     "`datumctl archive claim` on the cluster that the standby must follow"));
+  }
   if (link.timeline_id() != last_.timeline_id()) {
     return absl::OutOfRangeError(absl::StrCat(
         "timeline ", link.timeline(), " has begun, and the standby waits for its full backup"));

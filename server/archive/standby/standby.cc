@@ -11,6 +11,7 @@
 #include "base/calendar.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "store/ancestry/ancestry.h"
 #include "store/backup/new_cluster.h"
 
 namespace server::archive {
@@ -36,6 +37,18 @@ absl::Status WithForceHint(const absl::Status& status) {
   return {status.code(),
           absl::StrCat(status.message(),
                        ". --force promotes what the standby has, without any later writes")};
+}
+
+// What the silence of the primary leaves open, or nothing.
+std::string DoubtOf(const Chain& chain) {
+  const Link& head = chain.head();
+  if (head.place() != 0 && head.place() != chain.place()) {
+    return "the primary has written to another folder or bucket. If this archive is a copy, the "
+           "primary is not fenced: stop the primary, and the job that copies";
+  }
+  return head.handed_over() ? "the primary has not confirmed its hand-over, and may have taken "
+                              "writes since. So this switch counts as unplanned"
+                            : "";
 }
 
 absl::Status NotACluster() {
@@ -143,8 +156,12 @@ absl::Status Standby::Reload() {
   Catalog catalog(store_.get());
   RETURN_IF_ERROR(catalog.Refresh());
   reload_due_ = parts_.clock->Now() + kLookInterval;
-  if (catalog.backups().empty()) return absl::OkStatus();
-  const Manifest& newest = catalog.backups().back();
+  RETURN_IF_ERROR(chain_.Refresh());
+  const auto found = std::find_if(
+      catalog.backups().rbegin(), catalog.backups().rend(),
+      [&](const Manifest& backup) { return MayLoad(backup, follower_.last(), chain_.head()); });
+  if (found == catalog.backups().rend()) return absl::OkStatus();
+  const Manifest& newest = *found;
   const store::KvMachine& machine = *parts_.storage->machine;
   const bool is_beyond =
       newest.first_link() > follower_.last().number() && newest.name() != state_.backup().name();
@@ -186,17 +203,20 @@ absl::Status Standby::CatchUp() {
   return absl::OkStatus();
 }
 
-int64_t Standby::FirstRevision(bool force) const {
+absl::StatusOr<int64_t> Standby::FirstRevision(Answer answer) const {
   const Link& head = chain_.head();
   const Link& last = follower_.last();
   const int64_t revision = parts_.storage->machine->revision();
-  // A primary can take its hand-over back by force, without telling the archive.
-  if (!force && head.handed_over() && head.run_id() == last.run_id() &&
-      head.end().index() == parts_.storage->machine->applied().index.value())
-    return revision;
+  if (answer == Answer::kHandedOver) return revision;
+  store::Ancestry ancestry;
+  RETURN_IF_ERROR(
+      parts_.storage->machine->WithView([&](const std::shared_ptr<const store::View>& view) {
+        ASSIGN_OR_RETURN(ancestry, store::ReadAncestry(*view->reader));
+        return absl::OkStatus();
+      }));
   const int64_t silent_ms = std::max<int64_t>(base::CalendarMs() - last.end().time_ms(), 0);
-  const int64_t above = std::max({revision, last.highest_revision(), head.highest_revision(),
-                                  head.end().revision()}) +
+  const int64_t above = std::max({revision, ancestry.highest_revision(), last.highest_revision(),
+                                  head.highest_revision(), head.end().revision()}) +
                         kBumpMin + silent_ms * kBumpPerMs;
   // A round number is easy to recognise.
   return (above / kBumpMin + 1) * kBumpMin;
@@ -206,27 +226,33 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   RETURN_IF_ERROR(force ? LookAtHead() : WithForceHint(LookAtHead()));
   absl::Status whole = CatchUp();
   if (OwnsArchive()) return absl::OkStatus();
+  Answer answer = Answer::kNone;
   if (whole.ok() && !force) {
     // Commit then has little left to flush.
     auto flush = std::async(std::launch::async, [this] { parts_.storage->machine->Flush(); });
-    RETURN_IF_ERROR(CheckOwnerIsGone(
-        &chain_, 0, [this](base::Duration pause) { return !worker_.StopsWithin(pause); }));
+    ASSIGN_OR_RETURN(answer, AskOwner(&chain_, 0, [this](base::Duration pause) {
+                       return !worker_.StopsWithin(pause);
+                     }));
     flush.get();
     whole = CatchUp();
   }
   if (parts_.storage->machine->lost()) return whole;
   if (!force) RETURN_IF_ERROR(WithForceHint(whole));
-  *warning = whole.ok() ? ""
-                        : absl::StrCat("the archive has more than this server could take: ",
-                                       whole.message());
+  *warning = answer == Answer::kNone ? DoubtOf(chain_) : "";
+  if (!whole.ok()) {
+    absl::StrAppend(warning, warning->empty() ? "" : "; ",
+                    "the archive has more than this server could take: ", whole.message());
+  }
+  ASSIGN_OR_RETURN(const int64_t revision, FirstRevision(answer));
   Point start;
   start.set_index(store::kFirstPosition.index.value());
   start.set_term(store::kFirstPosition.term.value());
-  start.set_revision(FirstRevision(force));
+  start.set_revision(revision);
   start.set_time_ms(base::CalendarMs());
   Link link = chain_.Next();
   BeginTimeline(self_, start, &link);
   link.set_writer(state_.member_id());
+  link.set_place(chain_.place());
   return chain_.Append(std::move(link));
 }
 
@@ -261,7 +287,9 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   }
   SwitchResponse response;
   absl::Status taken = TakeArchive(force, response.mutable_warning());
-  for (int i = 1; force && i < kTakeTries && absl::IsAborted(taken); ++i)
+  // A fenced primary still archives its logins.
+  for (int i = 1;
+       (force || chain_.head().handed_over()) && i < kTakeTries && absl::IsAborted(taken); ++i)
     taken = TakeArchive(force, response.mutable_warning());
   if (!force || absl::IsCancelled(taken)) RETURN_IF_ERROR(taken);
   response.set_revision(parts_.storage->machine->revision());
@@ -269,7 +297,8 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
     response.set_timeline(chain_.head().timeline());
     response.set_new_revision(chain_.head().end().revision());
   } else {
-    response.set_new_revision(FirstRevision(force));
+    ASSIGN_OR_RETURN(const int64_t revision, FirstRevision(Answer::kNone));
+    response.set_new_revision(revision);
     response.set_warning(
         absl::StrCat("the old primary is not fenced until this cluster archives to the same URL: ",
                      taken.message()));

@@ -58,7 +58,7 @@ class Standby final : public Role {
   // Loads a backup that is beyond the place where the follower is stuck, if there is one.
   absl::Status Reload();
   absl::Status TakeArchive(bool force, std::string* warning);
-  int64_t FirstRevision(bool force) const;
+  absl::StatusOr<int64_t> FirstRevision(Answer answer) const;
   absl::Status Commit(int64_t revision, bool has_archive);
 
   // True if an earlier attempt has taken the archive.

@@ -112,6 +112,16 @@ absl::Status FinishPromotion(const Config& config, const DataDir& directory, Sta
   // The engine would create an empty one.
   if (!Exists(directory.state(1))) return absl::DataLossError(directory.state(1) + " is missing");
   ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(directory.state(1)));
+  options.known.set_origin(store::Ancestry::PROMOTED);
+  options.known.set_highest_revision(state->last().highest_revision());
+  if (options.bump_revision > 0) {
+    // The archive has the new revision already, but BeginCluster counts from the highest known one.
+    ASSIGN_OR_RETURN(const store::AppliedRecord numbers, store::ReadAppliedRecord(*engine));
+    ASSIGN_OR_RETURN(const store::Ancestry parent, store::ReadAncestry(*engine));
+    options.bump_revision -=
+        std::max({numbers.revision, parent.highest_revision(), options.known.highest_revision()}) -
+        numbers.revision;
+  }
   RETURN_IF_ERROR(
       store::BeginCluster(options, state->lineage().SerializeAsString(), engine.get()).status());
   RETURN_IF_ERROR(RenewFiles(config, directory, *state, options.position,

@@ -18,7 +18,6 @@
 namespace server::archive {
 namespace {
 
-using Standing = LogArchiver::Standing;
 using Turn = LogArchiver::Turn;
 
 // A start or a stop waits this long for the archive.
@@ -34,12 +33,22 @@ absl::Status UntilNotAborted(absl::FunctionRef<absl::Status()> append) {
   return status;
 }
 
+absl::Status CheckConsent(const Link& head) {
+  if (!IsProvisional(head)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("timeline ", head.timeline(),
+                   " is provisional: the earlier owner is not fenced, its standbys do not follow, "
+                   "and nothing expires. "
+                   "If this cluster replaces that one, run `datumctl archive claim`. Otherwise use "
+                   "another --archive-url"));
+}
+
 }  // namespace
 
 Archiver::Archiver(Parts parts, std::unique_ptr<ObjectStore> store)
     : parts_(Completed(std::move(parts))),
       store_(std::move(store)),
-      log_(parts_.source, store_.get(), parts_.interval),
+      log_(parts_.source, parts_.records, store_.get(), parts_.interval),
       backups_(parts_.backups, parts_.source, store_.get()) {
   parts_.keep_log_after(raft::Index{});
 }
@@ -116,6 +125,7 @@ void Archiver::ShareHead() {
   const Standing standing = log_.standing();
   parts_.set_superseded(standing == Standing::kFormerOwner);
   const bool is_owner = log_.CheckOwner().ok();
+  consent_attempts_.Note(is_owner ? CheckConsent(log_.head()) : absl::OkStatus());
   // With the last archived entry, which CheckOwner compares.
   if (is_owner) parts_.keep_log_after(raft::Index(log_.head().end().index() - 1));
   const std::lock_guard lock(mutex_);
@@ -158,10 +168,11 @@ StatusResponse Archiver::Status() const {
   StatusResponse status;
   status.set_role(StatusResponse::PRIMARY);
   status.set_fenced(!parts_.gate->CheckInCharge().ok());
-  status.set_url(parts_.url);
+  status.set_url(parts_.records.url);
   status.set_lag_ms(UpdateLag() / std::chrono::milliseconds(1));
   log_attempts_.AddTo(&status);
   backup_attempts_.AddTo(&status);
+  consent_attempts_.AddTo(&status);
   const std::lock_guard lock(mutex_);
   status.set_timeline(head_.timeline());
   status.set_encrypted(head_.encrypted());
@@ -208,7 +219,7 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
       RETURN_IF_ERROR(Drain());
       if (!parts_.source.machine->fenced())
         return absl::FailedPreconditionError("somebody has lifted the fence");
-      return log_.NoteHandOver(true);
+      return log_.NoteHandOver();
     });
   }
   if (!done.ok()) {
@@ -221,34 +232,10 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
   return Switched();
 }
 
-absl::Status Archiver::TryClaim(bool force) {
-  RETURN_IF_ERROR(Look());
-  const absl::Status owns = log_.CheckOwner();
-  if (owns.ok()) return log_.NoteHandOver(false);
-  if (!force && log_.standing() == Standing::kFormerOwner) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(owns.message(),
-                     ". To switch back, keep this directory, and start a standby on another one. "
-                     "--force goes on "
-                     "without the writes of that timeline, and may use its revisions again"));
-  }
-  // A supervisor may have started the members on empty disks. The standby would drop the last copy.
-  const store::KvMachine& machine = *parts_.source.machine;
-  if (!force && machine.first_state() == 0 && log_.standing() == Standing::kStranger &&
-      machine.revision() < log_.head().end().revision()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("this cluster has revision ", machine.revision(), ", but the archive has ",
-                     MomentText(log_.head().end()),
-                     ". Use `datumctl archive restore`, or promote a standby. --force replaces "
-                     "that data, also on standbys"));
-  }
-  return log_.TakeArchive(force);
-}
-
 absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
   const std::lock_guard lock(log_mutex_);
   // First, so that no standby counts on a hand-over that has ended.
-  const absl::Status claimed = UntilNotAborted([&] { return TryClaim(force); });
+  const absl::Status claimed = UntilNotAborted([&] { return log_.Claim(force); });
   ShareHead();
   if (!force || log_.standing() == Standing::kFormerOwner) RETURN_IF_ERROR(claimed);
   SwitchResponse response = Switched();

@@ -10,7 +10,6 @@
 #include <future>
 #include <memory>
 #include <mutex>
-#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,7 +25,7 @@ namespace server::archive {
 class Archiver final : public Role {
  public:
   struct Parts {
-    std::string url;
+    RecordsOptions records;
     base::Duration interval{};
     // Without Source::wait and the last two of BackupArchiverOptions.
     Source source;
@@ -58,7 +57,6 @@ class Archiver final : public Role {
   absl::Status Look();
   absl::StatusOr<bool> StepLog(LogArchiver::Turn turn);
   absl::Status Drain();
-  absl::Status TryClaim(bool force);
   void ShareHead();
   SwitchResponse Switched() const;
 
@@ -69,6 +67,7 @@ class Archiver final : public Role {
   std::mutex log_mutex_;
   LogArchiver log_;
   Attempts log_attempts_{"archiving"};
+  Attempts consent_attempts_{"taking the archive"};
   std::promise<void> has_looked_;
   std::promise<void> has_drained_;
   bool has_started_ = false;

@@ -79,7 +79,8 @@ absl::Status BackupArchiver::Step() {
     absl::Status done = IsDue(head, recipients) ? BackUp(head, recipients) : absl::OkStatus();
     // Also after a failure, because the archive may be full.
     const int64_t now_ms = source_.calendar_ms();
-    done.Update(catalog_.Expire(now_ms - options_.window / std::chrono::milliseconds(1), now_ms));
+    if (!IsProvisional(head))
+      done.Update(catalog_.Expire(now_ms - options_.window / std::chrono::milliseconds(1), now_ms));
     done.Update(store_->DeleteUnfinished(kUnfinishedAge));
     RETURN_IF_ERROR(done);
   }

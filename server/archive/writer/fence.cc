@@ -3,6 +3,7 @@
 #include "server/archive/writer/fence.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "server/replica/ancestry_change.h"
 #include "store/format/state_format.h"
@@ -20,6 +21,13 @@ absl::Status SetFence(const Gate& gate, bool fenced) {
   }
   etcdserverpb::InternalRaftRequest command;
   command.set_fence(fenced);
+  return PublishAsServer(gate, command);
+}
+
+absl::Status MarkLog(const Gate& gate) {
+  etcdserverpb::InternalRaftRequest command;
+  command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::GET);
+  command.mutable_alarm()->set_memberid(base::EntropySeed());
   return PublishAsServer(gate, command);
 }
 

@@ -17,6 +17,9 @@ namespace server::archive {
 // no fence; those of a write.
 absl::Status SetFence(const Gate& gate, bool fenced);
 
+// Source::mark_log. It passes a fence, in each format. Errors: those of a write.
+absl::Status MarkLog(const Gate& gate);
+
 // The role of a member without --archive-url.
 class NoArchive final : public Role {
  public:

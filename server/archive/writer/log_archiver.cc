@@ -4,17 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/archive/layout/catalog.h"
 #include "server/archive/layout/entries.h"
-#include "store/backup/new_cluster.h"
 
 namespace server::archive {
 namespace {
@@ -26,6 +23,7 @@ constexpr base::Duration kFollowerPatience = seconds(1);
 constexpr base::Duration kLongPatience = seconds(10);
 // Another member may still have the entries that this one lacks.
 constexpr base::Duration kGapPatience = seconds(3);
+constexpr uint64_t kSetUpObjects = 4;
 
 uint32_t CrcOf(const raft::Entry& entry) {
   return base::Crc32c(entry.command, static_cast<uint32_t>(entry.term.value()));
@@ -33,51 +31,57 @@ uint32_t CrcOf(const raft::Entry& entry) {
 
 bool Leads(const raft::NodeStatus& node) { return node.leader == node.self; }
 
-absl::Status Forked() {
-  return absl::FailedPreconditionError(
-      "the archive has entries that this cluster lacks, as if one of them came from copied disks. "
-      "Use another --archive-url");
-}
-
 }  // namespace
 
-LogArchiver::Standing LogArchiver::standing() const {
-  if (head().number() == 0) return Standing::kEmpty;
-  const Owner cluster = source_.Cluster();
-  if (IsSameCluster(head().owner(), cluster)) return Standing::kOwner;
-  return WasOwner(head(), cluster) ? Standing::kFormerOwner : Standing::kStranger;
+Standing LogArchiver::standing() const { return StandingOf(head(), source_.ReadFacts().cluster); }
+
+absl::Status LogArchiver::CheckOwner() const { return CheckOwnership(head(), Gather()); }
+
+std::optional<uint32_t> LogArchiver::OwnCrc(raft::Index index) const {
+  if (own_entry_.first == index) return own_entry_.second;
+  const auto own = source_.log->Read(index, 0);
+  if (!own.ok()) return std::nullopt;
+  // Right after a snapshot, the log can still have entries that were never committed.
+  const raft::LogPosition applied = source_.machine->applied();
+  if (index == applied.index && own->front()->term != applied.term) return std::nullopt;
+  return CrcOf(*own->front());
 }
 
-absl::Status LogArchiver::CheckOwner() const {
-  const std::string owner = base::Hex(head().owner().cluster_id());
-  switch (standing()) {
-    case Standing::kEmpty:
-      return absl::FailedPreconditionError("the archive is empty");
-    case Standing::kFormerOwner:
-      return absl::FailedPreconditionError(absl::StrCat("cluster ", owner, " has begun timeline ",
-                                                        head().timeline(),
-                                                        ", so this one takes no writes"));
-    case Standing::kStranger:
-      return absl::FailedPreconditionError(
-          absl::StrCat("the archive belongs to another cluster (", owner,
-                       ") with other data directories. If the archive has the right data, restore "
-                       "it, or promote a standby. If this cluster has, run `datumctl archive "
-                       "claim`. If both must go on, use another --archive-url"));
-    case Standing::kOwner:
-      break;
-  }
-  const raft::Index end(head().end().index());
+bool LogArchiver::Lacks(const Point& end, std::optional<uint32_t> crc, bool is_current) const {
+  const raft::Index index(end.index());
   // A leader has all entries that were committed up to its term.
   const raft::NodeStatus node = source_.status();
-  if (Leads(node) && end > node.last_index &&
-      (head().end().term() < node.term.value() || HasWaited(kGapPatience)))
-    return Forked();
-  if (!head().has_entry_crc() || end > source_.machine->applied().index) return absl::OkStatus();
-  if (own_entry_ == std::pair(end, head().entry_crc())) return absl::OkStatus();
-  const auto own = source_.log->Read(end, 0);
-  if (!own.ok()) return absl::OkStatus();
-  own_entry_ = {end, CrcOf(*own->front())};
-  return own_entry_.second == head().entry_crc() ? absl::OkStatus() : Forked();
+  if (Leads(node) && index > node.last_index &&
+      (end.term() < node.term.value() || HasWaited(kGapPatience)))
+    return true;
+  if (index > source_.machine->applied().index) return is_current;
+  if (!crc.has_value()) return false;
+  const std::optional<uint32_t> own = OwnCrc(index);
+  if (own == crc) own_entry_ = {index, *crc};
+  return own.has_value() && own != crc;
+}
+
+Facts LogArchiver::Gather(bool is_current) const {
+  Facts facts = source_.ReadFacts();
+  facts.had_archive = records_.HadArchive(facts.ancestry);
+  facts.has_seen_archive = owned_.number() != 0;
+  const Standing found = StandingOf(head(), facts.cluster);
+  const auto& unasked = head().unasked();
+  if (found == Standing::kOwner) {
+    facts.has_forked = Lacks(
+        head().end(), head().has_entry_crc() ? std::optional(head().entry_crc()) : std::nullopt,
+        is_current);
+  } else if (found == Standing::kSilentOwner) {
+    facts.has_forked = Lacks(
+        unasked.silent_end(),
+        unasked.has_silent_crc() ? std::optional(unasked.silent_crc()) : std::nullopt, is_current);
+  } else if (found == Standing::kCopy) {
+    facts.asker += facts.cluster.seat(0);
+  } else if (head().has_unasked()) {
+    // Such a timeline keeps the refusals of earlier ones, but a restore may be repeated.
+    facts.asker += head().timeline_id();
+  }
+  return facts;
 }
 
 absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
@@ -85,89 +89,148 @@ absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
   if (std::exchange(seen_, head().number()) != head().number())
     seen_at_ = due_since_ = source_.clock->Now();
   const absl::Status advanced = Advance(turn);
+  const Facts facts = Gather();
+  const bool owns = CheckOwnership(head(), facts).ok();
+  if (head().number() != 0) owned_ = owns ? head() : Link();
   if (absl::IsAborted(advanced)) return true;
   RETURN_IF_ERROR(advanced);
+  // A drain must add no entries.
+  if (owns && turn == Turn::kWait)
+    RETURN_IF_ERROR(records_.Update(head(), facts, Leads(source_.status())));
   return head().number() != seen_ && !head().end().has_live_bytes();
 }
 
 absl::Status LogArchiver::Advance(Turn turn) {
-  if (source_.machine->lost() || source_.machine->applied().index == raft::Index{})
-    return absl::OkStatus();
+  const raft::LogPosition applied = source_.machine->applied();
+  if (source_.machine->lost() || applied.index == raft::Index{}) return absl::OkStatus();
   const raft::NodeStatus node = source_.status();
-  const Standing found = standing();
-  if (found == Standing::kOwner || found == Standing::kFormerOwner) {
-    RETURN_IF_ERROR(CheckOwner());
-    return Continue(node, turn);
-  }
-  // An older state may not know the directories of the other members.
-  if (node.leader == raft::kNobody || source_.machine->applied().term != node.term) {
+  const Facts facts = Gather();
+  const Standing found = StandingOf(head(), facts.cluster);
+  // An older state may not know the history, or the directories of the other members.
+  if (found != Standing::kOwner && found != Standing::kFormerOwner &&
+      (node.leader == raft::kNobody || applied.term != node.term)) {
     due_since_ = source_.clock->Now();
     return absl::OkStatus();
   }
-  if (found == Standing::kStranger) return Succeed(node);
-  return Leads(node) || HasWaited(kFollowerPatience) ? TakeArchive(/*force=*/true)
-                                                     : absl::OkStatus();
+  ASSIGN_OR_RETURN(const Move move, Decide(head(), facts, Order::kNone));
+  if (move == Move::kConfirm && !chain_.is_broken()) {
+    Link link = chain_.Next();
+    ConfirmTimeline(&link);
+    RETURN_IF_ERROR(chain_.Append(std::move(link)));
+  }
+  if (found == Standing::kOwner) return Continue(node, turn);
+  if (!Leads(node) && !HasWaited(found == Standing::kEmpty ? kFollowerPatience : kLongPatience))
+    return absl::OkStatus();
+  // Only a member that has reached the end of its old timeline can tell a fork.
+  if (move == Move::kTakeBack && applied.index.value() < head().unasked().silent_end().index())
+    return absl::OkStatus();
+  return Begin(move, facts, Order::kNone);
 }
 
-// A cluster that was restored from this archive asks for it once. If it asked again and again, a
-// trial restore would take over at the first hiccup of the real cluster.
-absl::Status LogArchiver::Succeed(const raft::NodeStatus& node) {
-  datum::archive::Lineage lineage;
-  RETURN_IF_ERROR(source_.machine->WithView([&](const std::shared_ptr<const store::View>& view) {
-    const absl::StatusOr<std::string> record = store::ReadLineage(*view->reader);
-    if (record.ok() && !lineage.ParseFromString(*record)) lineage.Clear();
-    return record.status();
-  }));
-  if (lineage.timeline_id() != head().timeline_id() || WasRefused(head(), asker()))
-    return CheckOwner();
-  return Leads(node) || HasWaited(kLongPatience) ? TakeArchive(lineage.forced()) : absl::OkStatus();
+absl::Status LogArchiver::Claim(bool force) {
+  RETURN_IF_ERROR(Look());
+  // Without the mark, a copy that is merely ahead would take the new timeline for its own.
+  RETURN_IF_ERROR(source_.mark_log());
+  const Facts facts = Gather(/*is_current=*/true);
+  const Order order = force ? Order::kForcedClaim : Order::kClaim;
+  ASSIGN_OR_RETURN(const Move move, Decide(head(), facts, order));
+  if (move != Move::kConfirm) return Begin(move, facts, order);
+  Link link = chain_.Next();
+  ConfirmTimeline(&link);
+  link.clear_handed_over();
+  return chain_.Append(std::move(link));
 }
 
-absl::Status LogArchiver::TakeArchive(bool force) {
-  // The other copy would take the new timeline for its own.
-  if (standing() == Standing::kOwner) return Forked();
+absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
+  const uint64_t decided_on = head().timeline_id();
   Catalog catalog(store_);
-  if (standing() == Standing::kEmpty) {
+  if (head().number() == 0) {
     RETURN_IF_ERROR(catalog.Refresh());
     RETURN_IF_ERROR(Look());
-    if (standing() != Standing::kEmpty)
-      return absl::AbortedError("another writer has begun the archive");
   }
-  ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head()));
-  if (!force) RETURN_IF_ERROR(CheckOwnerIsGone(&chain_, asker(), source_.wait));
+  ASSIGN_OR_RETURN(const auto recipients,
+                   source_.RecipientsFor(move == Move::kMend ? owned_ : head()));
+  if (move == Move::kAskAndTake || move == Move::kAskAndStandIn)
+    RETURN_IF_ERROR(AskOwner(&chain_, facts.asker, source_.wait).status());
+  if (head().timeline_id() != decided_on)
+    return absl::AbortedError("another writer has begun a timeline");
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
-  Link link = chain_.Next();
+  Link link = move == Move::kMend ? NextOf({.link = owned_}) : chain_.Next();
   // The log was lost. New backups must sort after those that are left.
   for (const Manifest& left : catalog.backups()) {
     link.set_number(std::max(link.number(), left.last_link() + 1));
-    link.set_timeline(left.timeline());
-    link.set_highest_revision(std::max(link.highest_revision(), left.point().revision()));
+    link.set_timeline(std::max(link.timeline(), left.timeline()));
   }
-  BeginTimeline(source_.Cluster(), applied, &link);
-  link.set_writer(source_.member_id);
+  link.set_highest_revision(catalog.HighestRevision(link));
+  if (move == Move::kMend)
+    return AppendGap(std::move(link), applied, absl::DataLossError("the archive is empty"));
+  if (move == Move::kAskAndStandIn) {
+    BeginProvisionalTimeline(facts.cluster, applied, &link);
+  } else if (move == Move::kTakeBack) {
+    EndProvisionalTimeline(facts.cluster, applied, &link);
+  } else {
+    BeginTimeline(facts.cluster, applied, &link);
+  }
+  if (order != Order::kNone) ConfirmTimeline(&link);
+  Sign(&link);
   link.set_encrypted(!recipients.empty());
   RETURN_IF_ERROR(chain_.Append(std::move(link)));
   LOG(INFO) << "archive timeline begun timeline=" << head().timeline()
-            << " revision=" << applied.revision();
+            << " revision=" << applied.revision()
+            << (IsProvisional(head()) ? " provisional=true" : "");
   return absl::OkStatus();
+}
+
+void LogArchiver::Sign(Link* link) const {
+  Owner cluster = source_.ReadFacts().cluster;
+  // A learner does not know the flags of the voter.
+  if (cluster.seat().empty() && cluster.sole_voter() == link->owner().sole_voter())
+    *cluster.mutable_seat() = link->owner().seat();
+  *link->mutable_owner() = std::move(cluster);
+  link->set_writer(source_.member_id);
+  link->set_place(chain_.place());
+  if (link->run_start() != link->number()) return;
+  if (const auto crc = OwnCrc(raft::Index(link->end().index()))) link->set_entry_crc(*crc);
+}
+
+// The answer has no entries, which could take too long.
+absl::Status LogArchiver::AnswerQuestion(const raft::NodeStatus& node, const Point& applied) {
+  // A cluster without a quorum must not keep its standby from taking over.
+  if (node.leader == raft::kNobody) return absl::OkStatus();
+  Link answer = chain_.Next();
+  if (head().handed_over()) {
+    // Another member may not have heard yet that the fence was lifted.
+    if (!Leads(node) || applied.term() != node.term.value() ||
+        applied.index() < head().end().index())
+      return absl::OkStatus();
+    answer.set_handed_over(source_.machine->fenced() &&
+                           applied.revision() == head().end().revision());
+  }
+  return chain_.Append(std::move(answer));
 }
 
 absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   const bool has_leader = node.leader != raft::kNobody;
-  // The answer has no entries, which could take too long. A cluster without a quorum gives none,
-  // because it must not keep its standby from taking over.
-  if (has_leader && head().is_question() && !chain_.is_broken())
-    RETURN_IF_ERROR(chain_.Append(chain_.Next()));
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
+  if (head().is_question() && !chain_.is_broken()) {
+    RETURN_IF_ERROR(AnswerQuestion(node, applied));
+    // Any object would count as the answer.
+    if (head().is_question() && head().handed_over() && source_.machine->fenced())
+      return absl::OkStatus();
+  }
   const Point& end = head().end();
   if (applied.index() < end.index()) return absl::OkStatus();
   if (damaged_run_ == head().run_id())
-    return AppendGap(applied, absl::DataLossError("the archive has lost an object"));
+    return AppendGap(chain_.Next(), applied, absl::DataLossError("the archive has lost an object"));
   const base::TimePoint now = source_.clock->Now();
   const bool has_backlog = !end.has_live_bytes();
+  // The first full backup waits for the log, and a new owner writes records of its own.
+  const bool is_setting_up =
+      head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
   const bool entries_are_due =
       applied.index() > end.index() &&
-      (turn == Turn::kTake || has_backlog || seen_at_ + interval_ <= now + kLookInterval);
+      (turn == Turn::kTake || has_backlog || is_setting_up ||
+       seen_at_ + interval_ <= now + kLookInterval);
   const bool sign_is_due =
       has_leader && (chain_.is_broken() || seen_at_ + kHeartbeatInterval <= now);
   if (!entries_are_due && !sign_is_due) {
@@ -180,12 +243,12 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
     return absl::OkStatus();
 
   if (chain_.is_broken())
-    return AppendGap(applied, absl::DataLossError("the newest object is damaged"));
+    return AppendGap(chain_.Next(), applied, absl::DataLossError("the newest object is damaged"));
   const auto entries = ReadEntries(applied);
   if (entries.ok()) return Append(applied, *entries);
   const base::Duration patience =
       Leads(node) && !has_backlog ? kGapPatience : kGapPatience + kLongPatience;
-  if (has_leader && HasWaited(patience)) return AppendGap(applied, entries.status());
+  if (has_leader && HasWaited(patience)) return AppendGap(chain_.Next(), applied, entries.status());
   return absl::OkStatus();
 }
 
@@ -213,8 +276,7 @@ absl::StatusOr<std::vector<raft::EntryRef>> LogArchiver::ReadEntries(const Point
 absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::EntryRef> entries) {
   ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head()));
   Link link = chain_.Next();
-  *link.mutable_owner() = source_.Cluster();
-  link.set_writer(source_.member_id);
+  Sign(&link);
   link.set_encrypted(!recipients.empty());
   link.set_handed_over(head().handed_over() && source_.machine->fenced());
   link.set_entries(entries.size());
@@ -225,6 +287,7 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
     end->set_index(entries.back()->index.value());
     end->set_term(entries.back()->term.value());
     end->clear_live_bytes();
+    link.set_highest_revision(std::max(link.highest_revision(), applied.revision()));
   }
   if (entries.empty()) return chain_.Append(std::move(link));
   // Only the leader knows that nothing else was committed until now.
@@ -241,12 +304,10 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
   return absl::OkStatus();
 }
 
-absl::Status LogArchiver::AppendGap(const Point& applied, const absl::Status& cause) {
-  const int64_t after_revision = head().end().revision();
-  Link link = chain_.Next();
+absl::Status LogArchiver::AppendGap(Link link, const Point& applied, const absl::Status& cause) {
+  const int64_t after_revision = link.end().revision();
   BeginRun(applied, &link);
-  *link.mutable_owner() = source_.Cluster();
-  link.set_writer(source_.member_id);
+  Sign(&link);
   link.set_gaps(link.gaps() + 1);
   RETURN_IF_ERROR(chain_.Append(std::move(link)));
   LOG(ERROR) << "archive has a gap after_revision=" << after_revision
@@ -255,9 +316,9 @@ absl::Status LogArchiver::AppendGap(const Point& applied, const absl::Status& ca
   return absl::OkStatus();
 }
 
-absl::Status LogArchiver::NoteHandOver(bool handed_over) {
+absl::Status LogArchiver::NoteHandOver() {
   Link link = chain_.Next();
-  link.set_handed_over(handed_over);
+  link.set_handed_over(true);
   return chain_.Append(std::move(link));
 }
 

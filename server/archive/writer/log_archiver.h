@@ -12,26 +12,28 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/archive/writer/records.h"
 #include "server/archive/writer/source.h"
 
 namespace server::archive {
 
 class LogArchiver {
  public:
-  enum class Standing { kEmpty, kOwner, kFormerOwner, kStranger };
   enum class Turn { kWait, kTake };
 
-  LogArchiver(Source source, ObjectStore* store, base::Duration interval)
+  LogArchiver(Source source, RecordsOptions records, ObjectStore* store, base::Duration interval)
       : source_(std::move(source)),
         interval_(interval),
         store_(store),
-        chain_(store, source_.clock) {}
+        chain_(store, source_.clock),
+        records_(std::move(records), source_.data_dir_uuid, store) {}
 
   // Reads the head.
   absl::Status Look() { return chain_.Refresh(); }
@@ -48,17 +50,24 @@ class LogArchiver {
   absl::Status CheckOwner() const;
 
   // Requires: CheckOwner. Errors: also Aborted if the head has moved.
-  absl::Status NoteHandOver(bool handed_over);
+  absl::Status NoteHandOver();
 
-  // Errors: also Aborted; those of CheckOwnerIsGone, unless it is forced.
-  absl::Status TakeArchive(bool force);
+  // Makes this cluster the owner, and ends a hand-over. Errors: also Aborted; those of AskOwner.
+  absl::Status Claim(bool force);
 
  private:
+  // `is_current`: this member has applied all that was committed before the last look.
+  Facts Gather(bool is_current = false) const;
+  bool Lacks(const Point& end, std::optional<uint32_t> crc, bool is_current) const;
+
   absl::Status Advance(Turn turn);
-  absl::Status Succeed(const raft::NodeStatus& node);
+  absl::Status Begin(Move move, const Facts& facts, Order order);
+  absl::Status AnswerQuestion(const raft::NodeStatus& node, const Point& applied);
+  // Names this member as the writer of the next object, which ends at an applied entry.
+  void Sign(Link* link) const;
   absl::Status Continue(const raft::NodeStatus& node, Turn turn);
   absl::Status Append(const Point& applied, std::span<const raft::EntryRef> entries);
-  absl::Status AppendGap(const Point& applied, const absl::Status& cause);
+  absl::Status AppendGap(Link link, const Point& applied, const absl::Status& cause);
 
   // At most one body of those after the head. Errors: OutOfRange, DataLoss.
   absl::StatusOr<std::vector<raft::EntryRef>> ReadEntries(const Point& applied) const;
@@ -67,12 +76,16 @@ class LogArchiver {
   bool HasWaited(base::Duration patience) const {
     return due_since_ + patience <= source_.clock->Now();
   }
-  uint64_t asker() const { return source_.cluster_id + source_.machine->first_state(); }
+  // The checksum of an applied entry, if the log still has it.
+  std::optional<uint32_t> OwnCrc(raft::Index index) const;
 
   const Source source_;
   const base::Duration interval_;
   ObjectStore* const store_;
   Chain chain_;
+  Records records_;
+  // The last head that this process has seen, if it was this cluster's.
+  Link owned_;
   std::atomic<uint64_t> damaged_run_ = 0;
   base::Duration upload_time_{};
   // The index and the checksum of an applied entry. It can be large, so it is read only once.

@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "raft/node/node.h"
-#include "server/archive/layout/timeline.h"
+#include "server/archive/writer/ownership.h"
 #include "server/backups/age/keys.h"
 #include "store/kv_machine.h"
 
@@ -23,7 +23,8 @@ struct Source {
   // Its applied state. Errors: Unavailable if that is lost.
   absl::StatusOr<Point> Applied() const;
 
-  Owner Cluster() const;
+  // Those that its state and its flags give. A lost state gives fewer.
+  Facts ReadFacts() const;
 
   // Errors: also FailedPrecondition if there are none, and the archive of `head` is encrypted.
   absl::StatusOr<std::vector<age::Recipient>> RecipientsFor(const Link& head) const;
@@ -31,12 +32,16 @@ struct Source {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   std::string data_dir_uuid;
+  // The peer and client URLs that its flags advertise.
+  std::vector<std::string> own_urls;
   store::KvMachine* machine = nullptr;
   raft::LogStore* log = nullptr;
   std::function<raft::NodeStatus()> status;
   const base::Clock* clock = nullptr;
   std::function<int64_t()> calendar_ms;
   std::function<absl::StatusOr<std::vector<age::Recipient>>()> recipients;
+  // Commits and applies an entry that changes nothing, and that no copy of the cluster has.
+  std::function<absl::Status()> mark_log;
   Wait wait;
 };
 

@@ -65,9 +65,11 @@ class MemoryStore final : public ObjectStore {
   }
 
   absl::Status DeleteUnfinished(base::Duration /*idle*/) override { return absl::OkStatus(); }
+  absl::StatusOr<uint64_t> Place() override { return place; }
   void Cancel() override {}
 
   std::map<std::string, std::string> objects;
+  uint64_t place = 1;
   size_t listed = 0;
   std::function<absl::Status()> before_write = absl::OkStatus;
   std::function<absl::Status()> after_write = absl::OkStatus;

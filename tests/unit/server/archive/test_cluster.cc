@@ -37,8 +37,26 @@ TestMember::TestMember(TestCluster* cluster, uint64_t id, const std::string& sta
     : machine(OpenOfflineState(state).value()),
       cluster_(cluster),
       id_(id),
+      data_dir_(cluster->world->NewPath()),
       released_(machine->applied().index) {
+  std::filesystem::create_directory(data_dir_);
   Reboot();
+}
+
+absl::Status TestMember::ChangeAncestry(absl::FunctionRef<void(store::Ancestry*)> change) {
+  if (!cluster_->names_history) return absl::OkStatus();
+  store::Ancestry next = Source{.cluster_id = 7, .machine = machine.get()}.ReadFacts().ancestry;
+  const std::string before = next.SerializeAsString();
+  change(&next);
+  if (next.SerializeAsString() == before) return absl::OkStatus();
+  if (next.id() == 0) next.set_id(++cluster_->world->ids);
+  next.set_cluster_id(7);
+  next.set_edition(next.edition() + 1);
+  etcdserverpb::InternalRaftRequest command;
+  command.set_ancestry(next.SerializeAsString());
+  cluster_->Commit(command);
+  Apply();
+  return absl::OkStatus();
 }
 
 void TestMember::Reboot() {
@@ -53,6 +71,7 @@ void TestMember::Reboot() {
   Source source = {.cluster_id = 7,
                    .member_id = id_,
                    .data_dir_uuid = absl::StrCat(cluster_->disks, id_),
+                   .own_urls = cluster_->own_urls,
                    .machine = machine.get(),
                    .log = this,
                    .status = status,
@@ -64,7 +83,16 @@ void TestMember::Reboot() {
     world->meanwhile();
     return true;
   };
-  log.emplace(source, &world->store, kLookInterval);
+  source.mark_log = [this, world] {
+    cluster_->Commit(absl::StrCat("alarm { memberID: ", ++world->ids, " }"));
+    Apply();
+    return absl::OkStatus();
+  };
+  const RecordsOptions records = {
+      .url = cluster_->archive_url,
+      .data_dir = data_dir_,
+      .change_ancestry = std::bind_front(&TestMember::ChangeAncestry, this)};
+  log.emplace(source, records, &world->store, kLookInterval);
   source.wait = [this, world](base::Duration pause) {
     world->now += pause;
     return Step().ok() && leader != raft::kNobody;
@@ -111,6 +139,7 @@ TestCluster::TestCluster(World* in, std::string on_disks, size_t size)
     members.emplace_back(this, id, world->NewPath());
     store::Member* const member = change.mutable_bootstrap()->add_members();
     member->set_id(id);
+    member->add_peer_urls(absl::StrCat("http://", disks, id, ":2380"));
     member->set_data_dir_uuid(absl::StrCat(disks, id));
   }
   Commit(change, {});
@@ -118,7 +147,25 @@ TestCluster::TestCluster(World* in, std::string on_disks, size_t size)
 
 TestCluster::TestCluster(World* in, const std::string& data_dir)
     : world(in), disks(data_dir), entries(1) {
-  members.emplace_back(this, 1, data_dir + "/state-1");
+  const std::string state = data_dir + "/state-1";
+  const store::Member self = OpenOfflineState(state).value()->membership().members.at(0);
+  own_urls = {self.peer_urls(0)};
+  members.emplace_back(this, self.id(), state).leader = raft::NodeId(self.id());
+  Commit(raft::EntryKind::kLeaderStart, "");
+}
+
+TestCluster::TestCluster(TestCluster* original, const std::string& url)
+    : world(original->world),
+      disks(original->disks),
+      own_urls({url}),
+      names_history(original->names_history),
+      term(original->term.value() + 1),
+      entries(original->entries) {
+  const TestMember& first = (*original)[0];
+  const std::string state = world->NewPath();
+  EXPECT_EQ(first.machine->Checkpoint(state), absl::OkStatus());
+  members.emplace_back(this, first.id(), state).leader = first.leader;
+  members[0].released_ = first.released_;
   Commit(raft::EntryKind::kLeaderStart, "");
 }
 

@@ -44,6 +44,7 @@ struct World final : base::Clock {
   const int64_t began_ms;
   const std::string directory;
   int paths = 0;
+  uint64_t ids = 0;
   MemoryStore store;
   std::vector<age::Identity> identities;
   // Runs while an archiver waits.
@@ -72,14 +73,21 @@ class TestMember final : public raft::LogStore {
   void Sync() override {}
   void Restart(raft::LogPosition /*base*/) override {}
 
+  uint64_t id() const { return id_; }
+
   raft::NodeId leader{1};
   std::unique_ptr<store::KvMachine> machine;
   std::optional<LogArchiver> log;
   std::optional<BackupArchiver> backups;
 
  private:
+  friend class TestCluster;
+
+  absl::Status ChangeAncestry(absl::FunctionRef<void(store::Ancestry*)> change);
+
   TestCluster* const cluster_;
   const uint64_t id_;
+  const std::string data_dir_;
   raft::Index released_;
   base::JobPace pace_;
 };
@@ -90,6 +98,9 @@ class TestCluster {
   TestCluster(World* in, std::string on_disks, size_t size);
   // One member, on the restored directory.
   TestCluster(World* in, const std::string& data_dir);
+
+  // One member, on a copy of the disk of the first member of `original`.
+  TestCluster(TestCluster* original, const std::string& url);
 
   void Commit(raft::EntryKind kind, std::string command);
   // Each takes a millisecond.
@@ -102,6 +113,11 @@ class TestCluster {
 
   World* const world;
   const std::string disks;
+  // What the members advertise after their next Reboot.
+  std::vector<std::string> own_urls;
+  std::string archive_url = "memory";
+  // As in format 7. That adds entries to the log.
+  bool names_history = false;
   raft::Term term{1};
   std::vector<raft::EntryRef> entries;
   std::vector<age::Recipient> recipients;

@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "server/archive/recovery/restore.h"
 #include "server/archive/writer/lag.h"
+#include "store/format/state_format.h"
 #include "tests/unit/server/archive/archived.h"
 
 namespace server::archive {
@@ -119,7 +120,8 @@ TEST_F(WriterTest, AClusterOnNewDisksWritesNothingUntilItClaims) {
   world_.now += std::chrono::hours(24);
   EXPECT_THAT(wiped[0].Tick(), Says("belongs to another cluster"));
   EXPECT_EQ(objects_, before);
-  ASSERT_EQ(wiped[0].log->TakeArchive(/*force=*/false), absl::OkStatus());
+  EXPECT_THAT(wiped[0].log->Claim(/*force=*/false), Says("but the archive has revision 3"));
+  ASSERT_EQ(wiped[0].log->Claim(/*force=*/true), absl::OkStatus());
   EXPECT_THAT(cluster_[0].Tick(), Says("has begun timeline 2"));
 }
 
@@ -129,7 +131,58 @@ TEST_F(WriterTest, AClusterOnCopiedDisksCannotFork) {
   copy.Commit("put { key: 'other' }");
   copy.Commit("put { key: 'other' }");
   EXPECT_THAT(copy[0].Tick(), Says("copied disks"));
-  EXPECT_THAT(copy[0].log->TakeArchive(/*force=*/true), Says("copied disks"));
+  EXPECT_THAT(copy[0].log->Claim(/*force=*/false), Says("copied disks"));
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, AForcedClaimWinsTheArchiveBackFromACopyOnTheSameAddresses) {
+  TestCluster copy(&world_, "a", 3);
+  for (int i = 0; i < 5; ++i) copy.Commit("put { key: 'other' }");
+  Tick(copy[0], 1);
+  ASSERT_EQ(cluster_[1].log->Claim(/*force=*/true), absl::OkStatus());
+  EXPECT_THAT(copy[0].Tick(), Says("copied disks"));
+  Put(1);
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, AProvisionalTimelineNeitherExpiresNorHidesTheOwnersMoments) {
+  Put(4);
+  const std::string before = world_.Restore({.revision = 4}).value();
+  TestCluster staging(&world_, RestoreDirectoryAt(2));
+  for (int i = 0; i < 10; ++i) {
+    world_.now += kTestBackupInterval;
+    staging.Commit("put { key: 'staging' }");
+    Tick(staging[0], 1);
+  }
+  ASSERT_TRUE(IsProvisional(Head()));
+  ASSERT_EQ(cluster_[0].Step(), absl::OkStatus());
+  EXPECT_EQ(world_.Restore({.revision = 4}).value(), before);
+  EXPECT_THAT(staging[0].Tick(), Says("belongs to another cluster"));
+}
+
+TEST_F(WriterTest, ARestoreOnOneOfThreeHostsFencesNobody) {
+  Restored restored;
+  ASSERT_TRUE(RestoreDirectory(
+                  {.store = &world_.store},
+                  {.data_dir = world_.NewPath(), .initial_advertise_peer_urls = {"http://a1:2380"}},
+                  &restored)
+                  .ok());
+  TestCluster trial(&world_, restored.data_dir);
+  Tick(trial[0], 2);
+  EXPECT_TRUE(IsProvisional(Head()));
+}
+
+TEST_F(WriterTest, OnlyANewUrlBeginsAnotherArchive) {
+  cluster_.names_history = true;
+  cluster_.Commit(raft::EntryKind::kFormat, store::EncodeFormat(store::kFormatOfAncestry));
+  Put(1);
+  objects_.clear();
+  cluster_[0].Reboot();
+  // The second member has never seen the archive, and knows of it by the history.
+  for (const size_t i : {0, 1}) EXPECT_THAT(cluster_[i].Tick(), Says("this cluster had one"));
+  cluster_.archive_url = "new";
+  cluster_[0].Reboot();
+  Put(1);
   ExpectWhole(cluster_[0]);
 }
 
@@ -145,6 +198,7 @@ TEST_F(WriterTest, ARestoreBeginsATimelineAndTheOldOneStays) {
   EXPECT_NE(world_.Restore({.revision = 4}).value(),
             world_.Restore({.revision = 4, .timeline = 1}).value());
 
+  ASSERT_EQ(restored[0].log->Claim(/*force=*/false), absl::OkStatus());
   // The old owner comes back after the object that has replaced it has expired.
   for (int i = 0; i < 10; ++i) {
     world_.now += kTestBackupInterval;

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/archive/writer/ownership.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+
+namespace server::archive {
+namespace {
+
+template <typename... Parts>
+absl::Status Refusal(const Parts&... parts) {
+  return absl::FailedPreconditionError(absl::StrCat(parts...));
+}
+
+// True if an operator has restored this cluster in the place of `owner`: on the addresses of its
+// quorum, or on one of them with the consent of its members. A copied disk has the owner's member
+// list and history too, so neither is enough.
+bool Replaces(const Facts& facts, const Owner& owner) {
+  const Owner& cluster = facts.cluster;
+  if (IsSameHistory(cluster, owner) || ShareADirectory(cluster, owner)) return false;
+  // Release 0.3 notes no addresses, but a cluster id is a hash of them.
+  if (owner.voters().empty())
+    return cluster.cluster_id() == owner.cluster_id() &&
+           std::ranges::count(cluster.voters(), 0U) == 0;
+  const auto taken = std::ranges::count_if(owner.voters(), [&](uint64_t address) {
+    return address != 0 && std::ranges::count(cluster.voters(), address) > 0;
+  });
+  if (2 * taken > owner.voters_size()) return true;
+  const bool has_only_defaults =
+      owner.sole_voter() != 0 && owner.seat().empty() && cluster.seat().empty();
+  return std::ranges::count(facts.ancestry.replaced(), owner.history()) > 0 &&
+         (taken > 0 || ShareASeat(cluster, owner) || has_only_defaults);
+}
+
+absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
+  // A cluster asks once. Otherwise a trial restore would step in at each hiccup of the owner.
+  const bool may_ask = !WasRefused(head, facts.asker);
+  switch (StandingOf(head, facts.cluster)) {
+    case Standing::kEmpty:
+      if (facts.has_seen_archive) return Move::kMend;
+      if (!facts.had_archive) return Move::kTake;
+      break;
+    case Standing::kOwner:
+      if (facts.has_forked) break;
+      // A cluster from --restore-from gets its members one by one.
+      return IsProvisional(head) && !head.is_question() && Replaces(facts, head.unasked().silent())
+                 ? Move::kConfirm
+                 : Move::kContinue;
+    case Standing::kSilentOwner:
+      // After a hand-over, this cluster has nothing more to archive.
+      if (!facts.has_forked && !facts.is_fenced) return Move::kTakeBack;
+      break;
+    case Standing::kCopy:
+      if (may_ask) return Move::kAskAndStandIn;
+      break;
+    case Standing::kStranger:
+      if (facts.lineage.timeline_id() != head.timeline_id()) break;
+      if (facts.lineage.forced()) return Move::kTake;
+      if (!may_ask) break;
+      return !IsProvisional(head) && Replaces(facts, head.owner()) ? Move::kAskAndTake
+                                                                   : Move::kAskAndStandIn;
+    case Standing::kFormerOwner:
+      break;
+  }
+  return CheckOwnership(head, facts);
+}
+
+}  // namespace
+
+Standing StandingOf(const Link& head, const Owner& cluster) {
+  if (head.number() == 0) return Standing::kEmpty;
+  if (IsSameCluster(head.owner(), cluster)) return Standing::kOwner;
+  if (IsProvisional(head) && IsSameCluster(head.unasked().silent(), cluster))
+    return Standing::kSilentOwner;
+  if (IsSameHistory(head.owner(), cluster)) return Standing::kCopy;
+  return WasOwner(head, cluster) ? Standing::kFormerOwner : Standing::kStranger;
+}
+
+absl::Status CheckOwnership(const Link& head, const Facts& facts) {
+  if (facts.has_forked) {
+    return Refusal(
+        "the archive has entries that this cluster lacks, as if one of them came from copied "
+        "disks. Give the copy another --archive-url. If this cluster has the right data, run "
+        "`datumctl archive claim --force`");
+  }
+  const std::string owner = base::Hex(head.owner().cluster_id());
+  switch (StandingOf(head, facts.cluster)) {
+    case Standing::kEmpty:
+      if (!facts.had_archive) return Refusal("the archive is empty");
+      return Refusal(
+          "the archive is empty, but this cluster had one, and a standby may have taken over "
+          "there. Check the URL and the mount. If the archive is lost, `datumctl archive claim` "
+          "begins another");
+    case Standing::kSilentOwner:
+      return Refusal("cluster ", owner, " has begun the provisional timeline ", head.timeline(),
+                     ". `datumctl archive claim` ends it");
+    case Standing::kFormerOwner:
+      return Refusal("cluster ", owner, " has begun timeline ", head.timeline(),
+                     ", so this one takes no writes");
+    case Standing::kCopy:
+      return Refusal(
+          "the archive belongs to this member at other addresses, as if one of them came from "
+          "copied "
+          "disks. Give the copy another --archive-url. If this cluster has the right data, run "
+          "`datumctl archive claim`");
+    case Standing::kStranger: {
+      const bool descends =
+          std::ranges::count(head.owner().ancestors(), facts.cluster.history()) > 0;
+      return Refusal("the archive belongs to another cluster (", owner,
+                     descends ? ") that was made from this one" : ") with other data directories",
+                     ". If the archive has the right data, restore it, or promote a standby. If "
+                     "this cluster has, "
+                     "run `datumctl archive claim`. If both must go on, use another --archive-url");
+    }
+    case Standing::kOwner:
+      break;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Move> Decide(const Link& head, const Facts& facts, Order order) {
+  if (order == Order::kNone) return DecideAlone(head, facts);
+  absl::Status owns = CheckOwnership(head, facts);
+  if (owns.ok()) return Move::kConfirm;
+  const Standing standing = StandingOf(head, facts.cluster);
+  if (standing == Standing::kSilentOwner && !facts.has_forked) return Move::kTakeBack;
+  if (order == Order::kForcedClaim || standing == Standing::kEmpty) return Move::kTake;
+  if (facts.has_forked) return owns;
+  if (standing == Standing::kFormerOwner) {
+    return Refusal(
+        owns.message(),
+        ". To switch back, keep this directory, and start a standby on another one. "
+        "--force goes on without the writes of that timeline, and may use its revisions again");
+  }
+  // A supervisor may have started the members on empty disks. The standby would drop the last copy.
+  if (!facts.was_restored && facts.revision < head.end().revision()) {
+    return Refusal("this cluster has revision ", facts.revision, ", but the archive has ",
+                   MomentText(head.end()),
+                   ". Use `datumctl archive restore`, or promote a standby. --force replaces that "
+                   "data, also on standbys");
+  }
+  return Move::kAskAndTake;
+}
+
+}  // namespace server::archive

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ownership.h: decides what a cluster may do with an archive. These are pure functions.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/archive/layout/timeline.h"
+#include "store/ancestry/ancestry.h"
+
+namespace server::archive {
+
+enum class Standing {
+  kEmpty,
+  kOwner,
+  // Another cluster has begun a provisional timeline while this one did not answer.
+  kSilentOwner,
+  // It is fenced.
+  kFormerOwner,
+  // It has the owner's history, but other addresses.
+  kCopy,
+  kStranger,
+};
+
+// What `datumctl archive claim` has asked for.
+enum class Order { kNone, kClaim, kForcedClaim };
+
+// What a member knows of its own cluster.
+struct Facts {
+  Owner cluster;
+  store::Ancestry ancestry;
+  datum::archive::Lineage lineage;
+  uint64_t asker = 0;
+  int64_t revision = 0;
+  bool was_restored = false;
+  bool is_fenced = false;
+  // The archive has entries of this history that this cluster lacks.
+  bool has_forked = false;
+  // The cluster had an archive at this URL, and this process has seen it there.
+  bool had_archive = false;
+  bool has_seen_archive = false;
+};
+
+enum class Move {
+  kContinue,
+  // Goes on after a gap, in an archive that has vanished.
+  kMend,
+  kConfirm,
+  // These begin a timeline. The last two do so only if the owner no longer takes writes.
+  kTake,
+  kTakeBack,
+  kAskAndTake,
+  kAskAndStandIn,
+};
+
+Standing StandingOf(const Link& head, const Owner& cluster);
+
+// FailedPrecondition with advice, unless the archive has a beginning of this cluster's log.
+absl::Status CheckOwnership(const Link& head, const Facts& facts);
+
+// Errors: FailedPrecondition with advice, if the cluster must leave the archive alone.
+absl::StatusOr<Move> Decide(const Link& head, const Facts& facts, Order order);
+
+}  // namespace server::archive

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// records.h: makes a cluster and its archive remember each other.
+//
+// The history gets the archive's id and highest revision, and the archive gets the history's
+// restore names. The URL is in each data directory, because members may mount a share differently.
+//
+// Threads: one at a time.
+// Errors:  those of the store and the disk.
+
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "server/archive/writer/ownership.h"
+
+namespace server::archive {
+
+struct RecordsOptions {
+  std::string url;
+  std::string data_dir;
+  // Those of the data directory. Before format 7, the history has none.
+  std::vector<std::string> restore_ids;
+  // server::ChangeAncestry.
+  std::function<absl::Status(absl::FunctionRef<void(store::Ancestry*)>)> change_ancestry;
+};
+
+class Records {
+ public:
+  Records(RecordsOptions options, std::string data_dir_uuid, ObjectStore* store);
+
+  // False for a history's first archive, and if this member has got a new URL.
+  bool HadArchive(const store::Ancestry& ancestry) const;
+
+  // Writes what is missing. Requires: the cluster owns the archive.
+  absl::Status Update(const Link& head, const Facts& facts, bool leads);
+
+ private:
+  absl::Status NoteUrl();
+  absl::Status NoteRestore(const std::string& restore_id);
+
+  const RecordsOptions options_;
+  const std::string data_dir_uuid_;
+  ObjectStore* const store_;
+  std::optional<std::string> last_url_;
+  // The names that this run has got. After a gap, the archive may have lost them.
+  uint64_t run_id_ = 0;
+  std::set<std::string> noted_;
+};
+
+}  // namespace server::archive
