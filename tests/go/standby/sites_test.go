@@ -5,9 +5,11 @@ package standby
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,9 +30,26 @@ type site struct {
 
 func startSite(t *testing.T, folder string, members int, flag string, flags ...string) *site {
 	t.Helper()
+	return startPrepared(t, folder, members, nil, flag, flags...)
+}
+
+// A preparation makes a member's data directory.
+type preparation func(*launcher.Cluster, *launcher.Member) error
+
+func startPrepared(t *testing.T, folder string, members int, prepare preparation, flag string, flags ...string) *site {
+	t.Helper()
 	s := &site{t: t, folder: folder, link: filepath.Join(t.TempDir(), "mount")}
 	s.mount()
-	s.Cluster = launcher.ForTest(t, members, append(flags, flag+"="+s.url())...)
+	s.Cluster = must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{Members: members,
+		Binary: os.Getenv(launcher.ServerVariable), Flags: append(flags, flag+"="+s.url()), Prepare: prepare}))
+	t.Cleanup(func() {
+		for _, member := range s.Members {
+			if t.Failed() {
+				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(60))
+			}
+		}
+		s.Close()
+	})
 	s.client = must.Return[*clientv3.Client](t)(s.Connect(s.Endpoints()...))
 	t.Cleanup(func() { s.client.Close() })
 	return s
@@ -47,6 +66,50 @@ func (s *site) newStandby() *site { return startSite(s.t, s.folder, 1, "--standb
 func (s *site) url() string       { return "file://" + s.link + "/archive" }
 func (s *site) mount()            { must.Succeed(s.t, os.Symlink(s.folder, s.link)) }
 func (s *site) unmount()          { must.Succeed(s.t, os.Remove(s.link)) }
+
+// restoring prepares a member with a command of datumctl.
+func restoring(command ...string) preparation {
+	return func(c *launcher.Cluster, m *launcher.Member) error {
+		line := slices.Concat(command, []string{"--name=" + m.Name, "--data-dir=" + m.DataDir(),
+			"--initial-cluster=" + c.InitialCluster(), "--initial-cluster-token=" + c.Token(),
+			"--initial-advertise-peer-urls=" + m.PeerURL})
+		if output, err := exec.Command(os.Getenv("DATUMCTL"), line...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, output)
+		}
+		return nil
+	}
+}
+
+// copyDirectory does not write the zeros at the end of log segments.
+func copyDirectory(from, to string) error {
+	return exec.Command("cp", "-a", "--sparse=always", from, to).Run()
+}
+
+func (s *site) fromArchive(flags ...string) preparation {
+	return restoring(append([]string{"archive", "restore", "file://" + s.folder + "/archive"}, flags...)...)
+}
+
+// beside starts a cluster with the same archive, on other addresses.
+func (s *site) beside(prepare preparation) *site {
+	return startPrepared(s.t, s.folder, 1, prepare, "--archive-url")
+}
+
+// lose kills all members, and deletes their data.
+func (s *site) lose() {
+	for _, member := range s.Members {
+		must.Succeed(s.t, member.Kill9())
+		must.Succeed(s.t, member.Wipe())
+	}
+}
+
+// putArchived returns when the write can be restored.
+func (s *site) putArchived(value string) int64 {
+	s.t.Helper()
+	s.awaits("Recoverable from: revision", "archive", "status")
+	revision := s.put(value)
+	s.awaits(fmt.Sprint("Archived: revision ", revision, " "), "archive", "status")
+	return revision
+}
 
 func (s *site) try(arguments ...string) (string, error) {
 	line := append([]string{"--command-timeout=1m", "--dial-timeout=20s",
