@@ -228,9 +228,8 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   const bool is_setting_up =
       head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
   const bool entries_are_due =
-      applied.index() > end.index() &&
-      (turn == Turn::kTake || has_backlog || is_setting_up ||
-       seen_at_ + interval_ <= now + kLookInterval);
+      applied.index() > end.index() && (turn == Turn::kTake || has_backlog || is_setting_up ||
+                                        seen_at_ + interval_ <= now + kLookInterval);
   const bool sign_is_due =
       has_leader && (chain_.is_broken() || seen_at_ + kHeartbeatInterval <= now);
   if (!entries_are_due && !sign_is_due) {

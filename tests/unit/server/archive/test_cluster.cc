@@ -16,6 +16,14 @@
 #include "tests/unit/store/text_commands.h"
 
 namespace server::archive {
+namespace {
+
+// A restore derives both ids from the peer URLs.
+uint64_t ClusterIdOf(const TestMember& member) {
+  return member.machine->first_state() == 0 ? 7 : member.id();
+}
+
+}  // namespace
 
 World::World()
     : began_ms(base::CalendarMs()),
@@ -45,12 +53,13 @@ TestMember::TestMember(TestCluster* cluster, uint64_t id, const std::string& sta
 
 absl::Status TestMember::ChangeAncestry(absl::FunctionRef<void(store::Ancestry*)> change) {
   if (!cluster_->names_history) return absl::OkStatus();
-  store::Ancestry next = Source{.cluster_id = 7, .machine = machine.get()}.ReadFacts().ancestry;
+  store::Ancestry next =
+      Source{.cluster_id = ClusterIdOf(*this), .machine = machine.get()}.ReadFacts().ancestry;
   const std::string before = next.SerializeAsString();
   change(&next);
   if (next.SerializeAsString() == before) return absl::OkStatus();
   if (next.id() == 0) next.set_id(++cluster_->world->ids);
-  next.set_cluster_id(7);
+  next.set_cluster_id(ClusterIdOf(*this));
   next.set_edition(next.edition() + 1);
   etcdserverpb::InternalRaftRequest command;
   command.set_ancestry(next.SerializeAsString());
@@ -68,7 +77,7 @@ void TestMember::Reboot() {
                             .leader = leader,
                             .last_index = applied.index};
   };
-  Source source = {.cluster_id = 7,
+  Source source = {.cluster_id = ClusterIdOf(*this),
                    .member_id = id_,
                    .data_dir_uuid = absl::StrCat(cluster_->disks, id_),
                    .own_urls = cluster_->own_urls,
