@@ -3,6 +3,7 @@
 #include "server/app.h"
 
 #include <cstdint>
+#include <iostream>
 #include <optional>
 #include <utility>
 
@@ -13,18 +14,16 @@
 #include "glog/logging.h"
 #include "server/app_options.h"
 #include "server/backups/offline_state.h"
+#include "server/backups/plain_backup.h"
 #include "server/config/flags.h"
 #include "server/console/assets.h"
 #include "server/console/page.h"
-#include "server/disk/forced_cluster.h"
 #include "server/disk/newer_data.h"
 #include "server/joining_port.h"
 #include "server/member_health.h"
-#include "server/members/discovery.h"
 #include "server/metrics/debug_vars.h"
 #include "server/metrics_parts.h"
-#include "server/restoring/renewal.h"
-#include "server/restoring/traces.h"
+#include "server/start/host/start.h"
 #include "server/takeover/preparation.h"
 #include "server/takeover/standings.h"
 
@@ -35,31 +34,6 @@ namespace {
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
 // Those of a standby only read, and a promotion may be waiting.
 constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
-
-// Opens the data directory. If it is empty, the other members are asked who this member is.
-absl::StatusOr<std::unique_ptr<Storage>> LoadOrJoin(const Config& config, const TlsContexts& tls,
-                                                    const base::Clock* clock,
-                                                    archive::ObjectStore* archive,
-                                                    const std::function<bool()>& stop_asked) {
-  const Introduce introduce =
-      [&](const datum::disk::Identity& directory,
-          const std::function<void()>& heard_living) -> absl::StatusOr<Introduced> {
-    Config first_start = ConfigOfFirstStart(config, directory);
-    if (first_start.initial_cluster.empty() && !config.discovery.endpoints.empty()) {
-      ASSIGN_OR_RETURN(first_start.initial_cluster, DiscoverMembers(config, clock, stop_asked));
-      first_start.initial_cluster_token = config.discovery.token;
-    }
-    auto computed = ComputeInitialCluster(first_start, PatientResolver(stop_asked));
-    if (stop_asked()) return absl::CancelledError("ended before the first start");
-    ASSIGN_OR_RETURN(const InitialCluster initial, std::move(computed));
-    Introducer introducer(first_start, initial, directory.data_dir_uuid(), tls, clock,
-                          FormerDataOf(&config, archive));
-    const bool may_found =
-        first_start.initial_cluster_state == "new" && !directory.heard_living_cluster();
-    return introducer.Run(may_found, heard_living, stop_asked);
-  };
-  return OpenStorage(config, introduce);
-}
 
 std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls,
                                          const Tokens* tokens) {
@@ -86,11 +60,10 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
   return face;
 }
 
-HealthSources ProbesOf(LocalMember* member, const AutoMembership* automatic) {
+HealthSources ProbesOf(LocalMember* member, const HistoryWatch* history) {
   HealthSources sources = HealthOf(&member->replica, &member->state, &member->clock,
                                    &member->start_tasks, member->config.learner_serves);
-  if (automatic != nullptr)
-    sources.waits_for_restarts = [=] { return automatic->waits_for_restarts(); };
+  sources.waits_for_restarts = [=] { return history->waits_for_restarts(); };
   return sources;
 }
 
@@ -98,7 +71,8 @@ HealthSources ProbesOf(LocalMember* member, const AutoMembership* automatic) {
 
 App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
          const std::shared_ptr<const Tokens>& tokens, const oidc::Settings& issuers,
-         std::unique_ptr<Logger> audit_log, PreparedArchive archive, Signals signals)
+         std::unique_ptr<Logger> audit_log, PreparedArchive archive, start::Notes notes,
+         Signals signals)
     : member_(config, std::move(storage), std::move(tls), [this, signals] { OnEnd(signals); }),
       calls_(&member_, tokens, issuers, std::move(audit_log)),
       services_(&member_, &calls_),
@@ -106,9 +80,11 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
                  std::bind_front(signals.restart, base::Duration::zero())),
       nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
       reports_(&member_, &calls_, &services_, nacos_.get()),
-      auto_membership_(
-          AutoMembership::Of(&member_, std::bind_front(signals.restart, base::Duration::zero()))),
-      probes_(ProbesOf(&member_, auto_membership_.get())),
+      auto_membership_(AutoMembership::Of(&member_)),
+      history_({&member_, &calls_.gate, [this] { return services_.format_raises_soon(); },
+                std::bind_front(signals.restart, base::Duration::zero())},
+               std::move(notes)),
+      probes_(ProbesOf(&member_, &history_)),
       gateway_(GatewayOptionsOf(config, &member_.state, &calls_.long_work), &calls_.registry,
                &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
@@ -118,14 +94,16 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.Seal();
-  if (auto_membership_ != nullptr) auto_membership_->Guard(&calls_.registry);
+  history_.Guard(&calls_.registry);
   RegisterStanding(&member_.peer_registry, [this] {
     const PeerIdentity& self = member_.peers.identity();
     return StandingOfServing(self.cluster_id, self.self, member_.state.membership(),
                              member_.storage->FirstState());
   });
-  member_.metrics.Serve(
-      MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_));
+  ServerMetrics::Parts measured =
+      MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_);
+  measured.history_conflict = [this] { return history_.hears_rival(); };
+  member_.metrics.Serve(std::move(measured));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));
   router_.Add("/debug/vars", {Port::kClient}, Router::Methods::kGet,
@@ -150,15 +128,21 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   for (; clock.Now() < began + pause; base::Pause(std::chrono::milliseconds(50))) {
     if (signals.stop_asked()) return absl::CancelledError("ended after its removal");
   }
-  ASSIGN_OR_RETURN(auto archive, PrepareArchive(&config, signals.stop_asked));
-  RETURN_IF_ERROR(RenewDataDirectory(
-      {config, tls, &clock, archive.store.get(), signals.stop_asked, [&](bool waits) {
-         if (joining_port != nullptr) joining_port->set_waits_for_restarts(waits);
-       }}));
-  ASSIGN_OR_RETURN(auto etcd_lock, PrepareDataDirectory({config, tls, &clock, signals.stop_asked,
-                                                         signals.takes_over}));
-  ASSIGN_OR_RETURN(auto storage,
-                   LoadOrJoin(config, tls, &clock, archive.store.get(), signals.stop_asked));
+  ASSIGN_OR_RETURN(ArchiveStores stores, ArchiveStores::Open(config));
+  const auto show = [&](const start::Decision& decision) {
+    if (joining_port != nullptr)
+      joining_port->Show(decision.waits_for_restarts, decision.notes.has_rival());
+  };
+  ASSIGN_OR_RETURN(start::Started started,
+                   start::RunStart({config, tls, &clock, stores.of_member().get(),
+                                    signals.stop_asked, signals.takes_over},
+                                   show));
+  ASSIGN_OR_RETURN(auto archive, PrepareArchive(std::move(stores), started.is_standby, &config,
+                                                signals.stop_asked));
+  ASSIGN_OR_RETURN(auto storage, Storage::Open(config));
+  // A restored cluster gets the newest format also if its first member restarts before others join.
+  const store::Ancestry& ancestry = started.notes.roster().ancestry();
+  storage->began_cluster |= ancestry.voters_awaited() > 0 && ancestry.id() == 0;
   KeepEtcdOut(config.data_dir);
   // All entries in the log of a standby are committed.
   if (config.IsStandby()) ApplyEntries(storage->start.tail, storage->machine.get());
@@ -171,13 +155,33 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   for (const std::string& flag : storage->ignored_flags) LOG(WARNING) << flag;
   const std::function<bool()> stop_asked = signals.stop_asked;
   std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, issuers,
-                                   std::move(audit_log), std::move(archive), std::move(signals)));
-  app->etcd_lock_ = std::move(etcd_lock);
+                                   std::move(audit_log), std::move(archive),
+                                   std::move(started.notes), std::move(signals)));
+  app->etcd_lock_ = std::move(started.etcd_lock);
   RETURN_IF_ERROR(app->StartArchiving(stop_asked));
   if (app->archiving_.restarts()) return app;
   joining_port = nullptr;  // frees its addresses for the next server
   RETURN_IF_ERROR(app->StartParts());
   return app;
+}
+
+absl::Status App::DryRun(const Config& config, const std::function<bool()>& stop_asked) {
+  const base::SystemClock clock;
+  RETURN_IF_ERROR(CheckNoNewerData(config.data_dir));
+  // Automatic certificates would go into the data directory.
+  Config elsewhere = config;
+  std::shared_ptr<const std::string> scratch;
+  if (config.client_tls.auto_tls || config.peer_tls.auto_tls) {
+    ASSIGN_OR_RETURN(scratch, MakeScratchDirectory());
+    elsewhere.data_dir = *scratch;
+  }
+  ASSIGN_OR_RETURN(const TlsContexts tls, LoadTls(elsewhere));
+  RETURN_IF_ERROR(
+      OpenTokens(config.auth_token, std::chrono::seconds(config.auth_token_ttl_s)).status());
+  RETURN_IF_ERROR(oidc::ReadSettings(config.oidc_config_file).status());
+  ASSIGN_OR_RETURN(ArchiveStores stores, ArchiveStores::Open(config));
+  return start::DescribeStart({config, tls, &clock, stores.of_member().get(), stop_asked},
+                              &std::cout);
 }
 
 absl::Status App::StartArchiving(const std::function<bool()>& stop_asked) {
@@ -204,6 +208,7 @@ absl::Status App::StartParts() {
   services_.Start();
   reports_.Start();
   announcer_.Start();
+  history_.Start();
   if (auto_membership_ != nullptr) auto_membership_->Start();
   return absl::OkStatus();
 }
@@ -227,6 +232,7 @@ void App::Stop() {
   member_.HandOver();
 
   announcer_.Stop();
+  history_.Stop();
   if (auto_membership_ != nullptr) auto_membership_->Stop();
   reports_.BeginStop();
   services_.BeginStop();
@@ -239,6 +245,7 @@ void App::Stop() {
   });
 
   announcer_.Join();
+  history_.Join();
   if (auto_membership_ != nullptr) auto_membership_->Join();
   reports_.FinishStop();
   if (nacos_ != nullptr) nacos_->FinishStop();

@@ -18,6 +18,7 @@
 #include "server/client_calls.h"
 #include "server/config/config.h"
 #include "server/console_reports.h"
+#include "server/history_watch.h"
 #include "server/http/gateway.h"
 #include "server/http/health.h"
 #include "server/http/router.h"
@@ -47,6 +48,8 @@ class App {
   // its name and client URLs have been applied. During `pause`, it only answers probes.
   static absl::StatusOr<std::unique_ptr<App>> Start(Config config, Signals signals,
                                                     base::Duration pause = {});
+  // Prints what Start would do, and changes nothing. Errors: those of a start that would fail.
+  static absl::Status DryRun(const Config& config, const std::function<bool()>& stop_asked);
   // Calls Stop.
   ~App();
 
@@ -63,7 +66,8 @@ class App {
  private:
   App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls,
       const std::shared_ptr<const Tokens>& tokens, const oidc::Settings& issuers,
-      std::unique_ptr<Logger> audit_log, PreparedArchive archive, Signals signals);
+      std::unique_ptr<Logger> audit_log, PreparedArchive archive, start::Notes notes,
+      Signals signals);
 
   absl::Status StartArchiving(const std::function<bool()>& stop_asked);
   absl::Status StartParts();
@@ -79,6 +83,7 @@ class App {
   ConsoleReports reports_;
   // Null without --auto-members.
   const std::unique_ptr<AutoMembership> auto_membership_;
+  HistoryWatch history_;
   HealthHandlers probes_;
   Gateway gateway_;
   Router router_;

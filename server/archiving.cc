@@ -98,28 +98,34 @@ std::unique_ptr<archive::Role> RoleOf(LocalMember* member, const Gate* gate,
 
 }  // namespace
 
-absl::StatusOr<PreparedArchive> PrepareArchive(Config* config,
-                                               const std::function<bool()>& stop_asked) {
-  ArchiveConfig& flags = config->archive;
+absl::StatusOr<ArchiveStores> ArchiveStores::Open(const Config& config) {
+  const ArchiveConfig& flags = config.archive;
   // A wrong file must show now, and not when the first backup is due.
   RETURN_IF_ERROR(OfFlag("--backup-recipients-file",
-                         age::ReadRecipients(config->backup.recipients_file).status()));
+                         age::ReadRecipients(config.backup.recipients_file).status()));
   RETURN_IF_ERROR(
       OfFlag("--standby-identity-file", age::ReadIdentities(flags.identity_file).status()));
-  ASSIGN_OR_RETURN(auto own, OpenArchive(*config, "--archive-url", flags.url));
-  ASSIGN_OR_RETURN(auto followed, OpenArchive(*config, "--standby-of", flags.standby_of));
-  ASSIGN_OR_RETURN(const bool is_standby,
-                   archive::PrepareStandby(*config, followed.get(), stop_asked));
+  ArchiveStores stores;
+  ASSIGN_OR_RETURN(stores.own, OpenArchive(config, "--archive-url", flags.url));
+  ASSIGN_OR_RETURN(stores.followed, OpenArchive(config, "--standby-of", flags.standby_of));
+  return stores;
+}
+
+absl::StatusOr<PreparedArchive> PrepareArchive(ArchiveStores stores, bool is_standby,
+                                               Config* config,
+                                               const std::function<bool()>& stop_asked) {
   if (is_standby) {
-    ASSIGN_OR_RETURN(archive::StandbyState state, archive::ReadStandbyState(config->data_dir));
-    return PreparedArchive{std::move(followed), std::move(state)};
+    ASSIGN_OR_RETURN(archive::StandbyState state,
+                     archive::PrepareStandby(*config, stores.followed.get(), stop_asked));
+    return PreparedArchive{std::move(stores.followed), std::move(state)};
   }
-  LOG_IF(WARNING, followed != nullptr) << "standby was promoted action=\"runs as a member\" "
-                                          "help=\"a new standby needs another data directory; keep "
-                                          "this one, which has the writes since the promotion\"";
-  if (own == nullptr) flags.url = flags.standby_of;
-  flags.standby_of.clear();
-  return PreparedArchive{own != nullptr ? std::move(own) : std::move(followed)};
+  LOG_IF(WARNING, stores.followed != nullptr)
+      << "standby was promoted action=\"runs as a member\" "
+         "help=\"a new standby needs another data directory; keep "
+         "this one, which has the writes since the promotion\"";
+  if (stores.own == nullptr) config->archive.url = config->archive.standby_of;
+  config->archive.standby_of.clear();
+  return PreparedArchive{std::move(stores.of_member())};
 }
 
 Archiving::Archiving(LocalMember* member, ClientCalls* calls, PreparedArchive prepared,

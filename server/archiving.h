@@ -26,9 +26,22 @@ struct PreparedArchive {
   archive::StandbyState standby;
 };
 
+// Those of --archive-url and --standby-of. Each may be null.
+struct ArchiveStores {
+  // Errors: InvalidArgument for a wrong flag.
+  static absl::StatusOr<ArchiveStores> Open(const Config& config);
+
+  // A promoted standby writes to the archive that it has followed.
+  std::unique_ptr<archive::ObjectStore>& of_member() { return own != nullptr ? own : followed; }
+
+  std::unique_ptr<archive::ObjectStore> own;
+  std::unique_ptr<archive::ObjectStore> followed;
+};
+
 // Must be called before the data directory is opened. Afterwards `config` says whether the server
-// is a standby. Errors: InvalidArgument for a wrong flag; those of archive::PrepareStandby.
-absl::StatusOr<PreparedArchive> PrepareArchive(Config* config,
+// is a standby. Errors: those of archive::PrepareStandby.
+absl::StatusOr<PreparedArchive> PrepareArchive(ArchiveStores stores, bool is_standby,
+                                               Config* config,
                                                const std::function<bool()>& stop_asked);
 
 class Archiving {

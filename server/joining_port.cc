@@ -36,6 +36,7 @@ JoiningPort::JoiningPort(const base::Clock* clock)
     : metrics_({}, clock),
       probes_(HealthOfJoiner(&waits_for_restarts_)),
       router_({}, &probes_, /*gateway=*/nullptr) {
+  metrics_.Serve({.history_conflict = [this] { return history_conflict_.load(); }});
   router_.Add("/metrics", {Port::kMetrics}, Router::Methods::kAny, metrics_.Handler());
 }
 

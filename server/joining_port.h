@@ -30,13 +30,17 @@ class JoiningPort {
                                                            const TlsContexts& tls,
                                                            const base::Clock* clock);
 
-  // See HealthSources::waits_for_restarts.
-  void set_waits_for_restarts(bool waits) { waits_for_restarts_ = waits; }
+  // See HealthSources::waits_for_restarts, and ServerMetrics::Parts::history_conflict.
+  void Show(bool waits_for_restarts, bool history_conflict) {
+    waits_for_restarts_ = waits_for_restarts;
+    history_conflict_ = history_conflict;
+  }
 
  private:
   explicit JoiningPort(const base::Clock* clock);
 
   std::atomic<bool> waits_for_restarts_{false};
+  std::atomic<bool> history_conflict_{false};
   ServerMetrics metrics_;
   const HealthHandlers probes_;
   Router router_;

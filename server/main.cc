@@ -194,6 +194,12 @@ int Shrink(const server::Config& config) {
   return shrunk.ok() ? 0 : 1;
 }
 
+int ExitCodeOfStart(const absl::Status& status) {
+  if (!status.ok()) server::SayLastWords(absl::StrCat("datum: ", status.message()));
+  if (status.ok() || absl::IsCancelled(status)) return 0;  // a signal may come during the start
+  return absl::IsInvalidArgument(status) ? 2 : 1;
+}
+
 // Returns the exit code, or nothing if the server must start again after `pause`.
 std::optional<int> Serve(const server::Config& config, std::atomic<base::Duration>* pause) {
   const std::string& log_level = config.log.level;
@@ -207,11 +213,7 @@ std::optional<int> Serve(const server::Config& config, std::atomic<base::Duratio
                                               kill(getpid(), kRestartSignal);
                                             }};
   auto app = Start(config, signals, *pause);
-  if (!app.ok()) {
-    server::SayLastWords(absl::StrCat("datum: ", app.status().message()));
-    if (absl::IsCancelled(app.status())) return 0;  // a signal came during the start
-    return absl::IsInvalidArgument(app.status()) ? 2 : 1;
-  }
+  if (!app.ok()) return ExitCodeOfStart(app.status());
   const int signal_number = WaitForEnd(log_level);
   if (signal_number == kRestartSignal) return std::nullopt;
   LOG(INFO) << "stopping signal=" << base::Quoted(strsignal(signal_number));
@@ -248,6 +250,8 @@ int main(int argc, char** argv) {
     case server::CommandLine::Action::kServe:
       break;
   }
+  // The files of the log may be those of a running server.
+  if (line->config.dry_run) line->config.log = {.level = "warn"};
   server::StartLog(argv[0], line->config.log.level);
   const absl::Status log = server::StartLogger(line->config.log);
   if (!log.ok()) {
@@ -267,6 +271,12 @@ int main(int argc, char** argv) {
     return 1;
   }
   line->config.data_dir = server::ChooseDataDirectory(line->config);
+  if (line->config.dry_run) {
+    const absl::Status described =
+        server::App::DryRun(line->config, [] { return StopAsked("warn"); });
+    server::FlushLog();
+    return ExitCodeOfStart(described);
+  }
   for (std::atomic<base::Duration> pause{};;) {
     if (const std::optional<int> code = Serve(line->config, &pause)) return *code;
   }

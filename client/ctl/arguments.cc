@@ -317,6 +317,7 @@ bool HasFormat(const Arguments& arguments) {
     case Verb::kClusterStatus:
     case Verb::kArchiveList:
     case Verb::kArchiveVerify:
+    case Verb::kInspect:
       return !fields;
     case Verb::kApply:
     case Verb::kCopy:

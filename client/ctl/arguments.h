@@ -50,6 +50,7 @@ enum class Verb {
   kElect,
   kSnapshotSave,
   kSnapshotStatus,
+  kInspect,
   kSnapshotRestore,
   kAuthEnable,
   kAuthDisable,
@@ -236,6 +237,8 @@ struct SnapshotArguments {
   int64_t bump_revision = 0;
   bool mark_compacted = false;
   bool accept_auth_off = false;
+  // For inspect.
+  std::vector<std::string> directories;
 };
 
 // For archive and standby. A restore uses SnapshotArguments too.

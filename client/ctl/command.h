@@ -44,6 +44,7 @@ int RunWatch(Command* command);       // watch.cc
 int RunMakeMirror(Command* command);  // mirror.cc
 int RunCheckPerf(Command* command);   // check.cc
 int RunSnapshot(Command* command);    // snapshot.cc
+int RunInspect(Command* command);     // inspect.cc
 int RunArchive(Command* command);     // archive.cc
 int RunSwitch(Command* command);      // archive_switch.cc
 int RunAuth(Command* command);        // users.cc

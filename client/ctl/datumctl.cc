@@ -339,6 +339,8 @@ int Run(Command* command) {
     case Verb::kArchiveVerify:
     case Verb::kArchiveRestore:
       return RunArchive(command);
+    case Verb::kInspect:
+      return RunInspect(command);
     case Verb::kArchiveStatus:
     case Verb::kArchiveBackUp:
     case Verb::kArchiveHandOver:
@@ -355,7 +357,7 @@ bool NeedsServer(const Arguments& arguments) {
   if (verb == Verb::kSnapshotSave) return arguments.snapshot.data_dir.empty();
   return verb != Verb::kVersion && verb != Verb::kCompletion && verb != Verb::kSnapshotStatus &&
          verb != Verb::kSnapshotRestore && verb != Verb::kArchiveList &&
-         verb != Verb::kArchiveVerify && verb != Verb::kArchiveRestore;
+         verb != Verb::kArchiveVerify && verb != Verb::kArchiveRestore && verb != Verb::kInspect;
 }
 
 // These commands may wait for a connection without end.

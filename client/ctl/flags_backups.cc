@@ -115,6 +115,15 @@ void AddSnapshotVerbs(CLI::App* app, Arguments* arguments) {
       restore,
       "Run this command once for each member, with the same file, --initial-cluster and token.\n"
       "Then start the servers with the same flags.");
+
+  CLI::App* inspect =
+      AddVerb(app, "inspect", "Lists the copies of data in data directories, and names the newest",
+              Verb::kInspect, arguments);
+  inspect->add_option("directories", snapshot->directories, "those of stopped or waiting members")
+      ->required();
+  AddNote(inspect,
+          "It also lists the copies that are set aside there, and changes nothing.\nIt exits with "
+          "1 if it cannot read all copies.");
 }
 
 void AddArchiveVerbs(CLI::App* app, Arguments* arguments) {

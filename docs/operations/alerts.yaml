@@ -141,6 +141,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The memory for {{ $labels.use }} on {{ $labels.instance }} is nearly used up."
+      - alert: DatumHistoryConflict
+        expr: datum_history_conflict{job="datum"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and a peer have different data. Look for `member does not serve` in the logs."
       - alert: DatumDescriptorsNearlyUsed
         expr: process_open_fds{job="datum"} / process_max_fds{job="datum"} > 0.5
         for: 10m

@@ -44,6 +44,19 @@ std::string TemporaryDirectory() {
   return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
 }
 
+absl::StatusOr<std::shared_ptr<const std::string>> MakeScratchDirectory() {
+  std::string path = TemporaryDirectory() + "/datum-XXXXXX";
+  // A container may have no other place to write to.
+  if (access(TemporaryDirectory().c_str(), W_OK) != 0) path = "/dev/shm/datum-XXXXXX";
+  if (mkdtemp(path.data()) == nullptr)
+    return absl::ErrnoToStatus(errno, "create a directory in $TMPDIR, " + TemporaryDirectory());
+  return std::shared_ptr<const std::string>(new std::string(path), [](const std::string* made) {
+    std::error_code ignored;
+    std::filesystem::remove_all(*made, ignored);
+    delete made;
+  });
+}
+
 absl::Status WithPlainBackup(const std::string& path, const std::vector<age::Identity>& identities,
                              const std::string& place,
                              absl::FunctionRef<absl::Status(const std::string& plain)> read) {

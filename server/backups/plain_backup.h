@@ -9,17 +9,22 @@
 
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "server/backups/age/keys.h"
 
 namespace server {
 
 // $TMPDIR, or else the system's directory for large temporary files.
 std::string TemporaryDirectory();
+
+// The path of a new directory there, which is deleted with the last copy of the result.
+absl::StatusOr<std::shared_ptr<const std::string>> MakeScratchDirectory();
 
 // Calls `read` with `path`, or with a decrypted copy on the disk that has or will have `place`.
 // Errors: those of `read`, which then name `path`; Unauthenticated; DataLoss; those of the disks.

@@ -165,12 +165,18 @@ absl::StatusOr<store::Imported> Build(const RestoreOptions& options, const Confi
   if (imported.ok() && options.amend) imported = options.amend(import, directory->state(1));
   RETURN_IF_ERROR(imported.status());
   RETURN_IF_ERROR(directory->RaiseFormat(imported->format));
-  RETURN_IF_ERROR(WriteFirstFiles(*directory, config,
-                                  {cluster.cluster_id,
-                                   cluster.self,
-                                   store::kFirstPosition.term,
-                                   store::kFirstPosition,
-                                   {store::kFirstPosition.index, import.configuration}}));
+  FirstFiles first = {cluster.cluster_id,
+                      cluster.self,
+                      store::kFirstPosition.term,
+                      store::kFirstPosition,
+                      {store::kFirstPosition.index, import.configuration}};
+  datum::start::Roster* const roster = first.notes.mutable_roster();
+  roster->set_cluster_id(cluster.cluster_id);
+  roster->set_index(store::kFirstPosition.index.value());
+  roster->mutable_members()->Assign(import.members.begin(), import.members.end());
+  *roster->mutable_ancestry() = imported->ancestry;
+  roster->mutable_ancestry()->set_origin(store::Ancestry::RESTORED);
+  RETURN_IF_ERROR(WriteFirstFiles(*directory, config, first));
   RETURN_IF_ERROR(files.Remove(mark));
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
   return imported;

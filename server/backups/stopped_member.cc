@@ -70,6 +70,12 @@ absl::Status CopyFiles(const std::string& from, const std::string& to) {
     const fs::path target = fs::path(to) / name;
     std::error_code error;
     if (name == "spare" || fs::is_directory(source, error)) continue;
+    // Nothing here changes tables and segments, so they need no room. But a segment is opened for
+    // writing.
+    if (name.ends_with(".sst") || (from.ends_with("/log") && access(source.c_str(), W_OK) == 0)) {
+      fs::create_symlink(fs::absolute(source, error), target, error);
+      if (!error) continue;
+    }
     // The original may be read-only.
     if (fs::copy_file(source, target, error)) {
       fs::permissions(target, fs::perms::owner_read | fs::perms::owner_write, error);
@@ -144,6 +150,19 @@ absl::StatusOr<Machine> OpenStoppedMember(const std::string& data_dir, const std
                      damage->empty() ? "its log is empty" : *damage, state_damage));
   }
   return machine;
+}
+
+int64_t HighestRevisionIn(const std::string& data_dir, const std::string& work) {
+  std::string damage;
+  const absl::StatusOr<Machine> state = OpenNewestState(data_dir, work, &damage);
+  const int64_t revision = state.ok() ? (*state)->revision() : store::kEmptyStoreRevision;
+  const uint64_t applied = state.ok() ? (*state)->applied().index.value() : 0;
+  base::PosixFileSystem files;
+  store::RaftLogRecovery log(&files, data_dir + "/log", raft::Index(UINT64_MAX),
+                             /*must_exist=*/true);
+  const uint64_t last = log.Read().ok() ? log.map.last().index.value() : 0;
+  // An entry makes one revision at most.
+  return revision + static_cast<int64_t>(std::max(last, applied) - applied);
 }
 
 absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,

@@ -116,6 +116,9 @@ std::vector<Flag> ClusterFlags() {
        "Makes a new cluster of this member alone, with its data. Only for a cluster that has lost "
        "its quorum for good. It acts at one start; remove it afterwards.",
        SetBool(&Config::force_new_cluster)},
+      {"dry-run", kGroup, "bool", "false",
+       "Prints what this start would do with the data directory and why, and changes nothing.",
+       SetBool(&Config::dry_run)},
   };
 }
 

@@ -70,6 +70,9 @@ bool MatchesPatterns(const std::vector<std::string>& patterns,
 }
 
 absl::Status CheckAutoMembers(const Config& config) {
+  if (config.dry_run && config.remove_unlisted_members)
+    return Invalid("dry-run",
+                   "it describes a start, so it cannot be used with --remove-unlisted-members");
   if (config.auto_members.empty()) {
     if (!config.join_as_learner && !config.remove_unlisted_members) return absl::OkStatus();
     return Invalid(config.join_as_learner ? "join-as-learner" : "remove-unlisted-members",

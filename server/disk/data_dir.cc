@@ -91,10 +91,8 @@ absl::Status MakeParents(const std::string& path) {
   return absl::OkStatus();
 }
 
-// A new member writes two log segments and creates two databases. An existing member needs little
-// space to start and to report its condition. With less, a member would serve for a moment and then
-// end in the middle of a write.
-constexpr uint64_t kFreeBytesForANewMember = 192 << 20;
+// An existing member needs little space to start and to report its condition. With less, a member
+// would serve for a moment and then end in the middle of a write.
 constexpr uint64_t kFreeBytesToStart = 8 << 20;
 
 absl::Status CheckFreeSpace(const std::string& path) {

@@ -10,7 +10,7 @@
 //   <dir>/state-N      the state (RocksDB)
 //   <dir>/leases       how long ago leases were last renewed (server/leases/lease_file.h)
 //   <dir>/incoming     a snapshot that another member is sending
-//   <dir>/restoring    the work of a restore; <dir>/next: its result (server/restoring)
+//   <dir>/restoring    the work of a restore; <dir>/next: its result (directory_swap.h)
 //   <dir>/set-aside-N  damaged files that were replaced. Datum never reads them
 //
 // Errors: FailedPrecondition, PermissionDenied, Unavailable (locked), ResourceExhausted (disk full)
@@ -29,6 +29,9 @@
 #include "base/version.h"
 
 namespace server {
+
+// A new member writes two log segments and creates two databases.
+inline constexpr uint64_t kFreeBytesForANewMember = 192 << 20;
 
 // False also if this process may not look into a directory on the path.
 bool Exists(const std::string& path);

@@ -87,11 +87,6 @@ std::vector<std::string> OwnData(const std::string& data_dir) {
 }
 
 absl::Status CheckNoEtcdData(const Config& config) {
-  if (Exists(config.data_dir + "/" + kUnfinishedRestore)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("data directory ", config.data_dir,
-                     ": `datumctl snapshot restore` into it was interrupted. Run it again"));
-  }
   // The directory has a member of Datum.
   for (const char* name : {"/meta", "/log"}) {
     if (Exists(config.data_dir + name)) return absl::OkStatus();

@@ -30,9 +30,8 @@ std::vector<std::string> NamesIn(const std::string& directory);
 std::vector<std::string> OwnData(const std::string& data_dir);
 
 // Must be called before a member is created in config.data_dir. Changes nothing there.
-// Errors: FailedPrecondition if the directory has data of etcd and not of Datum, if etcd's default
-// directory beside ours has data, or if a restore was interrupted. The text has the command that
-// imports the data.
+// Errors: FailedPrecondition if the directory has data of etcd and not of Datum, or if etcd's
+// default directory beside ours has data. The text has the command that imports the data.
 absl::Status CheckNoEtcdData(const Config& config);
 
 }  // namespace server

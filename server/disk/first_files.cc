@@ -32,6 +32,7 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   ASSIGN_OR_RETURN(const auto promises, OpenPromises(&files, directory));
   promises->SaveHardState({.current_term = first.term});
   promises->SaveConfiguration(first.configuration.first, first.configuration.second);
+  promises->SaveNotes(first.notes.SerializeAsString());
   datum::disk::Identity identity;
   identity.set_cluster_id(first.cluster_id);
   identity.set_member_id(first.member_id);

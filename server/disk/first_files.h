@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "proto/start.pb.h"
 #include "raft/core/types.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
@@ -26,6 +27,8 @@ struct FirstFiles {
   raft::LogPosition position;
   store::IndexedConfiguration configuration;
   std::string data_dir_uuid = DataDir::NewUuid();
+  // Optional.
+  datum::start::Notes notes;
 };
 
 // All is durable when it returns.

@@ -11,6 +11,7 @@
 #include "glog/logging.h"
 #include "proto/membership_change.pb.h"
 #include "raft/core/configuration.h"
+#include "store/ancestry/ancestry.h"
 
 namespace server {
 namespace {
@@ -30,14 +31,26 @@ void AppendConfiguration(raft::NodeId self, raft::Term term, Storage* storage) {
   storage->log->Sync();
 }
 
-// Returns true if the storage must be opened again, which starts the new cluster.
-absl::StatusOr<bool> ForceNewCluster(Storage* storage) {
+// The state has the old members until the new configuration is applied.
+void NoteNewRoster(Storage* storage) {
+  const datum::disk::Identity& identity = storage->identity();
+  datum::start::Notes notes;
+  datum::start::Roster* const roster = notes.mutable_roster();
+  roster->set_cluster_id(identity.cluster_id());
+  *roster->mutable_ancestry() =
+      store::AncestryIn(identity.cluster_id(), storage->notes().roster().ancestry());
+  roster->mutable_ancestry()->set_origin(store::Ancestry::FORCED);
+  roster->set_index(storage->start.last_index.value() + 1);
+  store::Member* const self = roster->add_members();
+  self->set_id(identity.member_id());
+  self->set_name(identity.member_name());
+  self->mutable_peer_urls()->Assign(storage->peer_urls.begin(), storage->peer_urls.end());
+  storage->promises->SaveNotes(notes.SerializeAsString());
+}
+
+absl::Status KeepOnlyThisMember(Storage* storage) {
   const raft::NodeStart& start = storage->start;
   datum::disk::Identity identity = storage->identity();
-  if (identity.forced_new_cluster()) {
-    LOG(WARNING) << "flag ignored flag=--force-new-cluster cause=\"the last start had it too\"";
-    return false;
-  }
   if (start.state_lost) {
     return absl::FailedPreconditionError(
         "--force-new-cluster needs the state of this member, and that is lost. Use another member, "
@@ -45,7 +58,8 @@ absl::StatusOr<bool> ForceNewCluster(Storage* storage) {
   }
   const raft::NodeId self(identity.member_id());
   const bool has_data = start.last_index > raft::Index{} && !start.configurations.empty();
-  if (!has_data || start.configurations.back().second == raft::Configuration({self})) return false;
+  if (!has_data || start.configurations.back().second == raft::Configuration({self}))
+    return absl::OkStatus();
 
   // If the process ends before the entry is durable, the next start with the flag does all again.
   raft::HardState hard_state = start.hard_state;
@@ -57,35 +71,22 @@ absl::StatusOr<bool> ForceNewCluster(Storage* storage) {
   identity.set_cluster_id(base::EntropySeed());
   storage->promises->SaveIdentity(identity);
   AppendConfiguration(self, hard_state.current_term, storage);
-  identity.set_forced_new_cluster(true);
-  storage->promises->SaveIdentity(identity);
+  NoteNewRoster(storage);
   LOG(WARNING) << "new cluster forced cluster=" << base::Hex(identity.cluster_id())
                << " old_cluster=" << base::Hex(old_cluster)
                << " help=\"remove --force-new-cluster, and add new members\"";
-  return true;
-}
-
-void AllowForcingAgain(Storage* storage) {
-  datum::disk::Identity identity = storage->identity();
-  if (!identity.forced_new_cluster()) return;
-  identity.set_forced_new_cluster(false);
-  storage->promises->SaveIdentity(identity);
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Storage>> OpenStorage(const Config& config,
-                                                     const Introduce& introduce) {
-  ASSIGN_OR_RETURN(auto storage, Storage::Open(config, introduce));
-  if (!config.force_new_cluster) {
-    AllowForcingAgain(storage.get());
-    return storage;
-  }
-  ASSIGN_OR_RETURN(const bool is_forced, ForceNewCluster(storage.get()));
-  if (!is_forced) return storage;
-  // Unlocks the data directory.
-  storage = nullptr;
-  return Storage::Open(config, introduce);
+absl::Status ForceNewCluster(const Config& config) {
+  ASSIGN_OR_RETURN(const auto storage, Storage::Open(config));
+  RETURN_IF_ERROR(KeepOnlyThisMember(storage.get()));
+  datum::disk::Identity identity = storage->identity();
+  identity.set_forced_new_cluster(true);
+  storage->promises->SaveIdentity(identity);
+  return absl::OkStatus();
 }
 
 }  // namespace server

@@ -19,11 +19,9 @@
 
 namespace server {
 
-// Calls Storage::Open. With Config::force_new_cluster, it then makes the new cluster, unless the
-// member has no data or is already alone. The flag acts at one start: it has an effect again after
-// a start without it. Errors: those of Storage::Open; FailedPrecondition if the state of this
+// Makes the new cluster, unless the member has no data or is already alone. In each case it records
+// that the flag has acted. Errors: those of Storage::Open; FailedPrecondition if the state of this
 // member is lost.
-absl::StatusOr<std::unique_ptr<Storage>> OpenStorage(const Config& config,
-                                                     const Introduce& introduce);
+absl::Status ForceNewCluster(const Config& config);
 
 }  // namespace server

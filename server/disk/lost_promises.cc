@@ -198,6 +198,8 @@ void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::P
   }
 }
 
+namespace {
+
 absl::StatusOr<std::unique_ptr<store::Promises>> RecoverPromises(base::FileSystem* files,
                                                                  const DataDir& directory,
                                                                  const std::string& token,
@@ -237,6 +239,29 @@ absl::StatusOr<std::unique_ptr<store::Promises>> RecoverPromises(base::FileSyste
   data.push_back("log");
   RETURN_IF_ERROR(directory.SetAside(data, aside));
   return promises;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::FileSystem* files,
+                                                                       const DataDir& directory,
+                                                                       const std::string& token) {
+  absl::StatusOr<std::unique_ptr<store::Promises>> loaded = OpenPromises(files, directory);
+  if (absl::IsDataLoss(loaded.status())) {
+    return RecoverPromises(files, directory, token, std::string(loaded.status().message()));
+  }
+  RETURN_IF_ERROR(loaded.status());
+  const auto& known = (*loaded)->identity();
+  const bool has_data = Exists(directory.log()) || !directory.StateNumbers().empty();
+  if (!has_data || (known.has_value() && known->member_id() != 0)) return loaded;
+  loaded->reset();
+  return RecoverPromises(files, directory, token, "meta/ is missing");
+}
+
+absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,
+                                                              const std::string& data_dir) {
+  ASSIGN_OR_RETURN(auto copy, store::FileMeta::Open(files, data_dir, kCopyName));
+  return store::Promises::Load(std::move(copy));
 }
 
 }  // namespace server

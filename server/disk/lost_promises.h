@@ -28,13 +28,17 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenPromises(base::FileSystem* 
 // start. A missing state directory is skipped.
 void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::Promises& promises);
 
-// Creates new promises after both copies were lost. `why` describes the damage. `token` is
+// Like OpenPromises, but it creates new promises if both copies are lost. `token` is
 // --initial-cluster-token.
 // Errors: DataLoss if neither log nor state has the identity of the member, or if the member may be
 // the only voter and its log is damaged. The directory is unchanged then.
-absl::StatusOr<std::unique_ptr<store::Promises>> RecoverPromises(base::FileSystem* files,
-                                                                 const DataDir& directory,
-                                                                 const std::string& token,
-                                                                 const std::string& why);
+absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::FileSystem* files,
+                                                                       const DataDir& directory,
+                                                                       const std::string& token);
+
+// Reads only the copy, which may lack the last write. It changes no file, and needs no lock.
+// Nothing may be saved in the result. Errors: DataLoss; those of the disk.
+absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,
+                                                              const std::string& data_dir);
 
 }  // namespace server

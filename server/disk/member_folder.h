@@ -22,6 +22,8 @@
 namespace server {
 
 inline constexpr char kMemberMark[] = "member-mark";
+// See server/takeover/takeover.h.
+inline constexpr char kVoteFile[] = "takeover";
 
 struct MemberFolder {
   enum class Kind { kNone, kOfEtcd, kPlaceholder };

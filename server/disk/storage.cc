@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -14,7 +13,6 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
 #include "server/disk/space_watch.h"
 #include "server/disk/state_options.h"
@@ -51,14 +49,17 @@ bool KnowsRights(const raft::NodeStart& start) {
          });
 }
 
-absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(const Config& config,
-                                                       const Introduce& introduce) {
+absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(const Config& config) {
   auto storage = std::make_unique<Storage>();
   storage->config_ = config;
-  RETURN_IF_ERROR(CheckNoEtcdData(config));
   ASSIGN_OR_RETURN(storage->directory, DataDir::Open(config.data_dir));
-  RETURN_IF_ERROR(storage->LoadPromises());
-  RETURN_IF_ERROR(storage->CheckIdentity(config, introduce));
+  ASSIGN_OR_RETURN(storage->promises, OpenOrRecoverPromises(&storage->files, *storage->directory,
+                                                            config.initial_cluster_token));
+  if (!storage->promises->identity().has_value() || storage->identity().member_id() == 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("data directory ", config.data_dir, " has no member"));
+  }
+  storage->FindKnownMembers();
   RETURN_IF_ERROR(storage->OpenState());
   storage->peer_urls = storage->PeerUrls(config);
   storage->FindIgnoredFlags(config);
@@ -87,39 +88,20 @@ absl::Status Storage::RaiseFormatFor(std::span<const raft::EntryRef> entries) co
   return absl::OkStatus();
 }
 
-absl::Status Storage::LoadPromises() {
-  absl::StatusOr<std::unique_ptr<store::Promises>> loaded = OpenPromises(&files, *directory);
-  std::string damage;
-  if (absl::IsDataLoss(loaded.status())) {
-    damage = std::string(loaded.status().message());
-  } else {
-    RETURN_IF_ERROR(loaded.status());
-    const auto& known = (*loaded)->identity();
-    const bool has_data = Exists(directory->log()) || !directory->StateNumbers().empty();
-    if (has_data && (!known.has_value() || known->member_id() == 0)) damage = "meta/ is missing";
-  }
-  if (!damage.empty()) {
-    if (loaded.ok()) loaded->reset();
-    loaded = RecoverPromises(&files, *directory, config_.initial_cluster_token, damage);
-    RETURN_IF_ERROR(loaded.status());
-  }
-  promises = *std::move(loaded);
-  return absl::OkStatus();
+datum::start::Notes Storage::notes() const {
+  datum::start::Notes notes;
+  if (!notes.ParseFromString(promises->notes())) notes.Clear();
+  return notes;
 }
 
-absl::Status Storage::CheckIdentity(const Config& config, const Introduce& introduce) {
-  const std::string& path = directory->path();
-  const bool is_known = promises->identity().has_value() && identity().member_id() != 0;
-  if (!is_known) RETURN_IF_ERROR(BecomeKnown(config, introduce));
-  const datum::disk::Identity& found = identity();
-  // Release 0.1 has kept the spaces and line ends around a name.
-  if (absl::StripAsciiWhitespace(found.member_name()) != absl::StripAsciiWhitespace(config.name)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("data directory ", path, " is that of member ", base::Hex(found.member_id()),
-                     " (", found.member_name(), ") of cluster ", base::Hex(found.cluster_id()),
-                     ", but --name is ", config.name));
+void Storage::FindKnownMembers() {
+  // A member that has just joined knows the others only from the leader's answer.
+  const datum::start::Roster roster =
+      promises->boots() == 0 ? notes().roster() : datum::start::Roster();
+  for (const store::Member& member : roster.members()) {
+    known[member.id()] = {member.name(), {member.peer_urls().begin(), member.peer_urls().end()}};
   }
-  for (const datum::disk::InitialMember& initial : found.initial_members()) {
+  for (const datum::disk::InitialMember& initial : identity().initial_members()) {
     Member& member = founders.emplace_back();
     member.id = initial.member_id();
     member.name = initial.name();
@@ -127,7 +109,6 @@ absl::Status Storage::CheckIdentity(const Config& config, const Introduce& intro
     member.data_dir_uuid = initial.data_dir_uuid();
     known[member.id] = {member.name, member.peer_urls};
   }
-  return absl::OkStatus();
 }
 
 // As in etcd, these flags are used only for the first start. Addresses may have changed since, and
@@ -194,49 +175,6 @@ std::vector<std::string> Storage::PeerUrls(const Config& config) const {
   }
   const auto self = known.find(identity().member_id());
   return self == known.end() ? config.initial_advertise_peer_urls : self->second.peer_urls;
-}
-
-// The uuid is saved before it is sent to other members, so that a repeated start uses the same one.
-absl::Status Storage::BecomeKnown(const Config& config, const Introduce& introduce) {
-  datum::disk::Identity becoming;
-  if (promises->identity().has_value()) becoming = identity();
-  if (becoming.data_dir_uuid().empty()) {
-    becoming.set_data_dir_uuid(DataDir::NewUuid());
-    promises->SaveIdentity(becoming);
-    // meta/ must be durable before log/ and state-N/ exist. Otherwise, after a crash, it would seem
-    // that the promises were lost.
-    RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  }
-  // Another token means that the operator wants a new cluster.
-  if (!becoming.cluster_token().empty() &&
-      becoming.cluster_token() != config.initial_cluster_token) {
-    becoming.set_heard_living_cluster(false);
-  }
-  ASSIGN_OR_RETURN(const Introduced introduced, introduce(becoming, [&] {
-                     becoming.set_heard_living_cluster(true);
-                     becoming.set_cluster_token(config.initial_cluster_token);
-                     promises->SaveIdentity(becoming);
-                   }));
-  // Saved before the identity, because a member with an identity may vote.
-  promises->SaveHardState(introduced.hard_state);
-  becoming.set_cluster_id(introduced.cluster_id);
-  becoming.set_member_id(introduced.member_id);
-  becoming.set_member_name(config.name);
-  becoming.set_cluster_token(config.initial_cluster_token);
-  becoming.mutable_restore_ids()->Assign(introduced.restore_ids.begin(),
-                                         introduced.restore_ids.end());
-  becoming.set_restored_revision(introduced.restored_revision);
-  becoming.clear_initial_members();
-  for (const Member& member : introduced.founders) {
-    datum::disk::InitialMember* initial = becoming.add_initial_members();
-    initial->set_member_id(member.id);
-    initial->set_name(member.name);
-    for (const std::string& url : member.peer_urls) initial->add_peer_urls(url);
-    initial->set_data_dir_uuid(member.data_dir_uuid);
-  }
-  promises->SaveIdentity(becoming);
-  known = introduced.known;
-  return absl::OkStatus();
 }
 
 absl::Status Storage::OpenState() {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// storage.h: opens all data of this member, checks that it belongs to this member, and prepares the
-// start of the node.
+// storage.h: opens all data of this member, and prepares the start of the node.
 //
 // store/log/member_start.h describes what happens if the log is damaged or the state is lost.
-// Errors: FailedPrecondition for the directory of another member, DataLoss for damage that no other
-// member can repair. The text names the directory or file, and says what helps.
+// Errors: DataLoss for damage that no other member can repair. The text names the directory or
+// file, and says what helps.
 
 #pragma once
 
@@ -17,10 +16,11 @@
 
 #include "absl/status/statusor.h"
 #include "base/file.h"
+#include "proto/start.pb.h"
 #include "raft/node/node_start.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
-#include "server/members/introducer.h"
+#include "server/members/peer_book.h"
 #include "server/replica/membership.h"
 #include "store/kv_machine.h"
 #include "store/log/member_start.h"
@@ -28,12 +28,6 @@
 #include "store/log/raft_log.h"
 
 namespace server {
-
-// Asks other members for the identity of this member, whose directory is empty.
-// `directory`: has the uuid of the directory, and whether an existing cluster has answered before.
-// `heard_living` must be called when an existing cluster answers. It records that durably.
-using Introduce = std::function<absl::StatusOr<Introduced>(
-    const datum::disk::Identity& directory, const std::function<void()>& heard_living)>;
 
 // Returns the configuration for the first start. If the directory has lost its promises, this names
 // the last known members instead of those in the flags.
@@ -63,11 +57,12 @@ struct Storage {
   // --initial-... flags that differ from the data directory, one log line each.
   std::vector<std::string> ignored_flags;
 
-  static absl::StatusOr<std::unique_ptr<Storage>> Open(const Config& config,
-                                                       const Introduce& introduce);
+  // Requires: the directory has a member (server/start).
+  static absl::StatusOr<std::unique_ptr<Storage>> Open(const Config& config);
 
   const datum::disk::Identity& identity() const { return *promises->identity(); }
 
+  datum::start::Notes notes() const;
   // See store/backup/first_state.h. 0 if it is not known.
   uint64_t FirstState() const;
   // Must be called before `entries` are written to the log. Errors: those of DataDir::RaiseFormat.
@@ -90,12 +85,10 @@ struct Storage {
   absl::StatusOr<raft::LogPosition> Inspect(const std::string& state_directory) const;
 
  private:
-  absl::Status LoadPromises();
-  absl::Status CheckIdentity(const Config& config, const Introduce& introduce);
+  void FindKnownMembers();
   std::vector<std::string> PeerUrls(const Config& config) const;
   void FindIgnoredFlags(const Config& config);
   void FindUnknownMembers(const Config& config);
-  absl::Status BecomeKnown(const Config& config, const Introduce& introduce);
   absl::Status OpenState();
   // Opens the log and fills `start`.
   absl::Status StartMember();

@@ -61,22 +61,4 @@ datum::peer::IntroduceResponse AnswerAbout(const Config& config,
   return answer;
 }
 
-Belonging BelongingOf(const Config& config, const datum::disk::Identity& directory,
-                      const datum::peer::IntroduceResponse& answer) {
-  // Without a leader, the member that answers may be the outdated one.
-  if (directory.member_id() == 0 || answer.leader() == 0 ||
-      answer.token_hash() != TokenHash(config))
-    return Belonging::kUnknown;
-  if (answer.cluster_id() == directory.cluster_id()) {
-    if (answer.was_removed()) return Belonging::kRemoved;
-    const bool is_listed = std::ranges::count(answer.members(), directory.member_id(),
-                                              &datum::peer::KnownMember::id) > 0;
-    return is_listed ? Belonging::kMember : Belonging::kUnrelated;
-  }
-  const std::set<std::string> own(directory.restore_ids().begin(), directory.restore_ids().end());
-  const std::set<std::string> other(answer.restore_ids().begin(), answer.restore_ids().end());
-  return other.size() > own.size() && std::ranges::includes(other, own) ? Belonging::kBeforeRestore
-                                                                        : Belonging::kUnrelated;
-}
-
 }  // namespace server

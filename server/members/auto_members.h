@@ -45,16 +45,4 @@ absl::StatusOr<uint64_t> NextToRemove(const Membership& membership,
 datum::peer::IntroduceResponse AnswerAbout(const Config& config,
                                            const datum::disk::Identity& identity);
 
-// How a data directory relates to the cluster that has answered a look.
-enum class Belonging {
-  kUnknown,
-  kMember,
-  kRemoved,
-  kBeforeRestore,
-  // The cluster knows nothing of it. Only the operator can tell which data is right.
-  kUnrelated,
-};
-Belonging BelongingOf(const Config& config, const datum::disk::Identity& directory,
-                      const datum::peer::IntroduceResponse& answer);
-
 }  // namespace server

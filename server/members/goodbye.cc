@@ -109,9 +109,14 @@ std::set<uint64_t> Goodbye::ChooseRemovals(const Membership& membership,
   // A single stop is no sign of a smaller cluster.
   if (candidates.size() < 2) return {};
   // A StatefulSet gives up its highest numbers. All members that stop must choose alike.
-  std::ranges::stable_sort(candidates, {}, [](const Member* member) {
+  const auto order = [](const Member* member) {
     return std::pair(member->name.size(), member->name);
-  });
+  };
+  std::ranges::stable_sort(candidates, {}, order);
+  for (const uint64_t id : voters.staying) {
+    std::erase_if(candidates,
+                  [&](const Member* member) { return order(member) < order(membership.Find(id)); });
+  }
   std::set<uint64_t> leaving;
   for (; voters.staying.size() <= left / 2; --left) {
     if (candidates.empty() || left <= kVotersLeftMin) return {};

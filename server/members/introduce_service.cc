@@ -30,6 +30,7 @@ void IntroduceService::Register(rpc::Registry* registry) const {
 IntroduceService::Response IntroduceService::Base() const {
   const raft::NodeStatus node = replica_->status();
   Response response = options_.about_self;
+  *response.mutable_card() = hooks_.card();
   const bool promised_nothing = node.term == raft::Term{} && node.last_index == raft::Index{};
   response.set_state(promised_nothing ? Response::FOUNDING : Response::LIVING);
   response.set_data_dir_uuid(peers_->identity().data_dir_uuid);
@@ -46,6 +47,7 @@ IntroduceService::Response IntroduceService::Base() const {
 }
 
 IntroduceService::Response IntroduceService::Look(const Request& request) const {
+  hooks_.on_look(request);
   Response response = Base();
   response.set_leader(replica_->status().leader.value());
   response.set_was_removed(state_->membership().removed.contains(request.member_id()));

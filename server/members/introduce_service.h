@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -47,6 +48,14 @@ class IntroduceService {
         options_(std::move(options)),
         clients_(dialer) {}
 
+  // Both run on the peers' loop.
+  struct Hooks {
+    std::function<datum::peer::Card()> card;
+    std::function<void(const datum::peer::IntroduceRequest&)> on_look;
+  };
+  // Requires: the peer port is not open yet. It must not open without the hooks.
+  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
+
   void Register(rpc::Registry* registry) const;
   // Cancels the requests that were forwarded to the leader, and forwards no more. Otherwise the
   // server could not stop before the leader answers.
@@ -73,6 +82,7 @@ class IntroduceService {
   const base::Clock* const clock_;
   const IntroduceOptions options_;
 
+  Hooks hooks_;
   mutable rpc::UnaryClients clients_;
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // introduction.h: decides which member a data directory belongs to. These are pure functions, which
-// introducer.h and introduce_service.h use.
+// server/start and introduce_service.h use.
 //
 // A member that starts with an empty directory may have voted before it lost its data. So it never
 // decides its own identity. It forms a new cluster only if a quorum of the initial members have

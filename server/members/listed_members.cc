@@ -2,8 +2,9 @@
 
 #include "server/members/listed_members.h"
 
+#include <algorithm>
 #include <chrono>
-#include <future>
+#include <condition_variable>
 #include <utility>
 
 #include "base/sha1.h"
@@ -32,50 +33,98 @@ std::string TokenHash(const Config& config) {
   return {digest.begin(), digest.end()};
 }
 
+IntroduceRequest LookRequest(uint64_t member_id) {
+  IntroduceRequest request;
+  request.set_member_id(member_id);
+  request.set_newest_format(base::kNewestFormat);
+  // Then a member of an older release answers by itself too.
+  request.set_forwarded(true);
+  return request;
+}
+
 ListedMembers::ListedMembers(const UrlsByName& listed, const std::string& self,
                              const TlsContexts& tls, const base::Clock* clock)
     : dialer_("introducer", clock, tls.to_peers) {
+  UrlsByName others = listed;
+  others.erase(self);
+  List(others);
+}
+
+void ListedMembers::List(const UrlsByName& listed) {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, Other> before = std::exchange(others_, {});
+  if (is_cancelled_) return;
   for (const auto& [name, urls] : listed) {
-    if (name == self) continue;
     for (const std::string& url : urls) {
       const auto parsed = ParseUrl(url);
       if (!parsed.ok()) continue;
-      others_[parsed->Address()] = {
-          name, std::make_unique<rpc::UnaryClient>(&dialer_, parsed->DialAddress())};
+      Other& other = others_[parsed->Address()];
+      if (other.name.empty()) other.name = name;
+      if (other.client == nullptr) other.client = std::move(before[parsed->Address()].client);
+      if (other.client == nullptr)
+        other.client = std::make_unique<rpc::UnaryClient>(&dialer_, parsed->DialAddress());
     }
   }
 }
 
-std::vector<ListedMembers::Answered> ListedMembers::Ask(
-    absl::FunctionRef<IntroduceRequest(const std::string& address)> request_for,
-    base::Duration timeout) {
-  std::map<std::string, std::future<absl::StatusOr<std::string>>> calls;
+ListedMembers::Replies ListedMembers::Call(
+    const char* method,
+    absl::FunctionRef<std::optional<std::string>(const std::string& address)> request_for,
+    base::Duration timeout, const std::function<bool(const std::string&)>& is_enough) {
+  struct Inbox {
+    std::mutex mutex;
+    std::condition_variable has_mail;
+    Replies replies;
+  };
+  const auto inbox = std::make_shared<Inbox>();
+  size_t calls = 0;
   for (const auto& [address, other] : others_) {
-    auto promise = std::make_shared<std::promise<absl::StatusOr<std::string>>>();
-    calls[address] = promise->get_future();
-    other.client->Call(
-        kIntroduceMethod, {}, request_for(address).SerializeAsString(), timeout,
-        [promise](absl::StatusOr<std::string> answer) { promise->set_value(std::move(answer)); });
+    std::optional<std::string> request = request_for(address);
+    if (!request) continue;
+    ++calls;
+    other.client->Call(method, {}, *std::move(request), timeout,
+                       [inbox, from = address](absl::StatusOr<std::string> reply) {
+                         const std::lock_guard lock(inbox->mutex);
+                         inbox->replies.emplace(from, std::move(reply));
+                         inbox->has_mail.notify_one();
+                       });
   }
+  std::unique_lock lock(inbox->mutex);
+  inbox->has_mail.wait(lock, [&] {
+    return inbox->replies.size() == calls ||
+           std::ranges::any_of(inbox->replies, [&](const auto& one) {
+             return is_enough && one.second.ok() && is_enough(*one.second);
+           });
+  });
+  return inbox->replies;
+}
+
+std::vector<ListedMembers::Answered> ListedMembers::Ask(RequestFor request_for,
+                                                        base::Duration timeout,
+                                                        const IsEnough& is_enough) {
+  const auto encode = [&](const std::string& address) -> std::optional<std::string> {
+    const std::optional<IntroduceRequest> request = request_for(others_.at(address).name, address);
+    return request ? std::optional(request->SerializeAsString()) : std::nullopt;
+  };
+  const auto ends = [&](const std::string& bytes) {
+    IntroduceResponse response;
+    return is_enough && response.ParseFromString(bytes) && is_enough(response);
+  };
   std::vector<Answered> answers;
-  for (const auto& [address, other] : others_) {
-    const absl::StatusOr<std::string> bytes = calls[address].get();
-    answers.push_back({other.name, address,
+  for (const auto& [address, bytes] : Call(kIntroduceMethod, encode, timeout, ends)) {
+    answers.push_back({others_.at(address).name, address,
                        bytes.ok() ? rpc::Decode<IntroduceResponse>(*bytes) : bytes.status()});
   }
   return answers;
 }
 
 std::vector<ListedMembers::Answered> ListedMembers::Look(uint64_t member_id) {
-  IntroduceRequest request;
-  request.set_member_id(member_id);
-  request.set_newest_format(base::kNewestFormat);
-  // Then a member of an older release answers by itself too.
-  request.set_forwarded(true);
-  return Ask([&](const std::string&) { return request; }, std::chrono::seconds(1));
+  return Ask([&](const auto&, const auto&) { return LookRequest(member_id); }, kLookTimeout);
 }
 
 void ListedMembers::Cancel() {
+  const std::lock_guard lock(mutex_);
+  is_cancelled_ = true;
   for (const auto& [address, other] : others_) other.client->Cancel();
 }
 

@@ -11,6 +11,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +39,10 @@ rpc::UnaryHandler WithIntroductionLimit(rpc::UnaryHandler handler);
 // For IntroduceResponse.token_hash.
 std::string TokenHash(const Config& config);
 
+// It changes nothing. The answers say whether `member_id` was removed.
+datum::peer::IntroduceRequest LookRequest(uint64_t member_id);
+inline constexpr base::Duration kLookTimeout = std::chrono::seconds(1);
+
 class ListedMembers {
  public:
   struct Answered {
@@ -50,13 +56,22 @@ class ListedMembers {
   ListedMembers(const UrlsByName& listed, const std::string& self, const TlsContexts& tls,
                 const base::Clock* clock);
 
-  bool empty() const { return others_.empty(); }
+  // Replaces the list. Connections to the addresses that stay are kept.
+  void List(const UrlsByName& listed);
 
-  // Asks all at once.
-  std::vector<Answered> Ask(
-      absl::FunctionRef<datum::peer::IntroduceRequest(const std::string& address)> request_for,
-      base::Duration timeout);
-  // Changes nothing, and takes at most a second. The answers say whether `member_id` was removed.
+  // Both call all at once, except those for which there is no request. They return early after an
+  // answer that is enough, without the answers that are missing then.
+  using Replies = std::map<std::string, absl::StatusOr<std::string>>;
+  Replies Call(
+      const char* method,
+      absl::FunctionRef<std::optional<std::string>(const std::string& address)> request_for,
+      base::Duration timeout, const std::function<bool(const std::string&)>& is_enough = nullptr);
+  using RequestFor = absl::FunctionRef<std::optional<datum::peer::IntroduceRequest>(
+      const std::string& name, const std::string& address)>;
+  using IsEnough = std::function<bool(const datum::peer::IntroduceResponse&)>;
+  std::vector<Answered> Ask(RequestFor request_for, base::Duration timeout,
+                            const IsEnough& is_enough = nullptr);
+  // Sends LookRequest.
   std::vector<Answered> Look(uint64_t member_id = 0);
 
   // Requires: `address` is from an answer.
@@ -72,16 +87,21 @@ class ListedMembers {
   };
 
   rpc::Dialer dialer_;
+  // Guards the changes of the next two.
+  std::mutex mutex_;
+  bool is_cancelled_ = false;
   // By address.
   std::map<std::string, Other> others_;
 };
 
-// Serves only introductions at --listen-peer-urls.
+// Serves introductions at --listen-peer-urls.
 class WaitingPort {
  public:
   using Answer =
       std::function<datum::peer::IntroduceResponse(const datum::peer::IntroduceRequest&)>;
 
+  // For more methods, before Open.
+  rpc::Registry* registry() { return &registry_; }
   // `answer` runs on a thread of the transport. Errors: those of the listening address.
   absl::Status Open(const Config& config, const TlsContexts& tls, const base::Clock* clock,
                     Answer answer);

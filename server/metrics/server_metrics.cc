@@ -76,6 +76,9 @@ MetricsPage ServerMetrics::Page() const {
   WriteArchiveMetrics(parts_.archive ? parts_.archive() : datum::archive::StatusResponse(), &page);
   WriteWatches(&page);
   WritePeers(&page);
+  page.Gauge("datum_history_conflict",
+             "1 if this member or a peer does not serve, because their histories differ.")
+      .Add(parts_.history_conflict && parts_.history_conflict() ? 1 : 0);
   received_snapshots_.WriteTo(&page);
   WriteLeases(&page);
   WriteLimits(&page);

@@ -94,6 +94,8 @@ class ServerMetrics {
     std::function<std::optional<Backups>()> backups;
     std::function<datum::archive::StatusResponse()> archive;
     std::function<std::vector<Issuer>()> issuers;
+    // This member or one of its peers does not serve, because their histories differ.
+    std::function<bool()> history_conflict;
   };
 
   struct Options {

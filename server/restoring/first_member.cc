@@ -30,17 +30,18 @@ archive::Link HeadOfArchive(archive::ObjectStore* store) {
 
 // Standbys drop their data for a new timeline. That must not be an empty store, or the data of a
 // site that another one has replaced.
-bool Inherits(const Config& config, const Replaced& replaced, const archive::Link& head) {
+bool Inherits(const Config& config, const start::RestorePlan& plan, const archive::Link& head) {
   const std::string& from = config.restore.from;
   if (from == "archive" || from == config.archive.url) return true;
   return from != kEmptySource &&
-         (replaced.cluster_ids.empty() || replaced.cluster_ids.contains(head.owner().cluster_id()));
+         (plan.cluster_ids.empty() || plan.cluster_ids.contains(head.owner().cluster_id()));
 }
 
 }  // namespace
 
 absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const RestoreSource& source,
-                                        const Replaced& replaced, const std::string& data_dir) {
+                                        const start::RestorePlan& plan,
+                                        const std::string& data_dir) {
   const Config& config = context.config;
   RestoreOptions options;
   options.name = config.name;
@@ -60,16 +61,14 @@ absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const Res
                       const std::string& state) -> absl::StatusOr<store::Imported> {
     const archive::Link head = HeadOfArchive(context.archive);
     datum::archive::Lineage lineage;
-    if (Inherits(config, replaced, head)) lineage.set_timeline_id(head.timeline_id());
+    if (Inherits(config, plan, head)) lineage.set_timeline_id(head.timeline_id());
     ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(state));
-    ASSIGN_OR_RETURN(const store::AppliedRecord numbers, store::ReadAppliedRecord(*engine));
-    if (config.restore.bump_revision > 0) {
-      const int64_t used = std::max({numbers.revision, replaced.revision_floor,
-                                     head.highest_revision(), head.end().revision()});
-      import.bump_revision = static_cast<int64_t>(
-          std::min<uint64_t>(config.restore.bump_revision + (used - numbers.revision), INT64_MAX));
-      import.mark_compacted = true;
-    }
+    import.known = plan.known;
+    import.known.set_highest_revision(
+        std::max({plan.known.highest_revision(), head.highest_revision(), head.end().revision()}));
+    import.bump_revision =
+        static_cast<int64_t>(std::min<uint64_t>(config.restore.bump_revision, INT64_MAX));
+    import.mark_compacted = import.bump_revision > 0;
     import.first_state = std::max(base::EntropySeed(), store::kEmptyFirstState + 1);
     ASSIGN_OR_RETURN(store::Imported imported,
                      store::BeginCluster(import, lineage.SerializeAsString(), engine.get()));

@@ -32,7 +32,6 @@ namespace server {
 namespace {
 
 constexpr char kMemberSource[] = "member:";
-constexpr char kSourceFile[] = "/source.db";
 
 absl::Status OfRestoreFlag(const char* flag, const absl::Status& status) {
   return status.ok() ? status : Invalid(flag, std::string(status.message()));
@@ -96,7 +95,7 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
   const uint64_t term = machine->applied().term.value();
   const uint64_t index = machine->applied().index.value();
   RestoreSource source = {
-      {restores, term, index},
+      {restores, term, index, static_cast<uint64_t>(machine->revision())},
       absl::StrCat(path, " with revision ", machine->revision(), ", term ", term, ", index ", index,
                    damage.empty() ? "" : ", but ", damage)};
   source.restore = [machine = std::move(machine), copy,
@@ -228,6 +227,35 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
   if (from.starts_with("file://"))
     return Invalid("restore-from", "write the path of a backup without file://");
   return is_url ? BucketSource(config, from, work) : PathSource(config, from, work);
+}
+
+int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
+                             const std::string& work) {
+  int64_t highest = traces.restored_revision;
+  if (Exists(config.data_dir + "/log"))
+    highest = std::max(highest, HighestRevisionIn(config.data_dir, work));
+  // The directory may be an older copy.
+  const absl::StatusOr<RestoreSource> backup = NewestBackup(config, work, traces, {});
+  return backup.ok() && !backup->rank.empty()
+             ? std::max(highest, static_cast<int64_t>(backup->rank.back()))
+             : highest;
+}
+
+bool HasSourceFiles(Config config, const datum::peer::SourceFiles& wanted) {
+  config.backup.directory = wanted.backup_directory();
+  config.restore.identity_file.clear();
+  if (wanted.from() == "backups") {
+    const auto traces = ReadBackupTraces(config);
+    const auto target = RestoreTarget(wanted.to());
+    if (!traces.ok() || !target.ok()) return false;
+    const absl::StatusOr<RestoreSource> backup =
+        NewestBackup(config, /*work=*/"", *traces, *target);
+    return backup.ok() ? !backup->rank.empty() : absl::IsUnauthenticated(backup.status());
+  }
+  const std::string path = std::filesystem::path(config.backup.directory) / wanted.from();
+  if (Exists(path + "/log") && Exists(path + "/meta")) return true;
+  const absl::StatusOr<SnapshotStatus> file = ReadSnapshotStatus(path);
+  return file.ok() ? file->hash_checked : absl::IsUnauthenticated(file.status());
 }
 
 }  // namespace server

@@ -29,6 +29,8 @@ struct RestoreSource {
 };
 
 inline constexpr char kEmptySource[] = "empty";
+// A restore may leave this file in `work`.
+inline constexpr char kSourceFile[] = "/source.db";
 
 // `work` is an empty directory, which the result uses.
 // Errors: InvalidArgument if the flags are wrong. Others if it is unknown what this member has.
@@ -36,5 +38,13 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
                                                 const datum::disk::Identity& identity,
                                                 const BackupTraces& traces,
                                                 const std::string& work);
+
+// The highest revision in this member's data directory and backups.
+int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
+                             const std::string& work);
+
+// True if a running member has the files that another one lacks. It writes nothing, so it cannot
+// look into a directory or an encrypted backup.
+bool HasSourceFiles(Config config, const datum::peer::SourceFiles& wanted);
 
 }  // namespace server

@@ -34,27 +34,6 @@ std::string RestoreMark(const Config& config) {
   return absl::StrCat(".", config.name, ".restored");
 }
 
-std::string RestoreObject(const Config& config) {
-  return "restores/" + absl::BytesToHexString(config.restore.id);
-}
-
-std::string InBackups(const Config* config) {
-  const absl::StatusOr<BackupTraces> traces = ReadBackupTraces(*config);
-  // The scheduled backups report a broken directory. It has never kept a member from starting.
-  if (!traces.ok() || traces->backups.empty()) return "";
-  return "backups of earlier data, the newest " + traces->backups.rbegin()->second;
-}
-
-std::string InArchive(archive::ObjectStore* store) {
-  if (store == nullptr) return "";
-  const auto log = store->List(archive::kLogFolder, "", 1);
-  archive::Catalog catalog(store);
-  const absl::Status read = log.ok() && log->empty() ? catalog.Refresh() : log.status();
-  if (!read.ok())
-    return absl::StrCat("an archive that may have data, and cannot be read: ", read.message());
-  return log->empty() && catalog.backups().empty() ? "" : "earlier data in the archive";
-}
-
 }  // namespace
 
 absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
@@ -82,35 +61,51 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
   return traces;
 }
 
-absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStore* archive) {
-  if (archive == nullptr) return false;
-  const absl::Status read =
-      archive->Read(RestoreObject(config), 1, [](std::string_view) { return absl::OkStatus(); });
-  if (!absl::IsNotFound(read)) RETURN_IF_ERROR(read);
-  return read.ok();
+start::Traces TracesInBackups(const Config& config) {
+  const absl::StatusOr<BackupTraces> found = ReadBackupTraces(config);
+  if (!found.ok()) return {found.status()};
+  return {.data = found->backups.empty()
+                      ? ""
+                      : "backups of earlier data, the newest " + found->backups.rbegin()->second,
+          .has_restore = found->has_restored};
 }
 
-void NoteRestore(const Config& config, int64_t revision, archive::ObjectStore* archive) {
-  const absl::Status created = archive == nullptr
-                                   ? absl::OkStatus()
-                                   : archive->Create(RestoreObject(config), config.restore.id);
+start::Traces TracesInArchive(const Config& config, archive::ObjectStore* archive) {
+  if (archive == nullptr) return {};
+  const auto log = archive->List(archive::kLogFolder, "", 1);
+  archive::Catalog catalog(archive);
+  start::Traces traces = {log.ok() && log->empty() ? catalog.Refresh() : log.status()};
+  if (!traces.read.ok()) return traces;
+  if (!log->empty() || !catalog.backups().empty()) traces.data = "earlier data in the archive";
+  if (config.restore.id.empty()) return traces;
+  const absl::Status read = archive->Read(archive::RestoreName(config.restore.id), 1,
+                                          [](std::string_view) { return absl::OkStatus(); });
+  if (!absl::IsNotFound(read)) traces.read = read;
+  traces.has_restore = read.ok();
+  return traces;
+}
+
+void NoteRestore(const std::string& id, archive::ObjectStore* archive) {
+  const absl::Status created =
+      archive == nullptr ? absl::OkStatus() : archive->Create(archive::RestoreName(id), id);
   LOG_IF(WARNING, !created.ok() && !absl::IsAlreadyExists(created))
       << "restore not noted error=" << base::Quoted(created.message());
+}
+
+void NoteRestores(const Config& config, const std::vector<std::string>& ids, int64_t revision) {
   const std::string& directory = config.backup.directory;
-  if (directory.empty()) return;
+  if (directory.empty() || ids.empty()) return;
   const absl::Status noted = DiskThread(directory).Run(
-      kTracesPatience,
-      [directory, mark = absl::StrCat(RestoreMark(config), "=", config.restore.id, "=", revision)] {
+      kTracesPatience, [directory, ids, revision, mark = RestoreMark(config)] {
         base::PosixFileSystem files;
         RETURN_IF_ERROR(files.MakeDirectory(directory));
-        RETURN_IF_ERROR(files.Open(absl::StrCat(directory, "/", mark), /*create=*/true).status());
+        for (const std::string& id : ids) {
+          const std::string path = absl::StrCat(directory, "/", mark, "=", id, "=", revision);
+          RETURN_IF_ERROR(files.Open(path, /*create=*/true).status());
+        }
         return files.SyncDirectory(directory);
       });
   LOG_IF(WARNING, !noted.ok()) << "restore not noted error=" << base::Quoted(noted.message());
-}
-
-FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive) {
-  return {std::bind_front(InBackups, config), std::bind_front(InArchive, archive)};
 }
 
 }  // namespace server

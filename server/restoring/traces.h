@@ -9,11 +9,12 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "server/archive/objects/object_store.h"
 #include "server/config/config.h"
-#include "server/members/introducer.h"
+#include "server/start/facts.h"
 
 namespace server {
 
@@ -29,13 +30,13 @@ struct BackupTraces {
 // A missing directory has none. Errors: those of the disk.
 absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
 
-// `archive` may be null. Errors: those of the archive.
-absl::StatusOr<bool> ArchiveHasRestore(const Config& config, archive::ObjectStore* archive);
+start::Traces TracesInBackups(const Config& config);
+// `archive` may be null.
+start::Traces TracesInArchive(const Config& config, archive::ObjectStore* archive);
 
-// Leaves the name of the restore in both places. A failure is only logged.
-void NoteRestore(const Config& config, int64_t revision, archive::ObjectStore* archive);
-
-// `archive` may be null. Both must outlive the result.
-FormerData FormerDataOf(const Config* config, archive::ObjectStore* archive);
+// Both leave the names of restores: in the archive, which may be null, and in --backup-dir. A
+// failure is only logged.
+void NoteRestore(const std::string& id, archive::ObjectStore* archive);
+void NoteRestores(const Config& config, const std::vector<std::string>& ids, int64_t revision);
 
 }  // namespace server

@@ -93,8 +93,9 @@ bool RootKeeper::WatchStaleFile() {
 bool RootKeeper::MayReturn() {
   // A restore, a force and a promotion leave one voter, whose file was one among several.
   const auto ancestry = AppliedAncestry(*parts_.state, parts_.gate->options().cluster_id);
-  const bool has_only_file =
-      !parts_.lists_others && ancestry.ok() && ancestry->origin() != store::Ancestry::PROMOTED;
+  const bool has_only_file = !parts_.lists_others && ancestry.ok() &&
+                             (ancestry->origin() == store::Ancestry::FOUNDED ||
+                              ancestry->origin() == store::Ancestry::UNKNOWN);
   return stale_file_.AllVotersAgree(/*may_decide_alone=*/has_only_file || file_has_changed_);
 }
 

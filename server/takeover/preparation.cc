@@ -15,7 +15,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "server/disk/directory_format.h"
+#include "server/disk/directory_swap.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/member_folder.h"
 
@@ -23,30 +23,6 @@ namespace server {
 namespace {
 
 using Kind = MemberFolder::Kind;
-
-// The files go into a directory on which Datum can start. The mark is removed last, so the next
-// start completes what a crash has interrupted.
-absl::Status SetOwnDataAside(const MemberFolder& folder, const std::string& data_dir,
-                             const char* cause) {
-  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(data_dir));
-  std::vector<std::string> names = OwnData(data_dir);
-  const std::string aside = absl::StrCat(data_dir, "/set-aside-", folder.mark);
-  for (const std::string& path : FormatFilesIn(data_dir))
-    names.push_back(path.substr(path.rfind('/') + 1));
-  names.emplace_back("lock");
-  // After a crash, Open has made these again.
-  std::erase_if(names, [&](const std::string& name) {
-    return (name == "lock" || absl::StartsWith(name, "format-")) && Exists(aside + "/" + name);
-  });
-  RETURN_IF_ERROR(directory->SetAside(names, aside));
-  LOG(WARNING) << "data set aside to=" << base::Quoted(aside) << " cause=" << base::Quoted(cause);
-  base::PosixFileSystem files;
-  for (const char* name : {kVoteFile, kMemberMark}) {
-    const std::string path = absl::StrCat(data_dir, "/", name);
-    if (Exists(path)) RETURN_IF_ERROR(files.Remove(path));
-  }
-  return files.SyncDirectory(data_dir);
-}
 
 // No member has served from these files.
 absl::Status RemoveUnfinished(const DataDir& directory) {
@@ -84,18 +60,13 @@ absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& cont
                                                      const MemberFolder& folder) {
   const Config& config = context.config;
   const bool continues = folder.kind == Kind::kPlaceholder;
-  if (config.takeover == "off") {
-    return absl::FailedPreconditionError(
-        continues ? "a takeover has begun there, and --takeover is off"
-                  : "member/ has replaced Datum's data there, and --takeover is off");
-  }
   EtcdPaths paths{continues ? folder.kept_database() : folder.database(), folder.snapshots()};
   ASSIGN_OR_RETURN(paths.log, LogDirectory(config, folder));
   ASSIGN_OR_RETURN(std::shared_ptr<void> lock, LockEtcdDatabase(paths.database));
   // First, so that a useless member/ displaces nothing.
   ASSIGN_OR_RETURN(EtcdData etcd, EtcdData::Open(paths));
   if (!continues && !folder.mark.empty()) {
-    RETURN_IF_ERROR(SetOwnDataAside(folder, config.data_dir, "member/ has data of etcd"));
+    RETURN_IF_ERROR(SwapForNothing(config.data_dir, folder.mark, "member/ has data of etcd"));
   }
   ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
   RETURN_IF_ERROR(RemoveUnfinished(*directory));
@@ -103,22 +74,6 @@ absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& cont
   if (!continues) DataDir::RemoveAll(absl::StrCat(config.data_dir, "/", kVoteFile));
   RETURN_IF_ERROR(TakeOver(context, std::move(etcd), directory.get()));
   return lock;
-}
-
-absl::Status CheckPlaceholder(const MemberFolder& folder, bool has_data) {
-  const bool is_own = folder.mark == folder.number;
-  if (has_data && (is_own || folder.mark.empty())) return absl::OkStatus();
-  if (!has_data && Exists(folder.kept_database())) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "Datum's data beside ", folder.path, " is gone. To join the cluster without data, move ",
-        "that folder away. To take over etcd's old data again: mv ", folder.kept_database(), " ",
-        folder.database()));
-  }
-  if (is_own) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      folder.path, " comes from another data directory of Datum, and has no data. Copy that whole ",
-      "directory, or restore a backup. To keep the data that is here, remove the file ",
-      kMemberMark, "; to begin without data, move member/ away"));
 }
 
 }  // namespace
@@ -131,31 +86,10 @@ std::string ChooseDataDirectory(const Config& config) {
   return is_taken || is_wanted ? etcds : config.data_dir;
 }
 
-absl::StatusOr<std::shared_ptr<void>> PrepareDataDirectory(const TakeoverContext& context) {
-  const std::string& data_dir = context.config.data_dir;
-  // Storage::Open says what is wrong with these.
-  if (NamesIn(data_dir).empty() || Exists(absl::StrCat(data_dir, "/", kUnfinishedRestore)))
-    return nullptr;
-  ASSIGN_OR_RETURN(const MemberFolder folder, MemberFolder::Read(data_dir));
-  const bool has_begun = Exists(absl::StrCat(data_dir, "/", kVoteFile));
-  const bool has_data = !OwnData(data_dir).empty();
-  if (folder.kind == Kind::kNone) {
-    if (!folder.mark.empty())
-      RETURN_IF_ERROR(SetOwnDataAside(folder, data_dir, "member/ was removed"));
-    return nullptr;
-  }
-  if (folder.kind == Kind::kPlaceholder && !has_begun) {
-    RETURN_IF_ERROR(CheckPlaceholder(folder, has_data));
-    return nullptr;
-  }
-  // Without a mark, `datumctl snapshot restore` has imported this member/. With --takeover=off,
-  // Storage::Open prints that command.
-  if (folder.kind == Kind::kOfEtcd && folder.mark.empty() &&
-      (has_data || context.config.takeover == "off")) {
-    return nullptr;
-  }
+absl::StatusOr<std::shared_ptr<void>> TakeOverDirectory(const TakeoverContext& context,
+                                                        const MemberFolder& folder) {
   absl::StatusOr<std::shared_ptr<void>> lock = TakeOverFolder(context, folder);
-  RETURN_IF_ERROR(Explained(lock.status(), data_dir));
+  RETURN_IF_ERROR(Explained(lock.status(), context.config.data_dir));
   return lock;
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// preparation.h: looks what an operator has left in the data directory, before the member opens it.
-// It takes over etcd's data, and sets aside data that was wiped or replaced in etcd's way
+// preparation.h: finds etcd's files in the data directory, and makes room for their takeover
 // (server/disk/member_folder.h).
 //
 // Threads: one.
@@ -14,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/config/config.h"
+#include "server/disk/member_folder.h"
 #include "server/takeover/takeover.h"
 
 namespace server {
@@ -23,7 +23,8 @@ std::string ChooseDataDirectory(const Config& config);
 
 // The result keeps an etcd waiting that has opened its database during the takeover. It should live
 // as long as the member.
-absl::StatusOr<std::shared_ptr<void>> PrepareDataDirectory(const TakeoverContext& context);
+absl::StatusOr<std::shared_ptr<void>> TakeOverDirectory(const TakeoverContext& context,
+                                                        const MemberFolder& folder);
 
 // Gives the directory its placeholder. A failure is only logged. Requires: the directory is locked,
 // and has a member.

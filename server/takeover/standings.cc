@@ -3,7 +3,6 @@
 #include "server/takeover/standings.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "base/status.h"
@@ -51,35 +50,21 @@ absl::StatusOr<std::unique_ptr<Standings>> Standings::Open(const Config& config,
                                                            const base::Clock* clock,
                                                            const std::set<std::string>& urls,
                                                            const Standing& own) {
-  std::unique_ptr<Standings> standings(new Standings(tls, clock));
+  std::unique_ptr<Standings> standings(
+      new Standings({{"etcd", {urls.begin(), urls.end()}}}, tls, clock));
   standings->Publish(own);
-  for (const std::string& url : urls) {
-    const auto parsed = ParseUrl(url);
-    if (!parsed.ok()) continue;
-    standings->clients_[parsed->Address()] =
-        std::make_unique<rpc::UnaryClient>(&standings->dialer_, parsed->DialAddress());
-  }
-  RegisterStanding(&standings->registry_, [self = standings.get()] { return self->published(); });
-  standings->RefuseIntroductions();
-  rpc::ServerOptions options;
-  options.endpoint = "peer";
-  options.addresses = AddressesOf(config.listen_peer_urls, tls.for_peers, {});
-  ASSIGN_OR_RETURN(standings->server_, rpc::Server::Start(options, &standings->registry_, clock));
-  return standings;
-}
-
-// Members with empty directories must learn that the cluster exists. Otherwise they could form an
-// empty one with the same ids.
-void Standings::RefuseIntroductions() {
+  RegisterStanding(standings->port_.registry(),
+                   [self = standings.get()] { return self->published(); });
+  // Members with empty directories must learn that the cluster exists. Otherwise they could form an
+  // empty one with the same ids.
   IntroduceResponse response;
   response.set_state(IntroduceResponse::LIVING);
-  response.set_answerer(published().member_id());
-  response.set_cluster_id(published().cluster_id());
+  response.set_answerer(own.member_id());
+  response.set_cluster_id(own.cluster_id());
   response.set_why("takes over from etcd; a leader accepts this member after that");
-  registry_.AddUnary(kIntroduceMethod,
-                     [response](const rpc::Call&, const std::string&, const rpc::UnaryDone& done) {
-                       rpc::Reply(done, absl::OkStatus(), response);
-                     });
+  RETURN_IF_ERROR(
+      standings->port_.Open(config, tls, clock, [response](const auto&) { return response; }));
+  return standings;
 }
 
 void Standings::Publish(const Standing& own) {
@@ -93,17 +78,9 @@ Standing Standings::published() const {
 }
 
 std::map<std::string, absl::StatusOr<Standing>> Standings::Ask() {
-  using Answer = absl::StatusOr<std::string>;
-  std::map<std::string, std::future<Answer>> calls;
-  for (const auto& [address, client] : clients_) {
-    auto promise = std::make_shared<std::promise<Answer>>();
-    calls[address] = promise->get_future();
-    client->Call(kMethod, {}, "", kAnswerTimeout,
-                 [promise](Answer answer) { promise->set_value(std::move(answer)); });
-  }
   std::map<std::string, absl::StatusOr<Standing>> answers;
-  for (auto& [address, call] : calls) {
-    const Answer bytes = call.get();
+  const auto empty = [](const std::string&) { return std::string(); };
+  for (const auto& [address, bytes] : others_.Call(kMethod, empty, kAnswerTimeout)) {
     absl::StatusOr<Standing> answer = bytes.ok() ? rpc::Decode<Standing>(*bytes) : bytes.status();
     // The flags name this member's own address too.
     if (answer.ok() && answer->process() == published().process()) continue;

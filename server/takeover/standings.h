@@ -14,11 +14,9 @@
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "proto/takeover.pb.h"
-#include "rpc/client/dialer.h"
-#include "rpc/client/unary_client.h"
 #include "rpc/handler.h"
-#include "rpc/server/server.h"
 #include "server/config/config.h"
+#include "server/members/listed_members.h"
 #include "server/replica/membership.h"
 #include "server/tls/tls_contexts.h"
 
@@ -47,18 +45,15 @@ class Standings {
   std::map<std::string, absl::StatusOr<datum::takeover::Standing>> Ask();
 
  private:
-  Standings(const TlsContexts& tls, const base::Clock* clock)
-      : dialer_("takeover", clock, tls.to_peers) {}
+  Standings(const UrlsByName& others, const TlsContexts& tls, const base::Clock* clock)
+      : others_(others, /*self=*/"", tls, clock) {}
 
   datum::takeover::Standing published() const;
-  void RefuseIntroductions();
 
   mutable std::mutex mutex_;
   datum::takeover::Standing own_;  // guarded by mutex_
-  rpc::Dialer dialer_;
-  std::map<std::string, std::unique_ptr<rpc::UnaryClient>> clients_;
-  rpc::Registry registry_;
-  std::unique_ptr<rpc::Server> server_;
+  ListedMembers others_;
+  WaitingPort port_;
 };
 
 }  // namespace server

@@ -24,7 +24,6 @@
 
 namespace server {
 
-inline constexpr char kVoteFile[] = "takeover";
 inline constexpr char kConvertedState[] = "takeover-state";
 
 struct TakeoverContext {

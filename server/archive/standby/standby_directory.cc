@@ -130,15 +130,7 @@ absl::Status FinishPromotion(const Config& config, const DataDir& directory, Sta
   return WriteStandbyState(directory.path(), *state);
 }
 
-absl::StatusOr<StandbyState> NewState(const std::string& data_dir) {
-  for (const std::string& name : NamesIn(data_dir)) {
-    if (name != "member" && name != "meta" && name != "log" && !name.starts_with("state-"))
-      continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "data directory ", data_dir,
-        " is that of a member, but --standby-of needs an empty one; nothing was changed. Name "
-        "another --data-dir, and keep this one: it may have writes that the archive lacks"));
-  }
+StandbyState NewState() {
   StandbyState state;
   state.set_cluster_id(base::EntropySeed());
   state.set_member_id(base::EntropySeed());
@@ -192,27 +184,20 @@ absl::Status StageBackup(const Config& config, ObjectStore* store, const Manifes
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> PrepareStandby(const Config& config, ObjectStore* store,
-                                    const std::function<bool()>& must_stop) {
+absl::Status CompletePromotion(const Config& config) {
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
+  ASSIGN_OR_RETURN(StandbyState state, ReadStandbyState(config.data_dir));
+  DataDir::RemoveAll(config.data_dir + kStagedState);
+  return FinishPromotion(config, *directory, &state);
+}
+
+absl::StatusOr<StandbyState> PrepareStandby(const Config& config, ObjectStore* store,
+                                            const std::function<bool()>& must_stop) {
   absl::StatusOr<StandbyState> found = ReadStandbyState(config.data_dir);
-  if (absl::IsNotFound(found.status())) {
-    if (store == nullptr) return false;
-    found = NewState(config.data_dir);
-  }
+  if (absl::IsNotFound(found.status())) found = NewState();
   ASSIGN_OR_RETURN(StandbyState state, std::move(found));
-  if (state.stage() == StandbyState::PROMOTED) return false;
   ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
   if (state.stage() != StandbyState::LOADED) DataDir::RemoveAll(config.data_dir + kStagedState);
-  if (state.stage() == StandbyState::PROMOTING) {
-    RETURN_IF_ERROR(FinishPromotion(config, *directory, &state));
-    return false;
-  }
-  if (store == nullptr) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("data directory ", config.data_dir,
-                     " is that of a standby. Start it with --standby-of. `datumctl standby "
-                     "promote` makes it a cluster"));
-  }
   // Older releases would take it for a member's.
   RETURN_IF_ERROR(directory->RaiseFormat(base::kNewestFormat));
   const bool has_identity = Exists(directory->meta()) || Exists(config.data_dir + "/meta-copy");
@@ -223,7 +208,7 @@ absl::StatusOr<bool> PrepareStandby(const Config& config, ObjectStore* store,
   if (state.stage() == StandbyState::LOADED)
     RETURN_IF_ERROR(TakeStaged(config, *directory, &state));
   RETURN_IF_ERROR(ClaimMemberFolder(config.data_dir));
-  return true;
+  return state;
 }
 
 }  // namespace server::archive

@@ -32,10 +32,12 @@ absl::Status WriteStandbyState(const std::string& data_dir, const StandbyState& 
 absl::Status StageBackup(const Config& config, ObjectStore* store, const Manifest& backup,
                          const std::function<bool()>& must_stop, StandbyState* state);
 
-// Finishes the step that is due. For a new standby, it waits for a full backup. `store` is null
-// without --standby-of. Returns true if the server must run as a standby.
-// Errors: also FailedPrecondition if the directory and the flag do not fit; Cancelled.
-absl::StatusOr<bool> PrepareStandby(const Config& config, ObjectStore* store,
-                                    const std::function<bool()>& must_stop);
+// Requires: the stage is PROMOTING.
+absl::Status CompletePromotion(const Config& config);
+
+// Finishes the step that is due. For a new standby, it waits for a full backup.
+// Requires: the directory is empty, or its stage is before PROMOTING. Errors: also Cancelled.
+absl::StatusOr<StandbyState> PrepareStandby(const Config& config, ObjectStore* store,
+                                            const std::function<bool()>& must_stop);
 
 }  // namespace server::archive

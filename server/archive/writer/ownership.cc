@@ -84,8 +84,9 @@ absl::Status CheckOwnership(const Link& head, const Facts& facts) {
   if (facts.has_forked) {
     return Refusal(
         "the archive has entries that this cluster lacks, as if one of them came from copied "
-        "disks. Give the copy another --archive-url. If this cluster has the right data, run "
-        "`datumctl archive claim --force`");
+        "disks. Give the copy another --archive-url. If the archive has the right data, restore "
+        "it. "
+        "If this cluster has, run `datumctl archive claim --force`");
   }
   const std::string owner = base::Hex(head.owner().cluster_id());
   switch (StandingOf(head, facts.cluster)) {

@@ -115,11 +115,7 @@ func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {
 	s.has("saved")
 	file := filepath.Join(s.home, "saved.db")
 	s.ctl("snapshot", "save", file)
-	s.lose(0, 1, 2)
-	for _, pod := range s.pods[:3] {
-		s.ctl("snapshot", "restore", file, "--name="+pod.Name, "--data-dir="+pod.DataDir(), s.list(),
-			"--initial-advertise-peer-urls="+pod.PeerURL, "--initial-cluster-token=restored")
-	}
+	s.restoreByHand(file)
 	s.start(0, 1, 2)
 	s.whole()
 	s.lose(2)

@@ -37,11 +37,36 @@ func TestARestoreActsOnceAndCanBeUndone(t *testing.T) {
 	s.has("before")
 }
 
+func TestABadSourceStopsNoHealthyCluster(t *testing.T) {
+	s := startSet(t, 3, auto)
+	must.Succeed(t, os.WriteFile(filepath.Join(s.home, "bad.db"), []byte("no backup"), 0o600))
+	for _, source := range []string{"missing.db", "bad.db"} {
+		s.order("a", source)
+		s.restart(2)
+		s.wait("waiting to restore.*"+source, 2)
+		if s.passes(2, "/readyz?rollout=true") {
+			t.Fatal("the rollout goes on with", source)
+		}
+	}
+	s.write(0, "still serves")
+}
+
+func TestARolloutGoesOnIfAMemberThatStillServesHasTheSource(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.write(0, "saved")
+	s.ctl("snapshot", "save", "saved.db")
+	s.run("mkdir", "backups")
+	s.run("mv", "saved.db", "backups/p0-20260301T120000Z-0123456789abcdef-1.db")
+	s.put("later")
+	s.restore("a", "backups", backups)
+	s.has("saved")
+}
+
 func TestABadSourceChangesNothing(t *testing.T) {
 	s := startSet(t, 3, auto)
 	s.put("kept")
 	s.order("a", "missing.db")
-	s.roll()
+	s.restart(0, 1, 2)
 	s.wait("a member that has the source.*No such file", 0, 1, 2)
 	must.Succeed(t, os.WriteFile(filepath.Join(s.home, "bad.db"), []byte("no backup"), 0o600))
 	s.order("a", "bad.db")
@@ -62,25 +87,36 @@ func TestAFencedSiteDoesNotTakeTheArchiveBackByARestore(t *testing.T) {
 	s.stop(0)
 	must.Succeed(t, s.pods[1].Launch("--restore-id=elsewhere", "--restore-from=archive"))
 	s.said(1, "archive timeline begun")
+	s.run(os.Getenv("DATUMCTL"), "archive", "claim", "--endpoints="+s.pods[1].Endpoint(), "--command-timeout=1m")
 	s.stop(1)
 	s.restore("a", "members")
 	s.said(0, "belongs to another cluster")
 }
 
-// The two old directories are a quorum of the old cluster, and even start first.
-func TestDirectoriesFromBeforeARestoreJoinTheRestoredCluster(t *testing.T) {
+// The two old directories are a quorum of the old cluster.
+func TestDirectoriesFromBeforeARestoreJoinOnlyIfTheyAreTold(t *testing.T) {
 	s := startSet(t, 3, auto)
 	s.stop(0, 1, 2)
 	s.size = 1
 	s.restore("a", "members")
 	s.put("new")
-	s.stop(0)
 	s.size, s.flags = 3, nil
 	s.start(1, 2)
-	s.await(1, "/readyz")
-	s.start(0)
-	s.said(1, "the cluster was restored")
-	s.said(2, "the cluster was restored")
+	s.wait(yields, 1, 2)
+	s.order("a", "members")
+	s.restart(1, 2)
+	s.whole()
+	s.has("new")
+}
+
+func TestAnAbsentVoterFollowsTheRestoreOfItsQuorum(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.stop(2)
+	s.size = 2
+	s.restore("a", "members")
+	s.put("new")
+	s.size, s.flags = 3, nil
+	s.start(2)
 	s.whole()
 	s.has("new")
 }

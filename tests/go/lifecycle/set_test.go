@@ -33,6 +33,8 @@ type set struct {
 	// The next start of a member lists so many, and has these flags.
 	size  int
 	flags []string
+	// The crashes that the test has caused.
+	caused error
 }
 
 func newSet(t *testing.T, size int, flags ...string) *set {
@@ -55,7 +57,7 @@ func newSet(t *testing.T, size int, flags ...string) *set {
 			if pod.Running() {
 				must.Succeed(t, pod.Kill9())
 			}
-			if err := pod.Crashes(); err != nil {
+			if err := pod.Crashes(); err != nil && err != s.caused {
 				t.Error(err)
 			}
 			if t.Failed() && len(s.files(name+".log")) > 0 {
@@ -100,6 +102,13 @@ func (s *set) stop(pods ...int) {
 			must.Succeed(s.t, s.pods[i].Stop())
 		}
 	}
+}
+
+// restart stops them all before it starts the first.
+func (s *set) restart(pods ...int) {
+	s.t.Helper()
+	s.stop(pods...)
+	s.start(pods...)
 }
 
 func (s *set) lose(pods ...int) {
@@ -235,9 +244,14 @@ func (s *set) whole() {
 }
 
 // put sets the key k through the last member, and returns the revision.
-func (s *set) put(value string) (revision int64) {
+func (s *set) put(value string) int64 {
 	s.t.Helper()
-	s.call(s.size-1, "a put", func(ctx context.Context, client *clientv3.Client) error {
+	return s.write(s.size-1, value)
+}
+
+func (s *set) write(i int, value string) (revision int64) {
+	s.t.Helper()
+	s.call(i, "a put", func(ctx context.Context, client *clientv3.Client) error {
 		put, err := client.Put(ctx, "k", value)
 		if err == nil {
 			revision = put.Header.Revision
@@ -287,6 +301,16 @@ func (s *set) ctl(words ...string) string {
 	s.t.Helper()
 	return s.run(os.Getenv("DATUMCTL"), append(words, "--endpoints="+s.pods[0].Endpoint(),
 		"--command-timeout=1m", "--dial-timeout=20s")...)
+}
+
+// restoreByHand replaces the directories of the listed members, as the manual does for a lost quorum.
+func (s *set) restoreByHand(file string, flags ...string) {
+	s.t.Helper()
+	s.lose(s.all()...)
+	for _, pod := range s.pods[:s.size] {
+		s.ctl(append([]string{"snapshot", "restore", file, "--name=" + pod.Name, "--data-dir=" + pod.DataDir(),
+			s.list(), "--initial-advertise-peer-urls=" + pod.PeerURL, "--initial-cluster-token=restored"}, flags...)...)
+	}
 }
 
 func (s *set) files(pattern string) []string {

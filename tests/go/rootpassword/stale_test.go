@@ -81,3 +81,13 @@ func TestAMemberThatIsRestoredAloneKnowsItsFileIsStale(t *testing.T) {
 	s.write(member, first)
 	s.runsSoon(asFirst + " get key")
 }
+
+func TestAForcedMemberThatListsOnlyItselfKnowsItsFileIsStale(t *testing.T) {
+	s := rotated(t, 2)
+	member := s.Member(1)
+	s.logs(member, 1, stale)
+	must.Succeed(s, s.Member(0).Stop())
+	must.Succeed(s, member.Stop())
+	must.Succeed(s, member.Restart("--force-new-cluster", "--initial-cluster="+member.Name+"="+member.PeerURL))
+	s.run(asSecond + " put key value --endpoints=" + member.ClientURL)
+}

@@ -44,9 +44,8 @@ class RestoreTest : public testing::Test {
 
   absl::StatusOr<std::unique_ptr<Storage>> Start() {
     config_.data_dir = options_.data_dir;
-    return Storage::Open(config_, [](const auto&, const auto&) -> absl::StatusOr<Introduced> {
-      return absl::InternalError("a restored member must not ask for its identity");
-    });
+    if (absl::Status beside = CheckNoEtcdData(config_); !beside.ok()) return beside;
+    return Storage::Open(config_);
   }
 
   RestoreOptions options_;
@@ -98,7 +97,6 @@ TEST_F(RestoreTest, AnInterruptedRestoreStartsAgain) {
   std::ofstream(options_.data_dir + "/" + kUnfinishedRestore).flush();
   fs::remove_all(options_.data_dir + "/meta");
   fs::remove(options_.data_dir + "/meta-copy");
-  EXPECT_NE(Start().status().message().find("Run it again"), std::string::npos) << Start().status();
   SaveDatabase("a");
   const auto restored = RestoreSnapshot(options_);
   ASSERT_TRUE(restored.ok()) << restored.status();

@@ -88,6 +88,7 @@ void AddMemberRows(std::map<std::string, Row>* rows) {
       {"max-learners", Number(FIELD(max_learners), "1")},
       {"learner-serves", Switch(FIELD(learner_serves))},
       {"avoid-leadership", Switch(FIELD(avoid_leadership))},
+      {"dry-run", Switch(FIELD(dry_run))},
       {"force-new-cluster", Switch(FIELD(force_new_cluster))},
       {"discovery-endpoints", Text(FIELD(discovery.endpoints))},
       {"discovery-token", Text(FIELD(discovery.token))},

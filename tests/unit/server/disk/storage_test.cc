@@ -8,7 +8,9 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "gtest/gtest.h"
+#include "server/disk/lost_promises.h"
 #include "store/engine/rocks_engine.h"
 #include "store/format/state_format.h"
 
@@ -24,35 +26,40 @@ class StorageTest : public testing::Test {
   }
 
   absl::StatusOr<std::unique_ptr<Storage>> Open() {
-    return Storage::Open(
-        config_,
-        [this](const datum::disk::Identity& directory,
-               const std::function<void()>& heard_living) -> absl::StatusOr<Introduced> {
-          const std::string& uuid = directory.data_dir_uuid();
-          knew_living_ = directory.heard_living_cluster();
-          asks_at_ = ConfigOfFirstStart(config_, directory).initial_cluster;
-          if (hears_living_) {
-            heard_living();
-            return absl::CancelledError("ended while waiting");
-          }
-          const auto cluster = ComputeInitialCluster(config_);
-          if (!cluster.ok()) return cluster.status();
-          ++introductions_;
-          Introduced introduced;
-          introduced.cluster_id = cluster->cluster_id;
-          introduced.member_id = cluster->self;
-          introduced.hard_state = hard_state_;
-          for (const InitialMember& initial : cluster->members) {
-            if (joins_) break;
-            Member member;
-            member.id = initial.id;
-            member.name = initial.name;
-            member.peer_urls = initial.peer_urls;
-            member.data_dir_uuid = initial.id == cluster->self ? uuid : "";
-            introduced.founders.push_back(member);
-          }
-          return introduced;
-        });
+    RETURN_IF_ERROR(Introduce());
+    return Storage::Open(config_);
+  }
+
+  // Stands for server/start.
+  absl::Status Introduce() {
+    base::PosixFileSystem files;
+    ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config_.data_dir));
+    ASSIGN_OR_RETURN(const auto promises,
+                     OpenOrRecoverPromises(&files, *directory, config_.initial_cluster_token));
+    datum::disk::Identity identity = promises->identity().value_or(datum::disk::Identity());
+    if (identity.member_id() != 0) return absl::OkStatus();
+    knew_living_ = identity.heard_living_cluster();
+    asks_at_ = ConfigOfFirstStart(config_, identity).initial_cluster;
+    if (hears_living_) return absl::CancelledError("ended while waiting");
+    ASSIGN_OR_RETURN(const InitialCluster cluster, ComputeInitialCluster(config_));
+    ++introductions_;
+    identity.Clear();
+    identity.set_cluster_id(cluster.cluster_id);
+    identity.set_member_id(cluster.self);
+    identity.set_member_name(config_.name);
+    identity.set_cluster_token(config_.initial_cluster_token);
+    identity.set_data_dir_uuid(DataDir::NewUuid());
+    for (const InitialMember& initial : cluster.members) {
+      if (joins_) break;
+      datum::disk::InitialMember* member = identity.add_initial_members();
+      member->set_member_id(initial.id);
+      member->set_name(initial.name);
+      member->mutable_peer_urls()->Assign(initial.peer_urls.begin(), initial.peer_urls.end());
+      if (initial.id == cluster.self) member->set_data_dir_uuid(identity.data_dir_uuid());
+    }
+    promises->SaveHardState(hard_state_);
+    promises->SaveIdentity(identity);
+    return absl::OkStatus();
   }
 
   std::string WhyNot() { return std::string(Open().status().message()); }
@@ -133,15 +140,6 @@ TEST_F(StorageTest, EntriesInTheLogAreAppliedAgainAfterARestart) {
   ASSERT_TRUE(storage.ok()) << storage.status();
   EXPECT_EQ((*storage)->start.last_index, raft::Index(1));
   ASSERT_EQ((*storage)->start.tail.size(), 1u);
-}
-
-TEST_F(StorageTest, TheDirectoryOfAnotherMemberIsRefused) {
-  ASSERT_TRUE(Open().ok());
-  config_.name = "another";
-  EXPECT_NE(WhyNot().find(" is that of member 8e9e05c52164694d (default) of cluster "
-                          "cdf818194e3a8c32, but --name is another"),
-            std::string::npos)
-      << WhyNot();
 }
 
 TEST_F(StorageTest, FlagsForTheFirstStartAreIgnoredLater) {
@@ -429,26 +427,6 @@ TEST_F(StorageTest, ADirectoryWithAnIdentityIgnoresTheInitialCluster) {
   EXPECT_EQ(introductions_, 1);
   config_.data_dir += "-new";
   EXPECT_NE(WhyNot().find("--initial-cluster: it has default="), std::string::npos) << WhyNot();
-}
-
-TEST_F(StorageTest, TheNextBootRemembersAnExistingCluster) {
-  hears_living_ = true;
-  EXPECT_FALSE(Open().ok());
-  EXPECT_FALSE(knew_living_);
-  hears_living_ = false;
-  joins_ = true;
-  ASSERT_TRUE(Open().ok());
-  EXPECT_TRUE(knew_living_);
-}
-
-TEST_F(StorageTest, AnExistingClusterIsForgottenWithAnotherToken) {
-  hears_living_ = true;
-  EXPECT_FALSE(Open().ok());
-  config_.initial_cluster_token = "another";
-  EXPECT_FALSE(Open().ok());
-  EXPECT_FALSE(knew_living_);
-  EXPECT_FALSE(Open().ok());
-  EXPECT_TRUE(knew_living_);
 }
 
 TEST_F(StorageTest, AMemberThatHadAnotherDirectoryStartsAtAHigherBootNumber) {

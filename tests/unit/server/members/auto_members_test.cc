@@ -35,28 +35,5 @@ TEST(AutoMembersTest, NoRemovalCostsTheQuorum) {
   }
 }
 
-TEST(AutoMembersTest, OnlyALaterClusterWithALeaderOutdatesADirectory) {
-  Config config;
-  datum::disk::Identity directory;
-  directory.set_cluster_id(1);
-  directory.set_member_id(7);
-  directory.add_restore_ids("a");
-  datum::peer::IntroduceResponse answer = AnswerAbout(config, directory);
-  answer.set_cluster_id(2);
-  answer.set_leader(8);
-  answer.set_was_removed(true);
-  EXPECT_EQ(BelongingOf(config, directory, answer), Belonging::kUnrelated);
-  answer.add_restore_ids("b");
-  EXPECT_EQ(BelongingOf(config, directory, answer), Belonging::kBeforeRestore);
-  answer.set_restore_ids(0, "c");
-  EXPECT_EQ(BelongingOf(config, directory, answer), Belonging::kUnrelated);
-  answer.set_cluster_id(1);
-  EXPECT_EQ(BelongingOf(config, directory, answer), Belonging::kRemoved);
-  EXPECT_EQ(BelongingOf({.initial_cluster_token = "other"}, directory, answer),
-            Belonging::kUnknown);
-  answer.set_leader(0);
-  EXPECT_EQ(BelongingOf(config, directory, answer), Belonging::kUnknown);
-}
-
 }  // namespace
 }  // namespace server

@@ -19,12 +19,11 @@
 
 namespace server {
 
-// Empty if the directory has no identity, or has lost it.
-absl::StatusOr<datum::disk::Identity> ReadIdentity(const DataDir& directory);
-
 // Returns a directory for temporary files, which is empty. FinishSwap deletes it.
 absl::StatusOr<std::string> ClearWorkDirectory(const DataDir& directory);
 
+// Needs neither the lock nor free space.
+void RemoveWorkDirectory(const std::string& data_dir);
 // Where the new member must be made. Without one, the member will ask the others for its identity.
 std::string StagedDirectory(const DataDir& directory);
 
@@ -32,7 +31,14 @@ std::string StagedDirectory(const DataDir& directory);
 absl::Status SwapDirectory(DataDir* directory, const datum::disk::Identity& more,
                            const std::string& label);
 
+// The same for an operator who has removed or replaced member/. That folder stays, and the rest of
+// the directory is as new, also its format. Requires: the directory has the mark, and is not
+// locked.
+absl::Status SwapForNothing(const std::string& data_dir, const std::string& mark,
+                            const char* cause);
+
 bool HasUnfinishedSwap(const std::string& data_dir);
+// The lock may have moved afterwards, so the caller must open the directory again.
 absl::Status FinishSwap(DataDir* directory);
 
 }  // namespace server

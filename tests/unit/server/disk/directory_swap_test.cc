@@ -9,7 +9,9 @@
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "server/disk/directory_format.h"
-#include "server/restoring/directory_swap.h"
+#include "server/disk/directory_swap.h"
+#include "server/disk/etcd_directory.h"
+#include "server/disk/lost_promises.h"
 
 namespace server {
 namespace {
@@ -47,9 +49,27 @@ TEST(DirectorySwapTest, TheNextStartCompletesASwapFromEachStep) {
       EXPECT_TRUE(fs::exists(home / path)) << path << " after step " << done;
     }
     EXPECT_TRUE(done > 2 || StatedFormat(home / "set-aside-x") == 4);
-    EXPECT_EQ(ReadIdentity(*directory).value().restore_ids().size(), 1);
+    base::PosixFileSystem files;
+    EXPECT_EQ(PeekPromises(&files, home)
+                  .value()
+                  ->identity()
+                  .value_or(datum::disk::Identity())
+                  .restore_ids_size(),
+              1);
     fs::remove_all(home);
   }
+}
+
+// Release 0.3 has moved these files one by one, without next/.
+TEST(DirectorySwapTest, AWipeFillsTheFolderThatAnOlderReleaseHasBegun) {
+  const fs::path home = fs::path(testing::TempDir()) / absl::StrCat("wipe-", base::EntropySeed());
+  ASSERT_TRUE(DataDir::Open(home).value()->RaiseFormat(6).ok());
+  for (const char* path : {"set-aside-123/log", "state-1", "member", "member-mark"})
+    fs::create_directories(home / path);
+  ASSERT_EQ(SwapForNothing(home, "123", "a test"), absl::OkStatus());
+  EXPECT_EQ(NamesIn(home), (std::vector<std::string>{"member", "set-aside-123"}));
+  EXPECT_EQ(NamesIn(home / "set-aside-123"),
+            (std::vector<std::string>{"format-6", "lock", "log", "state-1"}));
 }
 
 }  // namespace

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/restoring/directory_swap.h"
+#include "server/disk/directory_swap.h"
 
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
+#include "base/log_values.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
 #include "server/disk/member_folder.h"
-#include "server/takeover/takeover.h"
 
 namespace server {
 namespace {
@@ -22,6 +23,25 @@ constexpr char kNext[] = "/next";
 constexpr char kAsideNote[] = "/aside";
 // In next/. It tells this from a folder that somebody else has made.
 constexpr char kSwapMark[] = "/swap";
+
+// In next/. No member takes the place of the old one.
+constexpr char kWipeMark[] = "/wipe";
+
+absl::Status SetWipedFilesAside(const DataDir& directory, const std::string& aside) {
+  const std::string& path = directory.path();
+  std::vector<std::string> names = OwnData(path);
+  std::vector<std::string> of_format = FormatFilesIn(path);
+  of_format.push_back(path + "/lock");
+  for (const std::string& file : of_format) {
+    const std::string name = file.substr(file.rfind('/') + 1);
+    // After a crash, DataDir::Open has made these again.
+    if (!Exists(absl::StrCat(aside, "/", name))) names.push_back(name);
+  }
+  RETURN_IF_ERROR(directory.SetAside(names, aside));
+  for (const char* name : {kVoteFile, kMemberMark})
+    DataDir::RemoveAll(absl::StrCat(path, "/", name));
+  return base::PosixFileSystem().SyncDirectory(path);
+}
 
 absl::Status SetOldFilesAside(const DataDir& directory, const std::string& aside) {
   const std::string& path = directory.path();
@@ -49,16 +69,26 @@ absl::Status AmendIdentity(const std::string& path, const datum::disk::Identity&
   return absl::OkStatus();
 }
 
+absl::Status Swap(DataDir* directory, const std::string& aside) {
+  const std::string staged = StagedDirectory(*directory);
+  base::PosixFileSystem files;
+  RETURN_IF_ERROR(files.Open(staged + kSwapMark, /*create=*/true).status());
+  RETURN_IF_ERROR(base::ReplaceFile(&files, staged + kAsideNote, aside).status());
+  RETURN_IF_ERROR(files.Rename(staged, directory->path() + kNext));
+  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
+  return FinishSwap(directory);
+}
+
 }  // namespace
 
-absl::StatusOr<datum::disk::Identity> ReadIdentity(const DataDir& directory) {
-  if (!Exists(directory.meta()) && !Exists(directory.path() + "/meta-copy"))
-    return datum::disk::Identity();
-  base::PosixFileSystem files;
-  const auto promises = OpenPromises(&files, directory);
-  if (absl::IsDataLoss(promises.status())) return datum::disk::Identity();
-  RETURN_IF_ERROR(promises.status());
-  return (*promises)->identity().value_or(datum::disk::Identity());
+void RemoveWorkDirectory(const std::string& data_dir) {
+  const std::string work = data_dir + kWork;
+  if (!Exists(work + kSwapMark)) return;
+  // The mark goes last, so that the next start completes this.
+  for (const std::string& name : NamesIn(work)) {
+    if ("/" + name != kSwapMark) DataDir::RemoveAll(absl::StrCat(work, "/", name));
+  }
+  DataDir::RemoveAll(work);
 }
 
 absl::StatusOr<std::string> ClearWorkDirectory(const DataDir& directory) {
@@ -73,17 +103,26 @@ std::string StagedDirectory(const DataDir& directory) { return directory.path() 
 
 absl::Status SwapDirectory(DataDir* directory, const datum::disk::Identity& more,
                            const std::string& label) {
-  const std::string staged = StagedDirectory(*directory);
-  RETURN_IF_ERROR(AmendIdentity(staged, more));
+  RETURN_IF_ERROR(AmendIdentity(StagedDirectory(*directory), more));
   std::string aside = "/set-aside-" + label;
   for (int number = 2; Exists(directory->path() + aside); ++number)
     aside = absl::StrCat("/set-aside-", label, "-", number);
-  base::PosixFileSystem files;
-  RETURN_IF_ERROR(files.Open(staged + kSwapMark, /*create=*/true).status());
-  RETURN_IF_ERROR(base::ReplaceFile(&files, staged + kAsideNote, aside).status());
-  RETURN_IF_ERROR(files.Rename(staged, directory->path() + kNext));
-  RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  return FinishSwap(directory);
+  return Swap(directory, aside);
+}
+
+absl::Status SwapForNothing(const std::string& data_dir, const std::string& mark,
+                            const char* cause) {
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(data_dir));
+  RETURN_IF_ERROR(ClearWorkDirectory(*directory).status());
+  const std::string staged = StagedDirectory(*directory);
+  RETURN_IF_ERROR(DataDir::Make(staged));
+  RETURN_IF_ERROR(base::PosixFileSystem().Open(staged + kWipeMark, /*create=*/true).status());
+  // If that folder exists, an older release has begun to fill it.
+  const std::string aside = "/set-aside-" + mark;
+  RETURN_IF_ERROR(Swap(directory.get(), aside));
+  LOG(WARNING) << "data set aside to=" << base::Quoted(data_dir + aside)
+               << " cause=" << base::Quoted(cause);
+  return absl::OkStatus();
 }
 
 bool HasUnfinishedSwap(const std::string& data_dir) {
@@ -93,13 +132,14 @@ bool HasUnfinishedSwap(const std::string& data_dir) {
 absl::Status FinishSwap(DataDir* directory) {
   const std::string& path = directory->path();
   const std::string next = path + kNext;
-  if (Exists(path + kWork + kSwapMark)) DataDir::RemoveAll(path + kWork);
+  RemoveWorkDirectory(path);
   if (!Exists(next + kSwapMark)) return absl::OkStatus();
   base::PosixFileSystem files;
   if (Exists(next + kAsideNote)) {
     ASSIGN_OR_RETURN(const auto note, files.Open(next + kAsideNote, /*create=*/false));
     ASSIGN_OR_RETURN(const std::string aside, note->ReadAt(0, 256));
-    RETURN_IF_ERROR(SetOldFilesAside(*directory, path + aside));
+    RETURN_IF_ERROR(Exists(next + kWipeMark) ? SetWipedFilesAside(*directory, path + aside)
+                                             : SetOldFilesAside(*directory, path + aside));
     RETURN_IF_ERROR(files.Remove(next + kAsideNote));
   }
   RETURN_IF_ERROR(files.SyncDirectory(next));
@@ -110,7 +150,7 @@ absl::Status FinishSwap(DataDir* directory) {
   RETURN_IF_ERROR(files.SyncDirectory(path));
   // In one step, because a half-deleted next/ would block the next swap.
   RETURN_IF_ERROR(files.Rename(next, path + kWork));
-  DataDir::RemoveAll(path + kWork);
+  RemoveWorkDirectory(path);
   return files.SyncDirectory(path);
 }
 

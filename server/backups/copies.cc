@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/backups/copies.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <system_error>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "base/status.h"
+#include "base/version.h"
+#include "proto/start.pb.h"
+#include "server/backups/plain_backup.h"
+#include "server/backups/stopped_member.h"
+#include "server/disk/directory_format.h"
+#include "server/disk/etcd_directory.h"
+#include "server/disk/lost_promises.h"
+#include "store/format/datum.h"
+#include "store/format/keys.h"
+
+namespace server {
+namespace {
+
+// From a copy of the file, because the original may be read-only.
+void ReadIdentity(const std::string& work, Copy* copy) {
+  namespace fs = std::filesystem;
+  std::error_code missing;
+  fs::copy_file(copy->path + "/meta-copy", work + "/meta-copy", missing);
+  fs::permissions(work + "/meta-copy", fs::perms::owner_read | fs::perms::owner_write, missing);
+  base::PosixFileSystem files;
+  const auto promises = PeekPromises(&files, work);
+  if (!promises.ok()) return;
+  const datum::disk::Identity identity = (*promises)->identity().value_or(datum::disk::Identity());
+  copy->member = identity.member_name();
+  copy->cluster_id = identity.cluster_id();
+  if (datum::start::Notes notes; notes.ParseFromString((*promises)->notes()))
+    copy->ancestry = notes.roster().ancestry();
+}
+
+absl::Status ReadCopy(Copy* copy) {
+  RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + copy->path, StatedFormat(copy->path)));
+  ASSIGN_OR_RETURN(const auto work, MakeScratchDirectory());
+  ReadIdentity(*work, copy);
+  // Without the lock, because a member that waits for this comparison holds it.
+  if (Exists(absl::StrCat(copy->path, "/", kUnfinishedRestore)))
+    return absl::DataLossError("its restore was not finished");
+  ASSIGN_OR_RETURN(const auto machine, OpenStoppedMember(copy->path, *work, &copy->damage));
+  copy->revision = machine->revision();
+  copy->term = machine->applied().term.value();
+  copy->index = machine->applied().index.value();
+  for (const store::Member& member : machine->membership().members) {
+    if (!member.data_dir_uuid().empty()) copy->directories.push_back(member.data_dir_uuid());
+  }
+  return machine->WithView([&](const std::shared_ptr<const store::View>& view) {
+    ASSIGN_OR_RETURN(const store::Ancestry recorded, store::ReadAncestry(*view->reader));
+    // After a force, only the notes know of the new history. A standby has none.
+    if (recorded.edition() > copy->ancestry.edition()) copy->ancestry = recorded;
+    const auto read_time = [&](std::string_view bytes) {
+      if (const auto change = store::DecodeChange(bytes); change.ok())
+        copy->time_ms = change->origin().time_ms;
+    };
+    return view->reader
+        ->Get(store::Family::kRevision, store::RevisionKey({copy->revision, 0}), read_time)
+        .status();
+  });
+}
+
+bool AreOneHistory(const Copy& a, const Copy& b) {
+  if (a.ancestry.id() != 0 && b.ancestry.id() != 0) return a.ancestry.id() == b.ancestry.id();
+  return a.cluster_id == b.cluster_id &&
+         std::ranges::find_first_of(a.directories, b.directories) != a.directories.end();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Copy>> FindCopies(const std::string& data_dir) {
+  RETURN_IF_ERROR(base::PosixFileSystem().List(data_dir).status());
+  const std::vector<std::string> names = NamesIn(data_dir);
+  std::vector<Copy> copies;
+  if (std::ranges::any_of(OwnData(data_dir), [](const std::string& name) {
+        return name == "log" || name.starts_with("state-");
+      })) {
+    Copy& copy = copies.emplace_back(Copy{data_dir});
+    copy.read = ReadCopy(&copy);
+  }
+  for (const std::string& name : names) {
+    const std::filesystem::path path = std::filesystem::path(data_dir) / name;
+    std::error_code error;
+    if ((!name.starts_with("set-aside-") && name != "next") || !is_directory(path, error)) continue;
+    ASSIGN_OR_RETURN(const std::vector<Copy> aside, FindCopies(path));
+    copies.insert(copies.end(), aside.begin(), aside.end());
+  }
+  return copies;
+}
+
+std::vector<const Copy*> NewestCopies(const std::vector<Copy>& copies) {
+  std::vector<const Copy*> newest;
+  for (const Copy& copy : copies) {
+    // Of two equal copies, the first one counts. Each start of an only voter raises its term, so
+    // the term alone would prefer an old copy that somebody has opened.
+    const auto is_newer = [&](const Copy& other) {
+      return other.read.ok() && (store::HasReplaced(other.ancestry, copy.ancestry) ||
+                                 (AreOneHistory(other, copy) && other.revision >= copy.revision &&
+                                  std::tuple(other.term, other.index, &copy) >
+                                      std::tuple(copy.term, copy.index, &other)));
+    };
+    if (copy.read.ok() && std::ranges::none_of(copies, is_newer)) newest.push_back(&copy);
+  }
+  return newest;
+}
+
+}  // namespace server

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/history_watch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/random.h"
+#include "glog/logging.h"
+#include "server/disk/etcd_directory.h"
+#include "server/replica/ancestry_change.h"
+#include "server/restoring/source.h"
+#include "server/restoring/traces.h"
+#include "server/start/agreement.h"
+#include "server/start/cards.h"
+#include "server/start/host/start.h"
+#include "server/start/member_rules.h"
+#include "server/start/roster.h"
+#include "server/start/sides.h"
+#include "store/format/state_format.h"
+
+namespace server {
+namespace {
+
+constexpr char kGrowthTask[] = "most members have not joined the restored cluster yet";
+constexpr char kNamingTask[] = "the history has no id yet";
+// A member that has lost its directory listens only briefly before it founds a cluster.
+constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
+constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
+constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
+
+}  // namespace
+
+HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
+    : parts_(std::move(parts)),
+      member_(*parts_.member),
+      lookout_(member_.tls, &member_.clock),
+      facts_(&member_.config, base::EntropySeed()) {
+  if (member_.config.IsStandby()) return;
+  facts_.directory.identity = member_.storage->identity();
+  facts_.directory.notes = std::move(notes);
+  facts_.directory.notes.set_boots(member_.storage->promises->boots());
+  SaveNotes();
+  member_.introductions.set_hooks({[this] { return start::CardOf(CurrentFacts()); },
+                                   std::bind_front(&start::Lookout::NoteCaller, &lookout_)});
+  if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
+  awaits_voters_ = start::AwaitsVoters(facts_);
+  if (awaits_voters_) member_.start_tasks.Begin(kGrowthTask);
+}
+
+void HistoryWatch::Guard(MethodRegistry* registry) const {
+  if (!awaits_voters_) return;
+  registry->Wrap([this](const Method& method,
+                        MethodRegistry::Handler handler) -> MethodRegistry::Handler {
+    auto* const unary = std::get_if<rpc::UnaryHandler>(&handler);
+    if (unary == nullptr || method.load != MethodLoad::kWrite) return handler;
+    return rpc::UnaryHandler([this, next = std::move(*unary)](
+                                 const rpc::Call& call, std::string request, rpc::UnaryDone done) {
+      if (awaits_voters_)
+        return done(absl::UnavailableError(absl::StrCat("datum: ", kGrowthTask)), "");
+      next(call, std::move(request), std::move(done));
+    });
+  });
+}
+
+void HistoryWatch::Start() {
+  if (member_.config.IsStandby()) return;
+  looks_.Repeat("looks", [this] { return Look(); });
+  tending_.Repeat("history", [this] { return Tend(); });
+}
+
+void HistoryWatch::Stop() {
+  looks_.Stop();
+  tending_.Stop();
+  lookout_.Cancel();
+}
+
+void HistoryWatch::Join() {
+  looks_.Join();
+  tending_.Join();
+  if (!member_.config.IsStandby()) SaveNotes();
+}
+
+start::Facts HistoryWatch::CurrentFacts() const {
+  // Before the members, so that no entry falls between the roster and the unnoted entries.
+  const uint64_t applied = member_.state.applied_index().value();
+  const raft::NodeStatus node = member_.replica.status();
+  const bool is_current =
+      member_.state.applied_term() == node.term && applied >= node.commit_index.value();
+  std::unique_lock lock(mutex_);
+  start::Facts facts = facts_;
+  facts.running = {.has_leader = node.leader != raft::kNobody,
+                   .revision = is_current ? member_.state.revision() : 0,
+                   .has_source_of = has_source_of_,
+                   .is_fenced = member_.replica.mode() == ReplicaMode::kFenced};
+  lock.unlock();
+  start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
+  // A member that does not lead may have other voters in its log.
+  facts.unnoted = {applied, node.leader == node.self ? node.last_index.value() : UINT64_MAX};
+  return facts;
+}
+
+std::optional<base::Duration> HistoryWatch::Look() {
+  // Without a leader, the connected members count for the quorum.
+  std::vector<std::string> connected;
+  if (member_.replica.status().leader != raft::kNobody) {
+    const Membership membership = member_.state.membership();
+    for (const auto& [id, member] : membership.members) {
+      // A copy of a member that is alone harms nobody.
+      if (membership.members.size() == 1 || member_.peers.IncomingUuid(id).has_value())
+        connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
+    }
+  }
+  const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, connected);
+  start::Facts facts = CurrentFacts();
+  facts.answers = answers;
+  NoteAnswers(facts, answers);
+  const std::optional<start::Decision> decision = start::Reconsider(facts);
+  if (!decision) return kWatchPause;
+  // The members that it knows may all be gone, and then none refuses it.
+  if (decision->was_removed) {
+    member_.keeper.OnRefused(kRemovedText);
+    return std::nullopt;
+  }
+  if (decision->action == start::Action::kRecord) {
+    LOG(ERROR) << start::LogLineOf(*decision);
+    const std::lock_guard lock(mutex_);
+    *facts_.directory.notes.mutable_rival() = decision->notes.rival();
+    *facts_.directory.notes.mutable_rival_voters() = decision->notes.rival_voters();
+  }
+  parts_.restart();
+  return std::nullopt;
+}
+
+void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& answers) {
+  const start::Card self = start::CardOf(facts);
+  std::string rival;
+  bool others_restore = false;
+  for (const auto& [name, address, answer] : answers) {
+    if (!answer.ok() || !start::BelongTogether(self, answer->card())) continue;
+    if (answer->card().stage() == start::Card::YIELDS) rival = name;
+    others_restore |= answer->card().stage() == start::Card::RESTORES;
+    const std::lock_guard lock(mutex_);
+    if (answer->restore_offer().has_wanted() && start::Claims(self, answer->card().place()))
+      wanted_ = answer->restore_offer();
+  }
+  waits_for_restarts_ = others_restore && !self.has_leader() && !start::IsRestartedLast(facts);
+  if (!hears_rival_.exchange(!rival.empty()) && !rival.empty())
+    LOG(ERROR) << "member has other data member=" << base::Quoted(rival) << " help=\"see its log\"";
+}
+
+base::Duration HistoryWatch::Tend() {
+  SaveNotes();
+  const start::Facts facts = CurrentFacts();
+  const raft::NodeStatus node = member_.replica.status();
+  const bool has_id = facts.roster().ancestry().id() != 0;
+  if (!start::AwaitsVoters(facts) && awaits_voters_.exchange(false))
+    member_.start_tasks.Finish(kGrowthTask);
+  const bool is_current = node.leader != raft::kNobody && member_.state.applied_term() == node.term;
+  if (has_id || ((is_current || !member_.storage->began_cluster) && !parts_.format_raises_soon() &&
+                 member_.storage->machine->format() < store::kFormatOfAncestry))
+    member_.start_tasks.Finish(kNamingTask);
+  const bool is_ready = is_current && member_.start_tasks.Check().ok() &&
+                        CheckVoting(node, member_.state.membership()).ok();
+  // The next round repeats a change that has failed.
+  if (is_current && (node.leader == node.self || (is_ready && has_id && has_tidied_))) {
+    ChangeAncestry(*parts_.gate, member_.state, [&](store::Ancestry* applied) {
+      start::CompleteAncestry(facts, applied);
+    }).IgnoreError();
+  }
+  if (is_ready && !std::exchange(has_tidied_, true)) TidyUp(facts);
+  AnswerWantedFiles();
+  return has_id || has_tidied_ ? kWatchPause : kStartingPause;
+}
+
+void HistoryWatch::SaveNotes() {
+  const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
+  const Membership membership = member_.state.membership();
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
+  std::unique_lock lock(mutex_);
+  start::Notes& notes = facts_.directory.notes;
+  if (applied.ok()) start::FollowAncestry(*applied, notes.mutable_roster());
+  start::FollowMembers(membership, notes.mutable_roster());
+  if (space.ok()) facts_.free_bytes = space->free_bytes;
+  std::string record = notes.SerializeAsString();
+  lock.unlock();
+  member_.storage->promises->SaveNotes(std::move(record));
+}
+
+void HistoryWatch::AnswerWantedFiles() {
+  std::unique_lock lock(mutex_);
+  const start::RestoreOffer offer = std::exchange(wanted_, {});
+  if (!offer.has_wanted() || member_.clock.Now() < files_due_) return;
+  lock.unlock();
+  const bool has_files = HasSourceFiles(member_.config, offer.wanted());
+  files_due_ = member_.clock.Now() + kWantedFilesPause;
+  lock.lock();
+  has_source_of_ = has_files ? offer.order() : "";
+}
+
+// The member has caught up, so it has all that it had before a removal from this history.
+void HistoryWatch::TidyUp(const start::Facts& facts) const {
+  const Config& config = member_.config;
+  const store::Ancestry& ancestry = facts.roster().ancestry();
+  for (const std::string& name : NamesIn(config.data_dir)) {
+    if (!name.starts_with("set-aside-" + start::RemovedLabel(ancestry))) continue;
+    LOG(INFO) << "older copy deleted name=" << name;
+    DataDir::RemoveAll(absl::StrCat(config.data_dir, "/", name));
+  }
+  // --backup-dir may be newer than the restores.
+  NoteRestores(config, {ancestry.restore_ids().begin(), ancestry.restore_ids().end()},
+               facts.directory.identity.restored_revision());
+}
+
+}  // namespace server

@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/agreement.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/canary.h"
+#include "server/disk/data_dir.h"
+#include "server/start/cards.h"
+#include "server/start/roster.h"
+
+namespace server::start {
+namespace {
+
+constexpr char kHowToCancel[] = "to cancel, restart all members without --restore-id";
+
+// The rules for one round of answers.
+class Agreement {
+ public:
+  Agreement(const Facts& facts, const Answers& answers, const Card& self, const Sides& sides)
+      : facts_(facts),
+        answers_(answers),
+        self_(self),
+        sides_(sides),
+        own_(EarlyAnswers(facts).To({})) {
+    for (const auto& [name, urls] : facts.listed) {
+      if (name != facts.flags.name) parties_.push_back({name, AnswerOf(name, answers)});
+    }
+    parties_.push_back({facts.flags.name, &own_});
+    std::ranges::sort(parties_, {}, &Party::name);
+  }
+
+  Decision Run() const {
+    if (own_.restore_offer().blocks())
+      return Waiting("an end of the error of " + facts_.flags.name, "correct the source");
+    for (const Party& party : parties_) {
+      // A member that only restarts need not cost the work.
+      if (facts_.staged && party.answer != nullptr && !IsTold(party)) return {Action::kUnstage};
+    }
+    if (auto decision = AwaitRoom()) return *std::move(decision);
+    for (const Party& party : parties_) {
+      if (!IsTold(party)) return AwaitRestart(party);
+    }
+    for (const Party& party : parties_) {
+      if (party.offer().blocks())
+        return Waiting("an end of the error of " + party.name, "see its log");
+    }
+    if (const Card* const untold = UntoldQuorum()) {
+      return Waiting(
+          absl::StrCat("the end of the cluster of ", untold->place().name(),
+                       ", which has this member and a quorum, and was not told to restore"),
+          "list all its voters, or stop them. To look at a backup, use another peer URL");
+    }
+    return Choose();
+  }
+
+ private:
+  struct Party {
+    const RestoreOffer& offer() const { return answer->restore_offer(); }
+    const Card& card() const { return answer->card(); }
+    const Ancestry& ancestry() const { return card().roster().ancestry(); }
+
+    std::string name;
+    // Null if it is down.
+    const IntroduceResponse* answer = nullptr;
+  };
+
+  bool IsTold(const Party& party) const {
+    return party.answer != nullptr && party.offer().order() == own_.restore_offer().order();
+  }
+
+  Decision Waiting(const std::string& awaited, const std::string& help) const {
+    std::vector<std::string> lines;
+    for (const Party& party : parties_) {
+      std::string text = IsTold(party) ? party.offer().text() : "runs with other flags";
+      for (const auto& [name, address, answer] : answers_) {
+        if (party.answer == nullptr && name == party.name)
+          text = std::string(answer.status().message());
+      }
+      lines.push_back(absl::StrCat(party.name, ": ", text));
+    }
+    return {Action::kWait, "waiting to restore id=" + facts_.flags.restore.id,
+            "it needs " + awaited, help.empty() ? "" : absl::StrCat(help, "; ", kHowToCancel),
+            absl::StrJoin(lines, "; ")};
+  }
+
+  uint64_t StateBytes() const {
+    uint64_t bytes = 0;
+    for (const Party& party : parties_) {
+      if (IsTold(party)) bytes = std::max(bytes, party.offer().state_bytes());
+    }
+    return bytes;
+  }
+
+  // Members that still serve show their room too.
+  std::optional<Decision> AwaitRoom() const {
+    for (const Party& party : parties_) {
+      if (party.answer == nullptr || !party.card().has_free_bytes()) continue;
+      const uint64_t needed =
+          kFreeBytesForANewMember + (party.offer().attempt() != 0 ? 0 : StateBytes());
+      if (party.card().free_bytes() >= needed || base::Planted("room-not-checked")) continue;
+      return Waiting(absl::StrCat((needed >> 20U) + 1, " MiB of free space on ", party.name),
+                     "free disk space there");
+    }
+    return std::nullopt;
+  }
+
+  // The next restart may end a healthy cluster, so the source must be known to work.
+  Decision AwaitRestart(const Party& next) const {
+    const bool is_healthy =
+        sides_.own.has_quorum || std::ranges::any_of(sides_.rivals, &Side::has_quorum);
+    const RestoreOffer& offer = own_.restore_offer();
+    if (is_healthy && StateBytes() == 0 && !base::Planted("typo-passes-rollout")) {
+      if (!offer.rank().empty()) {
+        return {.action = Action::kRehearse,
+                .event = "restore rehearsed id=" + facts_.flags.restore.id,
+                .why = "the cluster still serves, and the source is " + offer.text()};
+      }
+      // An older release cannot tell.
+      const bool is_elsewhere = std::ranges::any_of(parties_, [&](const Party& party) {
+        return party.answer != nullptr &&
+               (party.card().process() == 0 || party.card().has_source_of() == offer.order());
+      });
+      if (offer.has_wanted() && !is_elsewhere) return AwaitSource();
+    }
+    Decision decision = Waiting(
+        next.name +
+            " to start with the same --initial-cluster and --restore flags, with or without data",
+        "restart " + next.name);
+    decision.waits_for_restarts = !IsRestartedLast(facts_);
+    return decision;
+  }
+
+  Decision AwaitSource() const {
+    return Waiting("a member that has the source", "correct the source");
+  }
+
+  const Card* UntoldQuorum() const {
+    if (base::Planted("any-restore-evicts")) return nullptr;
+    std::vector<const Side*> all = {&sides_.own};
+    for (const Side& rival : sides_.rivals) all.push_back(&rival);
+    for (const Side* side : all) {
+      for (const IntroduceResponse* answer : side->answers) {
+        const Card& card = answer->card();
+        if (side->has_quorum && card.stage() != Card::RESTORES && Claims(card, self_.place()))
+          return &card;
+      }
+    }
+    return nullptr;
+  }
+
+  // Raft's order holds only within one log. Requires: `best` has the higher rank.
+  static bool HasAllOf(const Party& best, const Party& other) {
+    // An old disk of an only voter raises its term at each start.
+    const Roster& roster = best.card().roster();
+    const bool is_older_copy = IsOnlyVoter(roster, best.card().member_id()) &&
+                               roster.index() < other.card().roster().index();
+    // A member that was restored from another file has stayed at its first entry.
+    constexpr int kIndex = 2;
+    constexpr int kRevision = 3;
+    const auto& ours = best.offer().rank();
+    const auto& theirs = other.offer().rank();
+    const bool has_later_file = std::min(ours.size(), theirs.size()) > kRevision &&
+                                theirs[kIndex] == 1 && theirs[kRevision] > ours[kRevision];
+    return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
+  }
+
+  // The terms of two histories cannot be compared. Only a consent shows which one is newer.
+  Decision Choose() const {
+    const bool compares_members = facts_.flags.restore.from == "members";
+    const Party* best = nullptr;
+    std::vector<const Party*> candidates;
+    for (const Party& party : parties_) {
+      const auto replaces = [&](const Party& other) {
+        return !other.offer().rank().empty() &&
+               store::HasReplaced(other.ancestry(), party.ancestry());
+      };
+      if (party.offer().rank().empty()) continue;
+      if (compares_members && std::ranges::any_of(parties_, replaces)) continue;
+      candidates.push_back(&party);
+      if (best == nullptr ||
+          std::ranges::lexicographical_compare(best->offer().rank(), party.offer().rank()))
+        best = &party;
+    }
+    if (best == nullptr) return AwaitSource();
+    const auto is_behind = [&](const Party* other) {
+      return other == best || HasAllOf(*best, *other);
+    };
+    if (compares_members && !std::ranges::all_of(candidates, is_behind)) {
+      return Waiting("your choice, because the data is of different clusters",
+                     "compare it with `datumctl inspect DIR`, and use --restore-from=member:NAME");
+    }
+    if (best->answer == &own_) return Lead();
+    return facts_.staged ? Decision{Action::kUnstage} : Consent(*best);
+  }
+
+  Decision Consent(const Party& leader) const {
+    const uint64_t attempt = leader.offer().attempt();
+    if (attempt == 0 || attempt == own_.restore_offer().consent())
+      return Waiting(leader.name + " to restore", "");
+    Decision decision = Recording(facts_);
+    datum::start::Consent* const consent = decision.notes.mutable_consent();
+    if (!HasConsented(facts_, facts_.flags.restore.id))
+      consent->add_restore_ids(facts_.flags.restore.id);
+    consent->clear_parties();
+    consent->set_attempt(attempt);
+    for (const auto& [name, urls] : facts_.listed) *consent->add_parties() = PlaceOf(name, urls);
+    decision.event = "restore consented id=" + facts_.flags.restore.id;
+    decision.why = absl::StrCat(leader.name, " has read ", leader.offer().text());
+    return decision;
+  }
+
+  // True if the voters that are not listed are no quorum, as far as any member of it knows.
+  bool EndsHistory(const Ancestry& ancestry) const {
+    const auto is_outside = [&](const RosterMember& member) {
+      return !member.is_learner() && std::ranges::none_of(parties_, [&](const Party& party) {
+        return IsAt(member.name(), member.peer_urls(), party.card().place());
+      });
+    };
+    return std::ranges::all_of(parties_, [&](const Party& party) {
+      const Roster& roster = party.card().roster();
+      const size_t outside = std::ranges::count_if(roster.members(), is_outside);
+      return party.ancestry().id() != ancestry.id() || outside <= CountVoters(roster) / 2;
+    });
+  }
+
+  RestorePlan Plan() const {
+    RestorePlan plan;
+    plan.known.set_origin(Ancestry::RESTORED);
+    if (parties_.size() > 1) plan.known.set_voters_awaited(parties_.size() / 2 + 1);
+    for (const Party& party : parties_) {
+      Ancestry known = party.ancestry();
+      if (known.id() != 0 && EndsHistory(known)) known.add_replaced(known.id());
+      if (!base::Planted("bump-from-the-source")) {
+        known.set_highest_revision(std::max({known.highest_revision(), party.card().revision(),
+                                             party.answer->restored_revision()}));
+      }
+      store::LearnFrom(known, &plan.known);
+      if (party.answer->cluster_id() != 0) plan.cluster_ids.insert(party.answer->cluster_id());
+    }
+    plan.known.add_restore_ids(facts_.flags.restore.id);
+    return plan;
+  }
+
+  Decision Lead() const {
+    const std::string& id = facts_.flags.restore.id;
+    const std::string& source = own_.restore_offer().text();
+    RestorePlan plan = Plan();
+    if (!facts_.staged) {
+      return {.action = Action::kStage,
+              .event = "restore staged id=" + id,
+              .why = "all listed members were told, and the best source is " + source,
+              .plan = std::move(plan)};
+    }
+    // Members may have served again meanwhile.
+    if (plan.known.SerializeAsString() != facts_.staged->plan.known.SerializeAsString())
+      return {Action::kUnstage};
+    std::set<std::string> earlier;
+    for (const Party& party : parties_) {
+      if (party.answer != &own_ && party.offer().consent() != facts_.staged->attempt) {
+        return Waiting("the consent of " + party.name,
+                       party.card().process() == 0 ? "give all members this release" : "");
+      }
+      earlier.insert(party.answer->restore_ids().begin(), party.answer->restore_ids().end());
+    }
+    Decision decision = {
+        .action = Action::kCommit,
+        .event = absl::StrCat("cluster restored id=", id, " revision=", facts_.staged->revision),
+        .why = "all listed members have consented to " + source,
+        .label = "before-" + id};
+    decision.identity.set_cluster_token(facts_.flags.initial_cluster_token);
+    decision.identity.mutable_restore_ids()->Assign(earlier.begin(), earlier.end());
+    decision.identity.add_restore_ids(id);
+    decision.identity.set_restored_revision(
+        std::max(facts_.staged->revision, plan.known.highest_revision()));
+    return decision;
+  }
+
+  const Facts& facts_;
+  const Answers& answers_;
+  const Card& self_;
+  const Sides& sides_;
+  const IntroduceResponse own_;
+  // The listed members with this one, by name.
+  std::vector<Party> parties_;
+};
+
+}  // namespace
+
+Decision DecideAgreement(const Facts& facts, const Answers& answers, const Card& self,
+                         const Sides& sides) {
+  return Agreement(facts, answers, self, sides).Run();
+}
+
+const IntroduceResponse* AnswerOf(const std::string& name, const Answers& answers) {
+  const IntroduceResponse* found = nullptr;
+  for (const auto& [asked, address, answer] : answers) {
+    if (!answer.ok() || answer->card().place().name() != name) continue;
+    // The roster may know that name at another address, such as that of a copy's original.
+    if (found == nullptr || answer->has_restore_offer()) found = &*answer;
+  }
+  return found;
+}
+
+bool HasConsented(const Facts& facts, const std::string& restore_id) {
+  return std::ranges::count(facts.directory.notes.consent().restore_ids(), restore_id) > 0;
+}
+
+bool IsRestartedLast(const Facts& facts) {
+  return facts.listed.empty() || facts.listed.begin()->first == facts.flags.name;
+}
+
+}  // namespace server::start

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/cards.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/sha1.h"
+#include "server/members/auto_members.h"
+#include "server/members/introduction.h"
+#include "server/start/roster.h"
+
+namespace server::start {
+namespace {
+
+std::string OrderOf(const Facts& facts) {
+  const RestoreConfig& restore = facts.flags.restore;
+  std::string text =
+      absl::StrJoin({restore.id, restore.from, restore.to, restore.identity_file,
+                     absl::StrCat(restore.bump_revision), facts.flags.initial_cluster_token},
+                    "\n");
+  for (const auto& [name, urls] : facts.listed) absl::StrAppend(&text, "\n", name);
+  const auto digest = base::Sha1(text);
+  return {digest.begin(), digest.end()};
+}
+
+// The registered URLs count if this process answers there. They also count if the flag is gone,
+// unless the original of this copy answers.
+Place OwnPlace(const Facts& facts) {
+  static const auto* const kDefaultUrls = new auto(Config().initial_advertise_peer_urls);
+  Place place = PlaceOf(facts.flags.name, facts.flags.initial_advertise_peer_urls);
+  const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
+  if (self == nullptr) return place;
+  bool is_registered = facts.flags.initial_advertise_peer_urls == *kDefaultUrls;
+  for (const auto& [name, address, answer] :
+       facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>()) {
+    if (!answer.ok() || answer->data_dir_uuid() != facts.directory.identity.data_dir_uuid())
+      continue;
+    is_registered = answer->card().process() == facts.process;
+    if (is_registered) break;
+  }
+  if (is_registered) *place.mutable_peer_urls() = self->peer_urls();
+  return place;
+}
+
+Card::Stage StageOf(const Facts& facts) {
+  if (facts.running) return Card::RUNS;
+  if (HasRestoreOrder(facts) || facts.directory.notes.has_consent()) return Card::RESTORES;
+  return facts.directory.notes.has_rival() ? Card::YIELDS : Card::STARTS;
+}
+
+void RefuseWith(std::string why, IntroduceResponse* answer) {
+  answer->set_outcome(IntroduceResponse::REFUSED);
+  answer->set_why(std::move(why));
+}
+
+std::vector<Member> FoundersIn(const Roster& roster) {
+  std::vector<Member> founders;
+  for (const RosterMember& member : roster.members()) {
+    founders.push_back({.id = member.id(),
+                        .name = member.name(),
+                        .peer_urls = {member.peer_urls().begin(), member.peer_urls().end()},
+                        .data_dir_uuid = member.data_dir_uuid()});
+  }
+  return founders;
+}
+
+}  // namespace
+
+Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls) {
+  Place place;
+  place.set_name(name);
+  place.mutable_peer_urls()->Assign(peer_urls.begin(), peer_urls.end());
+  return place;
+}
+
+bool HasRestoreOrder(const Facts& facts) {
+  const std::string& id = facts.flags.restore.id;
+  return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
+}
+
+Card CardOf(const Facts& facts) {
+  Card card;
+  card.set_stage(StageOf(facts));
+  *card.mutable_place() = OwnPlace(facts);
+  card.set_process(facts.process);
+  card.set_token_hash(facts.token_hash);
+  for (const auto& [name, urls] : facts.listed) *card.add_listed() = PlaceOf(name, urls);
+  card.set_follows_list(!facts.flags.auto_members.empty());
+  card.set_member_id(facts.directory.identity.member_id());
+  card.set_data_dir_uuid(facts.directory.identity.data_dir_uuid());
+  *card.mutable_roster() = facts.roster();
+  if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
+  if (facts.source && facts.source->ok()) card.set_revision((*facts.source)->highest_revision);
+  if (facts.running) {
+    card.set_has_leader(facts.running->has_leader);
+    card.set_revision(facts.running->revision);
+    card.set_is_fenced(facts.running->is_fenced);
+    card.set_has_source_of(facts.running->has_source_of);
+  }
+  return card;
+}
+
+RestoreOffer OfferOf(const Facts& facts) {
+  const RestoreConfig& restore = facts.flags.restore;
+  RestoreOffer offer;
+  offer.set_order(OrderOf(facts));
+  offer.set_consent(facts.directory.notes.consent().attempt());
+  offer.set_state_bytes(facts.staged ? facts.staged->state_bytes : facts.rehearsed_bytes);
+  offer.set_attempt(facts.staged ? facts.staged->attempt : 0);
+  offer.set_restores(facts.staged.has_value());
+  if (!facts.source || !facts.source->ok()) {
+    offer.set_blocks(true);
+    offer.set_text(facts.source ? std::string(facts.source->status().message())
+                                : "has not checked its source");
+    return offer;
+  }
+  const Source& source = **facts.source;
+  offer.set_text(source.text);
+  offer.mutable_rank()->Assign(source.rank.begin(), source.rank.end());
+  if (restore.from == "members") {
+    offer.set_cluster_id(facts.directory.identity.cluster_id());
+  } else if (source.rank.empty() && !restore.from.starts_with("member:")) {
+    offer.mutable_wanted()->set_from(restore.from);
+    offer.mutable_wanted()->set_to(restore.to);
+    offer.mutable_wanted()->set_backup_directory(facts.flags.backup.directory);
+  }
+  return offer;
+}
+
+EarlyAnswers::EarlyAnswers(const Facts& facts)
+    : answer_(AnswerAbout(facts.flags, facts.directory.identity)) {
+  const Directory& directory = facts.directory;
+  *answer_.mutable_card() = CardOf(facts);
+  answer_.set_cluster_id(directory.identity.cluster_id());
+  answer_.set_answerer(directory.identity.member_id());
+  answer_.set_data_dir_uuid(directory.identity.data_dir_uuid());
+  answer_.set_waits(HasRestoreOrder(facts) || !directory.has_member());
+  if (HasRestoreOrder(facts)) {
+    *answer_.mutable_restore_offer() = OfferOf(facts);
+    answer_.set_had_data(true);
+    RefuseWith("waits for the restore " + facts.flags.restore.id, &answer_);
+    return;
+  }
+  if (directory.has_member()) {
+    if (!directory.has_voted) return;
+    answer_.set_state(IntroduceResponse::LIVING);
+    answer_.set_why("has data, but does not serve yet");
+    return;
+  }
+  // The others must not found a cluster with this member before it has looked for backups.
+  if (!facts.first_start || !facts.backups || answer_.data_dir_uuid().empty()) {
+    RefuseWith("starts too", &answer_);
+    return;
+  }
+  const FirstStart& first = *facts.first_start;
+  cluster_id_of_flags_ = first.cluster.cluster_id;
+  answer_.set_answerer(first.cluster.self);
+  answer_.set_token_hash(first.token_hash);
+  if (!first.must_join) answer_.set_cluster_id(first.cluster.cluster_id);
+  if (!first.must_join && directory.identity.heard_living_cluster()) {
+    answer_.set_state(IntroduceResponse::LIVING);
+    answer_.set_why("also waits to join; it has reached a cluster that has data");
+  }
+  if (facts.backups->data.empty()) return;
+  answer_.set_had_data(true);
+  RefuseWith("also waits, and has " + facts.backups->data, &answer_);
+}
+
+IntroduceResponse EarlyAnswers::To(const IntroduceRequest& request) const {
+  IntroduceResponse answer = answer_;
+  if (cluster_id_of_flags_ != 0 && request.cluster_id() != 0 &&
+      request.cluster_id() != cluster_id_of_flags_) {
+    RefuseWith(absl::StrCat("the flags of ", answer.card().place().name(),
+                            " are those of another cluster: compare --initial-cluster and "
+                            "--initial-cluster-token"),
+               &answer);
+  }
+  if (answer.waits() || answer.state() == IntroduceResponse::LIVING) return answer;
+  const Roster& roster = answer.card().roster();
+  const std::string why =
+      roster.members().empty() ? "starts too" : WhyNotFoundWith(FoundersIn(roster), request);
+  if (!why.empty()) RefuseWith(why, &answer);
+  return answer;
+}
+
+UrlsByName ExpectedMembers(const Facts& facts) {
+  UrlsByName expected;
+  const auto add = [&](const std::string& name, const auto& urls) {
+    for (const std::string& url : urls) {
+      if (std::ranges::count(facts.flags.initial_advertise_peer_urls, url) > 0) continue;
+      if (std::ranges::count(expected[name], url) == 0) expected[name].push_back(url);
+    }
+  };
+  // Without --auto-members, the list of a running member may be years old.
+  if (!facts.running || !facts.flags.auto_members.empty()) {
+    for (const auto& [name, urls] : facts.listed) add(name, urls);
+  }
+  if (facts.first_start && !facts.directory.has_member()) {
+    for (const InitialMember& member : facts.first_start->cluster.members)
+      add(member.name, member.peer_urls);
+  }
+  const Notes& notes = facts.directory.notes;
+  for (const Place& party : notes.consent().parties()) add(party.name(), party.peer_urls());
+  expected.erase(facts.flags.name);
+  // With this member, because the original of a copied directory may run at its registered URL.
+  for (const RosterMember& member : notes.roster().members())
+    add(member.name(), member.peer_urls());
+  add(notes.rival().name(), notes.rival().peer_urls());
+  return expected;
+}
+
+void AddCards(uint64_t self, const UrlsByName& asked, Answers* answers) {
+  for (auto& [name, address, answer] : *answers) {
+    if (!answer.ok() || answer->has_card()) continue;
+    Card* const card = answer->mutable_card();
+    card->set_stage(answer->has_restore_offer() ? Card::RESTORES : Card::RUNS);
+    *card->mutable_place() = PlaceOf(name, asked.at(name));
+    card->set_token_hash(answer->token_hash());
+    card->set_member_id(answer->waits() ? 0 : answer->answerer());
+    card->set_data_dir_uuid(answer->data_dir_uuid());
+    card->set_has_leader(answer->leader() != 0);
+    Roster* const roster = card->mutable_roster();
+    roster->set_cluster_id(answer->cluster_id());
+    *roster->mutable_ancestry()->mutable_restore_ids() = answer->restore_ids();
+    if (answer->was_removed()) roster->add_removed(self);
+    for (const datum::peer::KnownMember& known : answer->members()) {
+      RosterMember* const member = roster->add_members();
+      member->set_id(known.id());
+      member->set_name(known.name());
+      *member->mutable_peer_urls() = known.peer_urls();
+      member->set_is_learner(known.is_learner());
+      if (known.id() == card->member_id()) card->mutable_place()->set_name(known.name());
+    }
+  }
+}
+
+}  // namespace server::start

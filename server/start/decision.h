@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// decision.h: the next step of a start. The rules return one, and the starter carries it out.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "raft/core/types.h"
+#include "server/start/facts.h"
+
+namespace server::start {
+
+enum class Action {
+  // These fetch a fact, and change nothing.
+  kLook,
+  kLookForLeader,
+  kReadLog,
+  kReadBackups,
+  kReadArchive,
+  kPlanFirstStart,
+  kFindSource,
+  kAskFounders,
+
+  // These write `identity` and `notes`.
+  kRecord,
+  kFound,
+  kJoin,
+
+  kAskToJoin,
+  kFinishSwap,
+  kFinishPromotion,
+  kRecoverPromises,
+  kTakeOver,
+  kForce,
+  // The operator has removed member/.
+  kWipe,
+  // The directory gets `identity`, and the data goes to set-aside-`label`.
+  kSetAside,
+
+  // The steps of a restore. The last one uses `identity` and `label` too.
+  kRehearse,
+  kStage,
+  kUnstage,
+  kCommit,
+
+  kListen,
+  kWait,
+
+  // These end the start.
+  kOpen,
+  kFollow,
+  kRefuse,
+};
+
+struct Decision {
+  Action action = Action::kOpen;
+  // The beginning of a log line. Empty: the step needs none.
+  std::string event;
+  std::string why;
+  // What an operator can do.
+  std::string help;
+  // What the other members have answered.
+  std::string others;
+
+  // See HealthSources::waits_for_restarts.
+  bool waits_for_restarts = false;
+  // kSetAside: the cluster has removed this member.
+  bool was_removed = false;
+
+  Identity identity;
+  Notes notes;
+  raft::HardState hard_state;
+  std::string label;
+  RestorePlan plan;
+  // The introductions to send, by address.
+  std::map<std::string, IntroduceRequest> introductions;
+};
+
+// The caller changes what must be recorded.
+inline Decision Recording(const Facts& facts) {
+  return {.action = Action::kRecord,
+          .identity = facts.directory.identity,
+          .notes = facts.directory.notes};
+}
+
+}  // namespace server::start

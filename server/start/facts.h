@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// facts.h: all that decides a start: the flags, the data directory, the traces of earlier data, and
+// the answers of other members. An empty optional is a fact that nobody has fetched yet.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/time.h"
+#include "proto/disk.pb.h"
+#include "proto/peer.pb.h"
+#include "proto/start.pb.h"
+#include "server/config/config.h"
+#include "server/config/member_list.h"
+#include "server/disk/member_folder.h"
+#include "server/members/listed_members.h"
+#include "store/ancestry/ancestry.h"
+
+namespace server::start {
+
+using datum::disk::Identity;
+using datum::peer::Card;
+using datum::peer::IntroduceRequest;
+using datum::peer::IntroduceResponse;
+using datum::peer::RestoreOffer;
+using datum::start::Notes;
+using datum::start::Place;
+using datum::start::Roster;
+using store::Ancestry;
+
+// Each response has a card.
+using Answers = std::vector<ListedMembers::Answered>;
+
+struct Directory {
+  enum class Standby { kNever, kFollows, kPromotes, kPromoted };
+
+  bool has_member() const { return identity.member_id() != 0; }
+
+  Identity identity;
+  Notes notes;
+  // Any file of a member, and its log or state.
+  bool has_files = false;
+  bool has_data = false;
+  // A founder that has not voted can still found the cluster with others.
+  bool has_voted = false;
+  // A restore has made the directory, and no server has run on it.
+  bool is_unused = false;
+  bool has_unfinished_swap = false;
+  bool has_unfinished_import = false;
+  bool has_unfinished_takeover = false;
+  Standby standby = Standby::kNever;
+  MemberFolder folder;
+  bool has_kept_database = false;
+};
+
+// What a cluster has left in --backup-dir, or in its archive.
+struct Traces {
+  absl::Status read;
+  // Describes the earlier data. Empty if there is none.
+  std::string data;
+  // The restore of --restore-id was done before.
+  bool has_restore = false;
+};
+
+// What this member has for --restore-from.
+struct Source {
+  // See datum.peer.RestoreOffer.
+  std::vector<uint64_t> rank;
+  std::string text;
+  // In the data directory and in --backup-dir, whatever the source is.
+  int64_t highest_revision = 0;
+};
+
+// What the members know of the clusters that a restore replaces.
+struct RestorePlan {
+  Ancestry known;
+  // Empty if all data directories are lost.
+  std::set<uint64_t> cluster_ids;
+};
+
+// A restored member, beside the old data.
+struct Staged {
+  RestorePlan plan;
+  uint64_t attempt = 0;
+  int64_t revision = 0;
+  uint64_t state_bytes = 0;
+};
+
+// The cluster in which a member without an identity wants to be.
+struct FirstStart {
+  InitialCluster cluster;
+  bool must_join = false;
+  std::string token_hash;
+  std::string new_uuid;
+};
+
+// The entries after `after` and up to `last` may have changes of members that the roster lacks.
+struct UnnotedEntries {
+  uint64_t after = 0;
+  uint64_t last = 0;
+};
+
+struct Running {
+  bool has_leader = false;
+  // 0 while the member catches up.
+  int64_t revision = 0;
+  std::string has_source_of;
+  bool is_fenced = false;
+};
+
+struct Facts {
+  // `config` must outlive the facts.
+  Facts(const Config* config, uint64_t random);
+
+  const Roster& roster() const { return directory.notes.roster(); }
+
+  const Config& flags;
+  // --initial-cluster, or nothing if that is not valid.
+  const UrlsByName listed;
+  const std::string token_hash;
+  // See datum.peer.Card.
+  const uint64_t process;
+
+  Directory directory;
+  std::optional<uint64_t> free_bytes;
+  std::optional<UnnotedEntries> unnoted;
+  std::optional<Traces> backups;
+  std::optional<Traces> archive;
+  std::optional<FirstStart> first_start;
+
+  std::optional<Answers> answers;
+  // How long the peer port had been open when they were asked for.
+  base::Duration listened{};
+  // The answers are those to an introduction, where one was sent.
+  bool is_introduced = false;
+
+  std::optional<absl::StatusOr<Source>> source;
+  uint64_t rehearsed_bytes = 0;
+  std::optional<Staged> staged;
+
+  std::optional<Running> running;
+};
+
+}  // namespace server::start

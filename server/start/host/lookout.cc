@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/host/lookout.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "server/config/same_address.h"
+#include "server/members/introduction.h"
+#include "server/start/cards.h"
+#include "server/start/sides.h"
+
+namespace server::start {
+namespace {
+
+// A leader may need this long to write its decision to the log.
+constexpr base::Duration kIntroductionTimeout = std::chrono::seconds(6);
+constexpr base::Duration kCallerLifetime = std::chrono::seconds(8);
+constexpr size_t kCallersMax = 64;
+constexpr size_t kCallerBytesMax = 4096;
+
+}  // namespace
+
+void Lookout::NoteCaller(const IntroduceRequest& request) {
+  if (request.caller().ByteSizeLong() > kCallerBytesMax) return;
+  const std::lock_guard lock(mutex_);
+  for (const std::string& url : request.caller().peer_urls()) {
+    if (callers_.size() < kCallersMax || callers_.contains(url))
+      callers_[url] = {request.caller().name(), clock_->Now() + kCallerLifetime};
+  }
+}
+
+Answers Lookout::Look(const Facts& facts, bool for_leader,
+                      const std::vector<std::string>& connected) {
+  const UrlsByName expected = ExpectedMembers(facts);
+  asked_ = expected;
+  {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
+    for (const auto& [url, caller] : callers_) asked_[caller.name].push_back(url);
+  }
+  for (auto& [name, urls] : asked_)
+    std::erase_if(urls,
+                  [&](const std::string& url) { return std::ranges::count(connected, url) > 0; });
+  others_.List(asked_);
+
+  const Card self = CardOf(facts);
+  const auto request_for = [&](const std::string& name, const std::string&) {
+    IntroduceRequest request = LookRequest(self.member_id());
+    // Otherwise two callers would keep each other calling.
+    if (expected.contains(name) && !facts.flags.dry_run) *request.mutable_caller() = self.place();
+    return request;
+  };
+  Answers answers = others_.Ask(request_for, kLookTimeout, [&](const IntroduceResponse& answer) {
+    return for_leader && answer.card().has_leader() && AreOneCluster(self, answer.card());
+  });
+  AddCards(self.member_id(), asked_, &answers);
+  return answers;
+}
+
+Answers Lookout::Introduce(const std::map<std::string, IntroduceRequest>& requests) {
+  const auto request_for = [&](const std::string&,
+                               const std::string& address) -> std::optional<IntroduceRequest> {
+    if (!requests.contains(address)) return std::nullopt;
+    IntroduceRequest request = requests.at(address);
+    if (!registered_urls_.empty())
+      request.mutable_peer_urls()->Assign(registered_urls_.begin(), registered_urls_.end());
+    return request;
+  };
+  Answers answers = others_.Ask(request_for, kIntroductionTimeout);
+  for (const auto& [name, address, answer] : answers) {
+    const IntroduceRequest& sent = requests.at(address);
+    if (!answer.ok() || answer->outcome() != IntroduceResponse::REFUSED ||
+        answer->cluster_id() != sent.cluster_id())
+      continue;
+    registered_urls_ = RegisteredUrls(*answer, sent.name(),
+                                      {sent.peer_urls().begin(), sent.peer_urls().end()}, Resolve);
+    if (!registered_urls_.empty()) break;
+  }
+  AddCards(/*self=*/0, asked_, &answers);
+  return answers;
+}
+
+}  // namespace server::start

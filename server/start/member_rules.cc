@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/member_rules.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/canary.h"
+#include "base/log_values.h"
+#include "server/start/cards.h"
+#include "server/start/roster.h"
+#include "server/start/sides.h"
+
+namespace server::start {
+namespace {
+
+// Members call an absent one ten times a second, but a look at a dead host takes a second.
+constexpr base::Duration kShortListening = std::chrono::milliseconds(300);
+constexpr base::Duration kLongListening = std::chrono::milliseconds(1500);
+// After a power cut, the others may be starting too.
+constexpr base::Duration kForceListening = std::chrono::seconds(3);
+
+// The note keeps the member away also while the rival restarts.
+Decision Yielding(const Facts& facts, const Place& rival, std::string why) {
+  Decision decision = Recording(facts);
+  if (decision.notes.has_rival()) decision.action = Action::kWait;
+  *decision.notes.mutable_rival() = rival;
+  decision.event = "member does not serve";
+  decision.why = std::move(why);
+  decision.help = absl::StrCat(
+      "nothing is deleted. `datumctl inspect DIR` shows which data is newest. If the other cluster "
+      "is right, move this directory aside, and this member joins it or says how to add it. If "
+      "this "
+      "one is right, move the other directories aside, or restart all members with --auto-members, "
+      "a new --restore-id and --restore-from=",
+      facts.flags.join_as_learner ? "FILE of `datumctl snapshot save --data-dir`"
+                                  : "member:" + facts.flags.name,
+      ". If both must run, give them other peer URLs and lists");
+  return decision;
+}
+
+Decision YieldingTo(const Facts& facts, const Card& rival, std::string why) {
+  Decision decision = Yielding(facts, rival.place(), std::move(why));
+  decision.notes.clear_rival_voters();
+  for (const RosterMember& member : rival.roster().members()) {
+    if (member.is_learner()) continue;
+    *decision.notes.add_rival_voters() =
+        PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
+  }
+  // Not at each change of the place, because the members of one rival answer in any order.
+  if (!std::ranges::equal(decision.notes.rival_voters(), facts.directory.notes.rival_voters(), {},
+                          &Place::name, &Place::name))
+    decision.action = Action::kRecord;
+  return decision;
+}
+
+bool HasForceOrder(const Facts& facts) {
+  return facts.flags.force_new_cluster && !facts.directory.identity.forced_new_cluster();
+}
+
+std::string ConflictText(const Card& self, const Card& rival) {
+  return absl::StrCat(rival.place().name(), " is in another cluster, with the history ",
+                      store::HistoryText(rival.roster().ancestry()), ". This directory has ",
+                      store::HistoryText(self.roster().ancestry()));
+}
+
+bool IsRegisteredHere(const Card& self) {
+  const RosterMember* const member = FindMember(self.roster(), self.member_id());
+  return member == nullptr || IsAt(self.place().name(), member->peer_urls(), self.place());
+}
+
+// The only voter writes each change of members itself. If it lacks one, its disk has gone back.
+std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, const Card& newest) {
+  const uint64_t index = newest.roster().index();
+  if (!IsOnlyVoter(self.roster(), self.member_id()) || index <= self.roster().index() ||
+      !IsRegisteredHere(self))
+    return std::nullopt;
+  if (!facts.unnoted) return Decision{Action::kReadLog};
+  if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
+  return YieldingTo(facts, newest,
+                    absl::StrCat("this directory is an older copy, from before the cluster of ",
+                                 newest.place().name(), " has changed its members"));
+}
+
+std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self, const Side& own) {
+  for (const IntroduceResponse* answer : own.answers) {
+    const Card& card = answer->card();
+    if (!card.has_leader() || !HasRemoved(card.roster(), self.member_id())) continue;
+    const Ancestry& ancestry = self.roster().ancestry();
+    const bool is_known = ancestry.id() != 0 && card.roster().ancestry().id() != 0;
+    Decision decision = Rejoining(facts, *answer, is_known ? RemovedLabel(ancestry) : "outdated",
+                                  "this member was removed");
+    decision.was_removed = true;
+    return decision;
+  }
+  return std::nullopt;
+}
+
+// A voter follows a restore to which the quorum of its history has consented. A reader is part of
+// no quorum, so it follows when its voters are gone.
+bool FollowsRestore(const Facts& facts, const Side& own, const IntroduceResponse& restored) {
+  const Ancestry& ancestry = facts.roster().ancestry();
+  if (!restored.card().has_leader() || restored.token_hash() != facts.token_hash) return false;
+  const bool is_later = !std::ranges::all_of(restored.restore_ids(), [&](const std::string& id) {
+    return store::HasRestore(ancestry, id);
+  });
+  if (base::Planted("any-restore-evicts")) return is_later;
+  if (own.has_quorum) return false;
+  if (store::HasReplaced(restored.card().roster().ancestry(), ancestry)) return true;
+  const auto votes = [&](uint64_t id) {
+    const RosterMember* const member = FindMember(own.card->roster(), id);
+    return member == nullptr ? !facts.flags.join_as_learner : !member->is_learner();
+  };
+  return is_later && facts.flags.join_as_learner && !votes(facts.directory.identity.member_id()) &&
+         std::ranges::none_of(own.answers, votes, &IntroduceResponse::answerer);
+}
+
+std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const Sides& sides) {
+  if (auto decision = DecideOlderCopy(facts, self, *sides.own.card)) return decision;
+  if (MayRejoin(facts.flags) && !HasForceOrder(facts)) {
+    if (auto decision = DecideRemoval(facts, self, sides.own)) return decision;
+    for (const Side& rival : sides.rivals) {
+      for (const IntroduceResponse* answer : rival.answers) {
+        if (FollowsRestore(facts, sides.own, *answer))
+          return Rejoining(facts, *answer, "outdated", "the cluster was restored");
+      }
+    }
+  }
+  for (const Side& rival : sides.rivals) {
+    Decision decision = YieldingTo(facts, *rival.card, ConflictText(self, *rival.card));
+    if (MustYield(sides.own, rival)) return decision;
+    // Without the note, this member still counts for a quorum, to which the rival would yield.
+    decision.action = Action::kWait;
+    if (rival.has_quorum && !rival.is_fenced && !sides.own.has_quorum && !sides.own.is_fenced &&
+        !base::Planted("rivals-both-serve"))
+      return decision;
+  }
+  return std::nullopt;
+}
+
+// The flag counts at the first start that has it, also if it does nothing there.
+std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const Side& own) {
+  const bool has_flag = facts.flags.force_new_cluster;
+  if (has_flag == facts.directory.identity.forced_new_cluster()) return std::nullopt;
+  if (has_flag && base::Planted("force-flag-stays-armed")) {
+    if (CountVoters(self.roster()) <= 1) return std::nullopt;
+    return Decision{Action::kForce};
+  }
+  const bool is_needless = own.has_quorum && !IsOnlyVoter(own.card->roster(), self.member_id()) &&
+                           IsRegisteredHere(self) &&
+                           !HasRemoved(own.card->roster(), self.member_id());
+  if (has_flag && !is_needless) {
+    return Decision{
+        .action = Action::kForce,
+        .why = "the server has --force-new-cluster, and no quorum answers that expects it here"};
+  }
+  Decision decision = Recording(facts);
+  decision.identity.set_forced_new_cluster(has_flag);
+  if (!has_flag) return decision;
+  decision.event = "flag ignored flag=--force-new-cluster";
+  decision.why = "a quorum of the cluster runs";
+  decision.help = "to force it, stop the others, and start this member once without the flag first";
+  return decision;
+}
+
+// Silence ends no conflict, because the rival may only restart.
+Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& sides) {
+  const Place& place = facts.directory.notes.rival();
+  if (!sides.own.has_leader) {
+    for (const Side& rival : sides.rivals) {
+      const bool yields_too = std::ranges::any_of(
+          rival.answers, [](const auto* answer) { return answer->card().stage() == Card::YIELDS; });
+      if (!rival.is_fenced && !(yields_too && Outranks(*sides.own.card, *rival.card)))
+        return Yielding(facts, place, ConflictText(self, *rival.card));
+    }
+    // Whoever has answered is not in the rival, or has given way.
+    const auto is_gone = [&](const Place& at) {
+      return IsAt(at.name(), at.peer_urls(), self.place()) ||
+             std::ranges::any_of(*facts.answers, [&](const auto& one) {
+               return one.response.ok() &&
+                      IsAt(at.name(), at.peer_urls(), one.response->card().place());
+             });
+    };
+    const auto& voters = facts.directory.notes.rival_voters();
+    const auto silent = voters.size() - std::ranges::count_if(voters, is_gone);
+    if (!is_gone(place) && (voters.empty() || silent > voters.size() / 2)) {
+      Decision decision =
+          Yielding(facts, place, place.name() + " was in another cluster, and does not answer now");
+      decision.help = absl::StrCat("start ", place.name(), " if you can; ", decision.help);
+      return decision;
+    }
+  }
+  Decision decision = Recording(facts);
+  decision.notes.clear_rival();
+  decision.notes.clear_rival_voters();
+  decision.event = "member serves again";
+  decision.why = "the other cluster has given way";
+  return decision;
+}
+
+// The copy would speak for the original, and end it by its higher boot number.
+std::optional<Decision> DecideClone(const Card& self, const Side& own) {
+  if (IsRegisteredHere(self) || self.roster().members_size() < 2) return std::nullopt;
+  const bool original_runs = std::ranges::any_of(own.answers, [&](const auto* answer) {
+    return answer->card().member_id() == self.member_id();
+  });
+  if (!original_runs) return std::nullopt;
+  return Decision{Action::kWait, "member does not serve",
+                  "this directory is a copy, and its member runs at the registered peer URL",
+                  "stop this copy, or make it a cluster of its own with --force-new-cluster"};
+}
+
+}  // namespace
+
+Decision DecideMember(const Facts& facts) {
+  const Identity& identity = facts.directory.identity;
+  // Release 0.1 has kept the spaces and line ends around a name.
+  if (absl::StripAsciiWhitespace(identity.member_name()) !=
+      absl::StripAsciiWhitespace(facts.flags.name)) {
+    return {.action = Action::kRefuse,
+            .why = absl::StrCat("data directory ", facts.flags.data_dir, " is that of member ",
+                                base::Hex(identity.member_id()), " (", identity.member_name(),
+                                ") of cluster ", base::Hex(identity.cluster_id()),
+                                ", but --name is ", facts.flags.name)};
+  }
+  const Card self = CardOf(facts);
+  if (!facts.answers) {
+    // Its own name is expected if the roster has other URLs for it than the flags.
+    const bool is_plain =
+        !ExpectedMembers(facts).contains(facts.flags.name) && !facts.directory.notes.has_rival();
+    return {is_plain ? Action::kLookForLeader : Action::kLook};
+  }
+  const Sides sides(self, *facts.answers);
+  if (auto decision = DecideAmong(facts, self, sides)) return *std::move(decision);
+  // Without a quorum, listening delays nothing.
+  if (IsOnlyVoter(self.roster(), self.member_id()) ||
+      (!sides.own.has_quorum && CountVoters(self.roster()) > 0)) {
+    if (auto decision = ListenBeforeServingAlone(facts)) return *std::move(decision);
+  }
+  if (auto decision = DecideForce(facts, self, sides.own)) return *std::move(decision);
+  if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, sides);
+  if (auto decision = DecideClone(self, sides.own)) return *std::move(decision);
+  return {.action = Action::kOpen,
+          .why = "the directory has a member, and no other cluster takes its place"};
+}
+
+std::optional<Decision> Reconsider(const Facts& facts) {
+  if (!facts.answers || facts.answers->empty()) return std::nullopt;
+  const Card self = CardOf(facts);
+  const Sides sides(self, *facts.answers);
+  if (auto decision = DecideAmong(facts, self, sides)) return decision;
+  return DecideClone(self, sides.own);
+}
+
+bool MayRejoin(const Config& flags) {
+  return MatchesPatterns(flags.auto_members, flags.initial_advertise_peer_urls);
+}
+
+Decision Rejoining(const Facts& facts, const IntroduceResponse& cluster, std::string label,
+                   std::string why) {
+  Decision decision = {.action = Action::kSetAside,
+                       .event = "data directory outdated action=\"joins as a new member\"",
+                       .why = std::move(why),
+                       .label = std::move(label)};
+  decision.identity.set_heard_living_cluster(true);
+  decision.identity.set_cluster_token(facts.flags.initial_cluster_token);
+  *decision.identity.mutable_restore_ids() = cluster.restore_ids();
+  decision.identity.set_restored_revision(cluster.restored_revision());
+  return decision;
+}
+
+std::optional<Decision> ListenBeforeServingAlone(const Facts& facts) {
+  const bool may_have_grown = !facts.flags.auto_members.empty() && !facts.directory.has_member();
+  const bool leaves_others = HasForceOrder(facts) && CountVoters(facts.roster()) > 1;
+  if (facts.listened >= (leaves_others    ? kForceListening
+                         : may_have_grown ? kLongListening
+                                          : kShortListening))
+    return std::nullopt;
+  return Decision{Action::kListen};
+}
+
+}  // namespace server::start

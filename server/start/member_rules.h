@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// member_rules.h: decides whether the member in a data directory may serve. These are pure
+// functions.
+
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "server/start/decision.h"
+#include "server/start/facts.h"
+
+namespace server::start {
+
+// Requires: the directory has a member.
+Decision DecideMember(const Facts& facts);
+
+// The part of it that a running member asks again and again. Nothing: the member goes on.
+// Requires: the answers, and the unnoted entries.
+std::optional<Decision> Reconsider(const Facts& facts);
+
+// True if the flags let this member join again by itself.
+bool MayRejoin(const Config& flags);
+
+// Sets the data aside. The directory then joins `cluster`, and never founds one.
+Decision Rejoining(const Facts& facts, const IntroduceResponse& cluster, std::string label,
+                   std::string why);
+
+// A member that needs no vote of others first gives them time to call, because it may have
+// forgotten them. Nothing when that time has passed.
+std::optional<Decision> ListenBeforeServingAlone(const Facts& facts);
+
+}  // namespace server::start

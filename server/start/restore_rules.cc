@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/restore_rules.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/canary.h"
+#include "server/start/agreement.h"
+#include "server/start/cards.h"
+#include "server/start/member_rules.h"
+#include "server/start/sides.h"
+
+namespace server::start {
+namespace {
+
+Decision Ignoring(const Facts& facts, std::string why) {
+  Decision decision = Recording(facts);
+  decision.notes.mutable_roster()->mutable_ancestry()->add_restore_ids(facts.flags.restore.id);
+  decision.notes.set_ignored_restore(true);
+  if (!facts.directory.has_member()) {
+    decision.identity.set_heard_living_cluster(true);
+    decision.identity.set_cluster_token(facts.flags.initial_cluster_token);
+  }
+  decision.event = "flag ignored flag=--restore-id";
+  decision.why = std::move(why);
+  decision.help = "another restore needs a new --restore-id";
+  return decision;
+}
+
+// Nobody makes a directory only to replace it, so the flags are older than the directory. But they
+// may spread the data of a single member to a longer list.
+bool IsRestoredByHand(const Facts& facts) {
+  const Directory& directory = facts.directory;
+  const std::string& from = facts.flags.restore.from;
+  const bool spreads = (from == "members" || from.starts_with("member:")) &&
+                       std::ssize(facts.listed) > facts.roster().members_size();
+  return directory.is_unused && directory.identity.restore_ids().empty() &&
+         !directory.notes.ignored_restore() && !directory.notes.has_rival() && !spreads;
+}
+
+// Joins the cluster that the restore has made, if the restore was meant for this data.
+std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
+                                     const std::string& id) {
+  const Ancestry& own = facts.roster().ancestry();
+  const bool has_consented = HasConsented(facts, id);
+  for (const Side& rival : sides.rivals) {
+    for (const IntroduceResponse* answer : rival.answers) {
+      if (std::ranges::count(answer->restore_ids(), id) == 0) continue;
+      const Ancestry& restored = answer->card().roster().ancestry();
+      const bool is_meant = has_consented || own.id() == 0 || store::HasReplaced(restored, own) ||
+                            store::DescendsFrom(restored, own);
+      if (is_meant && !sides.own.has_quorum && answer->card().stage() != Card::YIELDS)
+        return Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
+    }
+  }
+  return std::nullopt;
+}
+
+// The restore may be complete on a member that is down, and others may have joined that member.
+Decision DecideCancellation(const Facts& facts, const Answers& answers, const Sides& sides) {
+  const datum::start::Consent& consent = facts.directory.notes.consent();
+  for (const std::string& id : consent.restore_ids()) {
+    if (auto decision = JoinRestored(facts, sides, id)) return *std::move(decision);
+  }
+  const std::string ids = absl::StrJoin(consent.restore_ids(), ",");
+  for (const Place& party : consent.parties()) {
+    if (party.name() == facts.flags.name || sides.own.has_leader) continue;
+    const IntroduceResponse* const answer = AnswerOf(party.name(), answers);
+    if (answer != nullptr && answer->restore_offer().attempt() != consent.attempt()) continue;
+    if (base::Planted("consent-forgotten")) continue;
+    return {
+        .action = Action::kWait,
+        .event = "waiting to cancel the restore id=" + ids,
+        .why = absl::StrCat("this member has consented, and ", party.name(),
+                            " may have completed the restore"),
+        .help = absl::StrCat("start ", party.name(),
+                             ". If it is gone, restart the others with a list without it, a new "
+                             "--restore-id, and --restore-from=members"),
+        .waits_for_restarts = !IsRestartedLast(facts)};
+  }
+  Decision decision = Recording(facts);
+  decision.notes.clear_consent();
+  decision.event = "restore cancelled id=" + ids;
+  decision.why = "no member has completed it";
+  return decision;
+}
+
+// The name was used, but not for the data in this directory.
+Decision DecideUsedName(const Facts& facts, const Answers& answers, const Sides& sides) {
+  const bool all_answer = std::ranges::all_of(facts.listed, [&](const auto& listed) {
+    return listed.first == facts.flags.name || AnswerOf(listed.first, answers) != nullptr;
+  });
+  if (facts.directory.has_member() ? all_answer || sides.own.has_leader : !sides.rivals.empty())
+    return Ignoring(facts, "this restore was done before");
+  return {Action::kWait, "waiting to restore id=" + facts.flags.restore.id,
+          "this restore was done before, and the cluster may have newer data since",
+          "start the members that are down, or choose a new --restore-id and check --restore-from"};
+}
+
+Decision DecideOrder(const Facts& facts, const Answers& answers, const Card& self,
+                     const Sides& sides) {
+  const std::string& id = facts.flags.restore.id;
+  const auto remembers = [&](const Side& side) {
+    return std::ranges::any_of(side.answers, [&](const IntroduceResponse* answer) {
+      return store::HasRestore(answer->card().roster().ancestry(), id);
+    });
+  };
+  if (remembers(sides.own)) return Ignoring(facts, "the cluster has used this name");
+  if (auto decision = JoinRestored(facts, sides, id)) return *std::move(decision);
+  // The traces of the present attempt may be newer than the answers.
+  if (!HasConsented(facts, id)) {
+    if (std::ranges::any_of(sides.rivals, remembers)) return DecideUsedName(facts, answers, sides);
+    if (!facts.backups) return {Action::kReadBackups};
+    if (!facts.archive) return {Action::kReadArchive};
+    if (facts.backups->has_restore || facts.archive->has_restore)
+      return DecideUsedName(facts, answers, sides);
+    absl::Status read = facts.backups->read;
+    // A member with data would remember the restore too. Otherwise only the archive can tell.
+    if (!facts.directory.has_member() && sides.rivals.empty()) read.Update(facts.archive->read);
+    if (!read.ok()) {
+      return {Action::kWait, "waiting to restore id=" + id,
+              absl::StrCat("this restore may have been done before: ", read.message()),
+              "make --backup-dir and the archive readable, or start without them"};
+    }
+  }
+  if (!facts.source) return {Action::kFindSource};
+  return DecideAgreement(facts, answers, self, sides);
+}
+
+}  // namespace
+
+std::optional<Decision> DecideRestore(const Facts& facts) {
+  const bool has_order = HasRestoreOrder(facts);
+  if (!has_order && facts.staged) return Decision{Action::kUnstage};
+  if (!has_order && !facts.directory.notes.has_consent()) return std::nullopt;
+  if (has_order && IsRestoredByHand(facts) && !base::Planted("old-flags-undo-runbook"))
+    return Ignoring(facts, "datumctl has just made this directory");
+  if (!facts.answers) return Decision{Action::kLook};
+  const Card self = CardOf(facts);
+  const Sides sides(self, *facts.answers);
+  return has_order ? DecideOrder(facts, *facts.answers, self, sides)
+                   : DecideCancellation(facts, *facts.answers, sides);
+}
+
+}  // namespace server::start

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/start/sides.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <tuple>
+
+#include "absl/strings/strip.h"
+#include "base/canary.h"
+#include "server/config/same_address.h"
+#include "server/start/cards.h"
+#include "server/start/roster.h"
+#include "store/format/keys.h"
+
+namespace server::start {
+namespace {
+
+bool AreOneAddress(const std::string& a, const std::string& b) {
+  return a == b || absl::StripPrefix(CanonicalUrl(a), "https://") ==
+                       absl::StripPrefix(CanonicalUrl(b), "https://");
+}
+
+bool Lists(const Card& card, const Place& place) {
+  return place.name() != card.place().name() &&
+         std::ranges::any_of(card.listed(), [&](const Place& listed) {
+           return IsAt(listed.name(), listed.peer_urls(), place);
+         });
+}
+
+// Empty if the card does not know it.
+std::string_view DirectoryOf(const Card& card, uint64_t member_id) {
+  if (member_id == card.member_id()) return card.data_dir_uuid();
+  const RosterMember* const member = FindMember(card.roster(), member_id);
+  if (member == nullptr || card.roster().index() == 0) return {};
+  return member->data_dir_uuid();
+}
+
+bool HasMemberUnknownTo(const Roster& roster, const Roster& other) {
+  return std::ranges::any_of(roster.members(), [&](const RosterMember& member) {
+    return FindMember(other, member.id()) == nullptr && !HasRemoved(other, member.id());
+  });
+}
+
+// A force and a promotion declare the parent dead. A restore may only be a trial.
+bool Supersedes(const Ancestry& later, const Ancestry& earlier) {
+  return store::HasReplaced(later, earlier) ||
+         (later.origin() != Ancestry::RESTORED && store::DescendsFrom(later, earlier));
+}
+
+// True if both clusters have a member at one place. A copy is not where its roster has it.
+bool Collide(const Card& a, const Card& b) {
+  return Claims(a, b.place()) || Claims(b, a.place()) ||
+         std::ranges::any_of(a.roster().members(), [&](const RosterMember& member) {
+           return member.id() != a.member_id() &&
+                  Claims(b, PlaceOf(member.name(),
+                                    {member.peer_urls().begin(), member.peer_urls().end()}));
+         });
+}
+
+void Assess(const Card* self, Side* side) {
+  std::set<uint64_t> present;
+  int64_t revision = 0;
+  const auto count = [&](const Card& card, bool takes_part) {
+    if (card.roster().index() > side->card->roster().index()) side->card = &card;
+    if (takes_part) present.insert(card.member_id());
+    if (card.has_leader()) revision = std::max(revision, card.revision());
+    side->is_fenced |= card.is_fenced();
+    side->has_leader |= card.has_leader();
+  };
+  if (self != nullptr) count(*self, self->stage() != Card::RESTORES);
+  for (const IntroduceResponse* answer : side->answers) {
+    const Card& card = answer->card();
+    count(card, card.stage() == Card::STARTS || card.stage() == Card::RUNS);
+  }
+  const Roster& roster = side->card->roster();
+  const size_t voters = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
+    return !member.is_learner() && present.contains(member.id());
+  });
+  side->has_quorum = side->has_leader || voters > CountVoters(roster) / 2;
+  side->is_blank = revision == store::kEmptyStoreRevision;
+}
+
+}  // namespace
+
+bool IsAt(const std::string& name, const Urls& peer_urls, const Place& place) {
+  return name == place.name() &&
+         std::ranges::find_first_of(peer_urls, place.peer_urls(), AreOneAddress) != peer_urls.end();
+}
+
+bool Claims(const Card& card, const Place& place) {
+  return std::ranges::any_of(card.roster().members(), [&](const RosterMember& member) {
+    return member.id() != card.member_id() && IsAt(member.name(), member.peer_urls(), place);
+  });
+}
+
+bool AreOneCluster(const Card& a, const Card& b) {
+  const Roster& first = a.roster();
+  const Roster& second = b.roster();
+  if (a.member_id() == 0 || b.member_id() == 0 || first.cluster_id() != second.cluster_id())
+    return false;
+  if (base::Planted("histories-by-cluster-id")) return true;
+  const bool have_ids = first.ancestry().id() != 0 && second.ancestry().id() != 0;
+  if (have_ids && first.ancestry().id() != second.ancestry().id()) return false;
+  // Copies of one history that have changed their members are two clusters as well.
+  bool share_a_directory = false;
+  for (const Roster* roster : {&first, &second}) {
+    for (const RosterMember& member : roster->members()) {
+      const std::string_view here = DirectoryOf(a, member.id());
+      const std::string_view there = DirectoryOf(b, member.id());
+      if (here.empty() || there.empty()) continue;
+      if (here != there) return false;
+      share_a_directory = true;
+    }
+  }
+  if (first.index() == 0 || second.index() == 0) return true;
+  if (HasMemberUnknownTo(first, second) && HasMemberUnknownTo(second, first)) return false;
+  // Equal flags give equal member ids, so a removal alone proves nothing.
+  return have_ids || share_a_directory ||
+         !(HasRemoved(first, b.member_id()) || HasRemoved(second, a.member_id()));
+}
+
+bool BelongTogether(const Card& a, const Card& b) {
+  const auto expects = [](const Card& one, const Card& other) {
+    return Claims(one, other.place()) ||
+           (Lists(one, other.place()) && (one.follows_list() || Lists(other, one.place())));
+  };
+  const auto follows = [](const Card& one, const Card& other) {
+    return store::DescendsFrom(one.roster().ancestry(), other.roster().ancestry());
+  };
+  // Another token is how an operator asks for an unrelated cluster at the same addresses.
+  const bool are_related = a.token_hash() == b.token_hash() ||
+                           a.roster().cluster_id() == b.roster().cluster_id() || follows(a, b) ||
+                           follows(b, a);
+  return are_related && (expects(a, b) || expects(b, a));
+}
+
+Sides::Sides(const Card& self, const Answers& answers) : own{.card = &self} {
+  for (const auto& [name, address, answer] : answers) {
+    if (!answer.ok()) continue;
+    const Card& card = answer->card();
+    if (card.member_id() == 0 || card.process() == self.process()) continue;
+    if (AreOneCluster(self, card)) {
+      own.answers.push_back(&*answer);
+    } else if (BelongTogether(self, card)) {
+      auto side = std::ranges::find_if(
+          rivals, [&](const Side& known) { return AreOneCluster(*known.card, card); });
+      if (side == rivals.end()) side = rivals.insert(side, {.card = &card});
+      side->answers.push_back(&*answer);
+    }
+  }
+  Assess(&self, &own);
+  for (Side& rival : rivals) Assess(nullptr, &rival);
+}
+
+bool Outranks(const Card& a, const Card& b) {
+  const auto rank = [](const Card& one, const Card& other) {
+    const Roster& roster = one.roster();
+    return std::tuple(Supersedes(roster.ancestry(), other.roster().ancestry()), CountVoters(roster),
+                      roster.cluster_id(), roster.ancestry().id(), roster.index(),
+                      one.data_dir_uuid());
+  };
+  return rank(a, b) > rank(b, a);
+}
+
+bool MustYield(const Side& own, const Side& rival) {
+  if (!rival.has_quorum || base::Planted("rivals-both-serve")) return false;
+  // A fenced cluster has given way already.
+  if (own.is_fenced || rival.is_fenced) return false;
+  // If only a list ties them, the smaller one is usually a copy with the flags of the larger one.
+  const size_t voters = CountVoters(own.card->roster());
+  const size_t others = CountVoters(rival.card->roster());
+  if (voters != others && !Collide(*own.card, *rival.card)) return voters < others;
+  // A member that has lost its disk may have founded a cluster while the others were down.
+  if (own.is_blank != rival.is_blank) return own.is_blank;
+  // Clients rely on the cluster that serves already.
+  if (own.has_leader != rival.has_leader) return rival.has_leader;
+  return !own.has_quorum || Outranks(*rival.card, *own.card);
+}
+
+}  // namespace server::start

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules that tests/simulation/starts does not reach: standbys, etcd's folder, other tokens and
+// older releases.
+
+#include <string>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "server/start/cards.h"
+#include "server/start/rules.h"
+
+namespace server::start {
+namespace {
+
+using Kind = MemberFolder::Kind;
+using Standby = Directory::Standby;
+
+class RulesTest : public testing::Test {
+ protected:
+  Facts WithMember() const {
+    Facts facts(&flags_, 1);
+    facts.directory = {.has_files = true, .has_data = true};
+    facts.directory.identity.set_cluster_id(0xc);
+    facts.directory.identity.set_member_id(0xa);
+    facts.directory.identity.set_member_name("a");
+    facts.directory.notes.mutable_roster()->set_cluster_id(0xc);
+    facts.answers.emplace();
+    return facts;
+  }
+
+  // That of a member of release 0.3 with a leader.
+  Answers OlderAnswer(uint64_t cluster_id, bool was_removed) const {
+    IntroduceResponse answer;
+    answer.set_state(IntroduceResponse::LIVING);
+    answer.set_token_hash(TokenHash(flags_));
+    answer.set_cluster_id(cluster_id);
+    answer.set_answerer(0xb);
+    answer.set_leader(0xb);
+    answer.set_was_removed(was_removed);
+    answer.add_restore_ids("trial");
+    Answers answers = {{"b", "b:1", answer}};
+    AddCards(0xa, {{"b", {"http://b:1"}}}, &answers);
+    return answers;
+  }
+
+  Config flags_ = {.name = "a",
+                   .initial_advertise_peer_urls = {"http://a:1"},
+                   .initial_cluster = "a=http://a:1,b=http://b:1",
+                   .auto_members = {"http://*:1"}};
+};
+
+TEST_F(RulesTest, TheFolderOfEtcdDecidesAsItsTableSays) {
+  const struct {
+    Kind kind;
+    std::string mark;
+    Action with_data;
+    Action without;
+  } rows[] = {{Kind::kNone, "", Action::kOpen, Action::kPlanFirstStart},
+              {Kind::kNone, "1", Action::kWipe, Action::kWipe},
+              {Kind::kOfEtcd, "", Action::kOpen, Action::kTakeOver},
+              {Kind::kOfEtcd, "1", Action::kTakeOver, Action::kTakeOver},
+              {Kind::kPlaceholder, "", Action::kOpen, Action::kRefuse},
+              {Kind::kPlaceholder, "1", Action::kOpen, Action::kPlanFirstStart},
+              {Kind::kPlaceholder, "2", Action::kRefuse, Action::kRefuse}};
+  for (const auto& row : rows) {
+    for (Facts facts : {WithMember(), Facts(&flags_, 1)}) {
+      facts.directory.folder = {"member", row.kind, "1", row.mark};
+      EXPECT_EQ(Decide(facts).action, facts.directory.has_data ? row.with_data : row.without)
+          << &row - rows;
+      facts.directory.has_unfinished_import = true;
+      EXPECT_THAT(Decide(facts).why, testing::HasSubstr("was interrupted. Run it again"));
+    }
+  }
+}
+
+TEST_F(RulesTest, OnlyAStandbyOrAnEmptyDirectoryFollows) {
+  const struct {
+    Standby stage;
+    Action with_flag;
+    Action without;
+  } rows[] = {{Standby::kNever, Action::kRefuse, Action::kOpen},
+              {Standby::kFollows, Action::kFollow, Action::kRefuse},
+              {Standby::kPromotes, Action::kFinishPromotion, Action::kFinishPromotion},
+              {Standby::kPromoted, Action::kOpen, Action::kOpen}};
+  for (const auto& row : rows) {
+    Facts facts = WithMember();
+    facts.directory.standby = row.stage;
+    flags_.archive.standby_of = "";
+    EXPECT_EQ(Decide(facts).action, row.without) << &row - rows;
+    flags_.archive.standby_of = "file:///archive";
+    EXPECT_EQ(Decide(facts).action, row.with_flag) << &row - rows;
+  }
+  EXPECT_EQ(Decide(Facts(&flags_, 1)).action, Action::kFollow);
+}
+
+TEST_F(RulesTest, TheDirectoryOfAnotherMemberIsRefused) {
+  flags_.name = "another";
+  EXPECT_THAT(Decide(WithMember()).why,
+              testing::EndsWith(" is that of member a (a) of cluster c, but --name is another"));
+}
+
+TEST_F(RulesTest, AnExistingClusterIsRememberedUntilTheTokenChanges) {
+  Facts facts(&flags_, 1);
+  facts.directory.identity.set_data_dir_uuid("uuid");
+  facts.first_start = {ComputeInitialCluster(flags_).value(), false, TokenHash(flags_)};
+  facts.backups.emplace();
+  facts.answers = OlderAnswer(0xc, false);
+  facts.directory.identity = Decide(facts).identity;
+  EXPECT_TRUE(facts.directory.identity.heard_living_cluster());
+  EXPECT_EQ(Decide(facts).action, Action::kAskToJoin);
+  flags_.initial_cluster_token = "another";
+  EXPECT_EQ(Decide(facts).action, Action::kRecord);
+  EXPECT_FALSE(Decide(facts).identity.heard_living_cluster());
+}
+
+TEST_F(RulesTest, AnUnknownAncestryAllowsNoDeletionAndNoEviction) {
+  Facts facts = WithMember();
+  facts.answers = OlderAnswer(0xc, /*was_removed=*/true);
+  EXPECT_EQ(Decide(facts).label, "outdated");
+  facts.answers = OlderAnswer(0xd, false);
+  EXPECT_TRUE(Decide(facts).notes.has_rival());
+}
+
+TEST_F(RulesTest, AMemberServesAgainWhenItsRivalCanHaveNoQuorum) {
+  Facts facts = WithMember();
+  Notes& notes = facts.directory.notes;
+  for (const std::string name : {"a", "b", "c"})
+    *notes.add_rival_voters() = PlaceOf(name, {"http://" + name + ":1"});
+  *notes.mutable_rival() = notes.rival_voters(2);
+  EXPECT_EQ(Decide(facts).action, Action::kWait);
+  facts.answers.emplace(OlderAnswer(0xc, false))[0].response->mutable_card()->set_has_leader(false);
+  EXPECT_EQ(Decide(facts).event, "member serves again");
+}
+
+TEST_F(RulesTest, AFencedClusterIsNoRival) {
+  Facts facts = WithMember();
+  facts.answers.emplace(OlderAnswer(0xd, false))[0].response->mutable_card()->set_is_fenced(true);
+  EXPECT_EQ(Decide(facts).action, Action::kOpen);
+}
+
+}  // namespace
+}  // namespace server::start
