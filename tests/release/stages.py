@@ -46,6 +46,8 @@ STAGES = [
           "tools/dev fuzz; tools/dev fuzz --minutes 4 "
           "etcd_log moment nacos nacos_request oidc value",
           ("tests/fuzz/", "tests/unit/")),
+    Stage("starts", "100,000 sequences of a generated operator",
+          "tools/dev sim --starts --seeds 100000", ("tests/simulation/starts/",)),
     Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
           'for release in tests/go/surface/testdata/*.txt; do\n'

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/simulation/starts/checks.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace server::start::simulation {
+namespace {
+
+size_t VotersOf(const Log& log) { return log->membership->configuration().voters().size(); }
+
+}  // namespace
+
+bool ServesAndExpects(const Machine& one, const Machine& other) {
+  if (one.leader == nullptr || &one == &other || !World::Reaches(one, other)) return false;
+  const Member* const member = one.log()->membership->FindByUrls({other.url});
+  return member != nullptr && member->name == other.flags.name && member->id != one.member_id();
+}
+
+void CheckSetAside(World* world, const Machine& machine) {
+  const Log& log = machine.log();
+  if (log == nullptr || machine.disk.data.notes.has_consent()) return;
+  const std::string& id = machine.flags.restore.id;
+  const bool was_told = !id.empty() && !log->history->restore_ids.contains(id);
+  const bool was_removed = std::ranges::any_of(world->machines, [&](const Machine& other) {
+    return other.log() != nullptr && other.log()->history == log->history &&
+           other.log()->membership->removed.contains(machine.member_id());
+  });
+  world->Require(was_told || was_removed || log->history->is_ended || machine.flags.join_as_learner,
+                 "1: a voter gives up its data, and its quorum was not told to", machine);
+}
+
+void CheckCommit(World* world, Machine* machine, uint64_t attempt, const Log& restored) {
+  const std::string& id = machine->flags.restore.id;
+  std::vector<Machine*> parties;
+  for (const auto& [name, urls] : machine->starter->facts().listed)
+    parties.push_back(world->At(urls[0]));
+  bool is_remembered = false;
+  for (Machine* party : parties) {
+    Data& data = party->disk.data;
+    world->Require(party == machine || data.notes.consent().attempt() == attempt,
+                   "1: a restore lacks a consent", *party);
+    world->Require(!party->is_full, "1: a restore lacks room", *party);
+    data.gave_way_to = restored->history;
+    is_remembered |=
+        party == machine && !party->flags.backup.directory.empty() && party->marks.contains(id);
+    if (data.log == nullptr) continue;
+    is_remembered |= data.log->history->restore_ids.contains(id);
+    world->Require(restored->revision > data.log->revision, "5: a restore uses revisions again",
+                   *party);
+    const size_t outside =
+        std::ranges::count_if(data.log->membership->members, [&](const auto& one) {
+          return !one.second.is_learner &&
+                 std::ranges::count(parties, world->At(one.second.peer_urls[0])) == 0;
+        });
+    data.log->history->is_ended |= outside <= VotersOf(data.log) / 2;
+  }
+  world->Require(!is_remembered, "2: an old --restore-id acts", *machine);
+  restored->history->restore_ids.insert(id);
+  restored->history->voters_due = parties.size() / 2 + 1;
+}
+
+void CheckForce(World* world, const Machine& machine) {
+  world->Require(!machine.disk.data.ran_with_force, "2: an old --force-new-cluster acts", machine);
+}
+
+void CheckOpen(World* world, const Machine& machine) {
+  const Data& data = machine.disk.data;
+  world->Require(
+      data.identity.initial_members_size() != 1 || data.boots > 0 || machine.rounds_expected < 4,
+      "3: a member founds a cluster beside its own", machine);
+  if (data.gave_way_to == nullptr || data.log == nullptr) return;
+  const auto has = [&](const std::shared_ptr<TrueHistory>& history, bool must_serve) {
+    return std::ranges::any_of(world->machines, [&](const Machine& other) {
+      return other.log() != nullptr && other.log()->history == history &&
+             (!must_serve || other.leader != nullptr);
+    });
+  };
+  world->Require(
+      !has(data.gave_way_to, false) || has(data.log->history, true) || data.gave_way_to->is_copied,
+      "4: a member serves data that it has consented to give up", machine);
+}
+
+void CheckDeletion(World* world, const Machine& machine, const Log& log, const Log& old) {
+  // If the disks of a quorum go back, the history keeps its id, and its later writes are void.
+  world->Require(HasWritesOf(log, old) || (old->history == log->history && log->history->is_copied),
+                 "1: acknowledged writes are deleted", machine);
+}
+
+void CheckWrite(World* world, const Machine& machine) {
+  world->Require(machine.log()->history->voters_due <= VotersOf(machine.log()),
+                 "6: a restored cluster takes writes before a majority has joined", machine);
+}
+
+void CheckOneCluster(World* world) {
+  for (const Machine& one : world->machines) {
+    for (const Machine& other : world->machines) {
+      world->Require(
+          other.leader == nullptr || other.leader == one.leader || !ServesAndExpects(one, other),
+          "3: members that hear each other serve as two clusters", other);
+    }
+  }
+}
+
+}  // namespace server::start::simulation
