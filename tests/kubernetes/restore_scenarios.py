@@ -2,6 +2,7 @@
 """Lost volumes, and restores from members and backups."""
 
 import shutil
+import time
 
 from commands import refused, until
 from recovery import PODS, check_restored, check_waiting, revision_of_backup
@@ -71,13 +72,21 @@ def restore_and_undo(release: Release) -> None:
     release.check(3, 1, downtime=True)
 
 
+def check_rollout_stops(release: Release) -> None:
+    until("datum-2 names the source", lambda: "missing.db" in release.log("datum-2"))
+    for _ in range(10):
+        time.sleep(1)
+        assert "missing.db" not in release.log("datum-1"), "the rollout goes on"
+    release.writer.await_writes()
+
+
 @scenario("helm", "argo")
 def restore_bad_source(release: Release) -> None:
     release.install()
     release.check()
     for remedy in ("restore.id=,restore.from=", "restore.from=members"):
         release.upgrade("restore.id=one", "restore.from=missing.db")
-        check_waiting(release, *PODS, advice="missing.db")
+        check_rollout_stops(release)
         release.upgrade(remedy)
         if "members" not in remedy:
             release.follow("If pods do not restart")
@@ -89,9 +98,9 @@ def restore_rollback(release: Release) -> None:
     release.install()
     release.check()
     release.upgrade("restore.id=one", "restore.from=missing.db")
-    check_waiting(release, *PODS, advice="missing.db")
+    check_rollout_stops(release)
     release.sh("helm rollback datum")
-    release.check(downtime=True)
+    release.check()
 
 
 @scenario("helm")
