@@ -121,6 +121,12 @@ std::optional<base::Duration> HistoryWatch::Look() {
   NoteAnswers(facts, answers);
   const std::optional<start::Decision> decision = start::Reconsider(facts);
   if (!decision) return kWatchPause;
+  // It has no quorum, so it takes no writes. A start asks other members, and might open again.
+  if (decision->action == start::Action::kWait && decision->notes.has_rival()) {
+    hears_rival_ = true;
+    LOG_EVERY_N(ERROR, 100) << start::LogLineOf(*decision);
+    return kWatchPause;
+  }
   // The members that it knows may all be gone, and then none refuses it.
   if (decision->was_removed) {
     member_.keeper.OnRefused(kRemovedText);

@@ -114,7 +114,10 @@ bool AreOneCluster(const Card& a, const Card& b) {
       share_a_directory = true;
     }
   }
-  if (first.index() == 0 || second.index() == 0) return true;
+  const auto is_of_older_release = [](const Roster& roster) {
+    return roster.index() == 0 && roster.ancestry().origin() != Ancestry::FOUNDED;
+  };
+  if (is_of_older_release(first) || is_of_older_release(second)) return true;
   if (HasMemberUnknownTo(first, second) && HasMemberUnknownTo(second, first)) return false;
   // Equal flags give equal member ids, so a removal alone proves nothing.
   return have_ids || share_a_directory ||

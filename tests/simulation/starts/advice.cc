@@ -76,9 +76,7 @@ class Reader {
   Machine* Says(const char* words) const {
     for (Machine& machine : site_.voters()) {
       const Decision& last = machine.last;
-      if (machine.starter == nullptr ||
-          !absl::StrContains(absl::StrCat(last.why, last.others, last.help), words))
-        continue;
+      if (!absl::StrContains(absl::StrCat(last.why, last.others, last.help), words)) continue;
       world_.Note(absl::StrCat("advice: ", words), &machine);
       return &machine;
     }

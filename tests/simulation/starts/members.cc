@@ -226,7 +226,7 @@ void Tend(World* world, Machine* machine) {
 void Watch(World* world, Machine* machine) {
   Facts& facts = *machine->running;
   const Answers& answers = facts.answers.emplace(machine->host->Look(CurrentFacts(machine), false));
-  machine->last.waits_for_restarts = false;
+  machine->last = {};
   for (const auto& [name, url, answer] : answers) {
     if (!answer.ok() || answer->card().stage() != Card::RESTORES) continue;
     machine->last.waits_for_restarts = machine->leader == nullptr && !IsRestartedLast(facts);
@@ -237,6 +237,10 @@ void Watch(World* world, Machine* machine) {
   const std::optional<Decision> decision = Reconsider(facts);
   facts.answers.reset();
   if (!decision) return;
+  if (decision->action == Action::kWait && decision->notes.has_rival()) {
+    machine->last.help = decision->help;
+    return;
+  }
   world->Note("stop serving", machine, decision->why);
   if (decision->action == Action::kRecord) machine->disk.data.notes = decision->notes;
   End(world, machine);
