@@ -17,6 +17,7 @@ import (
 type history struct {
 	mutex  sync.Mutex
 	events map[int64][]*mvccpb.Event
+	last   int64
 }
 
 func newHistory() *history { return &history{events: map[int64][]*mvccpb.Event{}} }
@@ -26,6 +27,7 @@ func (h *history) add(events []*mvccpb.Event) error {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
 	revision := events[0].Kv.ModRevision
+	h.last = max(h.last, revision)
 	known, ok := h.events[revision]
 	if !ok {
 		h.events[revision] = events
@@ -46,6 +48,12 @@ func (h *history) add(events []*mvccpb.Event) error {
 		}
 	}
 	return nil
+}
+
+func (h *history) newest() int64 {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	return h.last
 }
 
 func (h *history) revisions() []int64 {

@@ -115,7 +115,8 @@ func (r *run) compact(ctx context.Context) {
 	for ctx.Err() == nil {
 		call, cancel := context.WithTimeout(ctx, time.Second)
 		if got, err := client.Get(call, "k"); err == nil {
-			kept = append(kept, moment{time.Now(), got.Header.Revision})
+			// On a busy machine, all watchers that record the history can be behind.
+			kept = append(kept, moment{time.Now(), min(got.Header.Revision, r.history.newest())})
 		}
 		for len(kept) > 1 && time.Since(kept[1].at) > keptTime {
 			kept = kept[1:]
@@ -356,6 +357,10 @@ func check(t *testing.T, cluster *launcher.Cluster, duration time.Duration, faul
 	close(r.written)
 	defer time.AfterFunc(patience, giveUp).Stop()
 	watching.Wait()
+	// A write that has timed out can still commit after the last one, and a watcher may have seen it.
+	r.target.Store(newestRevision(t, cluster))
+	last := r.remember(0)
+	r.offences = append(r.offences, last.offences...)
 	resumes, events, gaps := 0, 0, 0
 	for i, w := range watchers {
 		w.finish(r.history)
