@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "glog/logging.h"
 #include "server/disk/etcd_directory.h"
+#include "server/disk/trail_file.h"
 #include "server/replica/ancestry_change.h"
 #include "server/restoring/source.h"
 #include "server/restoring/traces.h"
@@ -99,6 +100,7 @@ start::Facts HistoryWatch::CurrentFacts() const {
                    .is_fenced = member_.replica.mode() == ReplicaMode::kFenced};
   lock.unlock();
   start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
+  facts.directory.trail = member_.trail.Get();
   // A member that does not lead may have other voters in its log.
   facts.unnoted = {applied, node.leader == node.self ? node.last_index.value() : UINT64_MAX};
   return facts;
@@ -184,6 +186,7 @@ base::Duration HistoryWatch::Tend() {
 }
 
 void HistoryWatch::SaveNotes() {
+  member_.trail.Save();
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
   const Membership membership = member_.state.membership();
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
@@ -208,14 +211,17 @@ void HistoryWatch::AnswerWantedFiles() {
   has_source_of_ = has_files ? offer.order() : "";
 }
 
-// The member has caught up, so it has all that it had before a removal from this history.
 void HistoryWatch::TidyUp(const start::Facts& facts) const {
+  constexpr std::string_view kAside = "set-aside-";
   const Config& config = member_.config;
   const store::Ancestry& ancestry = facts.roster().ancestry();
   for (const std::string& name : NamesIn(config.data_dir)) {
-    if (!name.starts_with("set-aside-" + start::RemovedLabel(ancestry))) continue;
+    const std::string path = absl::StrCat(config.data_dir, "/", name);
+    if (!name.starts_with(kAside) ||
+        !start::MayDelete(facts, name.substr(kAside.size()), ReadTrailFile(path)))
+      continue;
     LOG(INFO) << "older copy deleted name=" << name;
-    DataDir::RemoveAll(absl::StrCat(config.data_dir, "/", name));
+    DataDir::RemoveAll(path);
   }
   // --backup-dir may be newer than the restores.
   NoteRestores(config, {ancestry.restore_ids().begin(), ancestry.restore_ids().end()},

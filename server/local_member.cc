@@ -143,12 +143,14 @@ void LocalMember::FollowState() {
       [this](raft::LogPosition position) { storage->KeepTaken(position); });
   storage->machine->set_on_commit(
       [this](std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers) {
+        if (trail.Follow(numbers.applied)) keeper.OnNews();
         metrics.OnCommit(batch, numbers);
         leases.OnCommit(batch, numbers);
         for (const Observer& observer : observers_) observer.on_commit(batch);
       });
   storage->machine->set_on_installed([this] {
     storage->RemoveOtherStates();
+    if (trail.Follow(storage->machine->applied())) keeper.OnNews();
     LoadLeases();
     for (const Observer& observer : observers_) observer.on_installed();
   });
@@ -167,6 +169,11 @@ void LocalMember::LoadLeases() {
   const absl::StatusOr<store::LeaseTtls> ttls = storage->machine->Leases();
   // A lost state has no leases. The state that replaces it is loaded when it is installed.
   leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied().index);
+}
+
+void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs) {
+  node.Report(raft::HasCommitted{raft::NodeId(peers.identity().self), EndOf(trail.Get())});
+  node.Report(raft::HasCommitted{raft::NodeId(peer), EndOf(theirs)});
 }
 
 // Called after each change of role, term or leader.
@@ -223,7 +230,9 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
           .refused = [this](uint64_t, const std::string& why) { keeper.OnRefused(why); },
           .any_certificate = config.peer_tls.skip_client_san_verification,
           .format = [this] { return storage->directory->format(); },
-          .first_state = [this] { return storage->FirstState(); }};
+          .first_state = [this] { return storage->FirstState(); },
+          .trail = [this] { return trail.Get(); },
+          .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
 }
 
 MemberKeeper::Parts LocalMember::KeeperParts() {

@@ -24,6 +24,7 @@
 #include "server/auth/cluster_time.h"
 #include "server/config/config.h"
 #include "server/disk/no_space_alarm.h"
+#include "server/disk/own_trail.h"
 #include "server/disk/storage.h"
 #include "server/disk/upkeep.h"
 #include "server/leases/lease_keeper.h"
@@ -85,6 +86,7 @@ class LocalMember {
   const TlsContexts tls;
   ServerMetrics metrics;
   MachineState state;
+  OwnTrail trail{storage.get()};
   // Null on a member. A standby never starts its node, nor the parts that talk to other members.
   const std::unique_ptr<StandbyReplica> standby_replica;
   NodeReplica node_replica;
@@ -120,6 +122,7 @@ class LocalMember {
   void EndBecause(const std::string& why);
   void FollowState();
   void LoadLeases();
+  void ReportCommitted(uint64_t peer, const store::Trail& theirs);
   // These two run before entries or a snapshot are written. They keep the format of the data
   // directory ahead of the data in it.
   void BookEntries(std::span<const raft::EntryRef> entries);

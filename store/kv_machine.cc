@@ -13,6 +13,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "store/ancestry/trail.h"
 #include "store/auth/rights.h"
 #include "store/backup/first_state.h"
 #include "store/backup/new_cluster.h"
@@ -72,6 +73,13 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
     if (const auto key = FirstKeyOf(item.entry->command)) keys[count++] = *key;
   }
   cache->Prefetch({keys.data(), count});
+}
+
+absl::Status MarkTerm(const raft::Entry& first, PendingWrites* pending) {
+  ASSIGN_OR_RETURN(Trail trail, ReadTrail(*pending));
+  BeginTerm(first.index.value(), first.publish_id.value(), &trail);
+  pending->Put(Family::kApplied, kTrailName, pending->Copy(trail.SerializeAsString()));
+  return absl::OkStatus();
 }
 
 // A batch ends when its writes have this size.
@@ -336,7 +344,8 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, uint64_t answer_
   const raft::Entry& entry = *item.entry;
   switch (entry.kind) {
     case raft::EntryKind::kLeaderStart:
-      return absl::OkStatus();
+      return bench_->format < kFormatOfAncestry ? absl::OkStatus()
+                                                : MarkTerm(entry, &bench_->pending);
     case raft::EntryKind::kConfiguration:
       return bench_->memberships.Apply(entry, response);
     case raft::EntryKind::kFormat:

@@ -51,6 +51,7 @@ void Core::Step(base::TimePoint now, Event event, Effects* effects) {
     void operator()(Fetched& event) { core->OnFetched(std::move(event)); }
     void operator()(const TransferLeadership& event) { core->OnTransferLeadership(event.to); }
     void operator()(const PeerLost& event) { core->OnPeerLost(event.peer); }
+    void operator()(const HasCommitted& event) { core->committed_[event.node] = event.position; }
     void operator()(const SnapshotArrived& event) { core->OnSnapshotArrived(event); }
     void operator()(const SnapshotInstalled& event) { core->OnSnapshotInstalled(event); }
     void operator()(const SnapshotSent& event) { core->OnSnapshotSent(event); }

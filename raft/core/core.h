@@ -207,6 +207,7 @@ class Core {
 
   // following.cc
   void OnAppendEntries(const Envelope& envelope);
+  bool WouldLoseCommitted(const std::vector<EntryRef>& entries) const;
   void AppendFromLeader(const std::vector<EntryRef>& entries);
   void CommitUpTo(Index index);
 
@@ -294,6 +295,8 @@ class Core {
 
   // The highest entry known to be durable on a quorum. Never falls.
   Index commit_index_;
+  // See HasCommitted. A peer counts until it is lost.
+  std::map<NodeId, LogPosition> committed_;
   // The highest entry that is durable here. Falls only when the log is truncated.
   Index persisted_index_;
   // The last entry given to the state machine: <= min(commit_index_, persisted_index_).

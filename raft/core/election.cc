@@ -82,10 +82,14 @@ bool Core::HasLiveLeader() const {
 }
 
 // Paper 5.4.1: the log with the later last term is more up-to-date. If the terms are equal, the
-// longer log is.
+// longer log is. A log that ends before a committed entry could win only with the votes of disks
+// that have gone back (paper 5.4.3).
 bool Core::IsUpToDate(LogPosition last_log) const {
   if (base::Planted("log-up-to-date-dropped")) return true;
-  return last_log >= log_.last();
+  return last_log >= log_.last() && std::ranges::all_of(committed_, [&](const auto& one) {
+           // Nobody waits for a learner, because it cannot lead.
+           return last_log >= one.second || !configuration().IsVoter(one.first);
+         });
 }
 
 void Core::OnRequestVote(const Envelope& envelope) {
@@ -152,7 +156,7 @@ void Core::CountVote(NodeId voter) {
   if (installing_) return;
   const bool elected =
       configuration().IsQuorum([this](NodeId node) { return votes_.count(node) > 0; });
-  if (!elected) return;
+  if (!elected || !IsUpToDate(log_.last())) return;
   if (role_ == Role::kPreCandidate) {
     StartElection(false);
   } else {
@@ -177,7 +181,8 @@ void Core::BecomeLeader() {
   if (log_.last().index == Index{} && !options_.bootstrap_command.empty()) {
     AppendOwn(EntryKind::kConfiguration, kNobody, PublishId{}, options_.bootstrap_command);
   }
-  AppendOwn(EntryKind::kLeaderStart, kNobody, PublishId{}, "");
+  AppendOwn(EntryKind::kLeaderStart, kNobody,
+            PublishId(options_.random_seed + current_term().value()), "");
   SendAppends();
 }
 

@@ -62,6 +62,13 @@ struct PeerLost {
   NodeId peer;
 };
 
+// The log of this node, or of a connected peer, has this committed entry. Raft needs no such report
+// unless the disks of a quorum have gone back. Then the report keeps the entry from being lost.
+struct HasCommitted {
+  NodeId node;
+  LogPosition position;
+};
+
 // A complete snapshot from a leader is durable on this disk, beside the state in use. `staged`
 // identifies it.
 struct SnapshotArrived {
@@ -106,8 +113,9 @@ struct StoodStill {
   base::Duration length;
 };
 
-using Event = std::variant<Tick, Envelope, Publish, Persisted, Applied, ReadRequest, Fetched,
-                           TransferLeadership, PeerLost, SnapshotArrived, SnapshotInstalled,
-                           SnapshotSent, StateFlushed, LogReleased, StateLost, StoodStill>;
+using Event =
+    std::variant<Tick, Envelope, Publish, Persisted, Applied, ReadRequest, Fetched,
+                 TransferLeadership, PeerLost, HasCommitted, SnapshotArrived, SnapshotInstalled,
+                 SnapshotSent, StateFlushed, LogReleased, StateLost, StoodStill>;
 
 }  // namespace raft

@@ -26,6 +26,7 @@ void Core::OnAppendEntries(const Envelope& envelope) {
                                                        log_.LastPossibleMatch(append.prev_log)});
     return;
   }
+  if (WouldLoseCommitted(append.entries)) return Trace("keeps entries that its leader lacks");
   AppendFromLeader(append.entries);
   const Index proven = std::max(append.prev_log.index + append.entries.size(), commit_index_);
   // A message that only raises the commit index needs no reply. If it was also meant as a probe,
@@ -39,6 +40,14 @@ void Core::OnAppendEntries(const Envelope& envelope) {
   VoteAgainIfComplete();
   if (only_commits) return;
   SendAfterPersist(envelope.from, AppendEntriesReply{true, matched_index_, Index{}, {}});
+}
+
+bool Core::WouldLoseCommitted(const std::vector<EntryRef>& entries) const {
+  const auto own = committed_.find(options_.self);
+  return own != committed_.end() && std::ranges::any_of(entries, [&](const EntryRef& entry) {
+           return entry->index <= own->second.index &&
+                  log_.TermAt(entry->index).value_or(entry->term) != entry->term;
+         });
 }
 
 // Paper, figure 2: if an existing entry conflicts with a new one (same index but different

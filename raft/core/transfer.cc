@@ -124,6 +124,7 @@ void Core::HandOverIfAvoiding() {
 // wrong, it costs one pre-vote, which the members that still hear the leader refuse.
 void Core::OnPeerLost(NodeId peer) {
   constexpr int kQuickTries = 8;
+  committed_.erase(peer);
   const NodeId expected = leader_ != kNobody ? leader_ : hard_state_.voted_for.value_or(kNobody);
   if (role_ != Role::kFollower || peer != expected) return;
   leader_heard_at_ = base::TimePoint::min();

@@ -54,7 +54,9 @@ struct Entry {
   Index index;
   EntryKind kind = EntryKind::kCommand;
   // The node that received the publish from a client, and the id that this node gave to the
-  // publish. With them, the node finds the pending request.
+  // publish. With them, the node finds the pending request. A kLeaderStart has no origin, and a
+  // random id. That tells two leaders of one term apart, after the disks of a quorum have gone
+  // back.
   NodeId origin;
   PublishId publish_id;
   std::string command;

@@ -186,6 +186,7 @@ void Node::PublishFormat(std::string command, base::TimePoint deadline, PublishD
 }
 void Node::TransferLeadership(NodeId to) { impl_->Report(raft::TransferLeadership{to}); }
 void Node::Report(PeerLost report) { impl_->Report(report); }
+void Node::Report(HasCommitted report) { impl_->Report(report); }
 void Node::Report(SnapshotArrived report) { impl_->Report(report); }
 void Node::Report(StateFlushed report) { impl_->Report(report); }
 void Node::Report(StateLost report) { impl_->Report(report); }

@@ -177,6 +177,7 @@ class Node {
 
   // Reports of the server. raft/core/event.h describes them. Threads: any.
   void Report(PeerLost report);
+  void Report(HasCommitted report);
   void Report(SnapshotArrived report);
   void Report(StateFlushed report);
   void Report(StateLost report);

@@ -18,6 +18,7 @@
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/trail_file.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
 
@@ -44,6 +45,7 @@ absl::Status ReadCopy(Copy* copy) {
   RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + copy->path, StatedFormat(copy->path)));
   ASSIGN_OR_RETURN(const auto work, MakeScratchDirectory());
   ReadIdentity(*work, copy);
+  copy->trail = ReadTrailFile(copy->path);
   // Without the lock, because a member that waits for this comparison holds it.
   if (Exists(absl::StrCat(copy->path, "/", kUnfinishedRestore)))
     return absl::DataLossError("its restore was not finished");
@@ -69,6 +71,7 @@ absl::Status ReadCopy(Copy* copy) {
 }
 
 bool AreOneHistory(const Copy& a, const Copy& b) {
+  if (store::HaveForked(a.trail, b.trail)) return false;
   if (a.ancestry.id() != 0 && b.ancestry.id() != 0) return a.ancestry.id() == b.ancestry.id();
   return a.cluster_id == b.cluster_id &&
          std::ranges::find_first_of(a.directories, b.directories) != a.directories.end();

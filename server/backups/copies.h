@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "store/ancestry/ancestry.h"
+#include "store/ancestry/trail.h"
 
 namespace server {
 
@@ -22,6 +23,7 @@ struct Copy {
   std::string member;
   uint64_t cluster_id = 0;
   store::Ancestry ancestry;
+  store::Trail trail;
   int64_t revision = 0;
   // The last entry. All entries in the log count.
   uint64_t term = 0;

@@ -3,6 +3,7 @@
 #include "server/members/peer_transport.h"
 #include "base/log_values.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -15,6 +16,7 @@
 #include "glog/logging.h"
 #include "rpc/frames.h"
 #include "rpc/tls/certificate.h"
+#include "server/replica/membership.h"
 
 namespace server {
 namespace {
@@ -26,6 +28,7 @@ constexpr char kToName[] = "datum-to";
 constexpr char kUuidName[] = "datum-uuid";
 constexpr char kToUuidName[] = "datum-to-uuid";
 constexpr char kUrlsName[] = "datum-urls";
+constexpr char kTrailField[] = "datum-trail";
 
 // Empty if the sender did not send this field.
 std::string FieldOf(const rpc::Call& call, std::string_view name) {
@@ -38,6 +41,13 @@ uint64_t SenderOf(const rpc::Call& call) {
 }
 
 std::string UuidOf(const rpc::Call& call) { return base::BytesOfHex(FieldOf(call, kUuidName)); }
+
+// Empty if the sender is of an older release.
+store::Trail TrailOf(const rpc::Call& call) {
+  store::Trail trail;
+  if (!trail.ParseFromString(base::BytesOfHex(FieldOf(call, kTrailField)))) trail.Clear();
+  return trail;
+}
 
 // The handler of a refused stream.
 class Refused final : public rpc::StreamHandler {
@@ -140,6 +150,21 @@ absl::Status PeerTransport::CheckSender(const rpc::Call& call) const {
   return CheckSameFirstState(who, call, first_state());
 }
 
+absl::Status PeerTransport::CheckTrail(uint64_t from, const store::Trail& theirs) const {
+  if (!store::HaveForked(trail(), theirs)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("members ", base::Hex(from), " and ", base::Hex(identity_.self),
+                   " have committed different entries, as if disks had gone back to older copies. "
+                   "`datumctl inspect DIR` compares the data"));
+}
+
+bool PeerTransport::HasForked(uint64_t peer) const {
+  std::lock_guard lock(incoming_mutex_);
+  return std::ranges::any_of(incoming_, [&](const auto& one) {
+    return one.second.from == peer && !CheckTrail(peer, one.second.trail).ok();
+  });
+}
+
 rpc::UnaryHandler PeerTransport::ForMembers(rpc::UnaryHandler handler) const {
   return [this, handler = std::move(handler)](const rpc::Call& call, std::string request,
                                               rpc::UnaryDone done) {
@@ -168,22 +193,28 @@ void PeerTransport::Register(rpc::Registry* registry,
   registry->AddStream(
       kMethod,
       [this, shared](std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
-        const absl::Status status = CheckSender(*stream);
+        const uint64_t from = SenderOf(*stream);
+        const store::Trail trail = TrailOf(*stream);
+        absl::Status status = CheckSender(*stream);
+        // A removal on another branch must not end the sender.
+        if (status.ok() || status.message() == kRemovedText) {
+          if (absl::Status forked = CheckTrail(from, trail); !forked.ok()) status = forked;
+        }
         if (!status.ok()) {
-          LOG_EVERY_N(WARNING, 20) << "peer refused address=" << stream->peer()
-                                   << " member=" << base::Hex(SenderOf(*stream))
-                                   << " error=" << base::Quoted(status.message());
+          LOG_EVERY_N(WARNING, 20)
+              << "peer refused address=" << stream->peer() << " member=" << base::Hex(from)
+              << " error=" << base::Quoted(status.message());
           stream->Finish(status);
           return std::make_unique<Refused>();
         }
-        const uint64_t from = SenderOf(*stream);
+        if (hooks_.accepted) hooks_.accepted(from, trail);
         const std::string urls = FieldOf(*stream, kUrlsName);
         if (!urls.empty() && hooks_.learn) {
           hooks_.learn(from, {"", absl::StrSplit(urls, ',', absl::SkipEmpty())});
         }
         {
           std::lock_guard lock(incoming_mutex_);
-          incoming_[stream.get()] = {from, UuidOf(*stream), stream, BuildOfSender(*stream)};
+          incoming_[stream.get()] = {from, UuidOf(*stream), stream, BuildOfSender(*stream), trail};
         }
         ConnectNow(from);
         return std::make_unique<Receiver>(this, from, std::move(stream), shared);
@@ -230,7 +261,11 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   rpc::SendStreamOptions options;
   options.address = ParseUrl(peer.address.peer_urls.at(0))->DialAddress();
   options.method = kMethod;
-  options.fresh_metadata = [this, id = peer.id] { return MetadataFor(id); };
+  options.fresh_metadata = [this, id = peer.id] {
+    std::map<std::string, std::string> metadata = MetadataFor(id);
+    metadata[kTrailField] = absl::BytesToHexString(trail().SerializeAsString());
+    return metadata;
+  };
   return options;
 }
 
@@ -278,7 +313,10 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
     std::shared_lock lock(mutex_);
     for (const auto& [id, address] : peers) {
       const auto found = peers_.find(id);
-      if (found != peers_.end() && found->second->address.peer_urls == address.peer_urls) continue;
+      // Only a new stream shows the fork to the peer.
+      if (found != peers_.end() && found->second->address.peer_urls == address.peer_urls &&
+          !HasForked(id))
+        continue;
       opened.push_back(nullptr);
       lock.unlock();
       opened.back() = Open(id, address);
@@ -309,7 +347,8 @@ void PeerTransport::EndUnwantedStreams() {
   {
     std::lock_guard lock(incoming_mutex_);
     for (const auto& [raw, incoming] : incoming_) {
-      absl::Status status = hooks_.check(incoming.from, incoming.uuid);
+      absl::Status status = CheckTrail(incoming.from, incoming.trail);
+      status.Update(hooks_.check(incoming.from, incoming.uuid));
       status.Update(CheckKnowsFormat("member " + base::Hex(incoming.from),
                                      incoming.build.newest_format, format()));
       auto stream = incoming.stream.lock();

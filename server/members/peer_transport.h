@@ -5,7 +5,7 @@
 // The metadata of a stream names the cluster, the sender with its data directory and address, and
 // the receiver with its directory. The receiver refuses the stream if any of these is wrong. It
 // also refuses a sender whose build is too old, or that was restored from another backup
-// (peer_build.h).
+// (peer_build.h), or whose trail has forked from its own.
 //
 // Threads: any. Errors: messages that cannot be sent are dropped. Each change of a connection is
 //          logged once.
@@ -32,6 +32,7 @@
 #include "server/config/config.h"
 #include "server/members/peer_book.h"
 #include "server/members/peer_build.h"
+#include "store/ancestry/trail.h"
 
 namespace server {
 
@@ -79,6 +80,10 @@ class PeerTransport final : public raft::Transport {
     std::function<base::Format()> format;
     // See store/backup/first_state.h.
     std::function<uint64_t()> first_state;
+    // The trail of this member. SetPeers must be called after it has got a new term.
+    std::function<store::Trail()> trail;
+    // A stream from that member is accepted. No message of it has been received yet.
+    std::function<void(uint64_t from, const store::Trail& trail)> accepted;
   };
 
   // `clock` and `dialer` must outlive this object.
@@ -152,6 +157,7 @@ class PeerTransport final : public raft::Transport {
     std::string uuid;
     std::weak_ptr<rpc::Stream> stream;
     PeerBuild build;
+    store::Trail trail;
   };
   class Receiver;
 
@@ -165,6 +171,10 @@ class PeerTransport final : public raft::Transport {
   // True if the member has said on an open stream that it knows this member's format.
   bool KnowsFormat(uint64_t peer) const;
   uint64_t first_state() const { return hooks_.first_state ? hooks_.first_state() : 0; }
+  store::Trail trail() const { return hooks_.trail ? hooks_.trail() : store::Trail(); }
+  absl::Status CheckTrail(uint64_t from, const store::Trail& theirs) const;
+  // True if the trails have forked since that member has connected.
+  bool HasForked(uint64_t peer) const;
   void Report(Peer* peer, bool connected, const std::string& why) const;
   void EndUnwantedStreams();
   void Forget(const rpc::Stream* stream);

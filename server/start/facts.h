@@ -21,6 +21,7 @@
 #include "server/disk/member_folder.h"
 #include "server/members/listed_members.h"
 #include "store/ancestry/ancestry.h"
+#include "store/ancestry/trail.h"
 
 namespace server::start {
 
@@ -44,6 +45,7 @@ struct Directory {
 
   Identity identity;
   Notes notes;
+  store::Trail trail;
   // Any file of a member, and its log or state.
   bool has_files = false;
   bool has_data = false;

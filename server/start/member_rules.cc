@@ -62,6 +62,13 @@ bool HasForceOrder(const Facts& facts) {
 }
 
 std::string ConflictText(const Card& self, const Card& rival) {
+  const uint64_t id = self.roster().ancestry().id();
+  if (id != 0 && id == rival.roster().ancestry().id()) {
+    return absl::StrCat(
+        rival.place().name(), " is on another branch of the history ",
+        store::HistoryText(self.roster().ancestry()),
+        ", as if disks had gone back to older copies. Each side has entries that the other lacks");
+  }
   return absl::StrCat(rival.place().name(), " is in another cluster, with the history ",
                       store::HistoryText(rival.roster().ancestry()), ". This directory has ",
                       store::HistoryText(self.roster().ancestry()));

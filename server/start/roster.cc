@@ -99,4 +99,9 @@ std::string RemovedLabel(const Ancestry& ancestry) {
   return absl::StrCat("removed-from-", absl::Hex(id, absl::kZeroPad16));
 }
 
+bool MayDelete(const Facts& facts, std::string_view label, const store::Trail& trail) {
+  return label.starts_with(RemovedLabel(facts.roster().ancestry())) &&
+         store::HasAllOf(facts.directory.trail, trail);
+}
+
 }  // namespace server::start

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/replica/membership.h"
@@ -39,5 +40,7 @@ void CompleteAncestry(const Facts& facts, Ancestry* applied);
 
 // The label of a copy that may be deleted when its host has caught up with this history.
 std::string RemovedLabel(const Ancestry& ancestry);
+// True if this member has all that the copy with this label and trail has.
+bool MayDelete(const Facts& facts, std::string_view label, const store::Trail& trail);
 
 }  // namespace server::start

@@ -103,6 +103,7 @@ bool AreOneCluster(const Card& a, const Card& b) {
   if (base::Planted("histories-by-cluster-id")) return true;
   const bool have_ids = first.ancestry().id() != 0 && second.ancestry().id() != 0;
   if (have_ids && first.ancestry().id() != second.ancestry().id()) return false;
+  if (store::HaveForked(a.trail(), b.trail())) return false;
   // Copies of one history that have changed their members are two clusters as well.
   bool share_a_directory = false;
   for (const Roster* roster : {&first, &second}) {

@@ -21,14 +21,20 @@ void AddOnce(Item item, List* list) {
 
 }  // namespace
 
-absl::StatusOr<Ancestry> ReadAncestry(const Reader& state) {
-  Ancestry ancestry;
+absl::Status ReadRecord(const Reader& state, std::string_view name,
+                        google::protobuf::MessageLite* record) {
   bool is_valid = true;
   const auto parse = [&](std::string_view bytes) {
-    is_valid = ancestry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+    is_valid = record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   };
-  RETURN_IF_ERROR(state.Get(Family::kApplied, kAncestryName, parse).status());
-  if (!is_valid) return absl::DataLossError("the record of the ancestry cannot be decoded");
+  RETURN_IF_ERROR(state.Get(Family::kApplied, name, parse).status());
+  if (is_valid) return absl::OkStatus();
+  return absl::DataLossError("the record of the " + std::string(name) + " cannot be decoded");
+}
+
+absl::StatusOr<Ancestry> ReadAncestry(const Reader& state) {
+  Ancestry ancestry;
+  RETURN_IF_ERROR(ReadRecord(state, kAncestryName, &ancestry));
   return ancestry;
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "store/ancestry/trail.h"
 #include "store/auth/auth_record.h"
 #include "store/backup/first_state.h"
 #include "store/format/state_format.h"
@@ -80,6 +81,7 @@ absl::StatusOr<Imported> BeginCluster(const ImportOptions& options, std::string_
     numbers.applied = options.position;
     numbers.state_hash = 0;
     numbers.digest = {};
+    pending.Delete(Family::kApplied, kTrailName);
 
     ClusterRecord old_cluster;
     RETURN_IF_ERROR(old_cluster.Load(*engine));

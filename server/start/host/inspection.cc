@@ -13,6 +13,7 @@
 #include "server/disk/directory_swap.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/trail_file.h"
 #include "server/start/roster.h"
 #include "store/log/raft_log_recovery.h"
 
@@ -68,6 +69,7 @@ absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   if (absl::IsDataLoss(promises.status())) return directory;
   RETURN_IF_ERROR(promises.status());
   AddPromises(**promises, &directory);
+  directory.trail = ReadTrailFile(data_dir);
   return directory;
 }
 

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/disk/own_trail.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/status.h"
+#include "raft/core/log.h"
+#include "server/disk/trail_file.h"
+#include "store/format/state_format.h"
+
+namespace server {
+
+OwnTrail::OwnTrail(const Storage* storage)
+    : storage_(*storage), trail_(ReadTrailFile(storage->directory->path())) {
+  const raft::NodeStart& start = storage->start;
+  // The log may have been cut at damage, or copied before the file.
+  if (!raft::Log(start.log_base, start.term_runs, start.last_index, {}).Matches(EndOf(trail_)))
+    trail_.Clear();
+  Follow(storage->machine->applied());
+}
+
+store::Trail OwnTrail::Get() const {
+  const std::lock_guard lock(mutex_);
+  return trail_;
+}
+
+bool OwnTrail::Follow(raft::LogPosition applied) {
+  std::unique_lock lock(mutex_);
+  if (applied.index.value() <= trail_.index()) return false;
+  if (applied.term.value() == trail_.term()) {
+    trail_.set_index(applied.index.value());
+    return false;
+  }
+  lock.unlock();
+  const auto read = [&](const std::shared_ptr<const store::View>& view) {
+    ASSIGN_OR_RETURN(store::Trail next, store::ReadTrail(*view->reader));
+    next.set_term(applied.term.value());
+    next.set_index(applied.index.value());
+    lock.lock();
+    trail_ = std::move(next);
+    lock.unlock();
+    return absl::OkStatus();
+  };
+  return storage_.machine->WithView(read).ok();
+}
+
+void OwnTrail::Save() {
+  const store::Trail trail = Get();
+  if (saved_index_ == trail.index() || storage_.directory->format() < store::kFormatOfAncestry)
+    return;
+  if (WriteTrailFile(storage_.directory->path(), trail).ok()) saved_index_ = trail.index();
+}
+
+}  // namespace server

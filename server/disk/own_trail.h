@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// own_trail.h: the trail of a running member. It stays when the state is lost or behind the log.
+//
+// Threads: Get from any, and it never waits for a disk. Follow from the apply thread. Save from
+// one.
+
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <optional>
+
+#include "raft/core/types.h"
+#include "server/disk/storage.h"
+#include "store/ancestry/trail.h"
+
+namespace server {
+
+inline raft::LogPosition EndOf(const store::Trail& trail) {
+  return {raft::Term(trail.term()), raft::Index(trail.index())};
+}
+
+class OwnTrail {
+ public:
+  // `storage` must outlive this object, and still have the start of its node.
+  explicit OwnTrail(const Storage* storage);
+
+  store::Trail Get() const;
+  // The state has reached `applied`. Returns true if that is in a new term.
+  bool Follow(raft::LogPosition applied);
+  // The next call repeats a write that has failed.
+  void Save();
+
+ private:
+  const Storage& storage_;
+  mutable std::mutex mutex_;
+  store::Trail trail_;
+  std::optional<uint64_t> saved_index_;
+};
+
+}  // namespace server

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// trail.h: tells whether two members of one history have committed the same entries
+// (docs/design/start.md). The terms are the record "trail" in the family `applied`.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "proto/ancestry.pb.h"
+#include "store/engine/engine.h"
+
+namespace store {
+
+using datum::ancestry::Trail;
+
+inline constexpr std::string_view kTrailName = "trail";
+
+// Without the last entry. Errors: those of the engine's reads; DataLoss.
+absl::StatusOr<Trail> ReadTrail(const Reader& state);
+
+void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail);
+
+// Both are false if one trail ends before the oldest term of the other.
+bool HaveForked(const Trail& a, const Trail& b);
+bool HasAllOf(const Trail& whole, const Trail& part);
+
+}  // namespace store
