@@ -13,7 +13,6 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "store/ancestry/trail.h"
 #include "store/auth/rights.h"
 #include "store/backup/first_state.h"
 #include "store/backup/new_cluster.h"
@@ -28,6 +27,7 @@
 #include "store/kv/operations.h"
 #include "store/kv/range.h"
 #include "store/kv/txn.h"
+#include "store/marks.h"
 #include "store/members/membership_applier.h"
 #include "store/request_applier.h"
 #include "store/versions/key_space.h"
@@ -73,13 +73,6 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
     if (const auto key = FirstKeyOf(item.entry->command)) keys[count++] = *key;
   }
   cache->Prefetch({keys.data(), count});
-}
-
-absl::Status MarkTerm(const raft::Entry& first, PendingWrites* pending) {
-  ASSIGN_OR_RETURN(Trail trail, ReadTrail(*pending));
-  BeginTerm(first.index.value(), first.publish_id.value(), &trail);
-  pending->Put(Family::kApplied, kTrailName, pending->Copy(trail.SerializeAsString()));
-  return absl::OkStatus();
 }
 
 // A batch ends when its writes have this size.
@@ -344,8 +337,9 @@ absl::Status KvMachine::ApplyEntry(const raft::ApplyItem& item, uint64_t answer_
   const raft::Entry& entry = *item.entry;
   switch (entry.kind) {
     case raft::EntryKind::kLeaderStart:
-      return bench_->format < kFormatOfAncestry ? absl::OkStatus()
-                                                : MarkTerm(entry, &bench_->pending);
+      return bench_->format < kFormatOfAncestry
+                 ? absl::OkStatus()
+                 : WriteMark(entry.index.value(), entry.publish_id.value(), &bench_->pending);
     case raft::EntryKind::kConfiguration:
       return bench_->memberships.Apply(entry, response);
     case raft::EntryKind::kFormat:

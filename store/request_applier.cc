@@ -18,6 +18,7 @@
 #include "store/kv/limit_check.h"
 #include "store/kv/limit_count.h"
 #include "store/kv/range.h"
+#include "store/marks.h"
 #include "store/policy/policy_check.h"
 #include "store/policy/review.h"
 
@@ -198,10 +199,12 @@ absl::Status RequestApplier::SetAncestry(const std::string& record) {
   ASSIGN_OR_RETURN(const Ancestry present, ReadAncestry(*pending_));
   Ancestry next;
   if (!next.ParseFromString(record)) return ErrorStatus(Error::kUndecodable);
-  if (next.edition() == present.edition() + 1) {
-    pending_->Put(Family::kApplied, kAncestryName, pending_->Copy(record));
-  }
-  return absl::OkStatus();
+  if (next.edition() != present.edition() + 1) return absl::OkStatus();
+  pending_->Put(Family::kApplied, kAncestryName, pending_->Copy(record));
+  ASSIGN_OR_RETURN(const Trail trail, ReadTrail(*pending_));
+  if (!trail.terms().empty()) return absl::OkStatus();
+  // This term has begun in an older format, so the random id of the history marks its rest.
+  return WriteMark(numbers_->applied.index.value() + 1, next.id(), pending_);
 }
 
 absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& command) {

@@ -29,7 +29,10 @@ store::Trail OwnTrail::Get() const {
 bool OwnTrail::Follow(raft::LogPosition applied) {
   std::unique_lock lock(mutex_);
   if (applied.index.value() <= trail_.index()) return false;
-  if (applied.term.value() == trail_.term()) {
+  // Only the first mark can come in the middle of a term.
+  const bool awaits_mark =
+      trail_.terms().empty() && storage_.machine->format() >= store::kFormatOfAncestry;
+  if (applied.term.value() == trail_.term() && !awaits_mark) {
     trail_.set_index(applied.index.value());
     return false;
   }

@@ -38,6 +38,8 @@ void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail) {
 
 // The Log Matching Property (paper 5.3), with marks in the place of terms.
 bool HaveForked(const Trail& a, const Trail& b) {
+  // The terms in one log never fall. This needs no marks.
+  if (a.term() != b.term() && (a.term() <=> b.term()) != (a.index() <=> b.index())) return true;
   const uint64_t index = std::min(a.index(), b.index());
   const std::optional<uint64_t> here = MarkAt(a, index);
   const std::optional<uint64_t> there = MarkAt(b, index);
