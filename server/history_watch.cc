@@ -117,11 +117,16 @@ std::optional<base::Duration> HistoryWatch::Look() {
         connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
     }
   }
-  const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, connected);
-  start::Facts facts = CurrentFacts();
-  facts.answers = answers;
-  NoteAnswers(facts, answers);
-  const std::optional<start::Decision> decision = start::Reconsider(facts);
+  const auto reconsider = [this](const std::vector<std::string>& left_out) {
+    const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, left_out);
+    start::Facts facts = CurrentFacts();
+    facts.answers = answers;
+    NoteAnswers(facts, answers);
+    return start::Reconsider(facts);
+  };
+  std::optional<start::Decision> decision = reconsider(connected);
+  // The connected members can show that a rival has no quorum.
+  if (decision && !connected.empty()) decision = reconsider({});
   if (!decision) return kWatchPause;
   // It has no quorum, so it takes no writes. A start asks other members, and might open again.
   if (decision->action == start::Action::kWait && decision->notes.has_rival()) {

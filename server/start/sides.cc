@@ -59,7 +59,7 @@ bool Collide(const Card& a, const Card& b) {
          });
 }
 
-void Assess(const Card* self, Side* side) {
+void Assess(const Card* self, const std::vector<const Card*>& heard, Side* side) {
   std::set<uint64_t> present;
   int64_t revision = 0;
   const auto count = [&](const Card& card, bool takes_part) {
@@ -78,6 +78,15 @@ void Assess(const Card* self, Side* side) {
   const size_t voters = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
     return !member.is_learner() && present.contains(member.id());
   });
+  // A leader that was paused may not know yet that its voters have other disks now.
+  const size_t displaced = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
+    return !member.is_learner() && !present.contains(member.id()) &&
+           std::ranges::any_of(heard, [&](const Card* card) {
+             return IsAt(member.name(), member.peer_urls(), card->place()) &&
+                    !AreOneCluster(*card, *side->card);
+           });
+  });
+  side->has_leader &= displaced == 0 || 2 * displaced < CountVoters(roster);
   side->has_quorum = side->has_leader || voters > CountVoters(roster) / 2;
   side->is_blank = revision == store::kEmptyStoreRevision;
 }
@@ -141,10 +150,12 @@ bool BelongTogether(const Card& a, const Card& b) {
 }
 
 Sides::Sides(const Card& self, const Answers& answers) : own{.card = &self} {
+  std::vector<const Card*> heard = {&self};
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok()) continue;
     const Card& card = answer->card();
     if (card.member_id() == 0 || card.process() == self.process()) continue;
+    heard.push_back(&card);
     if (AreOneCluster(self, card)) {
       own.answers.push_back(&*answer);
     } else if (BelongTogether(self, card)) {
@@ -154,8 +165,8 @@ Sides::Sides(const Card& self, const Answers& answers) : own{.card = &self} {
       side->answers.push_back(&*answer);
     }
   }
-  Assess(&self, &own);
-  for (Side& rival : rivals) Assess(nullptr, &rival);
+  Assess(&self, heard, &own);
+  for (Side& rival : rivals) Assess(nullptr, heard, &rival);
 }
 
 bool Outranks(const Card& a, const Card& b) {

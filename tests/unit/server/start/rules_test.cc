@@ -133,6 +133,18 @@ TEST_F(RulesTest, AMemberServesAgainWhenItsRivalCanHaveNoQuorum) {
   EXPECT_EQ(Decide(facts).event, "member serves again");
 }
 
+TEST_F(RulesTest, ALeaderWhoseVotersAreInAnotherClusterIsNoRival) {
+  Facts facts = WithMember();
+  Card* const stale = facts.answers.emplace(OlderAnswer(0xd, false))[0].response->mutable_card();
+  for (const std::string name : {"a", "b"}) {
+    auto* const voter = stale->mutable_roster()->add_members();
+    voter->set_id(name == "a" ? 0xa : 0xb);
+    voter->set_name(name);
+    voter->add_peer_urls("http://" + name + ":1");
+  }
+  EXPECT_EQ(Decide(facts).action, Action::kOpen);
+}
+
 TEST_F(RulesTest, AFencedClusterIsNoRival) {
   Facts facts = WithMember();
   facts.answers.emplace(OlderAnswer(0xd, false))[0].response->mutable_card()->set_is_fenced(true);
