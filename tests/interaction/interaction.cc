@@ -92,6 +92,9 @@ bool Interaction::RunOnNetwork(const std::string& verb, const std::string& first
   } else if (verb == "broken") {  // broken n1>n2: n1's connection to n2 breaks
     const size_t arrow = first.find('>');
     Step(ParseNode(first.substr(0, arrow)), raft::PeerLost{ParseNode(first.substr(arrow + 1))});
+  } else if (verb == "connect") {  // connect n1: all nodes learn what n1 has applied
+    const raft::HasCommitted report = {ParseNode(first), nodes_.at(ParseNode(first)).applied};
+    for (NodeId id : NodesOf("all")) Step(id, report);
   } else {
     return false;
   }

@@ -281,6 +281,17 @@ void FaultInjector::BreakConnections(SimNode* to) {
 void FaultInjector::OnKilled(SimNode* node) {
   const raft::Core* core = node->core();
   if (core != nullptr && core->role() == raft::Role::kLeader) leader_killed_at_ = world_->now();
+  // These reports must never keep the next leader from winning.
+  for (const auto& from : *nodes_) {
+    if (from.get() == node || from->core() == nullptr) continue;
+    const raft::Index index =
+        std::min(from->core()->commit_index(), from->core()->persisted_index());
+    const raft::HasCommitted report = {from->id(),
+                                       {from->core()->log().TermAt(index).value(), index}};
+    for (const auto& to : *nodes_) {
+      world_->After(microseconds(50), [to = to.get(), report] { to->Report(report); });
+    }
+  }
   if (world_->random()->Chance(0.7)) BreakConnections(node);
   world_->After(milliseconds(9), [this, node] { BreakConnections(node); });
 }

@@ -26,6 +26,7 @@ const Machine* Inspect(const Site& site) {
     Copy& copy = copies.emplace_back(Copy{.path = machine.url,
                                           .cluster_id = cluster_id,
                                           .ancestry = store::AncestryIn(cluster_id, log->ancestry),
+                                          .trail = TrailOf(log),
                                           .revision = log->revision,
                                           .term = log->term,
                                           .index = log->index,

@@ -83,9 +83,7 @@ void CheckOpen(World* world, const Machine& machine) {
 }
 
 void CheckDeletion(World* world, const Machine& machine, const Log& log, const Log& old) {
-  // If the disks of a quorum go back, the history keeps its id, and its later writes are void.
-  world->Require(HasWritesOf(log, old) || (old->history == log->history && log->history->is_copied),
-                 "1: acknowledged writes are deleted", machine);
+  world->Require(HasWritesOf(log, old), "1: acknowledged writes are deleted", machine);
 }
 
 void CheckWrite(World* world, const Machine& machine) {

@@ -34,13 +34,24 @@ std::shared_ptr<const Membership> MembersOf(const Machine& machine) {
   return founders;
 }
 
-// PeerTransport::CheckSender.
+void Mark(uint64_t mark, Entry* entry) {
+  auto terms = std::make_shared<store::Trail>(*entry->terms);
+  store::BeginTerm(entry->index, mark, terms.get());
+  entry->terms = std::move(terms);
+}
+
+bool HaveForked(const Log& a, const Log& b) {
+  return a != b && store::HaveForked(TrailOf(a), TrailOf(b));
+}
+
+// PeerTransport::CheckSender and CheckTrail.
 bool Accepts(const Machine& receiver, const Machine& sender) {
   const Identity& from = sender.disk.data.identity;
   if (from.cluster_id() != receiver.disk.data.identity.cluster_id()) return false;
   if (receiver.log() == nullptr) return true;
   if (sender.log() != nullptr && sender.log()->first_state != receiver.log()->first_state)
     return false;
+  if (HaveForked(receiver.log(), sender.log())) return false;
   return CheckPeer(*receiver.log()->membership, from.member_id(), from.data_dir_uuid()).ok();
 }
 
@@ -58,11 +69,15 @@ std::vector<Machine*> FollowersOf(World* world, Machine* candidate) {
   int margin = 0;
   for (const auto& [id, member] : membership->members) {
     Machine* const other = id == self->id ? candidate : world->At(member.peer_urls[0]);
-    const bool follows =
-        other == candidate || (other->running != nullptr && other->leader == nullptr &&
-                               other->member_id() == id && self->peer_urls[0] == candidate->url &&
-                               World::Reaches(*candidate, *other) && Accepts(*other, *candidate) &&
-                               Accepts(*candidate, *other) && LastOf(*other) <= LastOf(*candidate));
+    const bool is_connected =
+        other == candidate ||
+        (other->running != nullptr && other->leader == nullptr && other->member_id() == id &&
+         self->peer_urls[0] == candidate->url && World::Reaches(*candidate, *other) &&
+         Accepts(*other, *candidate) && Accepts(*candidate, *other));
+    // raft::HasCommitted.
+    const bool is_ahead = is_connected && LastOf(*other) > LastOf(*candidate);
+    if (is_ahead && !member.is_learner) return {};
+    const bool follows = is_connected && !is_ahead;
     if (follows) followers.push_back(other);
     if (!member.is_learner) margin += follows ? 1 : -1;
   }
@@ -87,6 +102,8 @@ const Facts& CurrentFacts(Machine* machine) {
                    facts.running.value_or(Running()).has_source_of};
   facts.free_bytes = machine->host->FreeBytes();
   facts.unnoted = UnnotedEntries();
+  if (log != nullptr && log->index != facts.directory.trail.index())
+    facts.directory.trail = TrailOf(log);
   if (log != nullptr && log->membership->index.value() != facts.roster().index())
     FollowMembers(*log->membership, facts.directory.notes.mutable_roster());
   return facts;
@@ -209,11 +226,12 @@ void Tend(World* world, Machine* machine) {
     next.set_edition(next.edition() + 1);
     Entry entry = NextEntry(machine->log(), nullptr);
     entry.ancestry = next;
+    if (entry.terms->terms().empty()) Mark(next.id(), &entry);
     Commit(world, machine->leader, entry);
   }
   if (!IsReady(*machine)) return;
   std::erase_if(machine->disk.set_aside, [&](const auto& copy) {
-    if (copy.first != RemovedLabel(facts.roster().ancestry())) return false;
+    if (!MayDelete(facts, copy.first, TrailOf(copy.second.log))) return false;
     world->Note("delete", machine);
     CheckDeletion(world, *machine, machine->log(), copy.second.log);
     return true;
@@ -242,7 +260,9 @@ void Watch(World* world, Machine* machine) {
     return;
   }
   world->Note("stop serving", machine, decision->why);
-  if (decision->action == Action::kRecord) machine->disk.data.notes = decision->notes;
+  // HistoryWatch::Join.
+  machine->disk.data.notes =
+      decision->action == Action::kRecord ? decision->notes : facts.directory.notes;
   End(world, machine);
 }
 
@@ -308,7 +328,11 @@ void Elect(World* world) {
       Entry entry = log != nullptr ? NextEntry(log, nullptr)
                                    : Entry{.membership = MembersOf(*candidate),
                                            .history = std::make_shared<TrueHistory>()};
-      entry.term = ++world->terms;
+      entry.term = 1;
+      for (const Machine* follower : followers)
+        entry.term = std::max(entry.term, follower->disk.data.term + 1);
+      // A founder's first term begins before format 7.
+      if (log != nullptr) Mark(++world->terms, &entry);
       log = std::make_shared<Entry>(std::move(entry));
       world->Note("lead", candidate,
                   absl::StrCat("members=", log->membership->members.size(),

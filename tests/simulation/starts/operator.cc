@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -40,6 +41,7 @@ class Operator {
         {"slip: lost disks", &Operator::LoseDisks},
         {"slip: found disks", &Operator::FindDisks},
         {"slip: disk snapshot", &Operator::CopyDisk},
+        {"slip: rollback", &Operator::RollBack},
         {"slip: clone", &Operator::Clone},
         {"slip: stop", &Operator::StopSome},
         {"slip: partition", &Operator::Partition},
@@ -244,9 +246,27 @@ class Operator {
   // FindDisks rolls the host back to it.
   void CopyDisk() {
     Machine& machine = AnyVoter();
-    if (machine.log() == nullptr) return;
-    machine.log()->history->is_copied = true;
-    shelf_.emplace_back(&machine, machine.disk).second.data.gave_way_to = nullptr;
+    if (machine.log() != nullptr) shelf_.emplace_back(&machine, SnapshotOf(machine));
+  }
+
+  static Disk SnapshotOf(const Machine& machine) {
+    if (machine.log() != nullptr) machine.log()->history->is_copied = true;
+    Disk disk = machine.disk;
+    disk.data.gave_way_to = nullptr;
+    return disk;
+  }
+
+  // Some hosts go back to the moment of the last such step.
+  void RollBack() {
+    std::map<Machine*, Disk> older = std::exchange(snapshots_, {});
+    for (Machine& machine : site_.voters()) snapshots_[&machine] = SnapshotOf(machine);
+    if (older.empty()) return;
+    if (random_.Chance(0.5)) StopSome();
+    for (Machine* machine : SomeVoters()) {
+      TakeDisk(machine);
+      machine->disk = older[machine];
+      site_.Restart(machine);
+    }
   }
 
   void Clone() {
@@ -288,6 +308,7 @@ class Operator {
   std::vector<Settings> earlier_;
   // Disks that are in no host, with the host that they come from.
   std::vector<std::pair<Machine*, Disk>> shelf_;
+  std::map<Machine*, Disk> snapshots_;
   Log saved_;
   double patience_ = Any(std::array{0.1, 0.7, 1.0});
 };

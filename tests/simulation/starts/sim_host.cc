@@ -55,6 +55,7 @@ absl::StatusOr<Directory> SimHost::Inspect() {
   const Data& data = machine_.disk.data;
   return Directory{.identity = data.identity,
                    .notes = ValidNotes(data.notes, data.identity, data.boots),
+                   .trail = TrailOf(data.log),
                    .has_data = data.log != nullptr,
                    .has_voted = data.term > 0,
                    .is_unused = data.log != nullptr && data.boots == 0,

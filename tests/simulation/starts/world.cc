@@ -18,6 +18,14 @@ bool HasWritesOf(const Log& log, const Log& part) {
   return false;
 }
 
+store::Trail TrailOf(const Log& log) {
+  if (log == nullptr) return {};
+  store::Trail trail = *log->terms;
+  trail.set_term(log->term);
+  trail.set_index(log->index);
+  return trail;
+}
+
 Machine* World::At(const std::string& url) {
   return &*std::ranges::find(machines, url, &Machine::url);
 }

@@ -42,6 +42,7 @@ struct Entry {
   uint64_t index = 1;
   std::shared_ptr<const Membership> membership;
   Ancestry ancestry;
+  std::shared_ptr<const store::Trail> terms = std::make_shared<store::Trail>();
   uint64_t first_state = 0;
   int64_t revision = 1;
   // Writes are numbered in the order of time. 0: none.
@@ -52,6 +53,8 @@ using Log = std::shared_ptr<const Entry>;
 
 // True if `log` has all writes of `part`.
 bool HasWritesOf(const Log& log, const Log& part);
+
+store::Trail TrailOf(const Log& log);
 
 struct Data {
   Identity identity;

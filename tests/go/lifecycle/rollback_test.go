@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"testing"
+
+	"datum.dev/tests/must"
+)
+
+func (s *set) kill(pods ...int) {
+	s.t.Helper()
+	for _, i := range pods {
+		must.Succeed(s.t, s.pods[i].Kill9())
+	}
+}
+
+// snapshot copies the disks of p0 and p1, between the values "older" and "later". With a restart,
+// the cluster goes on in the term that these copies will use again.
+func (s *set) snapshot(restarts bool) {
+	s.t.Helper()
+	s.put("older")
+	s.has("older")
+	if restarts {
+		s.stop(0, 1, 2)
+	}
+	for _, pod := range s.pods[:2] {
+		if !restarts {
+			must.Succeed(s.t, pod.Pause())
+		}
+		s.run("cp", "-a", pod.DataDir(), pod.Name+".snapshot")
+		if !restarts {
+			must.Succeed(s.t, pod.Resume())
+		}
+	}
+	if restarts {
+		s.start(0, 1, 2)
+	}
+	s.put("later")
+	// A member notes its commits a moment later. The first change may be from before that put.
+	for range 2 {
+		noted, _ := os.ReadFile(s.pods[2].DataDir() + "/log/trail")
+		s.put("later")
+		must.Happen(s.t, "a newer trail", func() bool {
+			now, _ := os.ReadFile(s.pods[2].DataDir() + "/log/trail")
+			return !bytes.Equal(now, noted)
+		})
+	}
+}
+
+func (s *set) goBack() {
+	s.t.Helper()
+	s.lose(0, 1)
+	for _, pod := range s.pods[:2] {
+		s.run("mv", "-T", pod.Name+".snapshot", pod.DataDir())
+	}
+}
+
+func TestAQuorumThatGoesBackFollowsTheMemberWithTheLaterWrites(t *testing.T) {
+	s := startSet(t, 3)
+	s.snapshot(false)
+	s.kill(0, 1, 2)
+	s.goBack()
+	// The other two stand for election long before p2 does.
+	must.Succeed(t, s.pods[2].Launch(s.list(), "--election-timeout=6000"))
+	s.said(2, "listening member")
+	s.flags = []string{"--election-timeout=2500"}
+	s.start(0, 1)
+	s.has("later")
+}
+
+func TestAMemberKeepsTheWritesThatItsQuorumHasLost(t *testing.T) {
+	t.Parallel()
+	for _, restarts := range []bool{false, true} {
+		for _, absence := range []string{"killed", "paused", "removed"} {
+			t.Run(fmt.Sprint(absence, "/restarts=", restarts), func(t *testing.T) {
+				s := startSet(t, 3, auto)
+				s.snapshot(restarts)
+				if absence == "paused" {
+					must.Succeed(t, s.pods[2].Pause())
+				} else {
+					s.kill(2)
+				}
+				s.goBack()
+				s.start(0, 1)
+				for range 20 {
+					s.write(0, "branch")
+				}
+				if absence == "removed" {
+					s.scale(2)
+					s.size = 3
+				}
+				if absence == "paused" {
+					must.Succeed(t, s.pods[2].Resume())
+				} else {
+					s.start(2)
+				}
+				s.said(2, "member does not serve.*another branch")
+				s.write(0, "goes on")
+				s.stop(0, 1, 2)
+				if copies := s.inspect("p0.datum", "p2.datum"); !copies[0].Newest || !copies[1].Newest {
+					t.Fatalf("only the operator can choose: %+v", copies)
+				}
+				s.order("a", "members")
+				s.start(0, 1, 2)
+				s.said(0, "your choice")
+				s.restore("b", "member:p2")
+				s.has("later")
+			})
+		}
+	}
+}
