@@ -2,12 +2,12 @@
 
 #include "server/announcer.h"
 
-#include <future>
 #include <string>
 
 #include "absl/strings/str_join.h"
 #include "glog/logging.h"
 #include "proto/etcd/raft_internal.pb.h"
+#include "server/replica/ancestry_change.h"
 
 namespace server {
 namespace {
@@ -39,18 +39,10 @@ bool Announcer::PublishAttributes() {
   for (const std::string& url : member_->config.advertise_client_urls) {
     attributes->mutable_member_attributes()->add_client_urls(url);
   }
-  const std::string command = request.SerializeAsString();
   // Applying this command twice does no harm, so it is proposed again after a timeout.
   do {
-    std::promise<raft::PublishOutcome> promise;
-    member_->node.Publish(
-        command, member_->clock.Now() + member_->config.RequestTimeout(),
-        [&](raft::PublishOutcome outcome) { promise.set_value(std::move(outcome)); });
-    const raft::PublishOutcome outcome = promise.get_future().get();
     // The command fails until the applied membership contains this member.
-    if (outcome.kind == raft::PublishOutcome::Kind::kApplied && outcome.result.status.ok()) {
-      return true;
-    }
+    if (PublishAsServer(calls_->gate, request).ok()) return true;
   } while (!worker_.StopsWithin(kPublishPause));
   return false;
 }
