@@ -13,7 +13,6 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "glog/logging.h"
-#include "server/replica/ancestry_change.h"
 #include "server/replica/errors.h"
 #include "server/root_password/required_auth.h"
 
@@ -24,6 +23,8 @@ constexpr char kRootTask[] = "--root-password-file is not in effect yet";
 constexpr char kStaleText[] =
     "the file has a former password of root. Write the present one or a new one into it. To go "
     "back, change the files of all voters while they run";
+constexpr char kOutvotedText[] =
+    "the files of other voters have another password. Write the same one into all files";
 constexpr base::Duration kFilePause = std::chrono::seconds(1);
 constexpr base::Duration kLeaderPause = std::chrono::milliseconds(100);
 constexpr size_t kBcryptBytesMax = 72;
@@ -84,19 +85,14 @@ base::Duration RootKeeper::Step() {
 }
 
 bool RootKeeper::WatchStaleFile() {
-  const bool is_stale = stale_file_.Check(password_).value_or(false);
-  WarnIfNew(is_stale ? absl::FailedPreconditionError(kStaleText) : absl::OkStatus(), &stale_error_);
-  waits_for_voters_ &= is_stale;
-  return waits_for_voters_ && MayReturn();
-}
-
-bool RootKeeper::MayReturn() {
-  // A restore, a force and a promotion leave one voter, whose file was one among several.
-  const auto ancestry = AppliedAncestry(*parts_.state, parts_.gate->options().cluster_id);
-  const bool has_only_file = !parts_.lists_others && ancestry.ok() &&
-                             (ancestry->origin() == store::Ancestry::FOUNDED ||
-                              ancestry->origin() == store::Ancestry::UNKNOWN);
-  return stale_file_.AllVotersAgree(/*may_decide_alone=*/has_only_file || file_has_changed_);
+  const absl::StatusOr<StaleFile::Password> kind = stale_file_.Classify();
+  if (!kind.ok()) return false;
+  waits_for_voters_ &= *kind != StaleFile::Password::kPresent;
+  absl::Status warning;
+  if (waits_for_voters_) warning = absl::FailedPreconditionError(kOutvotedText);
+  if (*kind == StaleFile::Password::kFormer) warning = absl::FailedPreconditionError(kStaleText);
+  WarnIfNew(warning, &stale_error_);
+  return waits_for_voters_ && stale_file_.MayApply(/*was_edited=*/false).value_or(false);
 }
 
 void RootKeeper::ReadFile() {
@@ -105,6 +101,7 @@ void RootKeeper::ReadFile() {
   if (!read.ok() || *read == password_) return;
   file_has_changed_ = !password_.empty();
   password_ = *std::move(read);
+  stale_file_.Set(password_, parts_.bcrypt_cost);
   is_due_ = true;
 }
 
@@ -113,9 +110,9 @@ base::Duration RootKeeper::MakeNextChange() {
   const std::shared_ptr<const store::AuthView> view = parts_.state->auth();
   // The wait may have been long, and another member may have set a newer password from this file.
   ReadFile();
-  const absl::StatusOr<bool> is_stale = stale_file_.Check(password_);
-  if (!is_stale.ok()) return kFilePause;
-  waits_for_voters_ = *is_stale && !MayReturn();
+  const absl::StatusOr<bool> may_apply = stale_file_.MayApply(file_has_changed_);
+  if (!may_apply.ok()) return kFilePause;
+  waits_for_voters_ = !*may_apply;
   const auto next = NextRootChange(*view, password_, parts_.bcrypt_cost, waits_for_voters_);
   if (!next.ok()) {
     WarnIfNew(next.status(), &change_error_);
@@ -127,6 +124,7 @@ base::Duration RootKeeper::MakeNextChange() {
     LOG_IF(INFO, !waits_for_voters_)
         << "root password file in effect path=" << base::Quoted(parts_.path);
     is_due_ = false;
+    file_has_changed_ = false;
     return {};
   }
   const absl::Status published = Publish(*change);
@@ -145,6 +143,7 @@ bool RootKeeper::WaitForCurrentState() const {
   return promise.get_future().get() == raft::ReadOutcome::kReady;
 }
 
+// Apply would not check the auth revision after PublishAsServer, so a late command would win.
 absl::Status RootKeeper::Publish(const RootChange& change) const {
   std::promise<raft::PublishOutcome> promise;
   parts_.gate->replica().Publish(

@@ -4,8 +4,7 @@
 //
 // It acts at the start, when the password in the file changes, and when authentication is off. It
 // does not act when another member sets another password: files change at different times, and the
-// members would undo each other's change meanwhile. It sets a former password only if all voters
-// have it in their files.
+// members would undo each other's change meanwhile. StaleFile says whether it may set the password.
 //
 // Threads: it has its own. Its functions from the thread that starts and stops the server.
 
@@ -56,9 +55,8 @@ class RootKeeper {
   base::Duration Step();
   base::Duration MakeNextChange();
   void ReadFile();
-  // Warns of a stale file. True if its password is now wanted back.
+  // Warns of a stale file. True if its password may now be set.
   bool WatchStaleFile();
-  bool MayReturn();
   bool WaitForCurrentState() const;
   absl::Status Publish(const RootChange& change) const;
   base::TimePoint Deadline() const;
@@ -68,8 +66,9 @@ class RootKeeper {
   std::string password_;
   // The state has not been seen with password_ and authentication yet.
   bool is_due_ = false;
-  // The password was due, but is a former one.
+  // The password was due, but may be stale.
   bool waits_for_voters_ = false;
+  // The password that is due came into the file while this member ran.
   bool file_has_changed_ = false;
   StaleFile stale_file_;
   // Kept so that a lasting error is logged once.

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/sha1.h"
 #include "base/status.h"
 #include "server/auth/password.h"
 #include "store/auth/former_passwords.h"
@@ -17,10 +16,19 @@ namespace server {
 
 StaleFile::StaleFile(const State* state, const PeerPoll::Parts& peers)
     : state_(state),
-      self_(peers.peers->identity().self),
-      poll_(peers, "/datum.Peer/FormerPassword", [this](uint64_t) { return mark(); }) {}
+      peers_(peers.peers),
+      poll_(peers, "/datum.Peer/FormerPassword", [this](uint64_t) { return hash(); }) {}
 
-absl::StatusOr<bool> StaleFile::Check(const std::string& password) {
+void StaleFile::Set(const std::string& password, int bcrypt_cost) {
+  password_ = password;
+  kind_.reset();
+  others_.clear();
+  std::string hashed = HashPassword(password, bcrypt_cost).value_or("");
+  const std::lock_guard lock(mutex_);
+  hash_ = std::move(hashed);
+}
+
+absl::StatusOr<StaleFile::Password> StaleFile::Classify() {
   std::string present;
   std::vector<std::string> former;
   RETURN_IF_ERROR(state_->WithView([&](const std::shared_ptr<const store::View>& view) {
@@ -29,38 +37,53 @@ absl::StatusOr<bool> StaleFile::Check(const std::string& password) {
     ASSIGN_OR_RETURN(former, store::ReadFormerPasswords(*view->reader));
     return absl::OkStatus();
   }));
-  if (password == password_ && present == present_hash_) return !mark().empty();
-  password_ = password;
+  if (kind_.has_value() && present == present_hash_) return *kind_;
   present_hash_ = present;
-  set_mark("");
-  if (present.empty() || former.empty() || IsPassword(password, present)) return false;
-  const auto found = std::ranges::find_if(
-      former, [&](const std::string& hash) { return IsPassword(password, hash); });
-  if (found == former.end()) return false;
-  const auto digest = base::Sha1(present + *found);
-  set_mark({digest.begin(), digest.end()});
-  return true;
+  const auto matches = [this](const std::string& one) { return IsPassword(password_, one); };
+  if (present.empty() || matches(present)) return kind_.emplace(Password::kPresent);
+  return kind_.emplace(std::ranges::any_of(former, matches) ? Password::kFormer
+                                                            : Password::kUnknown);
 }
 
-bool StaleFile::AllVotersAgree(bool may_decide_alone) {
-  std::set<uint64_t> others;
-  for (const auto& [id, member] : state_->membership().members) {
-    if (id != self_ && (!member.is_learner || member.is_catching_up())) others.insert(id);
+absl::StatusOr<bool> StaleFile::MayApply(bool was_edited) {
+  ASSIGN_OR_RETURN(const Password kind, Classify());
+  if (kind == Password::kPresent || (kind == Password::kUnknown && was_edited)) return true;
+  const Tally tally = AskVoters();
+  if (kind == Password::kFormer) return tally.asked == 0 ? was_edited : tally.same == tally.asked;
+  if (!tally.has_quorum) return absl::UnavailableError("too few voters answer");
+  return 1 + tally.same > tally.different;
+}
+
+StaleFile::Tally StaleFile::AskVoters() {
+  const Membership membership = state_->membership();
+  std::set<uint64_t> asked;
+  for (const auto& [id, member] : membership.members) {
+    if (id != peers_->identity().self && (!member.is_learner || member.is_catching_up()))
+      asked.insert(id);
   }
-  if (others.empty()) return may_decide_alone;
-  return std::ranges::all_of(poll_.Ask(others), [this](const auto& answer) {
-    return answer.second.ok() && *answer.second == mark();
-  });
+  Tally tally;
+  size_t silent = 0;
+  for (const auto& [id, answer] : poll_.Ask(asked)) {
+    ++tally.asked;
+    if (answer.ok() && !answer->empty()) {
+      OtherFile& file = others_[id];
+      if (file.hash != *answer) file = {*answer, IsPassword(password_, *answer)};
+      tally.same += file.is_same ? 1 : 0;
+      continue;
+    }
+    // A member that has not opened its data gives the same error, but is not connected.
+    const bool has_no_file =
+        absl::IsUnimplemented(answer.status()) && peers_->ConnectedSince(id).has_value();
+    if (!has_no_file && !membership.Find(id)->is_learner) ++silent;
+  }
+  for (const auto& [id, file] : others_) tally.different += file.is_same ? 0 : 1;
+  tally.has_quorum = 2 * silent < membership.configuration().voters().size();
+  return tally;
 }
 
-std::string StaleFile::mark() const {
+std::string StaleFile::hash() const {
   const std::lock_guard lock(mutex_);
-  return mark_;
-}
-
-void StaleFile::set_mark(std::string mark) {
-  const std::lock_guard lock(mutex_);
-  mark_ = std::move(mark);
+  return hash_;
 }
 
 }  // namespace server

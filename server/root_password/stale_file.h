@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// stale_file.h: finds out whether this member's file has a former password of root, and whether the
-// files of all voters have that same one. One such file is a slip, and all of them are a decision.
+// stale_file.h: decides whether the password in this member's file may replace root's. It compares
+// the file with root's former passwords, and with the files of the voters (docs/design/auth.md).
 //
 // Threads: one, which may spend seconds on bcrypt. Stop from any.
 
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -19,29 +21,47 @@ namespace server {
 
 class StaleFile {
  public:
+  // kPresent also if root has no password to lose.
+  enum class Password : uint8_t { kPresent, kFormer, kUnknown };
+
   StaleFile(const State* state, const PeerPoll::Parts& peers);
 
-  // True if root has had this password, and has another one now. Other members get the last result.
+  // Takes the file's password. Other members get its hash from now on.
+  void Set(const std::string& password, int bcrypt_cost);
   // Errors: those of a read of the state.
-  absl::StatusOr<bool> Check(const std::string& password);
-  // Requires: the last Check has returned true.
-  bool AllVotersAgree(bool may_decide_alone);
+  absl::StatusOr<Password> Classify();
+  // `was_edited`: the password came into the file while this member ran.
+  // Errors: those of Classify; Unavailable if too few voters answer.
+  absl::StatusOr<bool> MayApply(bool was_edited);
 
   void Stop() { poll_.Stop(); }
 
  private:
-  std::string mark() const;
-  void set_mark(std::string mark);
+  struct OtherFile {
+    std::string hash;
+    bool is_same = false;
+  };
+  // The numbers count the other voters.
+  struct Tally {
+    int asked = 0;
+    int same = 0;
+    int different = 0;
+    bool has_quorum = false;
+  };
+
+  Tally AskVoters();
+  std::string hash() const;
 
   const State* const state_;
-  const uint64_t self_;
-  // The inputs of the last Check, because bcrypt is slow.
+  const PeerTransport* const peers_;
   std::string password_;
+  // The last result of Classify, and root's hash at that time, because bcrypt is slow.
+  std::optional<Password> kind_;
   std::string present_hash_;
+  // The last answers, by member. A different file still counts after its member has gone.
+  std::map<uint64_t, OtherFile> others_;
   mutable std::mutex mutex_;
-  // Names the step from the present password to the former one. It does not help to guess either,
-  // because it hides their salts. Empty if the file is not stale. Guarded by mutex_.
-  std::string mark_;
+  std::string hash_;  // of password_, and empty before Set; guarded by mutex_
   PeerPoll poll_;
 };
 

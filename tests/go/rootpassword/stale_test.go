@@ -3,13 +3,18 @@
 package rootpassword
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
-const stale = "the file has a former password"
+const (
+	stale    = "the file has a former password"
+	outvoted = "the files of other voters have another password"
+)
 
 // rotated has changed only the file of the first member to the second password.
 func rotated(t *testing.T, members int) *scene {
@@ -59,9 +64,54 @@ func TestTheFilesOfAllVotersBringThePasswordBack(t *testing.T) {
 	s.runsSoon(asFirst + " get key")
 }
 
-func TestTheFileOfTheOnlyMemberBringsThePasswordBack(t *testing.T) {
+func TestTheOnlyMemberKnowsItsFileIsStale(t *testing.T) {
 	s := rotated(t, 1)
 	s.restartWithFlag()
+	s.servesAndWarns(s.Member(0))
+}
+
+// restartWith changes the file while the member is down.
+func (s *scene) restartWith(member *launcher.Member, password string) {
+	must.Succeed(s, member.Stop())
+	s.write(member, password)
+	must.Succeed(s, member.Restart("--root-password-file="+s.file(member)))
+}
+
+// The cluster knows as little of a password that was replaced before format 7.
+func TestOneFileDoesNotBringAForgottenPasswordBack(t *testing.T) {
+	s := newScene(t, 3)
+	s.run("user add root:" + first)
+	for i := range 16 {
+		s.input = fmt.Sprintf("other%d\nother%d\n", i, i)
+		s.run("user passwd root")
+	}
+	s.restartWith(s.Member(1), second)
+	s.restartWith(s.Member(2), first)
+	s.run(asSecond + " get key")
+	s.logs(s.Member(2), 1, outvoted)
+
+	// Only a voter without a file is left to ask.
+	must.Succeed(s, s.Member(1).Stop())
+	s.runsSoon(asSecond + " put key value")
+	time.Sleep(3 * time.Second)
+	s.run(asSecond + " get key")
+}
+
+func TestMostFilesSetANewPasswordInARollingRestart(t *testing.T) {
+	s := newScene(t, 3)
+	s.restartWithFlag()
+	s.restartWith(s.Member(2), second)
+	s.isGuarded()
+	s.restartWith(s.Member(1), second)
+	s.run(asSecond + " get key")
+}
+
+func TestTheOnlyFileReplacesALostPasswordWhileAVoterIsDown(t *testing.T) {
+	s := newScene(t, 3)
+	s.run("user add root:lost")
+	s.run("auth enable")
+	must.Succeed(s, s.Member(2).Stop())
+	s.restartWith(s.Member(0), first)
 	s.isGuarded()
 }
 
