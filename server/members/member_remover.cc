@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -28,6 +29,7 @@ constexpr base::Duration kRemovalTimeout = std::chrono::seconds(5);
 constexpr base::Duration kVoterPatience = std::chrono::seconds(3);
 constexpr base::Duration kStartPatience = std::chrono::seconds(30);
 constexpr base::Duration kLearnerPatience = std::chrono::minutes(10);
+constexpr base::Duration kQuorumWarningPause = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -111,7 +113,27 @@ bool MemberRemover::CatchUp() const {
   return outcome->get_future().get() == raft::ReadOutcome::kReady;
 }
 
+void MemberRemover::WarnOfLostQuorum() {
+  if (parts_.replica->status().leader != raft::kNobody) return next_warning_.reset();
+  const base::TimePoint now = parts_.clock->Now();
+  if (!next_warning_) next_warning_ = now + kVoterPatience;
+  if (now < *next_warning_) return;
+  const Membership membership = parts_.state->membership();
+  std::vector<std::string> absent;
+  for (const auto& [id, member] : membership.members) {
+    if (!member.is_learner && !parts_.connected(id)) absent.push_back(member.name);
+  }
+  const size_t voters = membership.configuration().voters().size();
+  if (absent.empty() || 2 * absent.size() < voters) return;
+  next_warning_ = now + kQuorumWarningPause;
+  LOG(WARNING) << "no quorum absent=" << base::Quoted(absl::StrJoin(absent, ", "))
+               << " action=\"start them again with their data, which loses nothing (in the chart: "
+               << "members=" << voters << "). To scale down, run --remove-unlisted-members or "
+               << "the chart's hook before they stop\"";
+}
+
 void MemberRemover::RunOnce() {
+  WarnOfLostQuorum();
   if (!current_since_) {
     if (!CatchUp()) return;
     current_since_ = parts_.clock->Now();

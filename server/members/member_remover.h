@@ -59,12 +59,16 @@ class MemberRemover {
   void RemoveUnlisted(const datum::peer::RemoveUnlistedRequest& request,
                       const rpc::UnaryDone& done) const;
   bool CatchUp() const;
+  // Names the way out of a scale-down that has skipped the removal.
+  void WarnOfLostQuorum();
 
   const WantedMembers wanted_;
   const Parts parts_;
   // When the state was first known to be current.
   std::optional<base::TimePoint> current_since_;
   bool starts_ = true;
+  // Empty while there is a leader.
+  std::optional<base::TimePoint> next_warning_;
   std::map<uint64_t, base::TimePoint> absent_since_;
 };
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -194,6 +195,20 @@ absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
   return absl::OkStatus();
 }
 
+// Silence may hide a running cluster. But a restore needs no removal, and a hook in Kubernetes also
+// runs before a first install and before a repair. The hook of chart 0.3 has no flag that says so.
+absl::Status JudgeSilence(const Config& config, const std::string& cause) {
+  const bool is_in_kubernetes = std::ranges::any_of(
+      config.auto_members, [](const std::string& one) { return absl::StrContains(one, ".svc."); });
+  if (config.initial_cluster_state == "existing" ||
+      (config.restore.id.empty() && !is_in_kubernetes)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("nothing was removed: ", cause, ". Keep all members running"));
+  }
+  LOG(WARNING) << "nothing removed cause=" << base::Quoted(cause);
+  return absl::OkStatus();
+}
+
 bool HostExists(const std::string& url) {
   const absl::StatusOr<HostPort> parsed = ParseUrl(url);
   return parsed.ok() && (parsed->is_file() || !Resolve(parsed->HostName()).empty());
@@ -228,14 +243,12 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
   const UrlsByName asked = WithSuccessors(list, wanted);
   if (std::ranges::none_of(
           asked, [](const auto& one) { return std::ranges::any_of(one.second, HostExists); })) {
-    LOG(INFO) << "nothing to remove cause=\"no member's name resolves\"";
-    return absl::OkStatus();
+    return JudgeSilence(config, "no member's name resolves");
   }
   const absl::StatusOr<TlsContexts> tls = LoadTls(config);
   // A restore is how a cluster gets its first certificates for members.
   if (!tls.ok() && !config.restore.id.empty()) {
-    LOG(WARNING) << "nothing removed error=" << base::Quoted(tls.status().message());
-    return absl::OkStatus();
+    return JudgeSilence(config, std::string(tls.status().message()));
   }
   RETURN_IF_ERROR(tls.status());
   const base::SystemClock clock;
@@ -247,9 +260,8 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
     if (seen.cluster_id != 0 || sight.cluster_id == 0) sight = std::move(seen);
     if (sight.cluster_id == 0) {
       if (clock.Now() < since + kSilencePatience) continue;
-      LOG(WARNING) << "nothing removed cause=\"no member with data answers\" errors="
-                   << base::Quoted(absl::StrJoin(sight.errors, "; "));
-      return absl::OkStatus();
+      sight.errors.insert(sight.errors.begin(), "no member with data answers");
+      return JudgeSilence(config, absl::StrJoin(sight.errors, "; "));
     }
     const absl::Status fits = CheckFlagsFit(sight, list, wanted, &listed);
     if (absl::IsInvalidArgument(fits)) return RefuseFlags(sight, fits);

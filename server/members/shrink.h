@@ -13,8 +13,8 @@
 
 namespace server {
 
-// It must not block the change that would mend a broken cluster. So it fails only if it has seen
-// unlisted members, and either its flags do not fit their cluster, or the quorum needs them.
+// Fails if there are unlisted members, and either its flags do not fit their cluster, or the quorum
+// needs them. Fails also if nobody answers, unless that could block an install or a repair.
 // Errors: FailedPrecondition; Cancelled.
 absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& stop_asked);
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chart's names and values, under `helm template`."""
 
+import re
 import shutil
 import tempfile
 import unittest
@@ -139,6 +140,37 @@ class RenderTest(unittest.TestCase):
         for values in ("image.tag=0.2.0", "scaleDownJob.enabled=false",
                        "members=1,standby.of=s3://a"):
             self.assertEqual(of_kind(render(values), "Job"), [])
+
+    def running(self, ready, *values):
+        """A copy of the chart whose lookups find three voters with these values."""
+        chart = shutil.copytree(CHART, self.work / "running", dirs_exist_ok=True)
+        live = render(*values)["StatefulSet/datum"] | {"status": {"readyReplicas": ready}}
+        (chart / "datum").write_text(yaml.safe_dump(live))
+        for file in (chart / "templates").iterdir():
+            file.write_text(re.sub(r'lookup "apps/v1" "StatefulSet" \S+ (\S*\.set)',
+                                   r"$.Files.Get \1 | fromYaml", file.read_text()))
+        return chart
+
+    def test_scale_down_without_hook_keeps_the_quorum(self):
+        off, chart = "scaleDownJob.enabled=false", self.running(3)
+        with refused("from 3 members to 1 would lose the quorum"):
+            render(off, "members=1", chart=chart)
+        render(off, "members=2", chart=chart)
+        render(off, "members=1,restore.id=a,restore.from=members", chart=chart)
+        render(off, "members=1", chart=self.running(1))
+
+    def test_ready_voters_must_answer_the_hook(self):
+        restore = "restore.id=a,restore.from=members"
+        strict = {"pre-upgrade": True, "pre-rollback": False}
+        lenient = {"pre-upgrade,pre-rollback": False}
+        for live, values, hooks in (
+                ([3], "members=1", strict), ([3, restore], f"members=1,{restore}", strict),
+                ([0], "members=1", lenient), ([3], f"members=1,{restore}", lenient),
+                ([3], "members=3", {"pre-rollback": False})):
+            jobs = of_kind(render(values, chart=self.running(*live)), "Job")
+            self.assertEqual(hooks, {
+                job["metadata"]["annotations"]["helm.sh/hook"]:
+                    "--initial-cluster-state=existing" in flags_of(job) for job in jobs})
 
     def test_values_of_other_charts_get_advice(self):
         for path, advice in yaml.safe_load((CHART / "foreign-values.yaml").read_text()).items():

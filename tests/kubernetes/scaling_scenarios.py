@@ -31,6 +31,8 @@ def scale_back(release: Release) -> None:
     with refused("scale-down"):
         release.upgrade("members=1")
     assert any("quorum" in log.read_text() for log in release.home.glob("*scale-down*.log"))
+    # The hook has known that pods are ready, so silence would have stopped it too.
+    assert "--initial-cluster-state=existing" in release.sh("kubectl get jobs -o yaml")
     release.writer.await_writes()
     release.bring_up("datum-0")
     release.check(3)
@@ -44,8 +46,12 @@ def scale_without_hook(release: Release) -> None:
     release.check(5)
     release.upgrade("members=3")
     release.check(3)
-    release.upgrade("members=1")
+    with refused("would lose the quorum"):
+        release.upgrade("members=1")
+    release.sh('helm upgrade datum "$CHART" --reuse-values --no-hooks '
+               "--set members=1,scaleDownJob.enabled=true")
     until("two pods are gone", lambda: len(release.pods()) == 1)
+    until("the last pod names the way out", lambda: "members=3" in release.log("datum-0"))
     release.upgrade("members=3")
     release.check(3, downtime=True)
 

@@ -53,6 +53,27 @@ without the values that chart 0.2.0 lacks: (.Values.a).b is empty if there is no
 {{- toYaml $cluster }}
 {{- end }}
 
+{{/*
+The number of ready voters, if this upgrade lowers `members` and begins no restore. Otherwise it is
+empty, as always under `helm template`.
+*/}}
+{{- define "datum.readyBeforeScaleDown" -}}
+{{- $cluster := include "datum.cluster" . | fromYaml }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $cluster.voters.set }}
+{{- if and (gt (int .spec.replicas) (int $.Values.members)) (not (include "datum.newRestoreId" (list $cluster .))) }}
+{{- int (.status).readyReplicas }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* restore.id, unless the pods have it already. It takes the cluster and the live StatefulSet. */}}
+{{- define "datum.newRestoreId" -}}
+{{- $id := (first .).restoreId }}
+{{- if not (contains (print "--restore-id=" $id | quote) (toJson (last .).spec.template.spec.containers)) }}
+{{- $id }}
+{{- end }}
+{{- end }}
+
 {{/* A text or an integer. Helm would print a million from a file of values as 1e+06. */}}
 {{- define "datum.text" -}}
 {{- if kindIs "float64" . }}{{ int64 . }}{{ else if not (kindIs "invalid" .) }}{{ . }}{{ end }}

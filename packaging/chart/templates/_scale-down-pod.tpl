@@ -1,5 +1,10 @@
-{{/* The hook's pod. Argo CD also runs it before the first sync, so it needs no other object. */}}
+{{/*
+The hook's pod, from a list of the chart's context and whether a member must answer. Argo CD also
+runs it before the first sync, so it needs no other object.
+*/}}
 {{- define "datum.scaleDownPod" -}}
+{{- $needsAnswer := last . }}
+{{- with first . }}
 {{- $cluster := include "datum.cluster" . | fromYaml }}
 {{- $job := .Values.scaleDownJob | default dict }}
 {{- /* A mesh's ordinary sidecar never ends. Without any, the pod may not reach the members. */}}
@@ -25,6 +30,9 @@ spec:
         - --initial-cluster={{ concat $cluster.voters.members $cluster.readers.members | join "," }}
         - --initial-cluster-token={{ $cluster.token }}
         - --auto-members={{ $cluster.patterns }}
+        {{- if $needsAnswer }}
+        - --initial-cluster-state=existing
+        {{- end }}
         {{- range .Values.extraArgs }}
         {{- if hasPrefix "--initial-cluster-token=" . }}
         - {{ quote . }}
@@ -44,4 +52,5 @@ spec:
     - name: peer-tls
       secret: {secretName: {{ quote . }}, optional: true}
   {{- end }}
+{{- end }}
 {{- end }}

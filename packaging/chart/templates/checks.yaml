@@ -58,7 +58,7 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $cluster.voters.set }}
 {{- $containers := toJson .spec.template.spec.containers }}
 {{- $peerUrl := printf "%s://$(POD_NAME).%s:2380" $cluster.peer.scheme $cluster.voters.domain }}
-{{- $restores := and $cluster.restoreId (not (contains (print "--restore-id=" $cluster.restoreId | quote) $containers)) }}
+{{- $restores := include "datum.newRestoreId" (list $cluster .) }}
 {{- if not (or $restores (contains $peerUrl $containers)) }}
 {{- $faults = append $faults "TLS for peers and clusterDomain change the peer URLs. Also set a new restore.id, and restore.from=members." }}
 {{- end }}
@@ -68,6 +68,11 @@
 {{- $resizes := not (has (int .spec.replicas) (list 0 (int $.Values.members))) }}
 {{- if and $resizes (not $restores) (or $cluster.imageIsOld (not (contains "ETCD_AUTO_MEMBERS" $containers))) }}
 {{- $faults = append $faults "Upgrade the chart and the image first, and change members afterwards." }}
+{{- end }}
+{{- /* A pod is not ready if its member was removed by hand, or has never joined. */}}
+{{- $ready := include "datum.readyBeforeScaleDown" $ | int }}
+{{- if and (eq (toString ($.Values.scaleDownJob).enabled) "false") (le (mul 2 $.Values.members) $ready) }}
+{{- $faults = append $faults (printf "Going from %d members to %d would lose the quorum. Set scaleDownJob.enabled=true." $ready (int $.Values.members)) }}
 {{- end }}
 {{- else }}
 {{- if and .Release.IsUpgrade (not (contains "/charts/" .Template.BasePath)) }}

@@ -59,6 +59,22 @@ func TestScalingDownWithoutTheHookKeepsTheQuorum(t *testing.T) {
 	}
 }
 
+func TestTheLastOfThreeNamesAWayOutThatLosesNothing(t *testing.T) {
+	const advice = `no quorum absent="p[12], p[12]" action="start them again.*members=3`
+	s := startSet(t, 3, auto)
+	s.stop(0)
+	s.put("p0 lacks this")
+	s.stop(2, 1)
+	s.size = 1
+	s.start(0)
+	s.said(0, advice)
+	s.size = 3
+	s.start(1, 2)
+	s.whole()
+	s.scale(1)
+	s.has("p0 lacks this")
+}
+
 func TestRestartsAndAStopOfAllRemoveNobody(t *testing.T) {
 	s := startSet(t, 5, auto)
 	s.roll()

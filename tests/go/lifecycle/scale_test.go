@@ -104,16 +104,38 @@ func TestShrinkingIsRefusedIfTheRestWouldHaveNoQuorum(t *testing.T) {
 	}
 }
 
+// shrinkWith returns the output and the exit code.
+func shrinkWith(flags []string, variables ...string) (string, int) {
+	command := exec.Command(os.Getenv("DATUM_SERVER"), append(flags, "--remove-unlisted-members")...)
+	command.Env = append(os.Environ(), variables...)
+	said, _ := command.CombinedOutput()
+	return string(said), command.ProcessState.ExitCode()
+}
+
+func TestShrinkingFailsIfNobodyAnswers(t *testing.T) {
+	const pods = "--auto-members=http://*.datum-members.shop.svc.cluster.local:2380"
+	for name, one := range map[string]struct {
+		code  int
+		flags []string
+	}{
+		"by hand":              {1, []string{auto}},
+		"before a restore":     {0, []string{auto, "--restore-id=new"}},
+		"hook":                 {0, []string{pods}},
+		"hook with ready pods": {1, []string{pods, "--restore-id=old", "--initial-cluster-state=existing"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			said, code := shrinkWith(append(one.flags, newSet(t, 1).list()))
+			if code != one.code || !strings.Contains(said, "no member with data answers") {
+				t.Errorf("exit code %d, want %d: %s", code, one.code, said)
+			}
+		})
+	}
+}
+
 func TestShrinkingIsRefusedIfItsFlagsDoNotFit(t *testing.T) {
 	s := startSet(t, 3, auto)
 	all, token := s.list(), "--initial-cluster-token="+s.home
 	s.size = 2
-	shrink := func(flags []string, variables ...string) (string, int) {
-		command := exec.Command(os.Getenv("DATUM_SERVER"), append(flags, "--remove-unlisted-members")...)
-		command.Env = append(os.Environ(), variables...)
-		said, _ := command.CombinedOutput()
-		return string(said), command.ProcessState.ExitCode()
-	}
 	for _, slip := range []struct {
 		cause string
 		flags []string
@@ -123,17 +145,17 @@ func TestShrinkingIsRefusedIfItsFlagsDoNotFit(t *testing.T) {
 		{"differs for p2", []string{"--auto-members=" + s.pods[0].PeerURL, token, s.list()}},
 		{"wrong URL for p2", []string{auto, token, s.list() + ",p2=" + s.pods[5].PeerURL}},
 	} {
-		if said, code := shrink(slip.flags); code != 1 || !strings.Contains(said, slip.cause) {
+		if said, code := shrinkWith(slip.flags); code != 1 || !strings.Contains(said, slip.cause) {
 			t.Errorf("exit code %d, want 1 and %q: %s", code, slip.cause, said)
 		}
-		if said, code := shrink(slip.flags, "ETCD_RESTORE_ID=new"); code != 0 {
+		if said, code := shrinkWith(slip.flags, "ETCD_RESTORE_ID=new"); code != 0 {
 			t.Errorf("a restore is blocked: %s", said)
 		}
 		if voters, _ := s.count(); voters != 3 {
 			t.Fatalf("%s: %d voters are left", slip.cause, voters)
 		}
 	}
-	if said, code := shrink([]string{auto, all}); code != 0 {
+	if said, code := shrinkWith([]string{auto, all}); code != 0 {
 		t.Errorf("a change of the token alone is blocked: %s", said)
 	}
 }
