@@ -21,6 +21,7 @@ namespace {
 
 constexpr char kBackupFolder[] = "backups/";
 constexpr char kManifestSuffix[] = ".manifest";
+constexpr char kHiddenSuffix[] = ".provisional";
 constexpr char kDataSuffix[] = ".data";
 // pins/FIRST_LINK-TIME-RANDOM
 constexpr char kPinFolder[] = "pins/";
@@ -53,12 +54,14 @@ absl::StatusOr<uint64_t> FirstPinned(ObjectStore* store, int64_t now_ms) {
   return first;
 }
 
-absl::Status DeleteBackupsBefore(ObjectStore* store, uint64_t first_link, std::string_view suffix) {
+absl::Status DeleteBackupsBefore(ObjectStore* store, uint64_t first_link,
+                                 const std::vector<std::string_view>& suffixes) {
   ASSIGN_OR_RETURN(const auto objects, store->List(kBackupFolder, "", kListedMax));
   std::vector<std::string> names;
   for (const ListedObject& object : objects) {
     const uint64_t number = NumberIn(object.name, 0);
-    if (number != 0 && number < first_link && object.name.ends_with(suffix))
+    const auto ends_name = [&](std::string_view suffix) { return object.name.ends_with(suffix); };
+    if (number != 0 && number < first_link && std::ranges::any_of(suffixes, ends_name))
       names.push_back(object.name);
   }
   return store->Delete(names);
@@ -115,7 +118,7 @@ absl::Status Catalog::Refresh() {
   std::vector<Manifest> backups;
   std::vector<absl::Status> faults;
   for (const ListedObject& object : objects) {
-    if (!object.name.ends_with(kManifestSuffix)) continue;
+    if (!object.name.ends_with(kManifestSuffix) && !object.name.ends_with(kHiddenSuffix)) continue;
     absl::StatusOr<Manifest> backup = ManifestOf(object.name);
     // It has expired meanwhile.
     if (absl::IsNotFound(backup.status())) continue;
@@ -152,7 +155,8 @@ absl::Status Catalog::RefreshPinned(Pin* pin) {
 }
 
 absl::Status Catalog::Add(const Manifest& backup) {
-  const absl::Status created = store_->Create(backup.name() + kManifestSuffix, Seal(backup));
+  const absl::Status created = store_->Create(
+      backup.name() + (backup.hidden() ? kHiddenSuffix : kManifestSuffix), Seal(backup));
   // Nobody else has this name.
   if (!absl::IsAlreadyExists(created)) RETURN_IF_ERROR(created);
   return Refresh();
@@ -168,10 +172,10 @@ absl::Status Catalog::Expire(int64_t keep_from_ms, int64_t now_ms) {
   }
   if (first_kept == 0) return absl::OkStatus();
   // A recovery pins before it reads the manifests. So it misses these, or the second look sees it.
-  RETURN_IF_ERROR(DeleteBackupsBefore(store_, first_kept, kManifestSuffix));
+  RETURN_IF_ERROR(DeleteBackupsBefore(store_, first_kept, {kManifestSuffix, kHiddenSuffix}));
   ASSIGN_OR_RETURN(pinned, FirstPinned(store_, now_ms));
   first_kept = std::min(first_kept, pinned);
-  RETURN_IF_ERROR(DeleteBackupsBefore(store_, first_kept, kDataSuffix));
+  RETURN_IF_ERROR(DeleteBackupsBefore(store_, first_kept, {kDataSuffix}));
   RETURN_IF_ERROR(DeleteLinksBefore(store_, first_kept));
   return Refresh();
 }

@@ -14,6 +14,8 @@
 namespace server::archive {
 namespace {
 
+using datum::archive::Unasked;
+
 constexpr int kFormerOwnersMax = 16;
 constexpr int kAbandonedMax = 32;
 
@@ -31,12 +33,30 @@ uint32_t LastConsented(const Link& link) {
   return HasConsent(link) ? link.timeline() : link.unasked().consented();
 }
 
+const auto& DisplacedOf(const Link& link) {
+  return (HasConsent(link) ? Unasked::default_instance() : link.unasked()).displaced();
+}
+
+// What the next timeline without consent inherits.
+Unasked WithoutSilentOwner(const Link& link) {
+  Unasked unasked;
+  unasked.set_timeline_id(link.timeline_id());
+  unasked.set_consented(LastConsented(link));
+  *unasked.mutable_displaced() = DisplacedOf(link);
+  return unasked;
+}
+
 // Each later object repeats the record, so it keeps only what a fence needs.
+Owner Shortened(const Owner& owner) {
+  Owner shortened;
+  shortened.set_cluster_id(owner.cluster_id());
+  shortened.set_history(owner.history());
+  *shortened.mutable_directories() = owner.directories();
+  return shortened;
+}
+
 void AddFormerOwner(const Owner& owner, Link* link) {
-  Owner* const former = link->add_former_owners();
-  former->set_cluster_id(owner.cluster_id());
-  former->set_history(owner.history());
-  *former->mutable_directories() = owner.directories();
+  *link->add_former_owners() = Shortened(owner);
   if (link->former_owners_size() > kFormerOwnersMax)
     link->mutable_former_owners()->DeleteSubrange(0, 1);
 }
@@ -88,7 +108,14 @@ bool WasOwner(const Link& link, const Owner& cluster) {
     return IsSameHistory(other, cluster) || ShareADirectory(other, cluster);
   };
   return !is_kin(link.owner()) && !(IsProvisional(link) && is_kin(link.unasked().silent())) &&
+         std::ranges::none_of(DisplacedOf(link), is_kin, &Unasked::Displaced::owner) &&
          std::ranges::any_of(link.former_owners(), is_kin);
+}
+
+bool WasDisplaced(const Link& link, const Owner& cluster, uint32_t timeline) {
+  return std::ranges::any_of(DisplacedOf(link), [&](const Unasked::Displaced& displaced) {
+    return displaced.timeline() == timeline && IsSameHistory(displaced.owner(), cluster);
+  });
 }
 
 bool IsProvisional(const Link& link) { return !HasConsent(link) && link.unasked().has_silent(); }
@@ -112,13 +139,32 @@ void BeginRun(const Point& start, Link* link) {
   link->clear_handed_over();
 }
 
+void ReplaceSilentOwner(bool has_consented, Link* link) {
+  if (!IsProvisional(*link)) return;
+  Unasked unasked = WithoutSilentOwner(*link);
+  unasked.set_consented(link->timeline());
+  if (has_consented || base::Planted("address-is-consent")) {
+    AddFormerOwner(link->unasked().silent(), link);
+  } else {
+    Unasked::Displaced* const displaced = unasked.add_displaced();
+    *displaced->mutable_owner() = Shortened(link->unasked().silent());
+    displaced->set_timeline(link->unasked().silent_timeline());
+    if (unasked.displaced_size() > kFormerOwnersMax)
+      unasked.mutable_displaced()->DeleteSubrange(0, 1);
+  }
+  *link->mutable_unasked() = std::move(unasked);
+}
+
 void ConfirmTimeline(Link* link) {
+  for (const auto& displaced : DisplacedOf(*link)) AddFormerOwner(displaced.owner(), link);
   if (IsProvisional(*link)) AddFormerOwner(link->unasked().silent(), link);
-  link->clear_unasked();
+  // The empty record says that the link still has the refusals of earlier timelines.
+  if (link->has_unasked()) link->mutable_unasked()->Clear();
 }
 
 void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
   ConfirmTimeline(link);
+  link->clear_unasked();
   if (link->has_owner()) AddFormerOwner(link->owner(), link);
   link->clear_refused();
   NextTimeline(owner, start, link);
@@ -127,8 +173,7 @@ void BeginTimeline(const Owner& owner, const Point& start, Link* link) {
 void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link) {
   if (base::Planted("silence-is-consent")) return BeginTimeline(owner, start, link);
   if (!IsProvisional(*link)) {
-    datum::archive::Unasked unasked;
-    unasked.set_consented(LastConsented(*link));
+    Unasked unasked = WithoutSilentOwner(*link);
     *unasked.mutable_silent() = link->owner();
     unasked.set_silent_timeline(link->timeline());
     *unasked.mutable_silent_end() = link->end();
@@ -138,15 +183,15 @@ void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link
   NextTimeline(owner, start, link);
 }
 
-void EndProvisionalTimeline(const Owner& owner, const Point& start, Link* link) {
-  for (uint32_t ended = link->unasked().silent_timeline(); ended < link->timeline();) {
+void TakeTimelineBack(const Owner& owner, uint32_t own, const Point& start, Link* link) {
+  for (uint32_t ended = own; ended < link->timeline();) {
     link->add_abandoned(++ended);
     if (link->abandoned_size() > kAbandonedMax)
       link->mutable_abandoned()->erase(link->abandoned().begin());
   }
-  const uint32_t consented = LastConsented(*link);
-  link->clear_unasked();
-  link->mutable_unasked()->set_consented(consented);
+  *link->mutable_unasked() = WithoutSilentOwner(*link);
+  auto* const displaced = link->mutable_unasked()->mutable_displaced();
+  while (!displaced->empty() && displaced->rbegin()->timeline() >= own) displaced->RemoveLast();
   NextTimeline(owner, start, link);
   // The moments of the silence cannot be restored.
   link->set_gaps(1);

@@ -33,6 +33,10 @@ bool ShareADirectory(const Owner& a, const Owner& b);
 bool ShareASeat(const Owner& a, const Owner& b);
 bool WasOwner(const Link& link, const Owner& cluster);
 
+// True if `cluster` has lost `timeline` to a restore on its addresses, and no operator has
+// confirmed that since.
+bool WasDisplaced(const Link& link, const Owner& cluster, uint32_t timeline);
+
 // True if `asker` has had its turn.
 bool WasRefused(const Link& link, uint64_t asker);
 
@@ -47,10 +51,14 @@ bool MayLoad(const Manifest& backup, const Link& last, const Link& head);
 void BeginRun(const Point& start, Link* link);
 void BeginTimeline(const Owner& owner, const Point& start, Link* link);
 void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link);
-// For the silent owner. Requires: IsProvisional.
-void EndProvisionalTimeline(const Owner& owner, const Point& start, Link* link);
+// For a silent or displaced owner. Abandons the timelines after `own`.
+void TakeTimelineBack(const Owner& owner, uint32_t own, const Point& start, Link* link);
 
-// Gives consent to the link's timeline, and so fences a silent owner.
+// Makes a provisional timeline one that standbys follow. The silent owner is fenced if it has
+// consented, and otherwise displaced.
+void ReplaceSilentOwner(bool has_consented, Link* link);
+
+// Gives consent to the link's timeline, and so fences the silent and the displaced owners.
 void ConfirmTimeline(Link* link);
 
 enum class Answer { kNone, kHandedOver };

@@ -40,7 +40,7 @@ const Manifest* BackupArchiver::NewestOf(const Link& head) const {
 
 bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& recipients) const {
   const Manifest* const newest = NewestOf(head);
-  if (is_requested_ || newest == nullptr ||
+  if (is_requested_ || newest == nullptr || (newest->hidden() && !IsProvisional(head)) ||
       !std::ranges::equal(newest->recipients(), RecipientTexts(recipients)))
     return true;
   // A backup from the future shows that a clock was wrong. It must not delay the next one.
@@ -150,6 +150,8 @@ absl::Status BackupArchiver::BackUp(const Link& head,
   }
   if (newest.timeline_id() != head.timeline_id()) return store_->Delete({{DataName(backup)}});
   backup.set_last_link(newest.number());
+  // A standby of release 0.3 loads the newest backup that it can read, whoever has written it.
+  backup.set_hidden(IsProvisional(newest) && backup.format() < store::kFormatOfAncestry);
   RETURN_IF_ERROR(catalog_.Add(backup));
   is_requested_ = false;
   LOG(INFO) << "archive backup written name=" << backup.name()

@@ -47,34 +47,39 @@ std::optional<uint32_t> LogArchiver::OwnCrc(raft::Index index) const {
   return CrcOf(*own->front());
 }
 
-bool LogArchiver::Lacks(const Point& end, std::optional<uint32_t> crc, bool is_current) const {
-  const raft::Index index(end.index());
+LogArchiver::LogEnd LogArchiver::EndOf(Standing standing) const {
+  if (standing == Standing::kOwner) {
+    return {head().timeline(), head().end(),
+            head().has_entry_crc() ? std::optional(head().entry_crc()) : std::nullopt};
+  }
+  const auto& unasked = head().unasked();
+  return {unasked.silent_timeline(), unasked.silent_end(),
+          unasked.has_silent_crc() ? std::optional(unasked.silent_crc()) : std::nullopt};
+}
+
+bool LogArchiver::Lacks(const LogEnd& end, bool is_current) const {
+  const auto& [timeline, point, crc] = end;
+  const raft::Index index(point.index());
   // A leader has all entries that were committed up to its term.
   const raft::NodeStatus node = source_.status();
   if (Leads(node) && index > node.last_index &&
-      (end.term() < node.term.value() || HasWaited(kGapPatience)))
+      (point.term() < node.term.value() || HasWaited(kGapPatience)))
     return true;
   if (index > source_.machine->applied().index) return is_current;
   if (!crc.has_value()) return false;
   const std::optional<uint32_t> own = OwnCrc(index);
   if (own == crc) own_entry_ = {index, *crc};
-  return own.has_value() && own != crc;
+  return own.has_value() ? own != crc : records_.HasFork(head(), timeline);
 }
 
 Facts LogArchiver::Gather(bool is_current) const {
   Facts facts = source_.ReadFacts();
   facts.had_archive = records_.HadArchive(facts.ancestry);
   facts.has_seen_archive = owned_.number() != 0;
+  if (owned_in_.second == source_.status().term) facts.timeline_of_term = owned_in_.first;
   const Standing found = StandingOf(head(), facts.cluster);
-  const auto& unasked = head().unasked();
-  if (found == Standing::kOwner) {
-    facts.has_forked = Lacks(
-        head().end(), head().has_entry_crc() ? std::optional(head().entry_crc()) : std::nullopt,
-        is_current);
-  } else if (found == Standing::kSilentOwner) {
-    facts.has_forked = Lacks(
-        unasked.silent_end(),
-        unasked.has_silent_crc() ? std::optional(unasked.silent_crc()) : std::nullopt, is_current);
+  if (found == Standing::kOwner || found == Standing::kSilentOwner) {
+    facts.has_forked = Lacks(EndOf(found), is_current);
   } else if (found == Standing::kCopy) {
     facts.asker += facts.cluster.seat(0);
   } else if (head().has_unasked()) {
@@ -85,6 +90,7 @@ Facts LogArchiver::Gather(bool is_current) const {
 }
 
 absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
+  const raft::LogPosition applied = source_.machine->applied();
   RETURN_IF_ERROR(Look());
   if (std::exchange(seen_, head().number()) != head().number())
     seen_at_ = due_since_ = source_.clock->Now();
@@ -92,6 +98,13 @@ absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
   const Facts facts = Gather();
   const bool owns = CheckOwnership(head(), facts).ok();
   if (head().number() != 0) owned_ = owns ? head() : Link();
+  if (owns) owned_in_ = {head().timeline(), applied.term};
+  if (facts.has_forked) {
+    // A deposed leader also lacks entries, so only a different entry is proof.
+    const LogEnd end = EndOf(StandingOf(head(), facts.cluster));
+    if (applied.index.value() >= end.point.index())
+      RETURN_IF_ERROR(records_.NoteFork(head(), end.timeline));
+  }
   if (absl::IsAborted(advanced)) return true;
   RETURN_IF_ERROR(advanced);
   // A drain must add no entries.
@@ -113,17 +126,22 @@ absl::Status LogArchiver::Advance(Turn turn) {
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const Move move, Decide(head(), facts, Order::kNone));
-  if (move == Move::kConfirm && !chain_.is_broken()) {
+  if (move == Move::kReplace && !chain_.is_broken()) {
     Link link = chain_.Next();
-    ConfirmTimeline(&link);
+    ReplaceSilentOwner(HasConsentOf(link.unasked().silent(), facts), &link);
     RETURN_IF_ERROR(chain_.Append(std::move(link)));
   }
   if (found == Standing::kOwner) return Continue(node, turn);
   if (!Leads(node) && !HasWaited(found == Standing::kEmpty ? kFollowerPatience : kLongPatience))
     return absl::OkStatus();
   // Only a member that has reached the end of its old timeline can tell a fork.
-  if (move == Move::kTakeBack && applied.index.value() < head().unasked().silent_end().index())
+  if (found == Standing::kSilentOwner && applied.index.value() < EndOf(found).point.index())
     return absl::OkStatus();
+  if (found == Standing::kStranger && move == Move::kTakeBack) {
+    // A member that was paused may not know yet that its quorum is gone.
+    RETURN_IF_ERROR(source_.mark_log());
+    if (source_.machine->applied().term != node.term) return absl::OkStatus();
+  }
   return Begin(move, facts, Order::kNone);
 }
 
@@ -166,8 +184,13 @@ absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
     return AppendGap(std::move(link), applied, absl::DataLossError("the archive is empty"));
   if (move == Move::kAskAndStandIn) {
     BeginProvisionalTimeline(facts.cluster, applied, &link);
+    if (const Owner& silent = link.unasked().silent(); Replaces(facts, silent))
+      ReplaceSilentOwner(HasConsentOf(silent, facts), &link);
   } else if (move == Move::kTakeBack) {
-    EndProvisionalTimeline(facts.cluster, applied, &link);
+    const bool is_silent = StandingOf(head(), facts.cluster) == Standing::kSilentOwner;
+    TakeTimelineBack(facts.cluster,
+                     is_silent ? link.unasked().silent_timeline() : facts.timeline_of_term, applied,
+                     &link);
   } else {
     BeginTimeline(facts.cluster, applied, &link);
   }
@@ -220,6 +243,8 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   }
   const Point& end = head().end();
   if (applied.index() < end.index()) return absl::OkStatus();
+  // The member may have applied the archive's last index only after the decision.
+  if (Lacks(EndOf(Standing::kOwner), /*is_current=*/false)) return CheckOwner();
   if (damaged_run_ == head().run_id())
     return AppendGap(chain_.Next(), applied, absl::DataLossError("the archive has lost an object"));
   const base::TimePoint now = source_.clock->Now();

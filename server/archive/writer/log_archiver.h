@@ -58,7 +58,14 @@ class LogArchiver {
  private:
   // `is_current`: this member has applied all that was committed before the last look.
   Facts Gather(bool is_current = false) const;
-  bool Lacks(const Point& end, std::optional<uint32_t> crc, bool is_current) const;
+  // Where the log of the owner, or of the silent owner, ends in the archive.
+  struct LogEnd {
+    uint32_t timeline = 0;
+    Point point;
+    std::optional<uint32_t> crc;
+  };
+  LogEnd EndOf(Standing standing) const;
+  bool Lacks(const LogEnd& end, bool is_current) const;
 
   absl::Status Advance(Turn turn);
   absl::Status Begin(Move move, const Facts& facts, Order order);
@@ -86,6 +93,8 @@ class LogArchiver {
   Records records_;
   // The last head that this process has seen, if it was this cluster's.
   Link owned_;
+  // The last timeline that this process has seen the cluster own, and the applied term of then.
+  std::pair<uint32_t, raft::Term> owned_in_;
   std::atomic<uint64_t> damaged_run_ = 0;
   base::Duration upload_time_{};
   // The index and the checksum of an applied entry. It can be large, so it is read only once.

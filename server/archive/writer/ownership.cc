@@ -16,9 +16,49 @@ absl::Status Refusal(const Parts&... parts) {
   return absl::FailedPreconditionError(absl::StrCat(parts...));
 }
 
-// True if an operator has restored this cluster in the place of `owner`: on the addresses of its
-// quorum, or on one of them with the consent of its members. A copied disk has the owner's member
-// list and history too, so neither is enough.
+absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
+  // A cluster asks once. Otherwise a trial restore would step in at each hiccup of the owner.
+  const bool may_ask = !WasRefused(head, facts.asker);
+  switch (StandingOf(head, facts.cluster)) {
+    case Standing::kEmpty:
+      if (facts.has_seen_archive) return Move::kMend;
+      if (!facts.had_archive) return Move::kTake;
+      break;
+    case Standing::kOwner:
+      if (facts.has_forked) break;
+      // A cluster from --restore-from gets its members one by one.
+      return IsProvisional(head) && !head.is_question() && Replaces(facts, head.unasked().silent())
+                 ? Move::kReplace
+                 : Move::kContinue;
+    case Standing::kSilentOwner:
+      // After a hand-over, this cluster has nothing more to archive.
+      if (!facts.has_forked && !facts.is_fenced) return Move::kTakeBack;
+      break;
+    case Standing::kCopy:
+      if (may_ask) return Move::kAskAndStandIn;
+      break;
+    case Standing::kStranger:
+      // One leader has led all the time, so the restore cannot have had this cluster's addresses.
+      // Old disks that are put back begin a new term.
+      if (!facts.is_fenced && WasDisplaced(head, facts.cluster, facts.timeline_of_term))
+        return Move::kTakeBack;
+      if (facts.lineage.timeline_id() != head.timeline_id()) break;
+      if (facts.lineage.forced()) return Move::kTake;
+      if (may_ask) return Move::kAskAndStandIn;
+      break;
+    case Standing::kFormerOwner:
+      break;
+  }
+  return CheckOwnership(head, facts);
+}
+
+}  // namespace
+
+bool HasConsentOf(const Owner& owner, const Facts& facts) {
+  return std::ranges::count(facts.ancestry.replaced(), owner.history()) > 0;
+}
+
+// A copied disk has the owner's member list and history too, so neither is enough.
 bool Replaces(const Facts& facts, const Owner& owner) {
   const Owner& cluster = facts.cluster;
   if (IsSameHistory(cluster, owner) || ShareADirectory(cluster, owner)) return false;
@@ -32,44 +72,9 @@ bool Replaces(const Facts& facts, const Owner& owner) {
   if (2 * taken > owner.voters_size()) return true;
   const bool has_only_defaults =
       owner.sole_voter() != 0 && owner.seat().empty() && cluster.seat().empty();
-  return std::ranges::count(facts.ancestry.replaced(), owner.history()) > 0 &&
+  return HasConsentOf(owner, facts) &&
          (taken > 0 || ShareASeat(cluster, owner) || has_only_defaults);
 }
-
-absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
-  // A cluster asks once. Otherwise a trial restore would step in at each hiccup of the owner.
-  const bool may_ask = !WasRefused(head, facts.asker);
-  switch (StandingOf(head, facts.cluster)) {
-    case Standing::kEmpty:
-      if (facts.has_seen_archive) return Move::kMend;
-      if (!facts.had_archive) return Move::kTake;
-      break;
-    case Standing::kOwner:
-      if (facts.has_forked) break;
-      // A cluster from --restore-from gets its members one by one.
-      return IsProvisional(head) && !head.is_question() && Replaces(facts, head.unasked().silent())
-                 ? Move::kConfirm
-                 : Move::kContinue;
-    case Standing::kSilentOwner:
-      // After a hand-over, this cluster has nothing more to archive.
-      if (!facts.has_forked && !facts.is_fenced) return Move::kTakeBack;
-      break;
-    case Standing::kCopy:
-      if (may_ask) return Move::kAskAndStandIn;
-      break;
-    case Standing::kStranger:
-      if (facts.lineage.timeline_id() != head.timeline_id()) break;
-      if (facts.lineage.forced()) return Move::kTake;
-      if (!may_ask) break;
-      return !IsProvisional(head) && Replaces(facts, head.owner()) ? Move::kAskAndTake
-                                                                   : Move::kAskAndStandIn;
-    case Standing::kFormerOwner:
-      break;
-  }
-  return CheckOwnership(head, facts);
-}
-
-}  // namespace
 
 Standing StandingOf(const Link& head, const Owner& cluster) {
   if (head.number() == 0) return Standing::kEmpty;
@@ -82,11 +87,14 @@ Standing StandingOf(const Link& head, const Owner& cluster) {
 
 absl::Status CheckOwnership(const Link& head, const Facts& facts) {
   if (facts.has_forked) {
-    return Refusal(
-        "the archive has entries that this cluster lacks, as if one of them came from copied "
-        "disks. Give the copy another --archive-url. If the archive has the right data, restore "
-        "it. "
-        "If this cluster has, run `datumctl archive claim --force`");
+    const bool is_silent = StandingOf(head, facts.cluster) == Standing::kSilentOwner;
+    return Refusal("the archive has entries that this cluster lacks, up to ",
+                   MomentText(is_silent ? head.unasked().silent_end() : head.end()),
+                   ". If this cluster's disks have gone back, save its new writes with `datumctl "
+                   "snapshot save`, stop it, and run `datumctl archive restore --timeline=",
+                   is_silent ? head.unasked().silent_timeline() : head.timeline(),
+                   "` with a bump. If a second cluster runs on copied disks, give the copy another "
+                   "--archive-url. `datumctl archive claim --force` goes on without those entries");
   }
   const std::string owner = base::Hex(head.owner().cluster_id());
   switch (StandingOf(head, facts.cluster)) {

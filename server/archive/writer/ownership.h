@@ -44,6 +44,8 @@ struct Facts {
   // The cluster had an archive at this URL, and this process has seen it there.
   bool had_archive = false;
   bool has_seen_archive = false;
+  // The timeline that this process has seen the cluster own in the present Raft term, or 0.
+  uint32_t timeline_of_term = 0;
 };
 
 enum class Move {
@@ -51,12 +53,21 @@ enum class Move {
   // Goes on after a gap, in an archive that has vanished.
   kMend,
   kConfirm,
+  // Calls ReplaceSilentOwner.
+  kReplace,
   // These begin a timeline. The last two do so only if the owner no longer takes writes.
   kTake,
   kTakeBack,
   kAskAndTake,
   kAskAndStandIn,
 };
+
+// True if the members of `owner` have run the restore that has made this cluster.
+bool HasConsentOf(const Owner& owner, const Facts& facts);
+
+// True if an operator has restored this cluster in the place of `owner`: on the addresses of its
+// quorum, or on one of them with its consent.
+bool Replaces(const Facts& facts, const Owner& owner);
 
 Standing StandingOf(const Link& head, const Owner& cluster);
 

@@ -32,21 +32,25 @@ Records::Records(RecordsOptions options, std::string data_dir_uuid, ObjectStore*
     : options_(std::move(options)), data_dir_uuid_(std::move(data_dir_uuid)), store_(store) {
   // A restore replaces the data beside the file.
   const absl::StatusOr<LastUrl> last = ReadLastUrl(options_.data_dir + kUrlFile);
-  if (last.ok() && last->data_dir_uuid() == data_dir_uuid_) last_url_ = last->url();
+  if (!last.ok() || last->data_dir_uuid() != data_dir_uuid_) return;
+  last_url_ = last->url();
+  fork_ = last->fork();
 }
 
 bool Records::HadArchive(const store::Ancestry& ancestry) const {
   return last_url_.has_value() ? *last_url_ == options_.url : ancestry.archive_id() != 0;
 }
 
-absl::Status Records::NoteUrl() {
-  if (last_url_ == options_.url) return absl::OkStatus();
+absl::Status Records::WriteFile(uint64_t fork) {
+  if (last_url_ == options_.url && fork_ == fork) return absl::OkStatus();
   LastUrl last;
   last.set_data_dir_uuid(data_dir_uuid_);
   last.set_url(options_.url);
+  last.set_fork(fork);
   base::PosixFileSystem files;
   RETURN_IF_ERROR(base::ReplaceFile(&files, options_.data_dir + kUrlFile, Seal(last)).status());
   last_url_ = options_.url;
+  fork_ = fork;
   return absl::OkStatus();
 }
 
@@ -62,7 +66,7 @@ absl::Status Records::Update(const Link& head, const Facts& facts, bool leads) {
   if (std::exchange(run_id_, head.run_id()) != head.run_id()) noted_.clear();
   for (const std::string& id : options_.restore_ids) RETURN_IF_ERROR(NoteRestore(id));
   for (const std::string& id : facts.ancestry.restore_ids()) RETURN_IF_ERROR(NoteRestore(id));
-  RETURN_IF_ERROR(NoteUrl());
+  RETURN_IF_ERROR(WriteFile(fork_));
   // While the URL changes, members have different archives.
   if (!leads) return absl::OkStatus();
   const auto learn = [&](store::Ancestry* ancestry) {

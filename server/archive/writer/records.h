@@ -39,17 +39,26 @@ class Records {
   // False for a history's first archive, and if this member has got a new URL.
   bool HadArchive(const store::Ancestry& ancestry) const;
 
+  // Remembers that a timeline has another log, because the entry that shows this may be released.
+  absl::Status NoteFork(const Link& head, uint32_t timeline) {
+    return WriteFile(head.archive_id() + timeline);
+  }
+  bool HasFork(const Link& head, uint32_t timeline) const {
+    return fork_ == head.archive_id() + timeline;
+  }
+
   // Writes what is missing. Requires: the cluster owns the archive.
   absl::Status Update(const Link& head, const Facts& facts, bool leads);
 
  private:
-  absl::Status NoteUrl();
+  absl::Status WriteFile(uint64_t fork);
   absl::Status NoteRestore(const std::string& restore_id);
 
   const RecordsOptions options_;
   const std::string data_dir_uuid_;
   ObjectStore* const store_;
   std::optional<std::string> last_url_;
+  uint64_t fork_ = 0;
   // The names that this run has got. After a gap, the archive may have lost them.
   uint64_t run_id_ = 0;
   std::set<std::string> noted_;

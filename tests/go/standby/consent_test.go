@@ -34,6 +34,63 @@ func TestStagingDoesNotReplaceAProductionThatIsCutOff(t *testing.T) {
 	}
 }
 
+func TestStagingWithProductionsHostNamesDoesNotFenceIt(t *testing.T) {
+	production, standby := startSites(t, 1)
+	production.putArchived("production")
+	production.unmount()
+	// Only the member list gets production's address, so one network is enough.
+	staging := production.beside(func(_ *launcher.Cluster, m *launcher.Member) error {
+		peer := production.Member(0).PeerURL
+		production.says("Restored", "archive", "restore", standby.url(), "--name="+m.Name, "--data-dir="+m.DataDir(),
+			"--initial-cluster="+m.Name+"="+peer, "--initial-advertise-peer-urls="+peer)
+		return nil
+	})
+	staging.putArchived("staging")
+	standby.awaitsValue("staging")
+
+	production.mount()
+	staging.awaits("belongs to another cluster", "archive", "status")
+	production.put("later")
+	standby.awaitsValue("later")
+}
+
+func TestTheAdviceForADiskThatHasGoneBackLeadsToTheArchivedData(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	primary.putArchived("old")
+	member, old := primary.Member(0), filepath.Join(t.TempDir(), "old")
+	must.Succeed(t, member.Pause())
+	must.Succeed(t, copyDirectory(member.DataDir(), old))
+	must.Succeed(t, member.Resume())
+	primary.putArchived("newest")
+	primary.lose()
+	must.Succeed(t, copyDirectory(old+"/.", member.DataDir()))
+	must.Succeed(t, member.Restart())
+	primary.awaits("OK", "put", "key", "forked")
+	primary.awaits("archive restore --timeline=1", "archive", "status")
+	primary.refuses("gone back", "archive", "claim")
+
+	primary.lose()
+	must.Succeed(t, primary.fromArchive("--timeline=1", bump, compacted)(primary.Cluster, member))
+	must.Succeed(t, member.Restart())
+	primary.says("key\nnewest", "get", "key")
+	primary.says("OK", "put", "key", "restored")
+	standby.awaitsValue("restored")
+}
+
+func TestAReplacedPrimaryOnAnEmptyMountPointIsFencedWhenTheShareIsBack(t *testing.T) {
+	primary, standby := startSites(t, 1)
+	primary.putArchived("1")
+	must.Succeed(t, primary.Member(0).Kill9())
+	standby.says("Promoted", "standby", "promote")
+	primary.unmount()
+	must.Succeed(t, os.Mkdir(primary.link, 0o700))
+	must.Succeed(t, primary.Member(0).Restart())
+	primary.awaits("a standby may have taken over", "archive", "status")
+	primary.unmount()
+	primary.mount()
+	primary.awaits("is fenced", "put", "key", "late")
+}
+
 func TestAClaimMakesARestoreElsewhereThePrimary(t *testing.T) {
 	old, standby := startSites(t, 1)
 	old.unmount()

@@ -3,10 +3,13 @@
 // A generated operator clones disks, restores staging and production, unmounts the archive, causes
 // outages and claims. Writers and restores are real, under virtual time. The rules:
 //
-//   * Only a claim, or a restore in its place, fences a cluster or moves the standby to other data.
+//   * Only a claim fences a cluster.
+//   * Only a claim, or a restore on production's addresses, moves the standby to other data.
+//   * Old disks that are put back report an error, and leave the archive alone.
 //   * A cluster never begins a second archive at its URL by itself.
 //   * A bump lands above each revision that the archive has had.
-//   * When the faults end, production archives again, and the standby follows it.
+//   * When the faults end, production archives again, and the standby follows it. That needs a
+//     claim only if staging has had its addresses, and production has restarted.
 //
 // DATUM_SEEDS=N runs more sequences.
 
@@ -40,7 +43,9 @@ struct Site {
   bool is_cut_off = false;
   bool is_unmounted = false;
   bool has_archived = false;
-  // A claim or a restore has replaced a cluster since this one began.
+  // Since its faults were last mended.
+  bool has_restarted = false;
+  // A claim has replaced a cluster since this one began.
   bool may_be_fenced = false;
   // What lies below the mount point.
   std::map<std::string, std::string> local_objects;
@@ -87,7 +92,7 @@ class Story {
 
   void Operate(Site& site) {
     if (site.cluster == nullptr) return;
-    switch (random_.Below(12)) {
+    switch (random_.Below(13)) {
       case 0:
         Note("clone", site);
         Add(std::make_unique<TestCluster>(site.cluster.get(), NewUrl())).may_be_fenced =
@@ -105,19 +110,28 @@ class Story {
         if (!site.has_archived) return;
         Note(site.is_unmounted ? "mount" : "unmount", site);
         site.is_unmounted = !site.is_unmounted;
-        if (random_.Below(2) == 0) site.member().Reboot();
+        if (random_.Below(2) == 0) Restart(site);
         return;
       case 5:
         return Claim(site);
       case 6:
         return RestoreProduction();
+      case 7:
+        return RestoreTwin();
       default:
         Note("write", site);
         site.cluster->Commit("put { key: 'key' }");
     }
   }
 
+  void Restart(Site& site) {
+    Note("restart", site);
+    site.member().Reboot();
+    site.has_restarted = true;
+  }
+
   void Choose(Site& site) {
+    twin_ = nullptr;
     for (Site& other : sites_) other.may_be_fenced = &other != &site;
     production_ = &site;
   }
@@ -162,9 +176,30 @@ class Story {
     if (url != lost.cluster->own_urls[0]) return;
     Site* const restored = Restore(url);
     if (restored == nullptr) return Require(false, "production cannot be restored");
-    lost.cluster = nullptr;
-    Choose(*restored);
+    lost.is_cut_off = true;
+    production_ = restored;
     Settle();
+    if (random_.Below(2) == 0) PutBack(lost);
+    lost.cluster = nullptr;
+  }
+
+  void PutBack(Site& old) {
+    Restart(old);
+    old.is_cut_off = false;
+    production_->is_cut_off = true;
+    const uint64_t before = head_.number();
+    for (int i = 0; i < 3; ++i) Tick(old);
+    Require(head_.number() == before && !old.member().Step().ok(), "old disks pass for production");
+  }
+
+  // Staging has production's host names in another network, and starts during an outage.
+  void RestoreTwin() {
+    Settle();
+    Note("cut off for a twin", *production_);
+    production_->is_cut_off = true;
+    twin_ = Restore(production_->member().machine->membership().members[0].peer_urls(0));
+    if (twin_ == nullptr) return Require(false, "staging cannot be restored");
+    for (int i = 0; i < 3; ++i) Tick(*twin_);
   }
 
   void LetOthersAnswer(const Site& asker) {
@@ -223,8 +258,8 @@ class Story {
     if (newest.run_id() == standby_.run_id() || newest.run_id() != head_.run_id() ||
         !MayLoad(newest, standby_, head_))
       return;
-    Require(founders_[newest.timeline_id()] == production_,
-            "the standby has moved without consent");
+    const Site* const founder = founders_[newest.timeline_id()];
+    Require(founder == production_ || founder == twin_, "the standby has moved without consent");
     standby_ = head_;
   }
 
@@ -233,7 +268,14 @@ class Story {
     Note("mend", site);
     site.is_cut_off = site.is_unmounted = false;
     site.cluster->Commit("put { key: 'key' }");
-    for (int i = 0; i < 6; ++i) Tick(site);
+    Tick(site);
+    if (twin_ != nullptr && site.has_restarted && !site.member().log->CheckOwner().ok()) {
+      Require(site.member().log->Claim(/*force=*/true).ok(), "a forced claim has failed");
+      Choose(site);
+    }
+    twin_ = nullptr;
+    site.has_restarted = false;
+    for (int i = 0; i < 5; ++i) Tick(site);
     Require(
         founders_[standby_.timeline_id()] == &site &&
             standby_.end().revision() == site.member().machine->revision(),
@@ -245,6 +287,7 @@ class Story {
   World world_;
   std::deque<Site> sites_;
   Site* production_ = nullptr;
+  Site* twin_ = nullptr;
   std::map<uint64_t, const Site*> founders_;
   Link head_;
   Link standby_;
@@ -268,6 +311,7 @@ TEST(OperatorModelTest, NoSlipBreaksARule) { EXPECT_EQ(FirstBrokenRule(), ""); }
 
 TEST(OperatorModelTest, PlantedBugsAreFound) {
   for (const auto& [bug, rule] : {std::pair("silence-is-consent", "without consent"),
+                                  std::pair("address-is-consent", "fenced without consent"),
                                   std::pair("clone-is-owner", "two clusters write"),
                                   std::pair("bump-from-the-moment", "a bump is too low")}) {
     base::PlantedCanary() = bug;

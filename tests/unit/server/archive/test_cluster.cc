@@ -178,6 +178,11 @@ TestCluster::TestCluster(TestCluster* original, const std::string& url)
   Commit(raft::EntryKind::kLeaderStart, "");
 }
 
+void TestCluster::Elect() {
+  term = raft::Term(term.value() + 1);
+  Commit(raft::EntryKind::kLeaderStart, "");
+}
+
 void TestCluster::Commit(raft::EntryKind kind, std::string command) {
   entries.push_back(
       std::make_shared<raft::Entry>(raft::Entry{.term = term,

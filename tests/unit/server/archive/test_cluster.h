@@ -102,6 +102,9 @@ class TestCluster {
   // One member, on a copy of the disk of the first member of `original`.
   TestCluster(TestCluster* original, const std::string& url);
 
+  // Begins the next term.
+  void Elect();
+
   void Commit(raft::EntryKind kind, std::string command);
   // Each takes a millisecond.
   void Commit(etcdserverpb::InternalRaftRequest request);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
@@ -24,6 +25,29 @@ class WriterTest : public Archived {
                   .status(),
               absl::OkStatus());
     return restored.data_dir;
+  }
+
+  // On the addresses of `cluster_`.
+  std::string RestoreInPlace() {
+    RestoreOptions options = {.data_dir = world_.NewPath(),
+                              .initial_advertise_peer_urls = {"http://a1:2380"}};
+    options.name = "a1";
+    options.initial_cluster = "a1=http://a1:2380,a2=http://a2:2380,a3=http://a3:2380";
+    Restored restored;
+    EXPECT_EQ(RestoreDirectory({.store = &world_.store}, options, &restored).status(),
+              absl::OkStatus());
+    return restored.data_dir;
+  }
+
+  // A standby of release 0.3 loads the newest object with this suffix.
+  uint32_t TimelineOfReleasedStandby() {
+    Manifest newest;
+    for (const auto& [name, object] : objects_) {
+      if (!name.ends_with(".manifest")) continue;
+      std::string_view bytes = object;
+      EXPECT_TRUE(Unseal(name, &bytes, &newest).ok());
+    }
+    return newest.timeline();
   }
 
   static void Tick(TestMember& member, int times) {
@@ -170,6 +194,76 @@ TEST_F(WriterTest, ARestoreOnOneOfThreeHostsFencesNobody) {
   TestCluster trial(&world_, restored.data_dir);
   Tick(trial[0], 2);
   EXPECT_TRUE(IsProvisional(Head()));
+}
+
+TEST_F(WriterTest, AnOwnerThatHasKeptItsLeaderTakesTheArchiveBackFromRestoresOnItsAddresses) {
+  Put(2);
+  TestCluster first(&world_, RestoreInPlace());
+  Tick(first[0], 2);
+  TestCluster second(&world_, RestoreInPlace());
+  Tick(second[0], 2);
+  ASSERT_EQ(Head().timeline(), 3U);
+  ASSERT_FALSE(IsProvisional(Head()));
+  Put(2);
+  for (TestCluster* staging : {&first, &second})
+    EXPECT_THAT((*staging)[0].Tick(), Says("belongs to another cluster"));
+  EXPECT_THAT(Head().abandoned(), testing::ElementsAre(2, 3));
+  ExpectWhole(cluster_[0]);
+}
+
+TEST_F(WriterTest, OldDisksLeaveARestoreInTheirPlaceAloneAndAClaimFencesThem) {
+  TestCluster restored(&world_, RestoreInPlace());
+  Tick(restored[0], 2);
+  // This member has run all the time, and the old disks give it a quorum again.
+  cluster_.Elect();
+  EXPECT_THAT(cluster_[0].Tick(), Says("belongs to another cluster"));
+  ASSERT_EQ(restored[0].log->Claim(/*force=*/false), absl::OkStatus());
+  EXPECT_THAT(cluster_[0].Tick(), Says("takes no writes"));
+}
+
+TEST_F(WriterTest, AClaimedRestoreCanBeRepeated) {
+  Put(2);
+  for (const uint32_t timeline : {2, 3}) {
+    Restored restored;
+    ASSERT_TRUE(RestoreDirectory({.store = &world_.store, .target = {.revision = 2, .timeline = 1}},
+                                 {.data_dir = world_.NewPath()}, &restored)
+                    .ok());
+    TestCluster cluster(&world_, restored.data_dir);
+    Tick(cluster[0], 1);
+    EXPECT_EQ(Head().timeline(), timeline);
+    ASSERT_EQ(cluster[0].log->Claim(/*force=*/false), absl::OkStatus());
+  }
+}
+
+TEST_F(WriterTest, AReleasedStandbySeesAProvisionalTimelineOnlyAfterAClaim) {
+  TestCluster staging(&world_, RestoreDirectoryAt(1));
+  Tick(staging[0], 2);
+  ExpectWhole(staging[0]);
+  EXPECT_EQ(TimelineOfReleasedStandby(), 1U);
+  ASSERT_EQ(staging[0].log->Claim(/*force=*/false), absl::OkStatus());
+  Tick(staging[0], 2);
+  EXPECT_EQ(TimelineOfReleasedStandby(), 2U);
+  world_.now += 2 * kTestWindow;
+  Tick(staging[0], 1);
+  for (const auto& [name, bytes] : objects_) EXPECT_FALSE(name.ends_with(".provisional"));
+}
+
+TEST_F(WriterTest, ADiskThatHasGoneBackLeavesTheArchiveAloneAlsoWithoutItsLog) {
+  TestCluster old(&cluster_, "http://a1:2380");
+  Put(3);
+  const uint64_t before = Head().number();
+  for (int i = 0; i < 6; ++i) {
+    old.Commit("put { key: 'other' }");
+    EXPECT_THAT(old[0].Tick(), Says("lacks, up to revision 4 "));
+  }
+  old[0].Release(raft::Index(old.entries.size()));
+  old[0].Reboot();
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(old[0].Tick().ok());
+  EXPECT_EQ(Head().number(), before);
+  ExpectWhole(cluster_[0]);
+  ASSERT_EQ(old[0].log->Claim(/*force=*/true), absl::OkStatus());
+  Tick(old[0], 1);
+  ExpectWhole(old[0]);
 }
 
 TEST_F(WriterTest, OnlyANewUrlBeginsAnotherArchive) {
