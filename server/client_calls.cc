@@ -8,7 +8,6 @@
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
 #include "server/calls/call_path.h"
-#include "server/config/member_list.h"
 #include "server/root_password/required_auth.h"
 
 namespace server {
@@ -70,7 +69,6 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
                         .state = &member->state,
                         .start_tasks = &member->start_tasks,
                         .peers = {&member->peers, &member->dialer, &member->peer_registry},
-                        .lists_others = ListedIn(member->config).value_or(UrlsByName()).size() > 1,
                         .audit = std::bind_front(&ClientCalls::Audit, this)});
 }
 

@@ -37,8 +37,6 @@ class RootKeeper {
     const State* state = nullptr;
     StartTasks* start_tasks = nullptr;
     PeerPoll::Parts peers;
-    // --initial-cluster has other members.
-    bool lists_others = false;
     // Gets each change that was proposed, and how it ended.
     std::function<void(const RootChange&, const absl::Status&)> audit;
   };
