@@ -144,6 +144,7 @@ std::optional<base::Duration> HistoryWatch::Look() {
     const std::lock_guard lock(mutex_);
     *facts_.directory.notes.mutable_rival() = decision->notes.rival();
     *facts_.directory.notes.mutable_rival_voters() = decision->notes.rival_voters();
+    facts_.directory.notes.set_has_forked(decision->notes.has_forked());
   }
   parts_.restart();
   return std::nullopt;

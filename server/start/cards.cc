@@ -94,6 +94,7 @@ Card CardOf(const Facts& facts) {
   card.set_data_dir_uuid(facts.directory.identity.data_dir_uuid());
   *card.mutable_roster() = facts.roster();
   *card.mutable_trail() = facts.directory.trail;
+  card.set_has_forked(facts.directory.notes.has_forked());
   if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
   if (facts.source && facts.source->ok()) card.set_revision((*facts.source)->highest_revision);
   if (facts.running) {

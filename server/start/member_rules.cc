@@ -61,9 +61,15 @@ bool HasForceOrder(const Facts& facts) {
   return facts.flags.force_new_cluster && !facts.directory.identity.forced_new_cluster();
 }
 
+bool DiffersOnlyInTrail(Card self, const Card& rival) {
+  *self.mutable_trail() = rival.trail();
+  self.set_has_forked(rival.has_forked());
+  return AreOneCluster(self, rival);
+}
+
 std::string ConflictText(const Card& self, const Card& rival) {
   const uint64_t id = self.roster().ancestry().id();
-  if (id != 0 && id == rival.roster().ancestry().id()) {
+  if ((id != 0 && id == rival.roster().ancestry().id()) || DiffersOnlyInTrail(self, rival)) {
     return absl::StrCat(
         rival.place().name(), " is on another branch of the history ",
         store::HistoryText(self.roster().ancestry()),
@@ -138,6 +144,7 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
   }
   for (const Side& rival : sides.rivals) {
     Decision decision = YieldingTo(facts, *rival.card, ConflictText(self, *rival.card));
+    if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);
     if (MustYield(sides.own, rival)) return decision;
     // Without the note, this member still counts for a quorum, to which the rival would yield.
     decision.action = Action::kWait;
@@ -203,6 +210,7 @@ Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& 
   Decision decision = Recording(facts);
   decision.notes.clear_rival();
   decision.notes.clear_rival_voters();
+  decision.notes.clear_has_forked();
   decision.event = "member serves again";
   decision.why = "the other cluster has given way";
   return decision;

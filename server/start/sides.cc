@@ -43,6 +43,14 @@ bool HasMemberUnknownTo(const Roster& roster, const Roster& other) {
   });
 }
 
+// A fork that a member has seen stays one when the trails can no longer be compared.
+bool AreOnTwoBranches(const Card& a, const Card& b) {
+  if (a.has_forked() == b.has_forked()) return store::HaveForked(a.trail(), b.trail());
+  const auto [shorter, longer] =
+      std::ranges::minmax(a.trail(), b.trail(), {}, &store::Trail::index);
+  return shorter.terms().empty() || !store::HasAllOf(longer, shorter);
+}
+
 // A force and a promotion declare the parent dead. A restore may only be a trial.
 bool Supersedes(const Ancestry& later, const Ancestry& earlier) {
   return store::HasReplaced(later, earlier) ||
@@ -112,7 +120,7 @@ bool AreOneCluster(const Card& a, const Card& b) {
   if (base::Planted("histories-by-cluster-id")) return true;
   const bool have_ids = first.ancestry().id() != 0 && second.ancestry().id() != 0;
   if (have_ids && first.ancestry().id() != second.ancestry().id()) return false;
-  if (store::HaveForked(a.trail(), b.trail())) return false;
+  if (AreOnTwoBranches(a, b)) return false;
   // Copies of one history that have changed their members are two clusters as well.
   bool share_a_directory = false;
   for (const Roster* roster : {&first, &second}) {

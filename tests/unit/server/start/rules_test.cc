@@ -145,6 +145,19 @@ TEST_F(RulesTest, ALeaderWhoseVotersAreInAnotherClusterIsNoRival) {
   EXPECT_EQ(Decide(facts).action, Action::kOpen);
 }
 
+TEST_F(RulesTest, AForkStaysOneWhenTheTrailsCannotBeComparedAnyMore) {
+  Facts facts = WithMember();
+  facts.directory.trail.set_term(1);
+  facts.directory.trail.set_index(9);
+  store::Trail* const other =
+      facts.answers.emplace(OlderAnswer(0xc, false))[0].response->mutable_card()->mutable_trail();
+  other->set_term(2);
+  other->set_index(5);
+  facts.directory.notes = Decide(facts).notes;
+  other->set_index(10);
+  EXPECT_EQ(Decide(facts).action, Action::kWait);
+}
+
 TEST_F(RulesTest, AFencedClusterIsNoRival) {
   Facts facts = WithMember();
   facts.answers.emplace(OlderAnswer(0xd, false))[0].response->mutable_card()->set_is_fenced(true);
