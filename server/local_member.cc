@@ -171,9 +171,10 @@ void LocalMember::LoadLeases() {
   leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied().index);
 }
 
-void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs) {
+void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner) {
   node.Report(raft::HasCommitted{raft::NodeId(peers.identity().self), EndOf(trail.Get())});
-  node.Report(raft::HasCommitted{raft::NodeId(peer), EndOf(theirs)});
+  // Nobody waits for a learner, because it cannot lead. Only the peer knows whether it is one.
+  if (!is_learner) node.Report(raft::HasCommitted{raft::NodeId(peer), EndOf(theirs)});
 }
 
 // Called after each change of role, term or leader.
@@ -232,6 +233,7 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
           .format = [this] { return storage->directory->format(); },
           .first_state = [this] { return storage->FirstState(); },
           .trail = [this] { return trail.Get(); },
+          .is_learner = [this] { return node.status().is_learner; },
           .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
 }
 

@@ -122,7 +122,7 @@ class LocalMember {
   void EndBecause(const std::string& why);
   void FollowState();
   void LoadLeases();
-  void ReportCommitted(uint64_t peer, const store::Trail& theirs);
+  void ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner);
   // These two run before entries or a snapshot are written. They keep the format of the data
   // directory ahead of the data in it.
   void BookEntries(std::span<const raft::EntryRef> entries);

@@ -87,8 +87,7 @@ bool Core::HasLiveLeader() const {
 bool Core::IsUpToDate(LogPosition last_log) const {
   if (base::Planted("log-up-to-date-dropped")) return true;
   return last_log >= log_.last() && std::ranges::all_of(committed_, [&](const auto& one) {
-           // Nobody waits for a learner, because it cannot lead.
-           return last_log >= one.second || !configuration().IsVoter(one.first);
+           return last_log >= one.second;
          });
 }
 

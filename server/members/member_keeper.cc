@@ -196,7 +196,8 @@ void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus
                << std::chrono::duration_cast<std::chrono::seconds>(now - wait_since_).count()
                << " waiting_for=" << base::Quoted(raft::CommitWaitName(wait_))
                << (missing.empty() ? ""
-                                   : " disconnected=" + base::Quoted(absl::StrJoin(missing, ", ")));
+                                   : " disconnected=" + base::Quoted(absl::StrJoin(missing, ", ")))
+ << (status.abstaining ? " help=\"if half of the voters or more abstain, restart all members with --auto-members, a new --restore-id and --restore-from=members\"" : "");
 }
 
 }  // namespace server

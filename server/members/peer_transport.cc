@@ -29,6 +29,7 @@ constexpr char kUuidName[] = "datum-uuid";
 constexpr char kToUuidName[] = "datum-to-uuid";
 constexpr char kUrlsName[] = "datum-urls";
 constexpr char kTrailField[] = "datum-trail";
+constexpr char kLearnerField[] = "datum-learner";
 
 // Empty if the sender did not send this field.
 std::string FieldOf(const rpc::Call& call, std::string_view name) {
@@ -207,7 +208,7 @@ void PeerTransport::Register(rpc::Registry* registry,
           stream->Finish(status);
           return std::make_unique<Refused>();
         }
-        if (hooks_.accepted) hooks_.accepted(from, trail);
+        if (hooks_.accepted) hooks_.accepted(from, trail, stream->Metadata(kLearnerField).has_value());
         const std::string urls = FieldOf(*stream, kUrlsName);
         if (!urls.empty() && hooks_.learn) {
           hooks_.learn(from, {"", absl::StrSplit(urls, ',', absl::SkipEmpty())});
@@ -264,6 +265,7 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   options.fresh_metadata = [this, id = peer.id] {
     std::map<std::string, std::string> metadata = MetadataFor(id);
     metadata[kTrailField] = absl::BytesToHexString(trail().SerializeAsString());
+    if (hooks_.is_learner && hooks_.is_learner()) metadata[kLearnerField] = "true";
     return metadata;
   };
   return options;

@@ -82,8 +82,9 @@ class PeerTransport final : public raft::Transport {
     std::function<uint64_t()> first_state;
     // The trail of this member. SetPeers must be called after it has got a new term.
     std::function<store::Trail()> trail;
+    std::function<bool()> is_learner;
     // A stream from that member is accepted. No message of it has been received yet.
-    std::function<void(uint64_t from, const store::Trail& trail)> accepted;
+    std::function<void(uint64_t from, const store::Trail& trail, bool is_learner)> accepted;
   };
 
   // `clock` and `dialer` must outlive this object.

@@ -60,9 +60,14 @@ func (s *set) goBack() {
 }
 
 func TestAQuorumThatGoesBackFollowsTheMemberWithTheLaterWrites(t *testing.T) {
-	s := startSet(t, 3)
+	s := startSet(t, 3, auto)
 	s.snapshot(false)
-	s.kill(0, 1, 2)
+	// The copies do not know this voter.
+	s.lose(2)
+	s.start(2)
+	s.whole()
+	s.stop(2)
+	s.kill(0, 1)
 	s.goBack()
 	// The other two stand for election long before p2 does.
 	must.Succeed(t, s.pods[2].Launch(s.list(), "--election-timeout=6000"))
