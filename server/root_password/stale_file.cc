@@ -61,6 +61,7 @@ StaleFile::Tally StaleFile::AskVoters() {
     if (id != peers_->identity().self && (!member.is_learner || member.is_catching_up()))
       asked.insert(id);
   }
+  std::erase_if(others_, [&](const auto& other) { return !asked.contains(other.first); });
   Tally tally;
   size_t silent = 0;
   for (const auto& [id, answer] : poll_.Ask(asked)) {
@@ -74,6 +75,7 @@ StaleFile::Tally StaleFile::AskVoters() {
     // A member that has not opened its data gives the same error, but is not connected.
     const bool has_no_file =
         absl::IsUnimplemented(answer.status()) && peers_->ConnectedSince(id).has_value();
+    if (has_no_file) others_.erase(id);
     if (!has_no_file && !membership.Find(id)->is_learner) ++silent;
   }
   for (const auto& [id, file] : others_) tally.different += file.is_same ? 0 : 1;

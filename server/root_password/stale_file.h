@@ -58,7 +58,7 @@ class StaleFile {
   // The last result of Classify, and root's hash at that time, because bcrypt is slow.
   std::optional<Password> kind_;
   std::string present_hash_;
-  // The last answers, by member. A different file still counts after its member has gone.
+  // The last answers, by member. A different file still counts while its voter is down.
   std::map<uint64_t, OtherFile> others_;
   mutable std::mutex mutex_;
   std::string hash_;  // of password_, and empty before Set; guarded by mutex_

@@ -106,6 +106,17 @@ func TestMostFilesSetANewPasswordInARollingRestart(t *testing.T) {
 	s.run(asSecond + " get key")
 }
 
+func TestAFileThatIsGoneOutvotesNobody(t *testing.T) {
+	s := newScene(t, 3)
+	s.restartWithFlag()
+	s.restartWith(s.Member(0), second)
+	s.logs(s.Member(0), 1, outvoted)
+	for _, member := range s.Members[1:] {
+		must.Succeed(s, member.Restart())
+	}
+	s.runsSoon(asSecond + " get key")
+}
+
 func TestTheOnlyFileReplacesALostPasswordWhileAVoterIsDown(t *testing.T) {
 	s := newScene(t, 3)
 	s.run("user add root:lost")
