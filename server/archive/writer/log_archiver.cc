@@ -12,6 +12,7 @@
 #include "glog/logging.h"
 #include "server/archive/layout/catalog.h"
 #include "server/archive/layout/entries.h"
+#include "store/ancestry/trail.h"
 
 namespace server::archive {
 namespace {
@@ -24,6 +25,19 @@ constexpr base::Duration kLongPatience = seconds(10);
 // Another member may still have the entries that this one lacks.
 constexpr base::Duration kGapPatience = seconds(3);
 constexpr uint64_t kSetUpObjects = 4;
+
+// The mark of an applied entry's term. 0 if the state has none.
+uint64_t MarkOf(const store::KvMachine& machine, uint64_t index) {
+  uint64_t mark = 0;
+  const auto read = [&](const std::shared_ptr<const store::View>& view) {
+    ASSIGN_OR_RETURN(const store::Trail trail, store::ReadTrail(*view->reader));
+    for (const store::Trail::Term& term : trail.terms()) {
+      if (term.first_index() <= index) mark = term.mark();
+    }
+    return absl::OkStatus();
+  };
+  return machine.WithView(read).ok() ? mark : 0;
+}
 
 uint32_t CrcOf(const raft::Entry& entry) {
   return base::Crc32c(entry.command, static_cast<uint32_t>(entry.term.value()));
@@ -66,6 +80,9 @@ bool LogArchiver::Lacks(const LogEnd& end, bool is_current) const {
       (point.term() < node.term.value() || HasWaited(kGapPatience)))
     return true;
   if (index > source_.machine->applied().index) return is_current;
+  // Unlike the entry, its mark stays when the log is released.
+  const uint64_t mark = MarkOf(*source_.machine, point.index());
+  if (mark != 0 && point.mark() != 0 && mark != point.mark()) return true;
   if (!crc.has_value()) return false;
   const std::optional<uint32_t> own = OwnCrc(index);
   if (own == crc) own_entry_ = {index, *crc};
@@ -213,6 +230,7 @@ void LogArchiver::Sign(Link* link) const {
   link->set_writer(source_.member_id);
   link->set_place(chain_.place());
   if (link->run_start() != link->number()) return;
+  link->mutable_end()->set_mark(MarkOf(*source_.machine, link->end().index()));
   if (const auto crc = OwnCrc(raft::Index(link->end().index()))) link->set_entry_crc(*crc);
 }
 
@@ -313,6 +331,7 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
     end->clear_live_bytes();
     link.set_highest_revision(std::max(link.highest_revision(), applied.revision()));
   }
+  end->set_mark(MarkOf(*source_.machine, end->index()));
   if (entries.empty()) return chain_.Append(std::move(link));
   // Only the leader knows that nothing else was committed until now.
   if (!end->has_live_bytes() || !Leads(source_.status())) {

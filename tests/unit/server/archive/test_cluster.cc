@@ -188,6 +188,7 @@ void TestCluster::Commit(raft::EntryKind kind, std::string command) {
       std::make_shared<raft::Entry>(raft::Entry{.term = term,
                                                 .index = raft::Index(entries.size() + 1),
                                                 .kind = kind,
+                                                .publish_id = raft::PublishId(base::EntropySeed()),
                                                 .command = std::move(command)}));
 }
 

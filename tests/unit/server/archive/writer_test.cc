@@ -221,6 +221,21 @@ TEST_F(WriterTest, OldDisksLeaveARestoreInTheirPlaceAloneAndAClaimFencesThem) {
   EXPECT_THAT(cluster_[0].Tick(), Says("takes no writes"));
 }
 
+TEST_F(WriterTest, AMemberThatNeverHadTheArchivesLastEntryFindsTheForkByItsMark) {
+  cluster_.Commit(raft::EntryKind::kFormat, store::EncodeFormat(store::kFormatOfAncestry));
+  cluster_.Elect();
+  Put(1);
+  TestCluster old(&cluster_, "http://a1:2380");
+  Put(3);
+  const uint64_t before = Head().number();
+  old.Elect();
+  for (int i = 0; i < 6; ++i) old.Commit("put { key: 'other' }");
+  old[0].Apply();
+  old[0].Release(raft::Index(old.entries.size()));
+  for (int i = 0; i < 10; ++i) EXPECT_THAT(old[0].Tick(), Says("lacks"));
+  EXPECT_EQ(Head().number(), before);
+}
+
 TEST_F(WriterTest, AClaimedRestoreCanBeRepeated) {
   Put(2);
   for (const uint32_t timeline : {2, 3}) {
