@@ -3,7 +3,9 @@
 #include "server/disk/forced_cluster.h"
 
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/log_values.h"
 #include "base/random.h"
@@ -16,13 +18,18 @@
 namespace server {
 namespace {
 
-// Appends the configuration in which only `self` is a member.
-void AppendConfiguration(raft::NodeId self, raft::Term term, Storage* storage) {
-  datum::membership::MembershipChange change;
-  change.set_keep_only(self.value());
+// Appends the configuration in which this member is the only one, in a new term.
+void AppendConfiguration(const datum::membership::MembershipChange& change, Storage* storage) {
+  const raft::NodeId self(storage->identity().member_id());
+  raft::HardState hard_state = storage->promises->hard_state();
+  hard_state.current_term = hard_state.current_term + 1;
+  hard_state.voted_for.reset();
+  hard_state.abstaining = false;
+  storage->promises->SaveHardState(hard_state);
+  storage->start.last_index = storage->start.last_index + 1;
   auto entry = std::make_shared<raft::Entry>();
-  entry->term = term;
-  entry->index = storage->start.last_index + 1;
+  entry->term = hard_state.current_term;
+  entry->index = storage->start.last_index;
   entry->kind = raft::EntryKind::kConfiguration;
   entry->command =
       raft::EncodeConfigurationCommand(raft::Configuration({self}), change.SerializeAsString());
@@ -40,7 +47,7 @@ void NoteNewRoster(Storage* storage) {
   *roster->mutable_ancestry() =
       store::AncestryIn(identity.cluster_id(), storage->notes().roster().ancestry());
   roster->mutable_ancestry()->set_origin(store::Ancestry::FORCED);
-  roster->set_index(storage->start.last_index.value() + 1);
+  roster->set_index(storage->start.last_index.value());
   store::Member* const self = roster->add_members();
   self->set_id(identity.member_id());
   self->set_name(identity.member_name());
@@ -62,15 +69,12 @@ absl::Status KeepOnlyThisMember(Storage* storage) {
     return absl::OkStatus();
 
   // If the process ends before the entry is durable, the next start with the flag does all again.
-  raft::HardState hard_state = start.hard_state;
-  hard_state.current_term = raft::Term(hard_state.current_term.value() + 1);
-  hard_state.voted_for.reset();
-  hard_state.abstaining = false;
-  storage->promises->SaveHardState(hard_state);
   const uint64_t old_cluster = identity.cluster_id();
   identity.set_cluster_id(base::EntropySeed());
   storage->promises->SaveIdentity(identity);
-  AppendConfiguration(self, hard_state.current_term, storage);
+  datum::membership::MembershipChange change;
+  change.set_keep_only(self.value());
+  AppendConfiguration(change, storage);
   NoteNewRoster(storage);
   LOG(WARNING) << "new cluster forced cluster=" << base::Hex(identity.cluster_id())
                << " old_cluster=" << base::Hex(old_cluster)
@@ -78,11 +82,19 @@ absl::Status KeepOnlyThisMember(Storage* storage) {
   return absl::OkStatus();
 }
 
+void RegisterPeerUrls(const std::vector<std::string>& urls, Storage* storage) {
+  datum::membership::MembershipChange change;
+  change.mutable_update_peer_urls()->set_id(storage->identity().member_id());
+  change.mutable_update_peer_urls()->mutable_peer_urls()->Assign(urls.begin(), urls.end());
+  AppendConfiguration(change, storage);
+}
+
 }  // namespace
 
-absl::Status ForceNewCluster(const Config& config) {
+absl::Status ForceNewCluster(const Config& config, bool has_moved) {
   ASSIGN_OR_RETURN(const auto storage, Storage::Open(config));
   RETURN_IF_ERROR(KeepOnlyThisMember(storage.get()));
+  if (has_moved && storage->start.last_index > raft::Index{}) RegisterPeerUrls(config.initial_advertise_peer_urls, storage.get());
   datum::disk::Identity identity = storage->identity();
   identity.set_forced_new_cluster(true);
   storage->promises->SaveIdentity(identity);

@@ -30,11 +30,10 @@ std::string OrderOf(const Facts& facts) {
 // The registered URLs count if this process answers there. They also count if the flag is gone,
 // unless the original of this copy answers.
 Place OwnPlace(const Facts& facts) {
-  static const auto* const kDefaultUrls = new auto(Config().initial_advertise_peer_urls);
   Place place = PlaceOf(facts.flags.name, facts.flags.initial_advertise_peer_urls);
   const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
   if (self == nullptr) return place;
-  bool is_registered = facts.flags.initial_advertise_peer_urls == *kDefaultUrls;
+  bool is_registered = !HasPeerUrlFlag(facts.flags);
   for (const auto& [name, address, answer] :
        facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>()) {
     if (!answer.ok() || answer->data_dir_uuid() != facts.directory.identity.data_dir_uuid())
@@ -80,6 +79,11 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
 bool HasRestoreOrder(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
+}
+
+bool HasPeerUrlFlag(const Config& flags) {
+  static const auto* const kDefaultUrls = new auto(Config().initial_advertise_peer_urls);
+  return flags.initial_advertise_peer_urls != *kDefaultUrls;
 }
 
 Card CardOf(const Facts& facts) {
@@ -197,8 +201,11 @@ UrlsByName ExpectedMembers(const Facts& facts) {
       if (std::ranges::count(expected[name], url) == 0) expected[name].push_back(url);
     }
   };
-  // Without --auto-members, the list of a running member may be years old.
-  if (!facts.running || !facts.flags.auto_members.empty()) {
+  // Without --auto-members, the list of a running member may be years old. But after a force, only
+  // the list names the members that may have been forced too.
+  const bool is_forced =
+      facts.roster().ancestry().origin() == Ancestry::FORCED && CountVoters(facts.roster()) == 1;
+  if (!facts.running || is_forced || !facts.flags.auto_members.empty()) {
     for (const auto& [name, urls] : facts.listed) add(name, urls);
   }
   if (facts.first_start && !facts.directory.has_member()) {

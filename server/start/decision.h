@@ -69,6 +69,8 @@ struct Decision {
   bool waits_for_restarts = false;
   // kSetAside: the cluster has removed this member.
   bool was_removed = false;
+  // kForce: the member registers the peer URLs of its flags.
+  bool has_moved = false;
 
   Identity identity;
   Notes notes;

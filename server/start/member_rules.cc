@@ -156,6 +156,16 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
 }
 
 // The flag counts at the first start that has it, also if it does nothing there.
+Decision NotingForceFlag(const Facts& facts, const char* why_ignored) {
+  Decision decision = Recording(facts);
+  decision.identity.set_forced_new_cluster(facts.flags.force_new_cluster);
+  if (!facts.flags.force_new_cluster) return decision;
+  decision.event = "flag ignored flag=--force-new-cluster";
+  decision.why = why_ignored;
+  decision.help = "to force it, stop the others, and start this member once without the flag first";
+  return decision;
+}
+
 std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const Side& own) {
   const bool has_flag = facts.flags.force_new_cluster;
   if (has_flag == facts.directory.identity.forced_new_cluster()) return std::nullopt;
@@ -169,15 +179,10 @@ std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const 
   if (has_flag && !is_needless) {
     return Decision{
         .action = Action::kForce,
-        .why = "the server has --force-new-cluster, and no quorum answers that expects it here"};
+        .why = "the server has --force-new-cluster, and no quorum answers that expects it here",
+        .has_moved = !IsRegisteredHere(self) && HasPeerUrlFlag(facts.flags)};
   }
-  Decision decision = Recording(facts);
-  decision.identity.set_forced_new_cluster(has_flag);
-  if (!has_flag) return decision;
-  decision.event = "flag ignored flag=--force-new-cluster";
-  decision.why = "a quorum of the cluster runs";
-  decision.help = "to force it, stop the others, and start this member once without the flag first";
-  return decision;
+  return NotingForceFlag(facts, "a quorum of the cluster runs");
 }
 
 // Silence ends no conflict, because the rival may only restart.
@@ -249,7 +254,13 @@ Decision DecideMember(const Facts& facts) {
     return {is_plain ? Action::kLookForLeader : Action::kLook};
   }
   const Sides sides(self, *facts.answers);
-  if (auto decision = DecideAmong(facts, self, sides)) return *std::move(decision);
+  if (auto decision = DecideAmong(facts, self, sides)) {
+    // Otherwise the flag would act when the rival restarts.
+    if (decision->notes.has_rival() &&
+        facts.flags.force_new_cluster != identity.forced_new_cluster())
+      return NotingForceFlag(facts, "another cluster runs in this one's place");
+    return *std::move(decision);
+  }
   // Without a quorum, listening delays nothing.
   if (IsOnlyVoter(self.roster(), self.member_id()) ||
       (!sides.own.has_quorum && CountVoters(self.roster()) > 0)) {

@@ -25,7 +25,8 @@ void LogSpentFlags(const Facts& facts) {
   LOG_IF(WARNING, !id.empty() && !HasRestoreOrder(facts))
       << "restore already done id=" << id << " help=\"another restore needs a new --restore-id\"";
   LOG_IF(WARNING, facts.flags.force_new_cluster && facts.directory.identity.forced_new_cluster())
-      << "flag ignored flag=--force-new-cluster cause=\"the last start had it too\"";
+      << "flag ignored flag=--force-new-cluster cause=\"the last start had it too\" help=\"to "
+         "force again, start once without the flag first\"";
 }
 
 std::string DeedOf(const Decision& decision) {

@@ -329,3 +329,47 @@ func TestAForceRescuesTheDataOfARemovedMember(t *testing.T) {
 		t.Fatalf("p2 has %q", value)
 	}
 }
+
+func TestOfTwoForcedMembersOneWaitsAlsoWhileTheOtherRestarts(t *testing.T) {
+	s := startSet(t, 3)
+	s.put("kept")
+	s.stop(0, 1, 2)
+	s.flags = []string{"--force-new-cluster"}
+	s.start(0)
+	s.write(0, "forced")
+	s.start(1)
+	s.said(1, yields)
+	s.stop(0)
+	s.wait("does not answer now|data loaded", 1)
+}
+
+func TestMembersThatAreForcedUnawareOfEachOtherDoNotBothServe(t *testing.T) {
+	s := startSet(t, 3)
+	s.put("kept")
+	s.has("kept")
+	s.stop(0, 1, 2)
+	s.flags = []string{"--force-new-cluster"}
+	s.start(0)
+	s.await(0, "/readyz")
+	must.Succeed(t, s.pods[0].Pause())
+	s.start(1)
+	s.await(1, "/readyz")
+	must.Succeed(t, s.pods[0].Resume())
+	must.Happen(t, "one member yields", func() bool {
+		return strings.Contains(s.pods[0].Log()+s.pods[1].Log(), "member does not serve")
+	})
+}
+
+func TestAMemberThatIsForcedAtANewAddressGetsNewMembers(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.write(0, "kept")
+	s.stop(0, 1, 2)
+	s.run("mv", "p0.datum", "p3.datum")
+	list := "--initial-cluster=p0=" + s.pods[3].PeerURL
+	must.Succeed(t, s.pods[3].Launch("--name=p0", "--force-new-cluster", list))
+	s.await(3, "/readyz")
+	must.Succeed(t, s.pods[4].Launch(list+",p4="+s.pods[4].PeerURL))
+	if value := s.read(4)["k"]; value != "kept" {
+		t.Fatalf("p4 has %q", value)
+	}
+}
