@@ -77,7 +77,8 @@ std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
                  .data_dir_uuid = member->storage->identity().data_dir_uuid(),
                  .keep = config.backup.keep,
                  .min_free_bytes = config.min_free_bytes,
-                 .recipients_file = config.backup.recipients_file},
+                 .recipients_file = config.backup.recipients_file,
+                 .number_file = config.data_dir + "/log/last-backup"},
       .interval = config.backup.interval,
       .pace = member->metrics.node().pace()};
   return std::make_unique<ScheduledBackups>(std::move(options), &member->replica, &member->state,

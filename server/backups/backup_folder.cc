@@ -3,13 +3,17 @@
 #include "server/backups/backup_folder.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/text_file.h"
 #include "server/backups/backup_name.h"
 
 namespace server {
@@ -79,6 +83,31 @@ absl::StatusOr<int64_t> BackupFolder::Open() {
   return backups.empty() ? 0 : backups.rbegin()->second.unix_seconds;
 }
 
+// A full data disk must not stop the backups. The next start then keeps one too many.
+void BackupFolder::NoteNumber(uint64_t number) {
+  if (!options_.number_file.empty())
+    base::ReplaceFile(&files_, options_.number_file, absl::StrCat(number)).IgnoreError();
+}
+
+absl::StatusOr<std::string> BackupFolder::KeepLaterBackup() {
+  ASSIGN_OR_RETURN(const auto backups, List(""));
+  const uint64_t newest = backups.empty() ? 0 : backups.rbegin()->first;
+  uint64_t noted = 0;
+  std::string kept;
+  if (absl::SimpleAtoi(base::ReadSmallFile(options_.number_file, 32).value_or(""), &noted) &&
+      noted < newest) {
+    const std::string& path = backups.rbegin()->second.path;
+    kept = path + ".keep";
+    std::error_code error;
+    std::filesystem::create_hard_link(path, kept, error);
+    // Some shares have no links.
+    if (error && error != std::errc::file_exists) RETURN_IF_ERROR(files_.Rename(path, kept));
+    RETURN_IF_ERROR(files_.SyncDirectory(options_.directory));
+  }
+  NoteNumber(newest);
+  return kept;
+}
+
 absl::Status BackupFolder::CheckRoom(uint64_t bytes) const {
   return options_.check_reserve(options_.directory, bytes, options_.min_free_bytes);
 }
@@ -102,6 +131,7 @@ absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
   ASSIGN_OR_RETURN(const auto backups, List(""));
   const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
   ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(options_.recipients_file));
+  NoteNumber(number);
   const BackupName name = {options_.member_name, unix_seconds, owner_, number, !recipients.empty()};
   path_ = absl::StrCat(options_.directory, "/", name.Text());
   ASSIGN_OR_RETURN(file_, BackupFile::Create(path_, recipients));

@@ -42,6 +42,8 @@ struct BackupFolderOptions {
   uint64_t min_free_bytes = 0;
   // Read for each backup, so that keys rotate. Empty: the backups are not encrypted.
   std::string recipients_file;
+  // A file in the data directory, for the number of the last backup. Empty: there is none.
+  std::string number_file;
   // Tests replace it.
   std::function<decltype(CheckReserve)> check_reserve = CheckReserve;
 };
@@ -53,6 +55,11 @@ class BackupFolder {
   // Creates the directory if it is missing, and deletes the unfinished files of this member.
   // Returns the time of its last backup in Unix seconds, or 0 if it has none.
   absl::StatusOr<int64_t> Open();
+
+  // If the data directory has gone back behind the newest backup, that may have the last copy of
+  // the later writes. So it gets a second name, which is never deleted. Returns that path, or
+  // nothing.
+  absl::StatusOr<std::string> KeepLaterBackup();
 
   // The steps of one backup. `left` is the number of bytes that will follow.
   absl::Status Begin(int64_t unix_seconds, uint64_t left);
@@ -84,6 +91,7 @@ class BackupFolder {
   absl::StatusOr<Backups> List(std::string_view suffix);
   // The paths that MakeRoom may delete, the least valuable first.
   absl::StatusOr<std::vector<std::string>> SpareFiles();
+  void NoteNumber(uint64_t number);
   absl::Status CheckRoom(uint64_t bytes) const;
   absl::Status MakeRoom(uint64_t bytes);
 

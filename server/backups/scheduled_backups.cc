@@ -88,11 +88,19 @@ void ScheduledBackups::LogDeleted() {
 
 absl::StatusOr<int64_t> ScheduledBackups::OpenFolder() {
   const auto last = std::make_shared<int64_t>();
-  RETURN_IF_ERROR(disk_.Run(kDiskPatience, [folder = folder_, last]() -> absl::Status {
-    folder->Abandon();
-    ASSIGN_OR_RETURN(*last, folder->Open());
-    return absl::OkStatus();
-  }));
+  const auto kept = std::make_shared<std::string>();
+  RETURN_IF_ERROR(disk_.Run(
+      kDiskPatience, [folder = folder_, last, kept, is_first = !has_resumed_]() -> absl::Status {
+        folder->Abandon();
+        ASSIGN_OR_RETURN(*last, folder->Open());
+        if (!is_first) return absl::OkStatus();
+        ASSIGN_OR_RETURN(*kept, folder->KeepLaterBackup());
+        return absl::OkStatus();
+      }));
+  LOG_IF(ERROR, !kept->empty())
+      << "backup kept path=" << base::Quoted(*kept)
+      << " cause=\"it is newer than the data directory, as if that had gone back\" help=\"restore "
+         "it if the cluster lacks its writes, and otherwise delete it\"";
   return *last;
 }
 

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"datum.dev/tests/must"
@@ -117,4 +118,29 @@ func TestAMemberKeepsTheWritesThatItsQuorumHasLost(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestADiskThatGoesBackDoesNotDeleteTheLaterBackup(t *testing.T) {
+	s := startSet(t, 1, "--backup-dir=saved", "--backup-interval=1s", "--backup-keep=1")
+	twoMore := func() {
+		count := func() int { return strings.Count(s.pods[0].Log(), "backup written") }
+		before := count()
+		must.Happen(t, "two backups", func() bool { return count() >= before+2 })
+		s.stop(0)
+	}
+	twoMore()
+	s.run("cp", "-a", "p0.datum", "snapshot")
+	s.start(0)
+	s.put("later")
+	twoMore()
+	s.lose(0)
+	s.run("mv", "-T", "snapshot", "p0.datum")
+	s.start(0)
+	twoMore()
+	kept := s.files("saved/*.keep")
+	if len(kept) != 1 {
+		t.Fatalf("kept %q", kept)
+	}
+	s.restore("a", kept[0])
+	s.has("later")
 }
