@@ -71,6 +71,7 @@ Driver::Driver(const NodeOptions& options, NodeStart start, const Parts& parts, 
       expire_due_(now + kExpireInterval),
       next_id_(start.boot_count << kCounterBits) {
   status_.self = options_.self;
+  status_.is_learner = core_.configuration().IsLearner(options_.self);
   status_.leader_lost_at = now;
   NoteRole();
   UpdateStatus();
