@@ -108,7 +108,10 @@ bool IsAt(const std::string& name, const Urls& peer_urls, const Place& place) {
 
 bool Claims(const Card& card, const Place& place) {
   return std::ranges::any_of(card.roster().members(), [&](const RosterMember& member) {
-    return member.id() != card.member_id() && IsAt(member.name(), member.peer_urls(), place);
+    // A member publishes its name only after it has joined.
+    const bool lacks_name = member.name().empty() && !member.data_dir_uuid().empty();
+    return member.id() != card.member_id() &&
+           IsAt(lacks_name ? place.name() : member.name(), member.peer_urls(), place);
   });
 }
 

@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "server/start/cards.h"
 #include "server/start/rules.h"
+#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
@@ -156,6 +157,16 @@ TEST_F(RulesTest, AForkStaysOneWhenTheTrailsCannotBeComparedAnyMore) {
   facts.directory.notes = Decide(facts).notes;
   other->set_index(10);
   EXPECT_EQ(Decide(facts).action, Action::kWait);
+}
+
+TEST_F(RulesTest, AMemberIsExpectedOnceItHasJoinedAlsoWithoutAName) {
+  Card card;
+  auto* const added = card.mutable_roster()->add_members();
+  added->set_id(0xb);
+  added->add_peer_urls("http://b:1");
+  EXPECT_FALSE(Claims(card, PlaceOf("b", {"http://b:1"})));
+  added->set_data_dir_uuid("uuid");
+  EXPECT_TRUE(Claims(card, PlaceOf("b", {"http://b:1"})));
 }
 
 TEST_F(RulesTest, AFencedClusterIsNoRival) {
