@@ -228,12 +228,25 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
                 if (book.Learn(from, place)) keeper.OnNews();
               },
           .lost = [this](uint64_t peer) { node.Report(raft::PeerLost{raft::NodeId(peer)}); },
-          .refused = [this](uint64_t, const std::string& why) { keeper.OnRefused(why); },
+          .refused =
+              [this](uint64_t, const std::string& why) {
+                keeper.OnRefused(why);
+                // The stream may be one to a former address.
+                keeper.OnNews();
+              },
           .any_certificate = config.peer_tls.skip_client_san_verification,
           .format = [this] { return storage->directory->format(); },
           .first_state = [this] { return storage->FirstState(); },
           .trail = [this] { return trail.Get(); },
           .is_learner = [this] { return node.status().is_learner; },
+          .peer_urls =
+              [this] {
+                // A new member learns the address of its leader. The state of a follower may be
+                // behind.
+                const raft::NodeStatus status = node.status();
+                if (status.leader != status.self) return std::vector<std::string>();
+                return state.membership().members[status.self.value()].peer_urls;
+              },
           .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
 }
 

@@ -265,6 +265,8 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   options.fresh_metadata = [this, id = peer.id] {
     std::map<std::string, std::string> metadata = MetadataFor(id);
     metadata[kTrailField] = absl::BytesToHexString(trail().SerializeAsString());
+    const auto urls = hooks_.peer_urls ? hooks_.peer_urls() : std::vector<std::string>();
+    if (!urls.empty()) metadata[kUrlsName] = absl::StrJoin(urls, ",");
     if (hooks_.is_learner && hooks_.is_learner()) metadata[kLearnerField] = "true";
     return metadata;
   };
@@ -272,6 +274,7 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
 }
 
 rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent) const {
+  if (peer->former != nullptr && !peer->is_connected()) peer = peer->former.get();
   // Above any batch of usual requests.
   constexpr size_t kLargeBytes = 4 << 20;
   // A large message may wait in the buffers of the network, so nobody knows when it has arrived.
@@ -335,8 +338,16 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
     });
     for (std::shared_ptr<Peer>& peer : opened) {
       std::shared_ptr<Peer>& place = peers_[peer->id];
+      if (place != nullptr && !HasForked(peer->id)) {
+        peer->former = std::exchange(place->former, nullptr);
+        if (place->is_connected()) std::swap(peer->former, place);
+      }
       if (place != nullptr) gone.push_back(place);
       place = std::move(peer);
+    }
+    for (auto& [id, peer] : peers_) {
+      if (peer->former != nullptr && (peer->is_connected() || !peer->former->is_connected()))
+        gone.push_back(std::exchange(peer->former, nullptr));
     }
   }
   for (const std::shared_ptr<Peer>& peer : gone) peer->Close();

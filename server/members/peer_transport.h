@@ -83,6 +83,8 @@ class PeerTransport final : public raft::Transport {
     // The trail of this member. SetPeers must be called after it has got a new term.
     std::function<store::Trail()> trail;
     std::function<bool()> is_learner;
+    // The registered URLs of this member, which may have changed since its start. May return none.
+    std::function<std::vector<std::string>()> peer_urls;
     // A stream from that member is accepted. No message of it has been received yet.
     std::function<void(uint64_t from, const store::Trail& trail, bool is_learner)> accepted;
   };
@@ -147,8 +149,13 @@ class PeerTransport final : public raft::Transport {
     std::once_flag opens_beside;
     std::unique_ptr<rpc::SendStream> beside;
     std::atomic<base::TimePoint> large_until{base::TimePoint::min()};
+    // The open stream to the peer's last address. It carries the messages until the new address
+    // answers, so that the cluster can correct a mistyped one.
+    std::shared_ptr<Peer> former;
 
+    bool is_connected() const { return stream != nullptr && stream->connected(); }
     void Close() {
+      if (former != nullptr) former->Close();
       stream = nullptr;
       beside = nullptr;
     }

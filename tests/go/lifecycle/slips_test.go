@@ -5,6 +5,7 @@ package lifecycle
 import (
 	"context"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -372,4 +373,13 @@ func TestAMemberThatIsForcedAtANewAddressGetsNewMembers(t *testing.T) {
 	if value := s.read(4)["k"]; value != "kept" {
 		t.Fatalf("p4 has %q", value)
 	}
+}
+
+func TestAMistypedPeerUrlCanBeCorrectedInAClusterOfTwo(t *testing.T) {
+	s := startSet(t, 2)
+	id := regexp.MustCompile(`(\w+), started, p1,`).FindStringSubmatch(s.ctl("member", "list"))[1]
+	s.ctl("member", "update", id, "--peer-urls="+s.pods[5].PeerURL)
+	s.said(0, "cannot connect to "+strings.TrimPrefix(s.pods[5].PeerURL, "http://"))
+	s.ctl("member", "update", id, "--peer-urls="+s.pods[1].PeerURL)
+	s.put("corrected")
 }
