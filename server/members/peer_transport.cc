@@ -3,7 +3,6 @@
 #include "server/members/peer_transport.h"
 #include "base/log_values.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -30,6 +29,9 @@ constexpr char kToUuidName[] = "datum-to-uuid";
 constexpr char kUrlsName[] = "datum-urls";
 constexpr char kTrailField[] = "datum-trail";
 constexpr char kLearnerField[] = "datum-learner";
+constexpr char kForkText[] =
+    " have committed different entries, as if disks had gone back to older copies. `datumctl "
+    "inspect DIR` compares the data";
 
 // Empty if the sender did not send this field.
 std::string FieldOf(const rpc::Call& call, std::string_view name) {
@@ -154,16 +156,21 @@ absl::Status PeerTransport::CheckSender(const rpc::Call& call) const {
 absl::Status PeerTransport::CheckTrail(uint64_t from, const store::Trail& theirs) const {
   if (!store::HaveForked(trail(), theirs)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat("members ", base::Hex(from), " and ", base::Hex(identity_.self),
-                   " have committed different entries, as if disks had gone back to older copies. "
-                   "`datumctl inspect DIR` compares the data"));
+      absl::StrCat("members ", base::Hex(from), " and ", base::Hex(identity_.self), kForkText));
 }
 
-bool PeerTransport::HasForked(uint64_t peer) const {
-  std::lock_guard lock(incoming_mutex_);
-  return std::ranges::any_of(incoming_, [&](const auto& one) {
-    return one.second.from == peer && !CheckTrail(peer, one.second.trail).ok();
-  });
+void PeerTransport::EndStreamsFrom(uint64_t peer) const {
+  std::vector<std::weak_ptr<rpc::Stream>> streams;
+  {
+    std::lock_guard lock(incoming_mutex_);
+    for (const auto& [raw, incoming] : incoming_) {
+      if (incoming.from == peer) streams.push_back(incoming.stream);
+    }
+  }
+  for (const auto& open : streams) {
+    if (const auto stream = open.lock())
+      stream->Finish(absl::AbortedError("the trail of this stream is outdated"));
+  }
 }
 
 rpc::UnaryHandler PeerTransport::ForMembers(rpc::UnaryHandler handler) const {
@@ -306,6 +313,8 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) c
   if (changed && !connected)
     LOG(WARNING) << "peer disconnected peer=" << who << " error=" << base::Quoted(why);
   if (connected) return;
+  // The peer's own stream may have its trail from before the fork.
+  if (why.ends_with(kForkText)) EndStreamsFrom(peer->id);
   if (was_up) peer->traffic->disconnects.Add();
   if (was_up && hooks_.lost) hooks_.lost(peer->id);
   if (hooks_.refused) hooks_.refused(peer->id, why);
@@ -318,10 +327,7 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
     std::shared_lock lock(mutex_);
     for (const auto& [id, address] : peers) {
       const auto found = peers_.find(id);
-      // Only a new stream shows the fork to the peer.
-      if (found != peers_.end() && found->second->address.peer_urls == address.peer_urls &&
-          !HasForked(id))
-        continue;
+      if (found != peers_.end() && found->second->address.peer_urls == address.peer_urls) continue;
       opened.push_back(nullptr);
       lock.unlock();
       opened.back() = Open(id, address);
@@ -338,7 +344,7 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
     });
     for (std::shared_ptr<Peer>& peer : opened) {
       std::shared_ptr<Peer>& place = peers_[peer->id];
-      if (place != nullptr && !HasForked(peer->id)) {
+      if (place != nullptr) {
         peer->former = std::exchange(place->former, nullptr);
         if (place->is_connected()) std::swap(peer->former, place);
       }

@@ -181,8 +181,7 @@ class PeerTransport final : public raft::Transport {
   uint64_t first_state() const { return hooks_.first_state ? hooks_.first_state() : 0; }
   store::Trail trail() const { return hooks_.trail ? hooks_.trail() : store::Trail(); }
   absl::Status CheckTrail(uint64_t from, const store::Trail& theirs) const;
-  // True if the trails have forked since that member has connected.
-  bool HasForked(uint64_t peer) const;
+  void EndStreamsFrom(uint64_t peer) const;
   void Report(Peer* peer, bool connected, const std::string& why) const;
   void EndUnwantedStreams();
   void Forget(const rpc::Stream* stream);
