@@ -125,8 +125,9 @@ std::optional<base::Duration> HistoryWatch::Look() {
     return start::Reconsider(facts);
   };
   std::optional<start::Decision> decision = reconsider(connected);
-  // The connected members can show that a rival has no quorum.
-  if (decision && !connected.empty()) decision = reconsider({});
+  // The connected members can show that a rival has no quorum. And a look at a member that was
+  // paused takes so long that the other answers are outdated.
+  if (decision) decision = reconsider({});
   if (!decision) return kWatchPause;
   // It has no quorum, so it takes no writes. A start asks other members, and might open again.
   if (decision->action == start::Action::kWait && decision->notes.has_rival()) {

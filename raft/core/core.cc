@@ -109,9 +109,13 @@ void Core::Receive(Envelope envelope) {
     // Paper 5.1: if a message's term is larger, adopt it and become a follower.
     BecomeFollower(envelope.term, kNobody);
   }
+  // Disks that have gone back elect a second leader for a term. Its first heartbeats can come
+  // before the transport sees the fork.
+  const bool is_second_leader = std::holds_alternative<Heartbeat>(envelope.message) &&
+                                leader_ != kNobody && leader_ != envelope.from;
   if (envelope.term < current_term()) {
     ReceiveFromOlderTerm(envelope);
-  } else {
+  } else if (!is_second_leader) {
     Dispatch(std::move(envelope));
   }
 }
