@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -33,6 +34,14 @@ constexpr char kNamingTask[] = "the history has no id yet";
 constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
 constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
 constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
+
+std::map<uint64_t, PeerPlace> AddressesIn(const start::Roster& roster) {
+  std::map<uint64_t, PeerPlace> addresses;
+  for (const start::RosterMember& member : roster.members())
+    addresses[member.id()] = {member.name(),
+                              {member.peer_urls().begin(), member.peer_urls().end()}};
+  return addresses;
+}
 
 }  // namespace
 
@@ -157,6 +166,10 @@ void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& 
   bool others_restore = false;
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok() || !start::BelongTogether(self, answer->card())) continue;
+    const start::Roster& roster = answer->card().roster();
+    if (start::AreOneCluster(self, answer->card()) &&
+        member_.book.Foresee(raft::Index(roster.index()), AddressesIn(roster)))
+      member_.keeper.OnNews();
     if (answer->card().stage() == start::Card::YIELDS) rival = name;
     others_restore |= answer->card().stage() == start::Card::RESTORES;
     const std::lock_guard lock(mutex_);

@@ -239,14 +239,6 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
           .first_state = [this] { return storage->FirstState(); },
           .trail = [this] { return trail.Get(); },
           .is_learner = [this] { return node.status().is_learner; },
-          .peer_urls =
-              [this] {
-                // A new member learns the address of its leader. The state of a follower may be
-                // behind.
-                const raft::NodeStatus status = node.status();
-                if (status.leader != status.self) return std::vector<std::string>();
-                return state.membership().members[status.self.value()].peer_urls;
-              },
           .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
 }
 

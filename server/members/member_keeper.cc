@@ -23,6 +23,10 @@ constexpr base::Duration kWaitLinePause = std::chrono::seconds(10);
 // Most learners are promoted in this time. A large state may need longer.
 constexpr base::Duration kVoteWaitWorthALine = std::chrono::seconds(10);
 
+constexpr char kNoLeaderHelp[] =
+    " help=\"start or reconnect the other voters. If half of them are lost, abstain or have wrong "
+    "peer URLs, see --restore-from=members in docs/operations/emergencies.md\"";
+
 std::string Who(const Member& member) {
   return absl::StrCat(member.name, "(", base::Hex(member.id), ")");
 }
@@ -197,7 +201,7 @@ void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus
                << " waiting_for=" << base::Quoted(raft::CommitWaitName(wait_))
                << (missing.empty() ? ""
                                    : " disconnected=" + base::Quoted(absl::StrJoin(missing, ", ")))
- << (status.abstaining ? " help=\"if half of the voters or more abstain, restart all members with --auto-members, a new --restore-id and --restore-from=members\"" : "");
+               << (wait_ == raft::CommitWait::kNoLeader ? kNoLeaderHelp : "");
 }
 
 }  // namespace server

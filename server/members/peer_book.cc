@@ -50,6 +50,10 @@ void PeerBook::SetApplied(const Membership& membership) {
     strangers_.erase(id);
   }
   removed_ = membership.removed;
+  if (membership.index >= newest_) {
+    newest_ = membership.index;
+    foreseen_.clear();
+  }
   appended_.erase(appended_.begin(), appended_.upper_bound(membership.index));
 }
 
@@ -77,6 +81,14 @@ bool PeerBook::Learn(uint64_t id, const PeerPlace& address) {
   return true;
 }
 
+bool PeerBook::Foresee(raft::Index index, std::map<uint64_t, PeerPlace> addresses) {
+  std::lock_guard lock(mutex_);
+  if (index <= newest_) return false;
+  newest_ = index;
+  foreseen_ = std::move(addresses);
+  return true;
+}
+
 std::map<uint64_t, PeerPlace> PeerBook::Peers() const {
   std::lock_guard lock(mutex_);
   std::map<uint64_t, PeerPlace> peers = strangers_;
@@ -87,6 +99,9 @@ std::map<uint64_t, PeerPlace> PeerBook::Peers() const {
       if (!address.name.empty()) peer.name = address.name;
       if (!address.peer_urls.empty()) peer.peer_urls = address.peer_urls;
     }
+  }
+  for (auto& [id, peer] : peers) {
+    if (foreseen_.contains(id)) peer.peer_urls = foreseen_.at(id).peer_urls;
   }
   peers.erase(self_);
   for (uint64_t id : removed_) peers.erase(id);

@@ -43,6 +43,10 @@ class PeerBook {
   // new.
   bool Learn(uint64_t id, const PeerPlace& address);
 
+  // The addresses that another member has applied at `index`. A member that has missed the move of
+  // its leader needs them to get that entry. Returns true if they are the newest.
+  bool Foresee(raft::Index index, std::map<uint64_t, PeerPlace> addresses);
+
   // All members except this one and the removed ones.
   std::map<uint64_t, PeerPlace> Peers() const;
 
@@ -54,6 +58,10 @@ class PeerBook {
   std::set<uint64_t> removed_;
   // The addresses in configuration entries that are not applied yet, by index.
   std::map<raft::Index, std::map<uint64_t, PeerPlace>> appended_;
+  // The newest membership that is applied, here or elsewhere. The addresses are empty if it is
+  // here.
+  raft::Index newest_;
+  std::map<uint64_t, PeerPlace> foreseen_;
   // Members that are not in the applied membership.
   std::map<uint64_t, PeerPlace> strangers_;
 };

@@ -272,8 +272,6 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   options.fresh_metadata = [this, id = peer.id] {
     std::map<std::string, std::string> metadata = MetadataFor(id);
     metadata[kTrailField] = absl::BytesToHexString(trail().SerializeAsString());
-    const auto urls = hooks_.peer_urls ? hooks_.peer_urls() : std::vector<std::string>();
-    if (!urls.empty()) metadata[kUrlsName] = absl::StrJoin(urls, ",");
     if (hooks_.is_learner && hooks_.is_learner()) metadata[kLearnerField] = "true";
     return metadata;
   };

@@ -83,8 +83,6 @@ class PeerTransport final : public raft::Transport {
     // The trail of this member. SetPeers must be called after it has got a new term.
     std::function<store::Trail()> trail;
     std::function<bool()> is_learner;
-    // The registered URLs of this member, which may have changed since its start. May return none.
-    std::function<std::vector<std::string>()> peer_urls;
     // A stream from that member is accepted. No message of it has been received yet.
     std::function<void(uint64_t from, const store::Trail& trail, bool is_learner)> accepted;
   };

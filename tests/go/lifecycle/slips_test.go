@@ -28,6 +28,10 @@ func (s *set) takesWrites(i int) bool {
 	return err == nil
 }
 
+func (s *set) idOf(i int) string {
+	return regexp.MustCompile(`(\w+), started, ` + s.pods[i].Name).FindStringSubmatch(s.ctl("member", "list"))[1]
+}
+
 // grow adds two members to a cluster of one, whose flags stay.
 func (s *set) grow() {
 	s.t.Helper()
@@ -377,9 +381,24 @@ func TestAMemberThatIsForcedAtANewAddressGetsNewMembers(t *testing.T) {
 
 func TestAMistypedPeerUrlCanBeCorrectedInAClusterOfTwo(t *testing.T) {
 	s := startSet(t, 2)
-	id := regexp.MustCompile(`(\w+), started, p1,`).FindStringSubmatch(s.ctl("member", "list"))[1]
+	id := s.idOf(1)
 	s.ctl("member", "update", id, "--peer-urls="+s.pods[5].PeerURL)
 	s.said(0, "cannot connect to "+strings.TrimPrefix(s.pods[5].PeerURL, "http://"))
 	s.ctl("member", "update", id, "--peer-urls="+s.pods[1].PeerURL)
 	s.put("corrected")
+}
+
+func TestAMemberThatHasMissedAMoveFindsTheNewAddress(t *testing.T) {
+	s := startSet(t, 3)
+	s.stop(2)
+	s.write(0, "has a leader")
+	s.ctl("member", "update", s.idOf(1), "--peer-urls="+s.pods[3].PeerURL)
+	s.write(1, "moved")
+	s.stop(0, 1)
+	s.run("mv", "p1.datum", "p3.datum")
+	must.Succeed(t, s.pods[3].Launch("--name=p1"))
+	s.start(2)
+	if value := s.read(2)["k"]; value != "moved" {
+		t.Fatalf("p2 has %q", value)
+	}
 }
