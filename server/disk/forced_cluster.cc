@@ -3,9 +3,7 @@
 #include "server/disk/forced_cluster.h"
 
 #include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "base/log_values.h"
 #include "base/random.h"
@@ -82,22 +80,28 @@ absl::Status KeepOnlyThisMember(Storage* storage) {
   return absl::OkStatus();
 }
 
-void RegisterPeerUrls(const std::vector<std::string>& urls, Storage* storage) {
-  datum::membership::MembershipChange change;
-  change.mutable_update_peer_urls()->set_id(storage->identity().member_id());
-  change.mutable_update_peer_urls()->mutable_peer_urls()->Assign(urls.begin(), urls.end());
-  AppendConfiguration(change, storage);
-}
-
 }  // namespace
 
-absl::Status ForceNewCluster(const Config& config, bool has_moved) {
+absl::Status ForceNewCluster(const Config& config) {
   ASSIGN_OR_RETURN(const auto storage, Storage::Open(config));
   RETURN_IF_ERROR(KeepOnlyThisMember(storage.get()));
-  if (has_moved && storage->start.last_index > raft::Index{}) RegisterPeerUrls(config.initial_advertise_peer_urls, storage.get());
   datum::disk::Identity identity = storage->identity();
   identity.set_forced_new_cluster(true);
   storage->promises->SaveIdentity(identity);
+  return absl::OkStatus();
+}
+
+absl::Status MoveOnlyMember(const Config& config) {
+  ASSIGN_OR_RETURN(const auto storage, Storage::Open(config));
+  datum::membership::MembershipChange change;
+  auto* const update = change.mutable_update_peer_urls();
+  update->set_id(storage->identity().member_id());
+  for (const auto& url : config.initial_advertise_peer_urls) update->add_peer_urls(url);
+  AppendConfiguration(change, storage.get());
+  datum::start::Notes notes = storage->notes();
+  notes.mutable_roster()->set_index(storage->start.last_index.value());
+  *notes.mutable_roster()->mutable_members(0)->mutable_peer_urls() = update->peer_urls();
+  storage->promises->SaveNotes(notes.SerializeAsString());
   return absl::OkStatus();
 }
 

@@ -22,7 +22,9 @@ namespace server {
 // Makes the new cluster, unless the member has no data or is already alone. In each case it records
 // that the flag has acted. Errors: those of Storage::Open; FailedPrecondition if the state of this
 // member is lost.
-// `has_moved`: the member also registers the peer URLs of its flags, so that new members reach it.
-absl::Status ForceNewCluster(const Config& config, bool has_moved = false);
+absl::Status ForceNewCluster(const Config& config);
+
+// Registers --initial-advertise-peer-urls. Requires: the log and the roster have only this member.
+absl::Status MoveOnlyMember(const Config& config);
 
 }  // namespace server

@@ -35,6 +35,8 @@ enum class Action {
   kRecoverPromises,
   kTakeOver,
   kForce,
+  // The only member registers the peer URLs of its flags.
+  kMove,
   // The operator has removed member/.
   kWipe,
   // The directory gets `identity`, and the data goes to set-aside-`label`.
@@ -69,8 +71,6 @@ struct Decision {
   bool waits_for_restarts = false;
   // kSetAside: the cluster has removed this member.
   bool was_removed = false;
-  // kForce: the member registers the peer URLs of its flags.
-  bool has_moved = false;
 
   Identity identity;
   Notes notes;

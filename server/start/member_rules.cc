@@ -179,10 +179,25 @@ std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const 
   if (has_flag && !is_needless) {
     return Decision{
         .action = Action::kForce,
-        .why = "the server has --force-new-cluster, and no quorum answers that expects it here",
-        .has_moved = !IsRegisteredHere(self) && HasPeerUrlFlag(facts.flags)};
+        .why = "the server has --force-new-cluster, and no quorum answers that expects it here"};
   }
   return NotingForceFlag(facts, "a quorum of the cluster runs");
+}
+
+// A force often runs on another host, or on a private port. New members must not call the old one.
+std::optional<Decision> DecideMove(const Facts& facts, const Card& self) {
+  const Roster& roster = self.roster();
+  const bool was_forced =
+      facts.flags.force_new_cluster || roster.ancestry().origin() == Ancestry::FORCED;
+  if (!was_forced || roster.members_size() != 1 || !IsOnlyVoter(roster, self.member_id()) ||
+      roster.index() == 0 || !HasPeerUrlFlag(facts.flags) ||
+      std::ranges::is_permutation(roster.members(0).peer_urls(), self.place().peer_urls()))
+    return std::nullopt;
+  // The log may have members that the roster lacks.
+  if (!facts.unnoted) return Decision{Action::kReadLog};
+  if (facts.unnoted->last > roster.index()) return std::nullopt;
+  return Decision{Action::kMove, "peer URLs registered",
+                  "this forced member is alone, and does not answer at its registered peer URLs"};
 }
 
 // Silence ends no conflict, because the rival may only restart.
@@ -268,6 +283,7 @@ Decision DecideMember(const Facts& facts) {
   }
   if (auto decision = DecideForce(facts, self, sides.own)) return *std::move(decision);
   if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, sides);
+  if (auto decision = DecideMove(facts, self)) return *std::move(decision);
   if (auto decision = DecideClone(self, sides.own)) return *std::move(decision);
   return {.action = Action::kOpen,
           .why = "the directory has a member, and no other cluster takes its place"};

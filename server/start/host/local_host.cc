@@ -211,7 +211,9 @@ absl::Status LocalHost::Change(const Decision& decision, const Directory& direct
     case Action::kWipe:
       return SwapForNothing(config_.data_dir, directory.folder.mark, decision.why.c_str());
     case Action::kForce:
-      return ForceNewCluster(config_, decision.has_moved);
+      return ForceNewCluster(config_);
+    case Action::kMove:
+      return MoveOnlyMember(config_);
     case Action::kTakeOver: {
       port_ = nullptr;
       ASSIGN_OR_RETURN(etcd_lock_, TakeOverDirectory({config_, around_.tls, around_.clock,

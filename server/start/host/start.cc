@@ -50,6 +50,8 @@ std::string DeedOf(const Decision& decision) {
       return "take over the data of etcd";
     case Action::kForce:
       return "force a cluster of this member alone";
+    case Action::kMove:
+      return "register the advertised peer URLs, and open the data directory";
     case Action::kFollow:
       return "follow the archive as a standby";
     case Action::kFinishSwap:

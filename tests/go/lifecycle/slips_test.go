@@ -348,18 +348,13 @@ func TestOfTwoForcedMembersOneWaitsAlsoWhileTheOtherRestarts(t *testing.T) {
 	s.wait("does not answer now|data loaded", 1)
 }
 
-func TestMembersThatAreForcedUnawareOfEachOtherDoNotBothServe(t *testing.T) {
-	s := startSet(t, 3)
+func TestMembersThatAreForcedTogetherDoNotBothServe(t *testing.T) {
+	s := startSet(t, 5)
 	s.put("kept")
 	s.has("kept")
-	s.stop(0, 1, 2)
+	s.stop(s.all()...)
 	s.flags = []string{"--force-new-cluster"}
-	s.start(0)
-	s.await(0, "/readyz")
-	must.Succeed(t, s.pods[0].Pause())
-	s.start(1)
-	s.await(1, "/readyz")
-	must.Succeed(t, s.pods[0].Resume())
+	s.start(0, 1)
 	must.Happen(t, "one member yields", func() bool {
 		return strings.Contains(s.pods[0].Log()+s.pods[1].Log(), "member does not serve")
 	})
@@ -373,6 +368,11 @@ func TestAMemberThatIsForcedAtANewAddressGetsNewMembers(t *testing.T) {
 	list := "--initial-cluster=p0=" + s.pods[3].PeerURL
 	must.Succeed(t, s.pods[3].Launch("--name=p0", "--force-new-cluster", list))
 	s.await(3, "/readyz")
+	// That address was only for the force.
+	s.stop(3)
+	s.run("mv", "p3.datum", "p5.datum")
+	list = "--initial-cluster=p0=" + s.pods[5].PeerURL
+	must.Succeed(t, s.pods[5].Launch("--name=p0", list))
 	must.Succeed(t, s.pods[4].Launch(list+",p4="+s.pods[4].PeerURL))
 	if value := s.read(4)["k"]; value != "kept" {
 		t.Fatalf("p4 has %q", value)

@@ -204,11 +204,11 @@ void SimHost::Force() {
 absl::Status SimHost::Change(const Decision& decision, const Directory& directory) {
   Disk& disk = machine_.disk;
   if (decision.action == Action::kForce) Force();
-  if (decision.has_moved && machine_.log() != nullptr) {
+  if (decision.action == Action::kMove) {
     disk.data.log = std::make_shared<Entry>(NextEntry(machine_.log(), [&](Membership* next) {
-      if (next->members.contains(machine_.member_id()))
-        next->members.at(machine_.member_id()).peer_urls = {machine_.url};
+      next->members.at(machine_.member_id()).peer_urls = {machine_.url};
     }));
+    FollowMembers(*machine_.log()->membership, disk.data.notes.mutable_roster());
   }
   if (decision.action == Action::kSetAside) {
     CheckSetAside(&world_, machine_);
