@@ -86,9 +86,8 @@ bool Core::HasLiveLeader() const {
 // that have gone back (paper 5.4.3).
 bool Core::IsUpToDate(LogPosition last_log) const {
   if (base::Planted("log-up-to-date-dropped")) return true;
-  return last_log >= log_.last() && std::ranges::all_of(committed_, [&](const auto& one) {
-           return last_log >= one.second;
-         });
+  return last_log >= log_.last() &&
+         std::ranges::all_of(committed_, [&](const auto& one) { return last_log >= one.second; });
 }
 
 void Core::OnRequestVote(const Envelope& envelope) {

@@ -215,7 +215,8 @@ void PeerTransport::Register(rpc::Registry* registry,
           stream->Finish(status);
           return std::make_unique<Refused>();
         }
-        if (hooks_.accepted) hooks_.accepted(from, trail, stream->Metadata(kLearnerField).has_value());
+        if (hooks_.accepted)
+          hooks_.accepted(from, trail, stream->Metadata(kLearnerField).has_value());
         const std::string urls = FieldOf(*stream, kUrlsName);
         if (!urls.empty() && hooks_.learn) {
           hooks_.learn(from, {"", absl::StrSplit(urls, ',', absl::SkipEmpty())});
