@@ -201,11 +201,12 @@ UrlsByName ExpectedMembers(const Facts& facts) {
       if (std::ranges::count(expected[name], url) == 0) expected[name].push_back(url);
     }
   };
-  // Without --auto-members, the list of a running member may be years old. But after a force, only
-  // the list names the members that may have been forced too.
-  const bool is_forced =
-      facts.roster().ancestry().origin() == Ancestry::FORCED && CountVoters(facts.roster()) == 1;
-  if (!facts.running || is_forced || !facts.flags.auto_members.empty()) {
+  // Without --auto-members, the list of a running member may be years old. But after a force or a
+  // restore, only the list names the members that may be alone too.
+  const Ancestry::Origin origin = facts.roster().ancestry().origin();
+  const bool is_alone = (origin == Ancestry::FORCED || origin == Ancestry::RESTORED) &&
+                        CountVoters(facts.roster()) == 1;
+  if (!facts.running || is_alone || !facts.flags.auto_members.empty()) {
     for (const auto& [name, urls] : facts.listed) add(name, urls);
   }
   if (facts.first_start && !facts.directory.has_member()) {

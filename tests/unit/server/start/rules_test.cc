@@ -169,6 +169,18 @@ TEST_F(RulesTest, AMemberIsExpectedOnceItHasJoinedAlsoWithoutAName) {
   EXPECT_TRUE(Claims(card, PlaceOf("b", {"http://b:1"})));
 }
 
+TEST_F(RulesTest, AMemberThatWasLeftAloneGoesOnAskingItsList) {
+  flags_.auto_members.clear();
+  Facts facts = WithMember();
+  facts.running.emplace();
+  Roster* const roster = facts.directory.notes.mutable_roster();
+  roster->add_members()->set_id(0xa);
+  for (const auto origin : {Ancestry::FOUNDED, Ancestry::FORCED, Ancestry::RESTORED}) {
+    roster->mutable_ancestry()->set_origin(origin);
+    EXPECT_EQ(ExpectedMembers(facts).contains("b"), origin != Ancestry::FOUNDED);
+  }
+}
+
 TEST_F(RulesTest, AFencedClusterIsNoRival) {
   Facts facts = WithMember();
   facts.answers.emplace(OlderAnswer(0xd, false))[0].response->mutable_card()->set_is_fenced(true);
