@@ -37,8 +37,10 @@ void ReadIdentity(const std::string& work, Copy* copy) {
   const datum::disk::Identity identity = (*promises)->identity().value_or(datum::disk::Identity());
   copy->member = identity.member_name();
   copy->cluster_id = identity.cluster_id();
-  if (datum::start::Notes notes; notes.ParseFromString((*promises)->notes()))
-    copy->ancestry = notes.roster().ancestry();
+  datum::start::Notes notes;
+  if (!notes.ParseFromString((*promises)->notes())) return;
+  copy->ancestry = notes.roster().ancestry();
+  copy->has_forked = notes.has_forked();
 }
 
 absl::Status ReadCopy(Copy* copy) {
@@ -71,7 +73,7 @@ absl::Status ReadCopy(Copy* copy) {
 }
 
 bool AreOneHistory(const Copy& a, const Copy& b) {
-  if (store::HaveForked(a.trail, b.trail)) return false;
+  if (a.has_forked != b.has_forked || store::HaveForked(a.trail, b.trail)) return false;
   if (a.ancestry.id() != 0 && b.ancestry.id() != 0) return a.ancestry.id() == b.ancestry.id();
   return a.cluster_id == b.cluster_id &&
          std::ranges::find_first_of(a.directories, b.directories) != a.directories.end();

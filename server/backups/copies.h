@@ -24,6 +24,8 @@ struct Copy {
   uint64_t cluster_id = 0;
   store::Ancestry ancestry;
   store::Trail trail;
+  // See datum.start.Notes.
+  bool has_forked = false;
   int64_t revision = 0;
   // The last entry. All entries in the log count.
   uint64_t term = 0;
