@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kLeftOut[] = {
     // A restore makes a new cluster.
     "member/", "removed/", "configuration", "alarm/", "first_state", "lineage", "fence", "ancestry",
+    "trail",
     // The progress of one member.
     "settled", "dropped_to", "values_apart",
     // Whoever has a backup could forge tokens. So clients log in again.
