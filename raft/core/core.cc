@@ -112,7 +112,8 @@ void Core::Receive(Envelope envelope) {
   // Disks that have gone back elect a second leader for a term. Its first heartbeats can come
   // before the transport sees the fork.
   const bool is_second_leader = std::holds_alternative<Heartbeat>(envelope.message) &&
-                                leader_ != kNobody && leader_ != envelope.from;
+                                leader_ != kNobody && leader_ == lost_leader_ &&
+                                leader_ != envelope.from;
   if (envelope.term < current_term()) {
     ReceiveFromOlderTerm(envelope);
   } else if (!is_second_leader) {

@@ -467,6 +467,14 @@ TEST_F(CoreDeathTest, TwoLeadersInOneTermEndTheProcess) {
   EXPECT_DEATH(Step(&core, From(kOther, 1, Heartbeat{})), "leader_");
 }
 
+TEST_F(CoreDeathTest, ASecondLeaderIsIgnoredIfTheFirstMayHaveGoneBack) {
+  Core core = MakeCore({kSelf, kPeer, kOther});
+  Step(&core, From(kPeer, 1, Heartbeat{}));
+  Step(&core, PeerLost{kPeer});
+  Step(&core, From(kOther, 1, Heartbeat{}));
+  EXPECT_EQ(core.leader(), kPeer);
+}
+
 TEST_F(CoreDeathTest, ALogAheadOfItsTermEndsTheProcess) {
   auto entry = std::make_shared<Entry>();
   entry->term = Term(3);
