@@ -108,12 +108,10 @@ func TestMostFilesSetANewPasswordInARollingRestart(t *testing.T) {
 
 func TestAFileThatIsGoneOutvotesNobody(t *testing.T) {
 	s := newScene(t, 3)
-	s.restartWithFlag()
+	s.restartWith(s.Member(1), first)
 	s.restartWith(s.Member(0), second)
 	s.logs(s.Member(0), 1, outvoted)
-	for _, member := range s.Members[1:] {
-		must.Succeed(s, member.Restart())
-	}
+	must.Succeed(s, s.Member(1).Restart())
 	s.runsSoon(asSecond + " get key")
 }
 
