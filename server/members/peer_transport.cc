@@ -52,6 +52,11 @@ store::Trail TrailOf(const rpc::Call& call) {
   return trail;
 }
 
+// See Peer::former.
+auto* InUse(auto* peer) {
+  return peer->former != nullptr && !peer->is_connected() ? peer->former.get() : peer;
+}
+
 // The handler of a refused stream.
 class Refused final : public rpc::StreamHandler {
  public:
@@ -280,7 +285,7 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
 }
 
 rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent) const {
-  if (peer->former != nullptr && !peer->is_connected()) peer = peer->former.get();
+  peer = InUse(peer);
   // Above any batch of usual requests.
   constexpr size_t kLargeBytes = 4 << 20;
   // A large message may wait in the buffers of the network, so nobody knows when it has arrived.
@@ -416,7 +421,7 @@ std::map<uint64_t, std::shared_ptr<const PeerTraffic>> PeerTransport::traffic() 
 std::optional<base::TimePoint> PeerTransport::ConnectedSince(uint64_t peer) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(peer);
-  const auto since = found == peers_.end() ? 0 : found->second->connected_since.load();
+  const auto since = found == peers_.end() ? 0 : InUse(found->second.get())->connected_since.load();
   if (since == 0) return std::nullopt;
   return base::TimePoint(base::Duration(since));
 }
@@ -451,7 +456,7 @@ std::string PeerTransport::AddressOf(uint64_t peer) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return "";
-  const auto url = ParseUrl(found->second->address.peer_urls.at(0));
+  const auto url = ParseUrl(InUse(found->second.get())->address.peer_urls.at(0));
   return url.ok() ? url->DialAddress() : "";
 }
 

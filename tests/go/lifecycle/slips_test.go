@@ -6,9 +6,12 @@ import (
 	"context"
 	"net"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -381,11 +384,20 @@ func TestAMemberThatIsForcedAtANewAddressGetsNewMembers(t *testing.T) {
 
 func TestAMistypedPeerUrlCanBeCorrectedInAClusterOfTwo(t *testing.T) {
 	s := startSet(t, 2)
-	id := s.idOf(1)
-	s.ctl("member", "update", id, "--peer-urls="+s.pods[5].PeerURL)
-	s.said(0, "cannot connect to "+strings.TrimPrefix(s.pods[5].PeerURL, "http://"))
-	s.ctl("member", "update", id, "--peer-urls="+s.pods[1].PeerURL)
-	s.put("corrected")
+	// One of them leads. The other one takes the calls.
+	for i := range 2 {
+		update := func(url string) {
+			id := must.Return[uint64](t)(strconv.ParseUint(s.idOf(i), 16, 64))
+			s.call(1-i, "an update", func(ctx context.Context, client *clientv3.Client) error {
+				_, err := client.MemberUpdate(ctx, id, []string{url})
+				return err
+			})
+		}
+		update(s.pods[5].PeerURL)
+		s.said(1-i, "cannot connect to "+strings.TrimPrefix(s.pods[5].PeerURL, "http://"))
+		update(s.pods[i].PeerURL)
+		s.put("corrected")
+	}
 }
 
 func TestAMemberThatHasMissedAMoveFindsTheNewAddress(t *testing.T) {
