@@ -12,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/text_file.h"
 #include "server/backups/backup_name.h"
@@ -20,6 +21,7 @@ namespace server {
 namespace {
 
 constexpr size_t kOwnerBytes = 8;
+constexpr char kUpgradeSuffix[] = ".upgrade";
 
 }  // namespace
 
@@ -71,6 +73,12 @@ absl::StatusOr<std::vector<std::string>> BackupFolder::SpareFiles() {
     const auto& [owner, path] = by_age.begin()->second;
     if (owner != owner_) spare.push_back(path);
   }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
+  for (const std::string& name : names) {
+    const auto backup = BackupName::Parse(std::string(absl::StripSuffix(name, kUpgradeSuffix)));
+    if (name.ends_with(kUpgradeSuffix) && backup && backup->member == options_.member_name)
+      spare.push_back(absl::StrCat(options_.directory, "/", name));
+  }
   return spare;
 }
 
@@ -94,10 +102,11 @@ absl::StatusOr<std::string> BackupFolder::KeepLaterBackup() {
   const uint64_t newest = backups.empty() ? 0 : backups.rbegin()->first;
   uint64_t noted = 0;
   std::string kept;
-  if (absl::SimpleAtoi(base::ReadSmallFile(options_.number_file, 32).value_or(""), &noted) &&
-      noted < newest) {
+  const bool has_note =
+      absl::SimpleAtoi(base::ReadSmallFile(options_.number_file, 32).value_or(""), &noted);
+  if (newest > (has_note ? noted : 0)) {
     const std::string& path = backups.rbegin()->second.path;
-    kept = path + ".keep";
+    kept = path + (has_note ? ".keep" : kUpgradeSuffix);
     std::error_code error;
     std::filesystem::create_hard_link(path, kept, error);
     // Some shares have no links.

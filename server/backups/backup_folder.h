@@ -57,8 +57,8 @@ class BackupFolder {
   absl::StatusOr<int64_t> Open();
 
   // If the data directory has gone back behind the newest backup, that may have the last copy of
-  // the later writes. So it gets a second name, which is never deleted. Returns that path, or
-  // nothing.
+  // the later writes. So it gets a second name, which is never deleted. A directory of release 0.3
+  // cannot tell, so its second name stays only while there is room. Returns that path, or nothing.
   absl::StatusOr<std::string> KeepLaterBackup();
 
   // The steps of one backup. `left` is the number of bytes that will follow.

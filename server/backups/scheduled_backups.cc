@@ -97,7 +97,11 @@ absl::StatusOr<int64_t> ScheduledBackups::OpenFolder() {
         ASSIGN_OR_RETURN(*kept, folder->KeepLaterBackup());
         return absl::OkStatus();
       }));
-  LOG_IF(ERROR, !kept->empty())
+  const bool is_newer = kept->ends_with(".keep");
+  LOG_IF(INFO, !kept->empty() && !is_newer)
+      << "backup kept path=" << base::Quoted(*kept)
+      << " cause=\"a data directory of an older release does not know its last backup\"";
+  LOG_IF(ERROR, is_newer)
       << "backup kept path=" << base::Quoted(*kept)
       << " cause=\"it is newer than the data directory, as if that had gone back\" help=\"restore "
          "it if the cluster lacks its writes, and otherwise delete it\"";

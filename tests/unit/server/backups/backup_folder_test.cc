@@ -87,6 +87,16 @@ TEST_F(BackupFolderTest, KeepsTheLastBackupsAlsoIfTheCalendarGoesBack) {
   EXPECT_EQ(folder_.Open().value(), kTime);
 }
 
+TEST_F(BackupFolderTest, ADirectoryWithoutANoteKeepsTheNewestBackupWhileThereIsRoom) {
+  ASSERT_EQ(BackUp(kTime), absl::OkStatus());
+  const std::string kept = folder_.KeepLaterBackup().value();
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(BackUp(kTime), absl::OkStatus());
+  EXPECT_TRUE(std::filesystem::exists(kept));
+  files_max_ = 3;
+  ASSERT_EQ(BackUp(kTime), absl::OkStatus());
+  EXPECT_FALSE(std::filesystem::exists(kept));
+}
+
 TEST_F(BackupFolderTest, DeletesOnlyItsOwnFiles) {
   const std::vector<std::string> others = {"a-1-20200101T000000Z-ab-01.db",
                                            "a-1-20200101T000000Z-ab-1.db.gz",
