@@ -37,12 +37,16 @@ constexpr base::Duration kReportPause = std::chrono::seconds(5);
 constexpr base::Duration kTimeForAll = std::chrono::seconds(2);
 
 // As etcd does it for --force-new-cluster: the ids stay.
-void KeepOnly(uint64_t self, EtcdMembers* of) {
+void KeepOnly(uint64_t self, const Config& config, EtcdMembers* of) {
   for (const auto& [id, member] : of->members) {
     if (id != self) of->removed.insert(id);
   }
   std::erase_if(of->members, [self](const auto& member) { return member.first != self; });
   for (auto& [id, member] : of->members) member.set_is_learner(false);
+  // A force often runs on another host.
+  const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
+  if (urls != Config().initial_advertise_peer_urls)
+    of->members.at(self).mutable_peer_urls()->Assign(urls.begin(), urls.end());
   of->voter_sets = {{self}};
 }
 
@@ -106,7 +110,7 @@ class Takeover {
   absl::Status Run() {
     const uint64_t self = etcd_.log.member_id();
     const bool is_forced = config_.force_new_cluster && etcd_.members.members.contains(self);
-    if (is_forced) KeepOnly(self, &etcd_.members);
+    if (is_forced) KeepOnly(self, config_, &etcd_.members);
     view_.own = StandingOf(etcd_);
     view_.voter_sets = etcd_.members.voter_sets;
     if (!is_forced) RETURN_IF_ERROR(LoadVote());

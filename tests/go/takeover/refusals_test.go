@@ -127,6 +127,18 @@ func TestAMemberAloneNeedsForceAndTheOthersStayOut(t *testing.T) {
 	requireRefusal(t, cluster.Member(1), "permanently removed")
 }
 
+func TestAForcedTakeoverRegistersItsNewAddress(t *testing.T) {
+	t.Parallel()
+	cluster := startEtcd(t, 3)
+	forced := cluster.Member(0)
+	requireValue(t, "etcd", forced)
+	kill(t, datum(), cluster.Members...)
+	moved := cluster.Member(1).PeerURL
+	must.Succeed(t, forced.Launch("--force-new-cluster", "--listen-peer-urls="+moved, "--initial-advertise-peer-urls="+moved))
+	requireValue(t, "etcd", forced)
+	shell(t, forced, `"$1" --endpoints="$2" member list | grep -F "$3"`, stock(t, "etcdctl"), forced.Endpoint(), moved)
+}
+
 func TestMembersThatWereRestoredFromDifferentBackupsWait(t *testing.T) {
 	t.Parallel()
 	cluster := startEtcd(t, 3)
