@@ -52,6 +52,9 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
       facts_(&member_.config, base::EntropySeed()) {
   if (member_.config.IsStandby()) return;
   facts_.directory.identity = member_.storage->identity();
+  std::map<uint64_t, std::string> addresses;
+  for (const auto& last : notes.last_addresses()) addresses[last.member_id()] = last.address();
+  member_.peers.set_last_addresses(std::move(addresses));
   facts_.directory.notes = std::move(notes);
   facts_.directory.notes.set_boots(member_.storage->promises->boots());
   SaveNotes();
@@ -210,8 +213,15 @@ void HistoryWatch::SaveNotes() {
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
   const Membership membership = member_.state.membership();
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
+  const std::map<uint64_t, std::string> addresses = member_.peers.last_addresses();
   std::unique_lock lock(mutex_);
   start::Notes& notes = facts_.directory.notes;
+  notes.clear_last_addresses();
+  for (const auto& [id, address] : addresses) {
+    start::Notes::Address* const last = notes.add_last_addresses();
+    last->set_member_id(id);
+    last->set_address(address);
+  }
   if (applied.ok()) start::FollowAncestry(*applied, notes.mutable_roster());
   start::FollowMembers(membership, notes.mutable_roster());
   if (space.ok()) facts_.free_bytes = space->free_bytes;

@@ -228,16 +228,12 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
                 if (book.Learn(from, place)) keeper.OnNews();
               },
           .lost = [this](uint64_t peer) { node.Report(raft::PeerLost{raft::NodeId(peer)}); },
-          .refused =
-              [this](uint64_t, const std::string& why) {
-                keeper.OnRefused(why);
-                // The stream may be one to a former address.
-                keeper.OnNews();
-              },
+          .refused = [this](uint64_t, const std::string& why) { keeper.OnRefused(why); },
           .any_certificate = config.peer_tls.skip_client_san_verification,
           .format = [this] { return storage->directory->format(); },
           .first_state = [this] { return storage->FirstState(); },
           .trail = [this] { return trail.Get(); },
+          .may_have_forked = std::bind_front(&OwnTrail::MayHaveForkedFrom, &trail),
           .is_learner = [this] { return node.status().is_learner; },
           .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
 }

@@ -36,10 +36,9 @@ class SendStream::Impl final : public Http2Stream,
 
   void Connect() {
     if (stopped_) return;
-    dialer_.Connect(options_.address, kConnectTimeout,
-                    [self = shared_from_this()](absl::StatusOr<std::unique_ptr<Socket>> socket) {
-                      self->OnConnected(std::move(socket));
-                    });
+    addresses_ = options_.addresses();
+    failure_ = absl::OkStatus();
+    TryNextAddress();
   }
 
   bool Send(std::string bytes, bool urgent) {
@@ -85,6 +84,15 @@ class SendStream::Impl final : public Http2Stream,
   }
 
  private:
+  void TryNextAddress() {
+    address_ = addresses_.at(0);
+    addresses_.erase(addresses_.begin());
+    dialer_.Connect(address_, kConnectTimeout,
+                    [self = shared_from_this()](absl::StatusOr<std::unique_ptr<Socket>> socket) {
+                      self->OnConnected(std::move(socket));
+                    });
+  }
+
   void OnConnected(absl::StatusOr<std::unique_ptr<Socket>> socket) {
     if (stopped_) return;
     if (!socket.ok()) return Retry(socket.status());
@@ -96,14 +104,18 @@ class SendStream::Impl final : public Http2Stream,
     connection_->set_on_round_trip(options_.on_round_trip);
     std::map<std::string, std::string> metadata = options_.metadata;
     if (options_.fresh_metadata) metadata.merge(options_.fresh_metadata());
-    id_ = connection_->Call(options_.method, options_.address, metadata, base::kForever, this);
+    id_ = connection_->Call(options_.method, address_, metadata, base::kForever, this);
     CHECK_GE(id_, 0) << "a new connection takes a call";
   }
 
   void Retry(const absl::Status& why) {
-    on_change_(false, std::string(why.message()));
+    // A refusal says more than an address at which nobody listens.
+    if (failure_.ok() || (absl::IsFailedPrecondition(why) && !absl::IsFailedPrecondition(failure_)))
+      failure_ = why;
+    if (!addresses_.empty()) return TryNextAddress();
+    on_change_(false, std::string(failure_.message()));
     // The peer does not accept this member. It is useless to try again soon.
-    if (absl::IsFailedPrecondition(why)) pause_ = options_.pause_max;
+    if (absl::IsFailedPrecondition(failure_)) pause_ = options_.pause_max;
     retry_.Set(dialer_.loop().now() + pause_);
     pause_ = std::min(pause_ * 2, options_.pause_max);
   }
@@ -128,7 +140,9 @@ class SendStream::Impl final : public Http2Stream,
       std::lock_guard lock(mutex_);
       connected_ = true;
     }
-    on_change_(true, "");
+    addresses_.clear();
+    failure_ = absl::OkStatus();
+    on_change_(true, address_);
   }
   void OnData(std::string_view) override {}
   void OnEnd() override {}
@@ -179,6 +193,10 @@ class SendStream::Impl final : public Http2Stream,
   // The fields from here to mutex_ belong to the loop's thread.
   bool stopped_ = false;
   base::Duration pause_;
+  // The address in use, those that this attempt has not tried yet, and why the others have failed.
+  std::string address_;
+  std::vector<std::string> addresses_;
+  absl::Status failure_;
   ClientConnections connections_;
   Loop::Timer retry_;
   // Null while the stream is not open.

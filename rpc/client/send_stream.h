@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/time.h"
 #include "rpc/client/dialer.h"
@@ -22,7 +23,8 @@
 namespace rpc {
 
 struct SendStreamOptions {
-  std::string address;  // "host:port"
+  // "host:port", in the order in which each attempt tries them. Not empty. Must not block.
+  std::function<std::vector<std::string>()> addresses;
   std::string method;   // "/package.Service/Method", a stream method on the other side
   std::map<std::string, std::string> metadata;
   // Called at each attempt to connect, for metadata that may change. May be empty. Must not block.
@@ -45,9 +47,9 @@ struct SendStreamOptions {
 
 class SendStream {
  public:
-  // Reports each change: connected, or disconnected and why. If a peer refuses every attempt, each
-  // refusal is reported.
-  using OnChange = std::function<void(bool connected, const std::string& why)>;
+  // Reports each change: connected and to which address, or disconnected and why. If a peer refuses
+  // every attempt, each refusal is reported.
+  using OnChange = std::function<void(bool connected, const std::string& detail)>;
 
   // Starts to connect. `dialer` must outlive the stream.
   SendStream(Dialer* dialer, SendStreamOptions options, OnChange on_change);

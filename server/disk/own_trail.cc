@@ -2,6 +2,7 @@
 
 #include "server/disk/own_trail.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -26,14 +27,21 @@ store::Trail OwnTrail::Get() const {
   return trail_;
 }
 
+bool OwnTrail::MayHaveForkedFrom(const store::Trail& theirs) const {
+  const std::lock_guard lock(mutex_);
+  return store::HaveForked(trail_, theirs) || store::HaveForked(whole_, theirs) ||
+         (theirs.index() != 0 && !store::MarkAt(whole_, theirs.index()));
+}
+
 bool OwnTrail::Follow(raft::LogPosition applied) {
   std::unique_lock lock(mutex_);
-  if (applied.index.value() <= trail_.index()) return false;
+  if (applied.index.value() <= whole_.index()) return false;
   // Only the first mark can come in the middle of a term.
   const bool awaits_mark =
-      trail_.terms().empty() && storage_.machine->format() >= store::kFormatOfAncestry;
-  if (applied.term.value() == trail_.term() && !awaits_mark) {
-    trail_.set_index(applied.index.value());
+      whole_.terms().empty() && storage_.machine->format() >= store::kFormatOfAncestry;
+  if (applied.term.value() == whole_.term() && !awaits_mark) {
+    whole_.set_index(applied.index.value());
+    trail_.set_index(std::max(trail_.index(), whole_.index()));
     return false;
   }
   lock.unlock();
@@ -42,7 +50,8 @@ bool OwnTrail::Follow(raft::LogPosition applied) {
     next.set_term(applied.term.value());
     next.set_index(applied.index.value());
     lock.lock();
-    trail_ = std::move(next);
+    if (next.index() > trail_.index()) trail_ = store::Shortened(next);
+    whole_ = std::move(next);
     lock.unlock();
     return absl::OkStatus();
   };

@@ -2,8 +2,8 @@
 //
 // own_trail.h: the trail of a running member. It stays when the state is lost or behind the log.
 //
-// Threads: Get from any, and it never waits for a disk. Follow from the apply thread. Save from
-// one.
+// Threads: the const functions from any, and they never wait for a disk. Follow from the apply
+// thread. Save from one.
 
 #pragma once
 
@@ -26,7 +26,10 @@ class OwnTrail {
   // `storage` must outlive this object, and still have the start of its node.
   explicit OwnTrail(const Storage* storage);
 
+  // Shortened.
   store::Trail Get() const;
+  // Compares with all terms of the state. A trail that ends before those may have forked too.
+  bool MayHaveForkedFrom(const store::Trail& theirs) const;
   // The state has reached `applied`. Returns true if that is in a new term.
   bool Follow(raft::LogPosition applied);
   // The next call repeats a write that has failed.
@@ -36,6 +39,8 @@ class OwnTrail {
   const Storage& storage_;
   mutable std::mutex mutex_;
   store::Trail trail_;
+  // The record of the state, which may be behind `trail_`.
+  store::Trail whole_;
   std::optional<uint64_t> saved_index_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "server/members/peer_book.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "proto/membership_change.pb.h"
@@ -101,7 +102,11 @@ std::map<uint64_t, PeerPlace> PeerBook::Peers() const {
     }
   }
   for (auto& [id, peer] : peers) {
-    if (foreseen_.contains(id)) peer.peer_urls = foreseen_.at(id).peer_urls;
+    if (!foreseen_.contains(id)) continue;
+    // The log may have still newer ones, so both are tried.
+    for (const std::string& url : foreseen_.at(id).peer_urls) {
+      if (std::ranges::count(peer.peer_urls, url) == 0) peer.peer_urls.push_back(url);
+    }
   }
   peers.erase(self_);
   for (uint64_t id : removed_) peers.erase(id);

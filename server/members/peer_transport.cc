@@ -3,6 +3,7 @@
 #include "server/members/peer_transport.h"
 #include "base/log_values.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -50,11 +51,6 @@ store::Trail TrailOf(const rpc::Call& call) {
   store::Trail trail;
   if (!trail.ParseFromString(base::BytesOfHex(FieldOf(call, kTrailField)))) trail.Clear();
   return trail;
-}
-
-// See Peer::former.
-auto* InUse(auto* peer) {
-  return peer->former != nullptr && !peer->is_connected() ? peer->former.get() : peer;
 }
 
 // The handler of a refused stream.
@@ -159,7 +155,7 @@ absl::Status PeerTransport::CheckSender(const rpc::Call& call) const {
 }
 
 absl::Status PeerTransport::CheckTrail(uint64_t from, const store::Trail& theirs) const {
-  if (!store::HaveForked(trail(), theirs)) return absl::OkStatus();
+  if (!hooks_.may_have_forked || !hooks_.may_have_forked(theirs)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("members ", base::Hex(from), " and ", base::Hex(identity_.self), kForkText));
 }
@@ -239,8 +235,7 @@ void PeerTransport::Register(rpc::Registry* registry,
 void PeerTransport::ConnectNow(uint64_t id) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(id);
-  if (found != peers_.end() && found->second->stream != nullptr)
-    found->second->stream->ConnectNow();
+  if (found != peers_.end()) found->second->stream->ConnectNow();
 }
 
 void PeerTransport::Forget(const rpc::Stream* stream) {
@@ -253,27 +248,37 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
   peer->id = id;
   peer->address = address;
   peer->traffic = TrafficWith(id);
-  const auto url = ParseUrl(address.peer_urls.at(0));
-  if (!url.ok()) {
-    LOG(WARNING) << "peer has no usable URL id=" << base::Hex(id)
-                 << " error=" << base::Quoted(url.status().message());
-    return peer;
-  }
   rpc::SendStreamOptions options = StreamOptionsOf(*peer);
   options.on_round_trip = [traffic = peer->traffic](base::Duration duration) {
     traffic->round_trip.Add(duration);
   };
   // The peer outlives its stream, so the reports may use it.
   peer->stream = std::make_unique<rpc::SendStream>(
-      dialer_, options, [this, raw = peer.get()](bool connected, const std::string& why) {
-        Report(raw, connected, why);
+      dialer_, options, [this, raw = peer.get()](bool connected, const std::string& detail) {
+        Report(raw, connected, detail);
       });
   return peer;
 }
 
+std::vector<std::string> PeerTransport::AddressesOf(const Peer& peer) const {
+  std::vector<std::string> addresses;
+  for (const std::string& text : peer.address.peer_urls) {
+    const auto url = ParseUrl(text);
+    // The dialer says what is wrong with it.
+    addresses.push_back(url.ok() ? url->DialAddress() : text);
+  }
+  const auto last = last_addresses_.find(peer.id);
+  if (last != last_addresses_.end() && std::ranges::count(addresses, last->second) == 0)
+    addresses.push_back(last->second);
+  return addresses;
+}
+
 rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   rpc::SendStreamOptions options;
-  options.address = ParseUrl(peer.address.peer_urls.at(0))->DialAddress();
+  options.addresses = [this, &peer] {
+    std::shared_lock lock(mutex_);
+    return AddressesOf(peer);
+  };
   options.method = kMethod;
   options.fresh_metadata = [this, id = peer.id] {
     std::map<std::string, std::string> metadata = MetadataFor(id);
@@ -285,7 +290,6 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
 }
 
 rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent) const {
-  peer = InUse(peer);
   // Above any batch of usual requests.
   constexpr size_t kLargeBytes = 4 << 20;
   // A large message may wait in the buffers of the network, so nobody knows when it has arrived.
@@ -302,7 +306,13 @@ rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent)
   return goes_beside ? peer->beside.get() : peer->stream.get();
 }
 
-void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) const {
+void PeerTransport::Report(Peer* peer, bool connected, const std::string& detail) {
+  std::unique_lock lock(mutex_);
+  if (connected) last_addresses_[peer->id] = detail;
+  const std::string who =
+      base::Quoted(absl::StrCat(peer->address.name, "(", base::Hex(peer->id), ")"));
+  lock.unlock();
+  const std::string why = connected ? "" : detail;
   const bool was_up = peer->reported_connected;
   // A peer that was down may refuse this member when it is back. That is another reason.
   const bool changed =
@@ -311,9 +321,8 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) c
   peer->reported_why = why;
   peer->reported_connected = connected;
   peer->connected_since = connected ? clock_->Now().time_since_epoch().count() : 0;
-  const std::string who =
-      base::Quoted(absl::StrCat(peer->address.name, "(", base::Hex(peer->id), ")"));
-  if (changed && connected) LOG(INFO) << "peer connected peer=" << who;
+  if (changed && connected)
+    LOG(INFO) << "peer connected peer=" << who << " address=" << base::Quoted(detail);
   if (changed && !connected)
     LOG(WARNING) << "peer disconnected peer=" << who << " error=" << base::Quoted(why);
   if (connected) return;
@@ -326,40 +335,26 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& why) c
 
 void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
   std::vector<std::shared_ptr<Peer>> gone;
-  std::vector<std::shared_ptr<Peer>> opened;
-  {
-    std::shared_lock lock(mutex_);
-    for (const auto& [id, address] : peers) {
-      const auto found = peers_.find(id);
-      if (found != peers_.end() && found->second->address.peer_urls == address.peer_urls) continue;
-      opened.push_back(nullptr);
+  std::unique_lock lock(mutex_);
+  for (const auto& [id, address] : peers) {
+    if (const auto found = peers_.find(id); found == peers_.end()) {
       lock.unlock();
-      opened.back() = Open(id, address);
+      std::shared_ptr<Peer> opened = Open(id, address);
       lock.lock();
+      peers_[id] = std::move(opened);
+    } else if (std::exchange(found->second->address, address) != address) {
+      // An open stream stays. A member that moves restarts, and so ends it.
+      found->second->stream->ConnectNow();
     }
   }
-  {
-    std::unique_lock lock(mutex_);
-    std::erase_if(peers_, [&](auto& item) {
-      if (peers.count(item.first) > 0) return false;
-      gone.push_back(item.second);
-      traffic_.erase(item.first);
-      return true;
-    });
-    for (std::shared_ptr<Peer>& peer : opened) {
-      std::shared_ptr<Peer>& place = peers_[peer->id];
-      if (place != nullptr) {
-        peer->former = std::exchange(place->former, nullptr);
-        if (place->is_connected()) std::swap(peer->former, place);
-      }
-      if (place != nullptr) gone.push_back(place);
-      place = std::move(peer);
-    }
-    for (auto& [id, peer] : peers_) {
-      if (peer->former != nullptr && (peer->is_connected() || !peer->former->is_connected()))
-        gone.push_back(std::exchange(peer->former, nullptr));
-    }
-  }
+  std::erase_if(peers_, [&](auto& item) {
+    if (peers.count(item.first) > 0) return false;
+    gone.push_back(item.second);
+    traffic_.erase(item.first);
+    last_addresses_.erase(item.first);
+    return true;
+  });
+  lock.unlock();
   for (const std::shared_ptr<Peer>& peer : gone) peer->Close();
   EndUnwantedStreams();
 }
@@ -396,7 +391,7 @@ void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
   const bool may_send = urgent || KnowsFormat(to.value());
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(to.value());
-  if (found == peers_.end() || found->second->stream == nullptr) return;
+  if (found == peers_.end()) return;
   PeerTraffic& traffic = *found->second->traffic;
   const size_t size = bytes.size();
   if (may_send && StreamFor(found->second.get(), size, urgent)->Send(std::move(bytes), urgent)) {
@@ -421,7 +416,7 @@ std::map<uint64_t, std::shared_ptr<const PeerTraffic>> PeerTransport::traffic() 
 std::optional<base::TimePoint> PeerTransport::ConnectedSince(uint64_t peer) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(peer);
-  const auto since = found == peers_.end() ? 0 : InUse(found->second.get())->connected_since.load();
+  const auto since = found == peers_.end() ? 0 : found->second->connected_since.load();
   if (since == 0) return std::nullopt;
   return base::TimePoint(base::Duration(since));
 }
@@ -456,8 +451,19 @@ std::string PeerTransport::AddressOf(uint64_t peer) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return "";
-  const auto url = ParseUrl(InUse(found->second.get())->address.peer_urls.at(0));
-  return url.ok() ? url->DialAddress() : "";
+  const auto last = last_addresses_.find(peer);
+  const bool is_connected = found->second->connected_since != 0 && last != last_addresses_.end();
+  return is_connected ? last->second : AddressesOf(*found->second).at(0);
+}
+
+std::map<uint64_t, std::string> PeerTransport::last_addresses() const {
+  std::shared_lock lock(mutex_);
+  return last_addresses_;
+}
+
+void PeerTransport::set_last_addresses(std::map<uint64_t, std::string> addresses) {
+  std::unique_lock lock(mutex_);
+  last_addresses_ = std::move(addresses);
 }
 
 }  // namespace server

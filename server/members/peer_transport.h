@@ -82,6 +82,7 @@ class PeerTransport final : public raft::Transport {
     std::function<uint64_t()> first_state;
     // The trail of this member. SetPeers must be called after it has got a new term.
     std::function<store::Trail()> trail;
+    std::function<bool(const store::Trail& theirs)> may_have_forked;
     std::function<bool()> is_learner;
     // A stream from that member is accepted. No message of it has been received yet.
     std::function<void(uint64_t from, const store::Trail& trail, bool is_learner)> accepted;
@@ -119,6 +120,11 @@ class PeerTransport final : public raft::Transport {
   // The "host:port" of the member. Empty if it is not one of the peers.
   std::string AddressOf(uint64_t peer) const;
 
+  // Where each peer has last accepted a stream. That address is tried after the peer's URLs, so a
+  // cluster that needs the peer can still correct a mistyped update.
+  std::map<uint64_t, std::string> last_addresses() const;
+  void set_last_addresses(std::map<uint64_t, std::string> addresses);
+
   // For metrics, by member. Removed members are not in it.
   std::map<uint64_t, std::shared_ptr<const PeerTraffic>> traffic() const;
 
@@ -134,6 +140,7 @@ class PeerTransport final : public raft::Transport {
  private:
   struct Peer {
     uint64_t id = 0;
+    // Guarded by mutex_.
     PeerPlace address;
     // Used by the reports of the stream, which come one at a time.
     bool reported = false;
@@ -147,13 +154,8 @@ class PeerTransport final : public raft::Transport {
     std::once_flag opens_beside;
     std::unique_ptr<rpc::SendStream> beside;
     std::atomic<base::TimePoint> large_until{base::TimePoint::min()};
-    // The open stream to the peer's last address. It carries the messages until the new address
-    // answers, so that the cluster can correct a mistyped one.
-    std::shared_ptr<Peer> former;
 
-    bool is_connected() const { return stream != nullptr && stream->connected(); }
     void Close() {
-      if (former != nullptr) former->Close();
       stream = nullptr;
       beside = nullptr;
     }
@@ -168,7 +170,8 @@ class PeerTransport final : public raft::Transport {
   class Receiver;
 
   std::shared_ptr<Peer> Open(uint64_t id, const PeerPlace& address);
-  // Requires: the peer has a usable URL.
+  // Requires: mutex_.
+  std::vector<std::string> AddressesOf(const Peer& peer) const;
   rpc::SendStreamOptions StreamOptionsOf(const Peer& peer) const;
   // The stream that a message of this size must take.
   rpc::SendStream* StreamFor(Peer* peer, size_t bytes, bool urgent) const;
@@ -180,7 +183,7 @@ class PeerTransport final : public raft::Transport {
   store::Trail trail() const { return hooks_.trail ? hooks_.trail() : store::Trail(); }
   absl::Status CheckTrail(uint64_t from, const store::Trail& theirs) const;
   void EndStreamsFrom(uint64_t peer) const;
-  void Report(Peer* peer, bool connected, const std::string& why) const;
+  void Report(Peer* peer, bool connected, const std::string& detail);
   void EndUnwantedStreams();
   void Forget(const rpc::Stream* stream);
   void ConnectNow(uint64_t id) const;
@@ -193,6 +196,7 @@ class PeerTransport final : public raft::Transport {
   mutable std::shared_mutex mutex_;
   std::map<uint64_t, std::shared_ptr<Peer>> peers_;
   std::map<uint64_t, std::shared_ptr<PeerTraffic>> traffic_;
+  std::map<uint64_t, std::string> last_addresses_;
 
   mutable std::mutex incoming_mutex_;
   std::map<const rpc::Stream*, Incoming> incoming_;

@@ -11,17 +11,24 @@
 namespace store {
 namespace {
 
-// 0 for the entries before the first mark. Nothing if the trail may have dropped that term.
-std::optional<uint64_t> MarkAt(const Trail& trail, uint64_t index) {
-  std::optional<uint64_t> mark;
-  if (trail.terms_size() < kAncestryItemsMax) mark = 0;
-  for (const Trail::Term& term : trail.terms()) {
-    if (term.first_index() <= index) mark = term.mark();
-  }
-  return mark;
+void KeepLast(int terms, Trail* trail) {
+  if (trail->terms_size() <= terms) return;
+  trail->mutable_terms()->DeleteSubrange(0, trail->terms_size() - terms);
+  trail->set_is_cut(true);
 }
 
 }  // namespace
+
+std::optional<uint64_t> MarkAt(const Trail& trail, uint64_t index) {
+  const auto next = std::ranges::upper_bound(trail.terms(), index, {}, &Trail::Term::first_index);
+  if (next != trail.terms().begin()) return std::prev(next)->mark();
+  return trail.is_cut() ? std::nullopt : std::optional<uint64_t>(0);
+}
+
+Trail Shortened(Trail trail) {
+  KeepLast(kAncestryItemsMax, &trail);
+  return trail;
+}
 
 absl::StatusOr<Trail> ReadTrail(const Reader& state) {
   Trail trail;
@@ -30,7 +37,7 @@ absl::StatusOr<Trail> ReadTrail(const Reader& state) {
 }
 
 void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail) {
-  if (trail->terms_size() >= kAncestryItemsMax) trail->mutable_terms()->DeleteSubrange(0, 1);
+  KeepLast(kTrailTermsMax - 1, trail);
   Trail::Term* const term = trail->add_terms();
   term->set_first_index(first_index);
   term->set_mark(mark);

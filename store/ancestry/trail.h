@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "absl/status/statusor.h"
@@ -19,11 +20,18 @@ namespace store {
 using datum::ancestry::Trail;
 
 inline constexpr std::string_view kTrailName = "trail";
+inline constexpr int kTrailTermsMax = 1 << 15;
 
 // Without the last entry. Errors: those of the engine's reads; DataLoss.
 absl::StatusOr<Trail> ReadTrail(const Reader& state);
 
 void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail);
+
+// With the few terms that members show to each other.
+Trail Shortened(Trail trail);
+
+// 0 for the entries before the first mark. Nothing if the trail has dropped that term.
+std::optional<uint64_t> MarkAt(const Trail& trail, uint64_t index);
 
 // Both are false if one trail ends before the oldest term of the other.
 bool HaveForked(const Trail& a, const Trail& b);

@@ -31,9 +31,7 @@ uint64_t MarkOf(const store::KvMachine& machine, uint64_t index) {
   uint64_t mark = 0;
   const auto read = [&](const std::shared_ptr<const store::View>& view) {
     ASSIGN_OR_RETURN(const store::Trail trail, store::ReadTrail(*view->reader));
-    for (const store::Trail::Term& term : trail.terms()) {
-      if (term.first_index() <= index) mark = term.mark();
-    }
+    mark = store::MarkAt(trail, index).value_or(0);
     return absl::OkStatus();
   };
   return machine.WithView(read).ok() ? mark : 0;

@@ -4,10 +4,15 @@ package lifecycle
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/must"
 )
@@ -120,7 +125,48 @@ func TestAMemberKeepsTheWritesThatItsQuorumHasLost(t *testing.T) {
 	}
 }
 
+func TestAMemberThatHasMissedManyTermsFollowsOnlyItsOwnBranch(t *testing.T) {
+	t.Parallel()
+	for _, forks := range []bool{false, true} {
+		t.Run(fmt.Sprint("forks=", forks), func(t *testing.T) {
+			s := startSet(t, 3, auto)
+			s.snapshot(false)
+			s.kill(2)
+			if forks {
+				s.goBack()
+				s.start(0, 1)
+			}
+			s.write(0, "has a leader")
+			ids := []uint64{s.numberOf(0), s.numberOf(1)}
+			for term := range 270 {
+				s.call(1-term%2, "a new term", func(ctx context.Context, client *clientv3.Client) error {
+					if _, err := client.MoveLeader(ctx, ids[term%2]); !errors.Is(err, rpctypes.ErrNotLeader) {
+						return err
+					}
+					return nil
+				})
+				s.write(term%2, "many terms")
+			}
+			s.start(2)
+			if !forks {
+				s.has("many terms")
+				return
+			}
+			s.said(2, "have committed different entries")
+			s.stop(0, 1, 2)
+			s.restore("a", "member:p2")
+			s.has("later")
+		})
+	}
+}
+
 func TestADiskThatGoesBackDoesNotDeleteTheLaterBackup(t *testing.T) {
+	for _, suffix := range []string{"keep", "upgrade"} {
+		t.Run(suffix, func(t *testing.T) { keepsTheLaterBackup(t, suffix) })
+	}
+}
+
+func keepsTheLaterBackup(t *testing.T, suffix string) {
 	s := startSet(t, 1, "--backup-dir=saved", "--backup-interval=1s", "--backup-keep=1")
 	twoMore := func() {
 		count := func() int { return strings.Count(s.pods[0].Log(), "backup written") }
@@ -130,6 +176,10 @@ func TestADiskThatGoesBackDoesNotDeleteTheLaterBackup(t *testing.T) {
 	}
 	twoMore()
 	s.run("cp", "-a", "p0.datum", "snapshot")
+	if suffix == "upgrade" {
+		// Release 0.3 has no such file.
+		s.run("rm", "snapshot/log/last-backup")
+	}
 	s.start(0)
 	s.put("later")
 	twoMore()
@@ -137,7 +187,7 @@ func TestADiskThatGoesBackDoesNotDeleteTheLaterBackup(t *testing.T) {
 	s.run("mv", "-T", "snapshot", "p0.datum")
 	s.start(0)
 	twoMore()
-	kept := s.files("saved/*.keep")
+	kept := s.files("saved/*." + suffix)
 	if len(kept) != 1 {
 		t.Fatalf("kept %q", kept)
 	}

@@ -31,6 +31,10 @@ func (s *set) takesWrites(i int) bool {
 	return err == nil
 }
 
+func (s *set) numberOf(i int) uint64 {
+	return must.Return[uint64](s.t)(strconv.ParseUint(s.idOf(i), 16, 64))
+}
+
 func (s *set) idOf(i int) string {
 	return regexp.MustCompile(`(\w+), started, ` + s.pods[i].Name).FindStringSubmatch(s.ctl("member", "list"))[1]
 }
@@ -386,15 +390,17 @@ func TestAMistypedPeerUrlCanBeCorrectedInAClusterOfTwo(t *testing.T) {
 	s := startSet(t, 2)
 	// One of them leads. The other one takes the calls.
 	for i := range 2 {
+		id := s.numberOf(i)
 		update := func(url string) {
-			id := must.Return[uint64](t)(strconv.ParseUint(s.idOf(i), 16, 64))
 			s.call(1-i, "an update", func(ctx context.Context, client *clientv3.Client) error {
 				_, err := client.MemberUpdate(ctx, id, []string{url})
 				return err
 			})
 		}
 		update(s.pods[5].PeerURL)
-		s.said(1-i, "cannot connect to "+strings.TrimPrefix(s.pods[5].PeerURL, "http://"))
+		s.put("mistyped")
+		s.stop(0, 1)
+		s.start(0, 1)
 		update(s.pods[i].PeerURL)
 		s.put("corrected")
 	}

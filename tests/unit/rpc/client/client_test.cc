@@ -101,7 +101,7 @@ TEST_F(ClientTest, SendStreamKeepsTheOrderAndSendsItsMetadata) {
   StartServer();
   std::promise<void> up;
   SendStreamOptions options;
-  options.address = address_;
+  options.addresses = [address = std::string(address_)] { return std::vector{address}; };
   options.method = "/t.T/Peer";
   options.metadata = {{"from", "n1"}};
   options.message_bytes_max = 100;
@@ -125,7 +125,7 @@ TEST_F(ClientTest, SendStreamAcceptsAStringThatIsLargerThanItsQueue) {
   StartServer();
   std::promise<void> up;
   SendStreamOptions options;
-  options.address = address_;
+  options.addresses = [address = std::string(address_)] { return std::vector{address}; };
   options.method = "/t.T/Peer";
   options.queue_bytes_max = 100;
   SendStream sender(&dialer_, options, [&](bool connected, const std::string&) {
@@ -204,7 +204,7 @@ TEST_F(ClientTest, SendStreamReportsARefusalAndDropsStringsMeanwhile) {
   std::promise<std::string> refused;
   bool told = false;
   SendStreamOptions options;
-  options.address = address_;
+  options.addresses = [address = std::string(address_)] { return std::vector{address}; };
   options.method = "/t.T/Peer";
   SendStream sender(&dialer_, options, [&](bool connected, const std::string& why) {
     if (connected || told) return;
@@ -238,7 +238,7 @@ TEST_F(ClientTest, TheReasonWhyTlsHasFailedIsReported) {
     std::promise<std::string> refused;
     std::once_flag once;
     SendStreamOptions stream;
-    stream.address = address;
+    stream.addresses = [address = std::string(address)] { return std::vector{address}; };
     stream.method = "/t.T/Peer";
     const SendStream sender(&dialer, stream, [&](bool, const std::string& reason) {
       std::call_once(once, [&] { refused.set_value(reason); });
@@ -272,7 +272,7 @@ TEST_F(ClientTest, SendStreamConnectsNowInsteadOfAfterItsPause) {
   StartServer();
   server_.reset();
   SendStreamOptions options;
-  options.address = address_;
+  options.addresses = [address = std::string(address_)] { return std::vector{address}; };
   options.method = "/t.T/Peer";
   options.pause_min = options.pause_max = std::chrono::hours(1);
   std::promise<void> down;

@@ -47,7 +47,8 @@ TEST(TrailTest, ALaterTermAtAnEarlierIndexIsAForkWithoutMarks) {
 }
 
 TEST(TrailTest, ADroppedTermProvesNothing) {
-  const store::Trail full = TrailUpTo(1000);
+  const store::Trail full = store::Shortened(TrailUpTo(1000));
+  EXPECT_TRUE(store::HaveForked(TrailUpTo(1000), TrailUpTo(30, 1)));
   EXPECT_EQ(full.terms_size(), store::kAncestryItemsMax);
   for (const uint64_t index : {0, 1, 30}) {
     EXPECT_FALSE(store::HaveForked(full, TrailUpTo(index)));

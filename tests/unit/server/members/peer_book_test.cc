@@ -122,6 +122,8 @@ TEST(PeerBookTest, NewUrlsAreUsedWhenTheirEntryIsAppended) {
   const raft::EntryRef update = EntryOf(5, *PlanUpdate(now, 2, {"http://h:22"}));
   EXPECT_TRUE(book.Append({&update, 1}));
   EXPECT_EQ(book.Peers().at(2), (PeerPlace{"n2", {"http://h:22"}}));
+  EXPECT_TRUE(book.Foresee(raft::Index(4), {{2, {"n2", {"http://h:21"}}}}));
+  EXPECT_EQ(book.Peers().at(2), (PeerPlace{"n2", {"http://h:22", "http://h:21"}}));
 }
 
 }  // namespace

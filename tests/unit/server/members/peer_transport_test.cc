@@ -230,7 +230,9 @@ TEST_F(PeerTransportTest, TheCertificateOfAnotherHostIsRefused) {
 
 TEST_F(PeerTransportTest, AMemberOfAnotherClusterIsRefused) {
   rpc::SendStreamOptions options;
-  options.address = url_.substr(std::string("http://").size());
+  options.addresses = [address = std::string(url_.substr(std::string("http://").size()))] {
+    return std::vector{address};
+  };
   options.method = "/datum.Peer/Messages";
   const auto reason = [&](const std::string& cluster, const std::string& from,
                           const std::string& to) {
