@@ -52,9 +52,9 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
       facts_(&member_.config, base::EntropySeed()) {
   if (member_.config.IsStandby()) return;
   facts_.directory.identity = member_.storage->identity();
-  std::map<uint64_t, std::string> addresses;
-  for (const auto& last : notes.last_addresses()) addresses[last.member_id()] = last.address();
-  member_.peers.set_last_addresses(std::move(addresses));
+  std::map<uint64_t, std::string> urls;
+  for (const auto& last : notes.last_urls()) urls[last.member_id()] = last.url();
+  member_.peers.set_last_urls(std::move(urls));
   facts_.directory.notes = std::move(notes);
   facts_.directory.notes.set_boots(member_.storage->promises->boots());
   SaveNotes();
@@ -125,7 +125,8 @@ std::optional<base::Duration> HistoryWatch::Look() {
     const Membership membership = member_.state.membership();
     for (const auto& [id, member] : membership.members) {
       // A copy of a member that is alone harms nobody.
-      if (membership.members.size() == 1 || member_.peers.IncomingUuid(id).has_value())
+      if (membership.members.size() == 1 ||
+          (member_.peers.IncomingUuid(id).has_value() && !member_.peers.IsAtFormerUrl(id)))
         connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
     }
   }
@@ -163,16 +164,26 @@ std::optional<base::Duration> HistoryWatch::Look() {
   return std::nullopt;
 }
 
+void HistoryWatch::NotePeer(const start::Card& self, const std::string& address,
+                            const start::Card& peer) {
+  if (member_.book.Foresee(raft::Index(peer.roster().index()), AddressesIn(peer.roster())))
+    member_.keeper.OnNews();
+  member_.peers.NoteAnswer(peer.member_id(), address);
+  // The peer has compared more terms than its card shows.
+  if (member_.peers.SeesFork(peer.member_id()) &&
+      !store::MarkAt(peer.trail(), self.trail().index())) {
+    const std::lock_guard lock(mutex_);
+    facts_.directory.notes.set_has_forked(true);
+  }
+}
+
 void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& answers) {
   const start::Card self = start::CardOf(facts);
   std::string rival;
   bool others_restore = false;
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok() || !start::BelongTogether(self, answer->card())) continue;
-    const start::Roster& roster = answer->card().roster();
-    if (start::AreOneCluster(self, answer->card()) &&
-        member_.book.Foresee(raft::Index(roster.index()), AddressesIn(roster)))
-      member_.keeper.OnNews();
+    if (start::AreOneCluster(self, answer->card())) NotePeer(self, address, answer->card());
     if (answer->card().stage() == start::Card::YIELDS) rival = name;
     others_restore |= answer->card().stage() == start::Card::RESTORES;
     const std::lock_guard lock(mutex_);
@@ -209,18 +220,19 @@ base::Duration HistoryWatch::Tend() {
 }
 
 void HistoryWatch::SaveNotes() {
+  if (!member_.directory_guard.IsThere()) return;
   member_.trail.Save();
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
   const Membership membership = member_.state.membership();
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
-  const std::map<uint64_t, std::string> addresses = member_.peers.last_addresses();
+  const std::map<uint64_t, std::string> urls = member_.peers.last_urls();
   std::unique_lock lock(mutex_);
   start::Notes& notes = facts_.directory.notes;
-  notes.clear_last_addresses();
-  for (const auto& [id, address] : addresses) {
-    start::Notes::Address* const last = notes.add_last_addresses();
+  notes.clear_last_urls();
+  for (const auto& [id, url] : urls) {
+    start::Notes::LastUrl* const last = notes.add_last_urls();
     last->set_member_id(id);
-    last->set_address(address);
+    last->set_url(url);
   }
   if (applied.ok()) start::FollowAncestry(*applied, notes.mutable_roster());
   start::FollowMembers(membership, notes.mutable_roster());

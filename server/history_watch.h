@@ -56,6 +56,7 @@ class HistoryWatch {
   std::optional<base::Duration> Look();
   base::Duration Tend();
 
+  void NotePeer(const start::Card& self, const std::string& address, const start::Card& peer);
   void NoteAnswers(const start::Facts& facts, const start::Answers& answers);
   void SaveNotes();
   void AnswerWantedFiles();

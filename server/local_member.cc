@@ -190,6 +190,7 @@ void LocalMember::OnStatus(const raft::NodeStatus& status) {
 }
 
 void LocalMember::BookEntries(std::span<const raft::EntryRef> entries) {
+  directory_guard.Await();
   const base::Format before = storage->directory->format();
   const absl::Status raised = storage->RaiseFormatFor(entries);
   if (!raised.ok()) base::EndProcess(std::string(raised.message()));
@@ -298,6 +299,7 @@ void LocalMember::HandOver() {
 }
 
 void LocalMember::BeginStop() {
+  if (!config.IsStandby()) directory_guard.StopWaiting();
   upkeep.Stop();
   keeper.Stop();
   watch_hub.EndAll(ErrorStatus(WireError::kStopped));

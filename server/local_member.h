@@ -23,6 +23,7 @@
 #include "rpc/net/loop_runner.h"
 #include "server/auth/cluster_time.h"
 #include "server/config/config.h"
+#include "server/disk/directory_guard.h"
 #include "server/disk/no_space_alarm.h"
 #include "server/disk/own_trail.h"
 #include "server/disk/storage.h"
@@ -83,6 +84,7 @@ class LocalMember {
   const base::SystemClock clock;
   ClusterTime cluster_time{&clock};
   const std::unique_ptr<Storage> storage;
+  DirectoryGuard directory_guard{*storage->directory};
   const TlsContexts tls;
   ServerMetrics metrics;
   MachineState state;

@@ -93,6 +93,7 @@ void ClientConnections::EndAll() {
 
 void ResponseStatus::Add(std::string_view name, std::string_view value) {
   if (name == ":status") http_status_ = value;
+  if (name == "content-type") has_grpc_type_ = value.starts_with("application/grpc");
   if (name == "grpc-status") code_ = value;
   if (name == "grpc-message") message_ = value;
 }

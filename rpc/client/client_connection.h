@@ -79,11 +79,13 @@ class ClientConnections {
 class ResponseStatus {
  public:
   void Add(std::string_view name, std::string_view value);
+  bool is_grpc() const { return has_grpc_type_ && http_status_ == "200"; }
   // The status of the call when its stream has closed with this HTTP/2 error code. `why_closed`:
   // that of the connection.
   absl::Status Get(uint32_t error_code, const std::string& why_closed) const;
 
  private:
+  bool has_grpc_type_ = false;
   std::string http_status_;
   std::optional<std::string> code_;
   std::string message_;

@@ -133,8 +133,9 @@ class SendStream::Impl final : public Http2Stream,
     status_.Add(name, value);
   }
   void OnHeadersEnd(bool ended) override {
-    // A peer that refuses the stream ends it together with its headers.
-    if (ended) return;
+    // A peer that refuses the stream ends it together with its headers. Other servers answer with a
+    // page.
+    if (ended || !status_.is_grpc()) return;
     pause_ = options_.pause_min;
     {
       std::lock_guard lock(mutex_);
@@ -145,7 +146,7 @@ class SendStream::Impl final : public Http2Stream,
     on_change_(true, address_);
   }
   void OnData(std::string_view) override {}
-  void OnEnd() override {}
+  void OnEnd() override { connection_->Cancel(id_); }
   void OnClose(uint32_t error_code) override {
     {
       std::lock_guard lock(mutex_);

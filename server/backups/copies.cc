@@ -62,6 +62,11 @@ absl::Status ReadCopy(Copy* copy) {
     ASSIGN_OR_RETURN(const store::Ancestry recorded, store::ReadAncestry(*view->reader));
     // After a force, only the notes know of the new history. A standby has none.
     if (recorded.edition() > copy->ancestry.edition()) copy->ancestry = recorded;
+    // The file has fewer terms. The state may also have some that were never committed.
+    ASSIGN_OR_RETURN(store::Trail whole, store::ReadTrail(*view->reader));
+    whole.set_term(copy->trail.term());
+    whole.set_index(copy->trail.index());
+    if (store::HasAllOf(whole, copy->trail)) copy->trail = std::move(whole);
     const auto read_time = [&](std::string_view bytes) {
       if (const auto change = store::DecodeChange(bytes); change.ok())
         copy->time_ms = change->origin().time_ms;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/hex.h"
 #include "base/status.h"
 #include "glog/logging.h"
@@ -51,6 +52,12 @@ store::Trail TrailOf(const rpc::Call& call) {
   store::Trail trail;
   if (!trail.ParseFromString(base::BytesOfHex(FieldOf(call, kTrailField)))) trail.Clear();
   return trail;
+}
+
+// The dialer says what is wrong with a bad URL.
+std::string DialAddressOf(const std::string& text) {
+  const auto url = ParseUrl(text);
+  return url.ok() ? url->DialAddress() : text;
 }
 
 // The handler of a refused stream.
@@ -261,16 +268,19 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
 }
 
 std::vector<std::string> PeerTransport::AddressesOf(const Peer& peer) const {
-  std::vector<std::string> addresses;
-  for (const std::string& text : peer.address.peer_urls) {
-    const auto url = ParseUrl(text);
-    // The dialer says what is wrong with it.
-    addresses.push_back(url.ok() ? url->DialAddress() : text);
-  }
-  const auto last = last_addresses_.find(peer.id);
-  if (last != last_addresses_.end() && std::ranges::count(addresses, last->second) == 0)
-    addresses.push_back(last->second);
-  return addresses;
+  std::vector<std::string> places = peer.address.peer_urls;
+  const auto last = last_urls_.find(peer.id);
+  if (last != last_urls_.end() && std::ranges::count(places, last->second) == 0)
+    places.push_back(last->second);
+  std::ranges::transform(places, places.begin(), DialAddressOf);
+  return places;
+}
+
+bool PeerTransport::SetLastUrl(const Peer& peer, const std::string& address) {
+  const auto url = std::ranges::find(peer.address.peer_urls, address, DialAddressOf);
+  if (url == peer.address.peer_urls.end()) return false;
+  last_urls_[peer.id] = *url;
+  return true;
 }
 
 rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
@@ -308,7 +318,7 @@ rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent)
 
 void PeerTransport::Report(Peer* peer, bool connected, const std::string& detail) {
   std::unique_lock lock(mutex_);
-  if (connected) last_addresses_[peer->id] = detail;
+  const bool is_at_former_url = connected && !SetLastUrl(*peer, detail);
   const std::string who =
       base::Quoted(absl::StrCat(peer->address.name, "(", base::Hex(peer->id), ")"));
   lock.unlock();
@@ -325,9 +335,12 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& detail
     LOG(INFO) << "peer connected peer=" << who << " address=" << base::Quoted(detail);
   if (changed && !connected)
     LOG(WARNING) << "peer disconnected peer=" << who << " error=" << base::Quoted(why);
+  LOG_IF(WARNING, changed && is_at_former_url)
+      << "peer answers only at a former URL peer=" << who << " help=\"check `member list`\"";
+  peer->sees_fork = why.ends_with(kForkText);
   if (connected) return;
   // The peer's own stream may have its trail from before the fork.
-  if (why.ends_with(kForkText)) EndStreamsFrom(peer->id);
+  if (peer->sees_fork) EndStreamsFrom(peer->id);
   if (was_up) peer->traffic->disconnects.Add();
   if (was_up && hooks_.lost) hooks_.lost(peer->id);
   if (hooks_.refused) hooks_.refused(peer->id, why);
@@ -351,7 +364,7 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
     if (peers.count(item.first) > 0) return false;
     gone.push_back(item.second);
     traffic_.erase(item.first);
-    last_addresses_.erase(item.first);
+    last_urls_.erase(item.first);
     return true;
   });
   lock.unlock();
@@ -451,19 +464,40 @@ std::string PeerTransport::AddressOf(uint64_t peer) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return "";
-  const auto last = last_addresses_.find(peer);
-  const bool is_connected = found->second->connected_since != 0 && last != last_addresses_.end();
-  return is_connected ? last->second : AddressesOf(*found->second).at(0);
+  const auto last = last_urls_.find(peer);
+  const bool is_connected = found->second->connected_since != 0 && last != last_urls_.end();
+  return is_connected ? DialAddressOf(last->second) : AddressesOf(*found->second).at(0);
 }
 
-std::map<uint64_t, std::string> PeerTransport::last_addresses() const {
+std::map<uint64_t, std::string> PeerTransport::last_urls() const {
   std::shared_lock lock(mutex_);
-  return last_addresses_;
+  return last_urls_;
 }
 
-void PeerTransport::set_last_addresses(std::map<uint64_t, std::string> addresses) {
+void PeerTransport::set_last_urls(std::map<uint64_t, std::string> urls) {
   std::unique_lock lock(mutex_);
-  last_addresses_ = std::move(addresses);
+  last_urls_ = std::move(urls);
+}
+
+bool PeerTransport::IsAtFormerUrl(uint64_t peer) const {
+  std::shared_lock lock(mutex_);
+  return peers_.contains(peer) && last_urls_.contains(peer) &&
+         std::ranges::count(peers_.at(peer)->address.peer_urls, last_urls_.at(peer)) == 0;
+}
+
+void PeerTransport::NoteAnswer(uint64_t peer, const std::string& address) {
+  if (!IsAtFormerUrl(peer)) return;
+  std::unique_lock lock(mutex_);
+  // The address has no scheme, so it cannot show that the peer has changed only that.
+  if (!peers_.contains(peer) ||
+      absl::StripPrefix(DialAddressOf(last_urls_[peer]), "https://") == address)
+    return;
+  for (const char* scheme : {"", "https://"}) SetLastUrl(*peers_.at(peer), scheme + address);
+}
+
+bool PeerTransport::SeesFork(uint64_t peer) const {
+  std::shared_lock lock(mutex_);
+  return peers_.contains(peer) && peers_.at(peer)->sees_fork;
 }
 
 }  // namespace server

@@ -120,10 +120,15 @@ class PeerTransport final : public raft::Transport {
   // The "host:port" of the member. Empty if it is not one of the peers.
   std::string AddressOf(uint64_t peer) const;
 
-  // Where each peer has last accepted a stream. That address is tried after the peer's URLs, so a
+  // Where each peer has last answered. That URL is tried after the registered ones, so a
   // cluster that needs the peer can still correct a mistyped update.
-  std::map<uint64_t, std::string> last_addresses() const;
-  void set_last_addresses(std::map<uint64_t, std::string> addresses);
+  std::map<uint64_t, std::string> last_urls() const;
+  void set_last_urls(std::map<uint64_t, std::string> urls);
+  bool IsAtFormerUrl(uint64_t peer) const;
+  // If the peer is at a former URL, and this address is registered, new calls go there.
+  void NoteAnswer(uint64_t peer, const std::string& address);
+  // True if the peer refuses this member because of its trail.
+  bool SeesFork(uint64_t peer) const;
 
   // For metrics, by member. Removed members are not in it.
   std::map<uint64_t, std::shared_ptr<const PeerTraffic>> traffic() const;
@@ -147,6 +152,7 @@ class PeerTransport final : public raft::Transport {
     bool reported_connected = false;
     std::string reported_why;
     std::atomic<base::Duration::rep> connected_since{0};
+    std::atomic<bool> sees_fork = false;
     std::shared_ptr<PeerTraffic> traffic;
     std::unique_ptr<rpc::SendStream> stream;
     // A second connection, which the first large message opens. Urgent messages take it until
@@ -172,6 +178,8 @@ class PeerTransport final : public raft::Transport {
   std::shared_ptr<Peer> Open(uint64_t id, const PeerPlace& address);
   // Requires: mutex_.
   std::vector<std::string> AddressesOf(const Peer& peer) const;
+  // False if the address is not registered. Requires: mutex_.
+  bool SetLastUrl(const Peer& peer, const std::string& address);
   rpc::SendStreamOptions StreamOptionsOf(const Peer& peer) const;
   // The stream that a message of this size must take.
   rpc::SendStream* StreamFor(Peer* peer, size_t bytes, bool urgent) const;
@@ -196,7 +204,7 @@ class PeerTransport final : public raft::Transport {
   mutable std::shared_mutex mutex_;
   std::map<uint64_t, std::shared_ptr<Peer>> peers_;
   std::map<uint64_t, std::shared_ptr<PeerTraffic>> traffic_;
-  std::map<uint64_t, std::string> last_addresses_;
+  std::map<uint64_t, std::string> last_urls_;
 
   mutable std::mutex incoming_mutex_;
   std::map<const rpc::Stream*, Incoming> incoming_;

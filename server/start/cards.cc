@@ -45,6 +45,16 @@ Place OwnPlace(const Facts& facts) {
   return place;
 }
 
+std::vector<Place> FormerPlaces(const Notes& notes) {
+  std::vector<Place> places;
+  for (const Notes::LastUrl& last : notes.last_urls()) {
+    const RosterMember* const member = FindMember(notes.roster(), last.member_id());
+    if (member != nullptr && std::ranges::count(member->peer_urls(), last.url()) == 0)
+      places.push_back(PlaceOf(member->name(), {last.url()}));
+  }
+  return places;
+}
+
 Card::Stage StageOf(const Facts& facts) {
   if (facts.running) return Card::RUNS;
   if (HasRestoreOrder(facts) || facts.directory.notes.has_consent()) return Card::RESTORES;
@@ -97,6 +107,7 @@ Card CardOf(const Facts& facts) {
   card.set_member_id(facts.directory.identity.member_id());
   card.set_data_dir_uuid(facts.directory.identity.data_dir_uuid());
   *card.mutable_roster() = facts.roster();
+  for (const Place& place : FormerPlaces(facts.directory.notes)) *card.add_former_places() = place;
   *card.mutable_trail() = facts.directory.trail;
   card.set_has_forked(facts.directory.notes.has_forked());
   if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
@@ -126,6 +137,7 @@ RestoreOffer OfferOf(const Facts& facts) {
   }
   const Source& source = **facts.source;
   offer.set_text(source.text);
+  *offer.mutable_ancestry() = source.ancestry;
   offer.mutable_rank()->Assign(source.rank.begin(), source.rank.end());
   if (restore.from == "members") {
     offer.set_cluster_id(facts.directory.identity.cluster_id());
@@ -219,6 +231,7 @@ UrlsByName ExpectedMembers(const Facts& facts) {
   // With this member, because the original of a copied directory may run at its registered URL.
   for (const RosterMember& member : notes.roster().members())
     add(member.name(), member.peer_urls());
+  for (const Place& place : FormerPlaces(notes)) add(place.name(), place.peer_urls());
   add(notes.rival().name(), notes.rival().peer_urls());
   return expected;
 }

@@ -77,6 +77,8 @@ struct Source {
   std::string text;
   // In the data directory and in --backup-dir, whatever the source is.
   int64_t highest_revision = 0;
+  // Of a scheduled backup.
+  Ancestry ancestry;
 };
 
 // What the members know of the clusters that a restore replaces.

@@ -107,6 +107,9 @@ bool IsAt(const std::string& name, const Urls& peer_urls, const Place& place) {
 }
 
 bool Claims(const Card& card, const Place& place) {
+  for (const Place& former : card.former_places()) {
+    if (IsAt(former.name(), former.peer_urls(), place)) return true;
+  }
   return std::ranges::any_of(card.roster().members(), [&](const RosterMember& member) {
     // A member publishes its name only after it has joined.
     const bool lacks_name = member.name().empty() && !member.data_dir_uuid().empty();

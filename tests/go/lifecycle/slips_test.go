@@ -397,7 +397,7 @@ func TestAMistypedPeerUrlCanBeCorrectedInAClusterOfTwo(t *testing.T) {
 				return err
 			})
 		}
-		update(s.pods[5].PeerURL)
+		update([]string{s.pods[5].PeerURL, s.probes[1]}[i])
 		s.put("mistyped")
 		s.stop(0, 1)
 		s.start(0, 1)

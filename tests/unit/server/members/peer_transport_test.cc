@@ -228,6 +228,17 @@ TEST_F(PeerTransportTest, TheCertificateOfAnotherHostIsRefused) {
   EXPECT_TRUE(tolerant.CheckSender(SecureCall("https://10.0.0.7:2380")).ok());
 }
 
+TEST_F(PeerTransportTest, CallsTakeTheUrlThatHasLastAnswered) {
+  PeerTransport sender({9, 1, "uuid1", {}}, &clock_, &dialer_, {});
+  sender.SetPeers({{2, {"n2", {"unix://" + testing::TempDir() + "/nobody", url_}}}});
+  SendUntilThere(&sender);
+  sender.SetPeers({{2, {"n2", {"https://127.0.0.1:1"}}}});
+  EXPECT_EQ("http://" + sender.AddressOf(2), url_);
+  EXPECT_TRUE(sender.IsAtFormerUrl(2));
+  sender.NoteAnswer(2, "127.0.0.1:1");
+  EXPECT_EQ(sender.AddressOf(2), "https://127.0.0.1:1");
+}
+
 TEST_F(PeerTransportTest, AMemberOfAnotherClusterIsRefused) {
   rpc::SendStreamOptions options;
   options.addresses = [address = std::string(url_.substr(std::string("http://").size()))] {
