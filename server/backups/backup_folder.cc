@@ -12,7 +12,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "base/text_file.h"
 #include "server/backups/backup_name.h"
@@ -21,13 +23,18 @@ namespace server {
 namespace {
 
 constexpr size_t kOwnerBytes = 8;
-constexpr char kUpgradeSuffix[] = ".upgrade";
 
 }  // namespace
 
 BackupFolder::BackupFolder(BackupFolderOptions options)
     : options_(std::move(options)),
-      owner_(absl::BytesToHexString(options_.data_dir_uuid.substr(0, kOwnerBytes))) {}
+      owner_(absl::BytesToHexString(options_.data_dir_uuid.substr(0, kOwnerBytes))) {
+  const std::pair<std::string, std::string> note =
+      absl::StrSplit(base::ReadSmallFile(options_.number_file, 64).value_or(""), ' ');
+  if (uint64_t number = 0; absl::SimpleAtoi(note.first, &number)) last_number_ = number;
+  if (note.second.size() == owner_.size() && std::ranges::all_of(note.second, absl::ascii_isxdigit))
+    owner_ = note.second;
+}
 
 absl::StatusOr<std::map<std::string, BackupFolder::Backups>> BackupFolder::ListByOwner(
     std::string_view suffix) {
@@ -52,7 +59,7 @@ absl::StatusOr<BackupFolder::Backups> BackupFolder::List(std::string_view suffix
   return std::move(by_owner[owner_]);
 }
 
-absl::StatusOr<std::vector<std::string>> BackupFolder::SpareFiles() {
+absl::StatusOr<std::vector<std::string>> BackupFolder::SpareFiles(uint64_t wanted_bytes) {
   std::vector<std::string> spare;
   ASSIGN_OR_RETURN(auto unfinished, ListByOwner(kPartSuffix));
   unfinished.erase(owner_);
@@ -76,8 +83,13 @@ absl::StatusOr<std::vector<std::string>> BackupFolder::SpareFiles() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(options_.directory));
   for (const std::string& name : names) {
     const auto backup = BackupName::Parse(std::string(absl::StripSuffix(name, kUpgradeSuffix)));
-    if (name.ends_with(kUpgradeSuffix) && backup && backup->member == options_.member_name)
-      spare.push_back(absl::StrCat(options_.directory, "/", name));
+    if (!name.ends_with(kUpgradeSuffix) || !backup || backup->member != options_.member_name)
+      continue;
+    const std::string path = absl::StrCat(options_.directory, "/", name);
+    std::error_code error;
+    const uint64_t freed = std::min(wanted_bytes, std::filesystem::file_size(path, error));
+    if (std::filesystem::hard_link_count(path, error) == 1 && CheckRoom(wanted_bytes - freed).ok())
+      spare.push_back(path);
   }
   return spare;
 }
@@ -94,26 +106,30 @@ absl::StatusOr<int64_t> BackupFolder::Open() {
 // A full data disk must not stop the backups. The next start then keeps one too many.
 void BackupFolder::NoteNumber(uint64_t number) {
   if (!options_.number_file.empty())
-    base::ReplaceFile(&files_, options_.number_file, absl::StrCat(number)).IgnoreError();
+    base::ReplaceFile(&files_, options_.number_file, absl::StrCat(number, " ", owner_))
+        .IgnoreError();
 }
 
 absl::StatusOr<std::string> BackupFolder::KeepLaterBackup() {
   ASSIGN_OR_RETURN(const auto backups, List(""));
-  const uint64_t newest = backups.empty() ? 0 : backups.rbegin()->first;
-  uint64_t noted = 0;
+  uint64_t newest = backups.empty() ? 0 : backups.rbegin()->first;
   std::string kept;
-  const bool has_note =
-      absl::SimpleAtoi(base::ReadSmallFile(options_.number_file, 32).value_or(""), &noted);
-  if (newest > (has_note ? noted : 0)) {
+  if (newest > last_number_.value_or(0) || backups.count(newest) > 1) {
     const std::string& path = backups.rbegin()->second.path;
-    kept = path + (has_note ? ".keep" : kUpgradeSuffix);
+    kept = path + (last_number_ ? kKeepSuffix : kUpgradeSuffix);
     std::error_code error;
     std::filesystem::create_hard_link(path, kept, error);
     // Some shares have no links.
     if (error && error != std::errc::file_exists) RETURN_IF_ERROR(files_.Rename(path, kept));
     RETURN_IF_ERROR(files_.SyncDirectory(options_.directory));
   }
-  NoteNumber(newest);
+  // The copy may still run, and neither must delete the backups of the other.
+  if (!kept.empty() && last_number_) {
+    owner_ =
+        absl::StrCat(absl::Hex(base::EntropySeed(), absl::kZeroPad16)).substr(0, owner_.size());
+    newest = 0;
+  }
+  if (std::exchange(last_number_, newest) != newest || !kept.empty()) NoteNumber(newest);
   return kept;
 }
 
@@ -124,7 +140,7 @@ absl::Status BackupFolder::CheckRoom(uint64_t bytes) const {
 absl::Status BackupFolder::MakeRoom(uint64_t bytes) {
   absl::Status room = CheckRoom(bytes);
   if (!absl::IsResourceExhausted(room)) return room;
-  ASSIGN_OR_RETURN(const std::vector<std::string> spare, SpareFiles());
+  ASSIGN_OR_RETURN(const std::vector<std::string> spare, SpareFiles(bytes));
   for (const std::string& path : spare) {
     const absl::Status removed = files_.Remove(path);
     if (!removed.ok()) return {room.code(), absl::StrCat(room.message(), "; ", removed.message())};
@@ -138,10 +154,11 @@ absl::Status BackupFolder::MakeRoom(uint64_t bytes) {
 absl::Status BackupFolder::Begin(int64_t unix_seconds, uint64_t left) {
   RETURN_IF_ERROR(MakeRoom(left));
   ASSIGN_OR_RETURN(const auto backups, List(""));
-  const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
+  number_ = backups.empty() ? 1 : backups.rbegin()->first + 1;
   ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(options_.recipients_file));
-  NoteNumber(number);
-  const BackupName name = {options_.member_name, unix_seconds, owner_, number, !recipients.empty()};
+  NoteNumber(number_);
+  const BackupName name = {options_.member_name, unix_seconds, owner_, number_,
+                           !recipients.empty()};
   path_ = absl::StrCat(options_.directory, "/", name.Text());
   ASSIGN_OR_RETURN(file_, BackupFile::Create(path_, recipients));
   return absl::OkStatus();
@@ -153,12 +170,17 @@ absl::Status BackupFolder::Add(std::string_view bytes, uint64_t left) {
   return file_->Add(bytes);
 }
 
-absl::Status BackupFolder::Complete() { return file_->Complete(); }
+absl::Status BackupFolder::Complete() {
+  last_number_ = number_;
+  return file_->Complete();
+}
 
 absl::Status BackupFolder::DeleteOld() {
   ASSIGN_OR_RETURN(auto backups, List(""));
   absl::Status removed;
-  for (; backups.size() > options_.keep; backups.erase(backups.begin())) {
+  // A copy of the directory may have written a backup meanwhile.
+  for (; backups.size() > options_.keep && backups.begin()->first < number_;
+       backups.erase(backups.begin())) {
     removed.Update(files_.Remove(backups.begin()->second.path));
   }
   return removed;

@@ -7,6 +7,7 @@
 // and its empty backups would replace the last copies of the data. NUMBER gives the order, because
 // the calendar can be set back. An encrypted one ends with .db.age.
 //
+// A directory takes a random OWNER when it finds that a copy of it has used the present one.
 // Files with the same MEMBER and another OWNER are deleted only to make room. All other files are
 // left alone.
 //
@@ -19,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,7 +44,8 @@ struct BackupFolderOptions {
   uint64_t min_free_bytes = 0;
   // Read for each backup, so that keys rotate. Empty: the backups are not encrypted.
   std::string recipients_file;
-  // A file in the data directory, for the number of the last backup. Empty: there is none.
+  // A file in the data directory, for the number and OWNER of the last backup. Empty: there is
+  // none.
   std::string number_file;
   // Tests replace it.
   std::function<decltype(CheckReserve)> check_reserve = CheckReserve;
@@ -90,13 +93,16 @@ class BackupFolder {
   // Only those of this data directory.
   absl::StatusOr<Backups> List(std::string_view suffix);
   // The paths that MakeRoom may delete, the least valuable first.
-  absl::StatusOr<std::vector<std::string>> SpareFiles();
+  absl::StatusOr<std::vector<std::string>> SpareFiles(uint64_t wanted_bytes);
   void NoteNumber(uint64_t number);
   absl::Status CheckRoom(uint64_t bytes) const;
   absl::Status MakeRoom(uint64_t bytes);
 
   const BackupFolderOptions options_;
-  const std::string owner_;
+  std::string owner_;
+  // Of the last backup that this directory has written, and of the one that it has begun.
+  std::optional<uint64_t> last_number_;
+  uint64_t number_ = 0;
   base::PosixFileSystem files_;
   std::string path_;
   std::vector<std::string> deleted_;

@@ -10,6 +10,10 @@
 
 namespace server {
 
+// The second names of BackupFolder::KeepLaterBackup.
+inline constexpr char kKeepSuffix[] = ".keep";
+inline constexpr char kUpgradeSuffix[] = ".upgrade";
+
 struct BackupName {
   // Empty for any other file.
   static std::optional<BackupName> Parse(const std::string& name);

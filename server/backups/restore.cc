@@ -27,6 +27,7 @@
 #include "server/disk/etcd_directory.h"
 #include "server/disk/first_files.h"
 #include "store/backup/new_cluster.h"
+#include "store/backup/state_bucket.h"
 #include "store/bolt/bolt_reader.h"
 
 namespace server {
@@ -223,6 +224,8 @@ absl::StatusOr<SnapshotStatus> ReadPlainStatus(const std::string& path) {
   if (!skip) RETURN_IF_ERROR(CheckHash(path, bytes));
   ASSIGN_OR_RETURN(const auto file, store::bolt::FileReader::Open(path, bytes));
   ASSIGN_OR_RETURN(status.summary, store::SummarizeSnapshot(*file));
+  if (const auto saved = store::ReadStateBucket(*file); saved.ok() && saved->has_value())
+    status.ancestry = (*saved)->ancestry;
   return status;
 }
 

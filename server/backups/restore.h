@@ -64,6 +64,8 @@ struct SnapshotStatus {
   store::SnapshotSummary summary;
   uint64_t bytes = 0;
   bool hash_checked = false;
+  // Empty in a file of etcd or of an older release.
+  store::Ancestry ancestry;
 };
 absl::StatusOr<SnapshotStatus> ReadSnapshotStatus(
     const std::string& path, const std::vector<age::Identity>& identities = {});

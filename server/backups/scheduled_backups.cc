@@ -13,6 +13,7 @@
 #include "base/long_job.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/backups/backup_name.h"
 #include "server/backups/backup_stream.h"
 
 namespace server {
@@ -89,22 +90,21 @@ void ScheduledBackups::LogDeleted() {
 absl::StatusOr<int64_t> ScheduledBackups::OpenFolder() {
   const auto last = std::make_shared<int64_t>();
   const auto kept = std::make_shared<std::string>();
-  RETURN_IF_ERROR(disk_.Run(
-      kDiskPatience, [folder = folder_, last, kept, is_first = !has_resumed_]() -> absl::Status {
-        folder->Abandon();
-        ASSIGN_OR_RETURN(*last, folder->Open());
-        if (!is_first) return absl::OkStatus();
-        ASSIGN_OR_RETURN(*kept, folder->KeepLaterBackup());
-        return absl::OkStatus();
-      }));
-  const bool is_newer = kept->ends_with(".keep");
+  RETURN_IF_ERROR(disk_.Run(kDiskPatience, [folder = folder_, last, kept]() -> absl::Status {
+    folder->Abandon();
+    ASSIGN_OR_RETURN(*last, folder->Open());
+    ASSIGN_OR_RETURN(*kept, folder->KeepLaterBackup());
+    if (kept->ends_with(kKeepSuffix)) *last = 0;
+    return absl::OkStatus();
+  }));
+  const bool is_newer = kept->ends_with(kKeepSuffix);
   LOG_IF(INFO, !kept->empty() && !is_newer)
       << "backup kept path=" << base::Quoted(*kept)
       << " cause=\"a data directory of an older release does not know its last backup\"";
-  LOG_IF(ERROR, is_newer)
-      << "backup kept path=" << base::Quoted(*kept)
-      << " cause=\"it is newer than the data directory, as if that had gone back\" help=\"restore "
-         "it if the cluster lacks its writes, and otherwise delete it\"";
+  LOG_IF(ERROR, is_newer) << "backup kept path=" << base::Quoted(*kept)
+                          << " cause=\"it is newer than the data directory, as if that had gone "
+                             "back or was copied\" help=\"restore "
+                             "it if the cluster lacks its writes, and otherwise delete it\"";
   return *last;
 }
 

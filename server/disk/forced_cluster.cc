@@ -2,6 +2,7 @@
 
 #include "server/disk/forced_cluster.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -53,7 +54,7 @@ void NoteNewRoster(Storage* storage) {
   storage->promises->SaveNotes(notes.SerializeAsString());
 }
 
-absl::Status KeepOnlyThisMember(Storage* storage) {
+absl::Status KeepOnlyThisMember(const Config& config, Storage* storage) {
   const raft::NodeStart& start = storage->start;
   datum::disk::Identity identity = storage->identity();
   if (start.state_lost) {
@@ -63,7 +64,11 @@ absl::Status KeepOnlyThisMember(Storage* storage) {
   }
   const raft::NodeId self(identity.member_id());
   const bool has_data = start.last_index > raft::Index{} && !start.configurations.empty();
-  if (!has_data || start.configurations.back().second == raft::Configuration({self}))
+  // A single member at another address may be a copy, so it needs a history of its own too.
+  const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
+  const bool stays = urls == Config().initial_advertise_peer_urls ||
+                     std::ranges::find_first_of(urls, storage->peer_urls) != urls.end();
+  if (!has_data || (stays && start.configurations.back().second == raft::Configuration({self})))
     return absl::OkStatus();
 
   // If the process ends before the entry is durable, the next start with the flag does all again.
@@ -84,7 +89,7 @@ absl::Status KeepOnlyThisMember(Storage* storage) {
 
 absl::Status ForceNewCluster(const Config& config) {
   ASSIGN_OR_RETURN(const auto storage, Storage::Open(config));
-  RETURN_IF_ERROR(KeepOnlyThisMember(storage.get()));
+  RETURN_IF_ERROR(KeepOnlyThisMember(config, storage.get()));
   datum::disk::Identity identity = storage->identity();
   identity.set_forced_new_cluster(true);
   storage->promises->SaveIdentity(identity);

@@ -108,6 +108,27 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
   return source;
 }
 
+absl::StatusOr<SnapshotStatus> ReadBackup(const Config& config, const std::string& work,
+                                          const std::string& path) {
+  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(config.restore.identity_file));
+  absl::StatusOr<SnapshotStatus> found;
+  RETURN_IF_ERROR(WithPlainBackup(path, identities, work, [&](const std::string& plain) {
+    found = ReadSnapshotStatus(plain);
+    return found.status();
+  }));
+  return found;
+}
+
+// A copy of a directory, or one that has gone back, writes newer backups with older data.
+bool LacksWritesOf(const SnapshotStatus& newest, const SnapshotStatus& other) {
+  const store::Ancestry& ancestry = newest.ancestry;
+  const bool went_back_on_purpose =
+      store::HasReplaced(ancestry, other.ancestry) ||
+      (ancestry.origin() == store::Ancestry::RESTORED && ancestry.id() != other.ancestry.id());
+  return ancestry.id() != 0 && other.summary.revision > newest.summary.revision &&
+         !went_back_on_purpose;
+}
+
 absl::StatusOr<RestoreSource> NewestBackup(const Config& config, const std::string& work,
                                            const BackupTraces& traces,
                                            const archive::Target& target) {
@@ -118,19 +139,25 @@ absl::StatusOr<RestoreSource> NewestBackup(const Config& config, const std::stri
   if (later == traces.backups.begin())
     return RestoreSource{.text = "no backup before " + later->second};
   const auto& [seconds, path] = *std::prev(later);
+  const absl::StatusOr<SnapshotStatus> newest = ReadBackup(config, work, path);
+  if (absl::IsDataLoss(newest.status()))
+    return RestoreSource{.text = absl::StrCat(newest.status().message(),
+                                              ". --restore-to chooses an earlier backup")};
+  RETURN_IF_ERROR(newest.status());
   RestoreSource source = FileSource(path, static_cast<uint64_t>(seconds));
-  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(config.restore.identity_file));
   // Members that have started together write their backups in the same second.
-  const absl::Status read = WithPlainBackup(path, identities, work, [&](const std::string& plain) {
-    ASSIGN_OR_RETURN(const SnapshotStatus status, ReadSnapshotStatus(plain));
-    source.rank.push_back(static_cast<uint64_t>(status.summary.revision));
-    absl::StrAppend(&source.text, " with revision ", status.summary.revision);
-    return absl::OkStatus();
-  });
-  if (absl::IsDataLoss(read))
-    return RestoreSource{
-        .text = absl::StrCat(read.message(), ". --restore-to chooses an earlier backup")};
-  RETURN_IF_ERROR(read);
+  source.rank.push_back(static_cast<uint64_t>(newest->summary.revision));
+  absl::StrAppend(&source.text, " with revision ", newest->summary.revision);
+  source.ancestry = newest->ancestry;
+  for (const std::string& other : traces.last_of_each) {
+    if (other == path || target.time_ms) continue;
+    const absl::StatusOr<SnapshotStatus> older = ReadBackup(config, work, other);
+    if (older.ok() && LacksWritesOf(*newest, *older)) {
+      return Invalid("restore-from",
+                     absl::StrCat("the newest backup is ", source.text, ", but ", other,
+                                  " has revision ", older->summary.revision, ". Name the file"));
+    }
+  }
   return source;
 }
 
@@ -235,10 +262,11 @@ int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
   if (Exists(config.data_dir + "/log"))
     highest = std::max(highest, HighestRevisionIn(config.data_dir, work));
   // The directory may be an older copy.
-  const absl::StatusOr<RestoreSource> backup = NewestBackup(config, work, traces, {});
-  return backup.ok() && !backup->rank.empty()
-             ? std::max(highest, static_cast<int64_t>(backup->rank.back()))
-             : highest;
+  for (const std::string& path : traces.last_of_each) {
+    if (const auto backup = ReadBackup(config, work, path); backup.ok())
+      highest = std::max(highest, backup->summary.revision);
+  }
+  return highest;
 }
 
 bool HasSourceFiles(Config config, const datum::peer::SourceFiles& wanted) {

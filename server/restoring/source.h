@@ -26,6 +26,8 @@ struct RestoreSource {
   std::string text;
   // Makes the data directory of the options. It works once. Empty without a rank.
   std::function<absl::Status(RestoreOptions)> restore;
+  // Of a scheduled backup.
+  store::Ancestry ancestry;
 };
 
 inline constexpr char kEmptySource[] = "empty";

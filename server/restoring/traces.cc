@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/file.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -47,6 +48,7 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
         return absl::OkStatus();
       });
   if (!absl::IsNotFound(listed)) RETURN_IF_ERROR(listed);
+  std::map<std::string, std::pair<uint64_t, std::string>> last;
   for (const std::string& name : *names) {
     const std::vector<std::string> mark = absl::StrSplit(name, '=');
     if (int64_t revision = 0; mark.size() == 3 && mark[0] == RestoreMark(config) &&
@@ -54,10 +56,16 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
       traces.has_restored |= mark[1] == config.restore.id;
       traces.restored_revision = std::max(traces.restored_revision, revision);
     }
-    const std::optional<BackupName> backup = BackupName::Parse(name);
+    const std::string plain(
+        absl::StripSuffix(absl::StripSuffix(name, kKeepSuffix), kUpgradeSuffix));
+    const std::optional<BackupName> backup = BackupName::Parse(plain);
     if (!backup || backup->member != config.name || backup->is_unfinished) continue;
-    traces.backups.emplace(backup->unix_seconds, absl::StrCat(directory, "/", name));
+    const std::string path = absl::StrCat(directory, "/", name);
+    if (plain == name) traces.backups.emplace(backup->unix_seconds, path);
+    auto& known = last[plain == name ? backup->owner : name];
+    known = std::max(known, {backup->number, path});
   }
+  for (const auto& [owner, backup] : last) traces.last_of_each.push_back(backup.second);
   return traces;
 }
 

@@ -21,6 +21,8 @@ namespace server {
 struct BackupTraces {
   // The paths of this member's backups from any data directory, by their time in Unix seconds.
   std::multimap<int64_t, std::string> backups;
+  // The last backup of each of these directories, and those with a second name.
+  std::vector<std::string> last_of_each;
   // The restore of --restore-id was done before.
   bool has_restored = false;
   // The highest revision at which a restored cluster has begun.

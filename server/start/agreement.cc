@@ -197,6 +197,15 @@ class Agreement {
       return Waiting("your choice, because the data is of different clusters",
                      "compare it with `datumctl inspect DIR`, and use --restore-from=member:NAME");
     }
+    const auto has_other_backup = [&chosen = best->offer().ancestry()](const Party* other) {
+      const Ancestry& ancestry = other->offer().ancestry();
+      return ancestry.id() != 0 && ancestry.id() != chosen.id() &&
+             !store::HasReplaced(chosen, ancestry);
+    };
+    if (std::ranges::any_of(candidates, has_other_backup)) {
+      return Waiting("your choice, because the backups are of different clusters",
+                     "name one of the files in --restore-from");
+    }
     if (best->answer == &own_) return Lead();
     return facts_.staged ? Decision{Action::kUnstage} : Consent(*best);
   }

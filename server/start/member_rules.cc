@@ -91,6 +91,8 @@ std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, co
   if (!IsOnlyVoter(self.roster(), self.member_id()) || index <= self.roster().index() ||
       !IsRegisteredHere(self))
     return std::nullopt;
+  // A copy that has registered its own address is no successor.
+  if (newest.member_id() == self.member_id()) return std::nullopt;
   if (!facts.unnoted) return Decision{Action::kReadLog};
   if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
   return YieldingTo(facts, newest,

@@ -147,12 +147,16 @@ func TestAMemberThatHasMissedManyTermsFollowsOnlyItsOwnBranch(t *testing.T) {
 				})
 				s.write(term%2, "many terms")
 			}
-			s.start(2)
+			s.stop(0)
+			if copies := s.inspect("p0.datum", "p2.datum"); copies[1].Newest != forks {
+				t.Errorf("copies: %+v", copies)
+			}
+			s.start(0, 2)
 			if !forks {
 				s.has("many terms")
 				return
 			}
-			s.said(2, "have committed different entries")
+			s.said(2, "member does not serve.*another branch")
 			s.stop(0, 1, 2)
 			s.restore("a", "member:p2")
 			s.has("later")
@@ -182,6 +186,7 @@ func keepsTheLaterBackup(t *testing.T, suffix string) {
 	}
 	s.start(0)
 	s.put("later")
+	highest := s.put("later")
 	twoMore()
 	s.lose(0)
 	s.run("mv", "-T", "snapshot", "p0.datum")
@@ -190,6 +195,10 @@ func keepsTheLaterBackup(t *testing.T, suffix string) {
 	kept := s.files("saved/*." + suffix)
 	if len(kept) != 1 {
 		t.Fatalf("kept %q", kept)
+	}
+	s.restore("b", "members", "--restore-bump-revision=1")
+	if next := s.put("next"); next <= highest {
+		t.Errorf("revision %d was given out twice", next)
 	}
 	s.restore("a", kept[0])
 	s.has("later")

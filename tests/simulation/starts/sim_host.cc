@@ -185,7 +185,9 @@ void SimHost::Force() {
   data.identity.set_forced_new_cluster(true);
   // The server boots for it.
   ++data.boots;
-  if (data.log == nullptr || data.log->membership->members.size() == 1) return;
+  if (data.log == nullptr) return;
+  const auto& members = data.log->membership->members;
+  if (members.size() == 1 && members.begin()->second.peer_urls == std::vector{machine_.url}) return;
   CheckForce(&world_, machine_);
   data.identity.set_cluster_id(world_.random.Next());
   Entry entry = NextEntry(data.log, [&](Membership* next) {

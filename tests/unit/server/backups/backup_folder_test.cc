@@ -70,12 +70,13 @@ class BackupFolderTest : public testing::Test {
   const std::string directory_ = testing::TempDir() + "/backups";
   // The disk is full with so many files.
   size_t files_max_ = 100;
-  BackupFolder folder_{
-      {.directory = directory_,
-       .member_name = "a-1",
-       .data_dir_uuid = "\xab",
-       .keep = 2,
-       .check_reserve = [this](const std::string&, uint64_t, uint64_t) { return CheckRoom(); }}};
+  BackupFolder folder_{{.directory = directory_,
+                        .member_name = "a-1",
+                        .data_dir_uuid = "\xab",
+                        .keep = 2,
+                        .check_reserve = [this](const std::string&, uint64_t bytes, uint64_t) {
+                          return bytes == 0 ? absl::OkStatus() : CheckRoom();
+                        }}};
 };
 
 TEST_F(BackupFolderTest, KeepsTheLastBackupsAlsoIfTheCalendarGoesBack) {
@@ -88,8 +89,12 @@ TEST_F(BackupFolderTest, KeepsTheLastBackupsAlsoIfTheCalendarGoesBack) {
 }
 
 TEST_F(BackupFolderTest, ADirectoryWithoutANoteKeepsTheNewestBackupWhileThereIsRoom) {
-  ASSERT_EQ(BackUp(kTime), absl::OkStatus());
+  Create({"a-1-20200101T000000Z-ab-1.db"});
   const std::string kept = folder_.KeepLaterBackup().value();
+  std::filesystem::resize_file(kept, 1 << 20);
+  files_max_ = 0;
+  ASSERT_NE(BackUp(kTime), absl::OkStatus());
+  files_max_ = 100;
   for (int i = 0; i < 3; ++i) ASSERT_EQ(BackUp(kTime), absl::OkStatus());
   EXPECT_TRUE(std::filesystem::exists(kept));
   files_max_ = 3;
