@@ -172,6 +172,15 @@ class Agreement {
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
   }
 
+  // A host that has gone back writes newer backups with older data. So in one history, the
+  // revision comes before the time.
+  static bool IsBetter(const RestoreOffer& a, const RestoreOffer& b) {
+    if (a.ancestry().id() != 0 && a.ancestry().id() == b.ancestry().id() &&
+        *a.rank().rbegin() != *b.rank().rbegin())
+      return *a.rank().rbegin() > *b.rank().rbegin();
+    return std::ranges::lexicographical_compare(b.rank(), a.rank());
+  }
+
   // The terms of two histories cannot be compared. Only a consent shows which one is newer.
   Decision Choose() const {
     const bool compares_members = facts_.flags.restore.from == "members";
@@ -185,9 +194,7 @@ class Agreement {
       if (party.offer().rank().empty()) continue;
       if (compares_members && std::ranges::any_of(parties_, replaces)) continue;
       candidates.push_back(&party);
-      if (best == nullptr ||
-          std::ranges::lexicographical_compare(best->offer().rank(), party.offer().rank()))
-        best = &party;
+      if (best == nullptr || IsBetter(party.offer(), best->offer())) best = &party;
     }
     if (best == nullptr) return AwaitSource();
     const auto is_behind = [&](const Party* other) {

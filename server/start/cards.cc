@@ -227,7 +227,9 @@ UrlsByName ExpectedMembers(const Facts& facts) {
   }
   const Notes& notes = facts.directory.notes;
   for (const Place& party : notes.consent().parties()) add(party.name(), party.peer_urls());
-  expected.erase(facts.flags.name);
+  // The list of an only voter may name the host to which it has moved.
+  if (!IsOnlyVoter(notes.roster(), facts.directory.identity.member_id()))
+    expected.erase(facts.flags.name);
   // With this member, because the original of a copied directory may run at its registered URL.
   for (const RosterMember& member : notes.roster().members())
     add(member.name(), member.peer_urls());

@@ -91,8 +91,11 @@ std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, co
   if (!IsOnlyVoter(self.roster(), self.member_id()) || index <= self.roster().index() ||
       !IsRegisteredHere(self))
     return std::nullopt;
-  // A copy that has registered its own address is no successor.
-  if (newest.member_id() == self.member_id()) return std::nullopt;
+  // A copy that has registered its own address is no successor, unless the list names it.
+  const bool is_listed = std::ranges::any_of(self.listed(), [&](const Place& place) {
+    return IsAt(place.name(), place.peer_urls(), newest.place());
+  });
+  if (newest.member_id() == self.member_id() && !is_listed) return std::nullopt;
   if (!facts.unnoted) return Decision{Action::kReadLog};
   if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
   return YieldingTo(facts, newest,
