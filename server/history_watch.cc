@@ -29,10 +29,12 @@ namespace server {
 namespace {
 
 constexpr char kGrowthTask[] = "most members have not joined the restored cluster yet";
+constexpr char kLogTask[] = "the log of this member was deleted";
 constexpr char kNamingTask[] = "the history has no id yet";
 // A member that has lost its directory listens only briefly before it founds a cluster.
 constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
 constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
+constexpr base::Duration kDeletionTime = std::chrono::seconds(1);
 constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
 
 std::map<uint64_t, PeerPlace> AddressesIn(const start::Roster& roster) {
@@ -66,15 +68,14 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
 }
 
 void HistoryWatch::Guard(MethodRegistry* registry) const {
-  if (!awaits_voters_) return;
   registry->Wrap([this](const Method& method,
                         MethodRegistry::Handler handler) -> MethodRegistry::Handler {
     auto* const unary = std::get_if<rpc::UnaryHandler>(&handler);
     if (unary == nullptr || method.load != MethodLoad::kWrite) return handler;
     return rpc::UnaryHandler([this, next = std::move(*unary)](
                                  const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-      if (awaits_voters_)
-        return done(absl::UnavailableError(absl::StrCat("datum: ", kGrowthTask)), "");
+      if (const char* why = awaits_voters_ ? kGrowthTask : lacks_log_ ? kLogTask : nullptr)
+        return done(absl::UnavailableError(absl::StrCat("datum: ", why)), "");
       next(call, std::move(request), std::move(done));
     });
   });
@@ -196,6 +197,7 @@ void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& 
 }
 
 base::Duration HistoryWatch::Tend() {
+  CheckLog();
   SaveNotes();
   const start::Facts facts = CurrentFacts();
   const raft::NodeStatus node = member_.replica.status();
@@ -219,8 +221,20 @@ base::Duration HistoryWatch::Tend() {
   return has_id || has_tidied_ ? kWatchPause : kStartingPause;
 }
 
+void HistoryWatch::CheckLog() {
+  const bool is_deleted = member_.directory_guard.LogIsDeleted();
+  LOG_IF_EVERY_N(ERROR, is_deleted, 100) << "log deleted effect=\"refuses writes\" help=\"save a "
+                                            "snapshot before you stop this member\"";
+  if (lacks_log_.exchange(is_deleted) == is_deleted) return;
+  if (is_deleted) member_.start_tasks.Begin(kLogTask);
+  // Only the state has the deleted entries. But a flush loses a state that is being deleted too.
+  base::Pause(kDeletionTime);
+  if (Exists(member_.storage->state_path() + "/CURRENT")) member_.storage->machine->Flush();
+  if (!is_deleted) member_.start_tasks.Finish(kLogTask);
+}
+
 void HistoryWatch::SaveNotes() {
-  if (!member_.directory_guard.IsThere()) return;
+  if (member_.directory_guard.LogIsDeleted()) return;
   member_.trail.Save();
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
   const Membership membership = member_.state.membership();

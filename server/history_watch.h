@@ -36,7 +36,7 @@ class HistoryWatch {
   // `notes` are those with which the member has started.
   HistoryWatch(Parts parts, start::Notes notes);
 
-  // Keeps a restored cluster from taking writes before a majority has joined.
+  // Refuses writes before a majority has joined a restored cluster, and while the log is deleted.
   void Guard(MethodRegistry* registry) const;
 
   // See HealthSources::waits_for_restarts. That is so if a restore is cancelled. Threads: any.
@@ -58,6 +58,7 @@ class HistoryWatch {
 
   void NotePeer(const start::Card& self, const std::string& address, const start::Card& peer);
   void NoteAnswers(const start::Facts& facts, const start::Answers& answers);
+  void CheckLog();
   void SaveNotes();
   void AnswerWantedFiles();
   void TidyUp(const start::Facts& facts) const;
@@ -66,6 +67,7 @@ class HistoryWatch {
   LocalMember& member_;
   start::Lookout lookout_;
   std::atomic<bool> awaits_voters_{false};
+  std::atomic<bool> lacks_log_{false};
   std::atomic<bool> waits_for_restarts_{false};
   std::atomic<bool> hears_rival_{false};
   bool has_tidied_ = false;

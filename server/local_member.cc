@@ -190,7 +190,7 @@ void LocalMember::OnStatus(const raft::NodeStatus& status) {
 }
 
 void LocalMember::BookEntries(std::span<const raft::EntryRef> entries) {
-  directory_guard.Await();
+  directory_guard.EndIfMoved();
   const base::Format before = storage->directory->format();
   const absl::Status raised = storage->RaiseFormatFor(entries);
   if (!raised.ok()) base::EndProcess(std::string(raised.message()));
@@ -299,7 +299,7 @@ void LocalMember::HandOver() {
 }
 
 void LocalMember::BeginStop() {
-  if (!config.IsStandby()) directory_guard.StopWaiting();
+  if (!config.IsStandby()) directory_guard.EndIfMoved();
   upkeep.Stop();
   keeper.Stop();
   watch_hub.EndAll(ErrorStatus(WireError::kStopped));

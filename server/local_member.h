@@ -84,7 +84,7 @@ class LocalMember {
   const base::SystemClock clock;
   ClusterTime cluster_time{&clock};
   const std::unique_ptr<Storage> storage;
-  DirectoryGuard directory_guard{*storage->directory};
+  const DirectoryGuard directory_guard{storage.get()};
   const TlsContexts tls;
   ServerMetrics metrics;
   MachineState state;

@@ -7,48 +7,40 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <chrono>
-#include <thread>
 
 #include "base/end_process.h"
-#include "base/log_values.h"
-#include "glog/logging.h"
 
 namespace server {
 
-DirectoryGuard::DirectoryGuard(const DataDir& directory)
-    : path_(directory.log()), descriptor_(open(path_.c_str(), O_PATH | O_CLOEXEC)) {}
+DirectoryGuard::DirectoryGuard(const Storage* storage)
+    : storage_(*storage),
+      path_(storage->directory->log()),
+      descriptor_(open(path_.c_str(), O_PATH | O_CLOEXEC)) {}
 
 DirectoryGuard::~DirectoryGuard() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-bool DirectoryGuard::IsThere() const {
+void DirectoryGuard::EndIfMoved() const {
   struct stat own = {};
   struct stat found = {};
   // Other errors are left to the next write.
-  if (fstat(descriptor_, &own) != 0) return true;
+  if (fstat(descriptor_, &own) != 0) return;
   const bool is_missing = stat(path_.c_str(), &found) != 0;
   if (is_missing ? errno != ENOENT : own.st_dev == found.st_dev && own.st_ino == found.st_ino)
-    return true;
-  if (is_missing && own.st_nlink == 0) return false;
+    return;
+  if (is_missing && own.st_nlink == 0) return;
   base::EndProcess(
       path_ +
       " was moved or replaced while this member ran. The former directory has its last writes");
 }
 
-void DirectoryGuard::Await() const {
-  while (!IsThere()) {
-    if (!waits_) base::EndProcess(path_ + " was deleted while this member ran");
-    LOG_EVERY_N(ERROR, 100) << "data directory deleted path=" << base::Quoted(path_)
-                            << " help=\"try to save a snapshot before you stop this member\"";
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  }
-}
-
-void DirectoryGuard::StopWaiting() {
-  waits_ = false;
-  Await();
+bool DirectoryGuard::LogIsDeleted() const {
+  EndIfMoved();
+  const std::string path = storage_.log->last_path();
+  // The log itself deletes a file after it has begun the next one.
+  return !path.empty() && access(path.c_str(), F_OK) != 0 && errno == ENOENT &&
+         path == storage_.log->last_path();
 }
 
 }  // namespace server

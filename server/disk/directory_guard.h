@@ -8,32 +8,29 @@
 
 #pragma once
 
-#include <atomic>
 #include <string>
 
-#include "server/disk/data_dir.h"
+#include "server/disk/storage.h"
 
 namespace server {
 
 class DirectoryGuard {
  public:
-  explicit DirectoryGuard(const DataDir& directory);
+  // `storage` must outlive this object.
+  explicit DirectoryGuard(const Storage* storage);
   ~DirectoryGuard();
   DirectoryGuard(const DirectoryGuard&) = delete;
   DirectoryGuard& operator=(const DirectoryGuard&) = delete;
 
-  bool IsThere() const;
-  // Does not return if the directory was deleted. The process goes on, because it may have the last
-  // copy, which `snapshot save` can read until the state needs a new file.
-  void Await() const;
-  // From now on, a deleted directory ends the process too.
-  void StopWaiting();
+  void EndIfMoved() const;
+  // The process goes on then, because it may have the last copy of the data.
+  bool LogIsDeleted() const;
 
  private:
+  const Storage& storage_;
   const std::string path_;
   // Keeps the number of the inode from being used again.
   const int descriptor_;
-  std::atomic<bool> waits_ = true;
 };
 
 }  // namespace server

@@ -18,7 +18,8 @@ constexpr base::Duration kTransferPause = std::chrono::seconds(30);
 
 void NoSpaceAlarm::Update(base::TimePoint now) {
   const absl::Status checked = space_.Check();
-  LOG_IF(WARNING, !checked.ok()) << "free space unknown error=" << base::Quoted(checked.message());
+  LOG_IF_EVERY_N(WARNING, !checked.ok(), 200)
+      << "free space unknown error=" << base::Quoted(checked.message());
   const std::set<uint64_t> full = MembersWithoutSpace();
   const bool raised = full.contains(options_.member_id);
   LogIfChanged(raised);

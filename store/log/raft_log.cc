@@ -191,6 +191,11 @@ void RaftLog::Restart(LogPosition base) {
   for (const auto& segment : old_segments) RemoveSegment(*segment);
 }
 
+std::string RaftLog::last_path() const {
+  std::lock_guard lock(mutex_);
+  return map_.segments().empty() ? "" : map_.segments().back()->path;
+}
+
 std::string RaftLog::SegmentPath(uint64_t sequence) const {
   return absl::StrFormat("%s/%016x%s", options_.directory, sequence, kSegmentSuffix);
 }

@@ -110,6 +110,8 @@ class RaftLog final : public raft::LogStore {
   uint64_t bytes() const;
   // Threads: any.
   raft::Index first_index() const;
+  // The file that takes the next entries. Empty during Restart. Threads: any.
+  std::string last_path() const;
 
   // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows
   // while it is written. So an error here (for example a full disk) is harmless, and the next

@@ -4,6 +4,7 @@ package lifecycle
 
 import (
 	"fmt"
+	"os"
 	"testing"
 
 	"datum.dev/tests/must"
@@ -58,11 +59,44 @@ func TestAMemberTakesNoWritesThatItsNextStartWouldMiss(t *testing.T) {
 	s.ended(0, "was moved or replaced while this member ran")
 	s.start(0)
 	s.has("second")
-	s.run("rm", "-r", "p0.datum/log")
+	s.put("third")
+	tables := len(s.files("p0.datum/state-*/*.sst"))
+	s.run("rm", s.files("p0.datum/log/*.log")...)
+	must.Happen(t, "no readiness", func() bool { return !s.passes(0, "/readyz") })
 	if s.takesWrites(0) {
 		t.Error("a write without a log")
 	}
+	must.Happen(t, "a flush", func() bool { return len(s.files("p0.datum/state-*/*.sst")) != tables })
 	s.ctl("snapshot", "save", "rescued.db")
+	s.restore("a", s.home+"/rescued.db")
+	s.has("third")
+}
+
+func TestNewerBackupsWithOlderDataAreNotRestored(t *testing.T) {
+	s := startSet(t, 3, auto, backups, "--backup-interval=1s")
+	s.snapshot(false)
+	s.backedUp(2)
+	s.kill(2)
+	s.goBack()
+	s.run("rm", s.files("backups/p[01]-*")...)
+	s.start(0, 1)
+	s.backedUp(0)
+	s.lose(0, 1, 2)
+	s.order("a", "backups")
+	s.start(0, 1, 2)
+	s.has("later")
+}
+
+func TestTheFormerHostOfASingleMemberYieldsToTheListedOne(t *testing.T) {
+	s := startSet(t, 1)
+	id := s.idOf(0)
+	s.stop(0)
+	s.run("cp", "-a", "p0.datum", "p1.datum")
+	must.Succeed(t, s.pods[1].Launch("--name=p0"))
+	s.write(1, "moved")
+	s.run(os.Getenv("DATUMCTL"), "--endpoints="+s.pods[1].Endpoint(), "member", "update", id, "--peer-urls="+s.pods[1].PeerURL)
+	must.Succeed(t, s.pods[0].Launch("--initial-cluster=p0="+s.pods[1].PeerURL))
+	s.said(0, "member does not serve.*older copy")
 }
 
 func TestAMemberAtAFormerUrlFoundsNoSecondCluster(t *testing.T) {
@@ -70,10 +104,11 @@ func TestAMemberAtAFormerUrlFoundsNoSecondCluster(t *testing.T) {
 	s.grow()
 	s.ctl("member", "update", s.idOf(0), "--peer-urls="+s.pods[5].PeerURL)
 	s.put("kept")
+	// With the flag, their lists would name the former URL.
+	s.flags = []string{"--auto-members="}
+	s.restart(0, 1, 2)
+	s.has("kept")
 	s.lose(0)
 	s.startAlone(0)
-	s.said(0, "waiting to join|member does not serve|refus")
-	if s.takesWrites(0) {
-		s.has("kept")
-	}
+	s.said(0, "waiting to join|member does not serve")
 }
