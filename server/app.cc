@@ -94,7 +94,6 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.Seal();
-  history_.Guard(&calls_.registry);
   RegisterStanding(&member_.peer_registry, [this] {
     const PeerIdentity& self = member_.peers.identity();
     return StandingOfServing(self.cluster_id, self.self, member_.state.membership(),

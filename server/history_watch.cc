@@ -65,20 +65,11 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
   if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
   awaits_voters_ = start::AwaitsVoters(facts_);
   if (awaits_voters_) member_.start_tasks.Begin(kGrowthTask);
+  UpdateGate();
 }
 
-void HistoryWatch::Guard(MethodRegistry* registry) const {
-  registry->Wrap([this](const Method& method,
-                        MethodRegistry::Handler handler) -> MethodRegistry::Handler {
-    auto* const unary = std::get_if<rpc::UnaryHandler>(&handler);
-    if (unary == nullptr || method.load != MethodLoad::kWrite) return handler;
-    return rpc::UnaryHandler([this, next = std::move(*unary)](
-                                 const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-      if (const char* why = awaits_voters_ ? kGrowthTask : lacks_log_ ? kLogTask : nullptr)
-        return done(absl::UnavailableError(absl::StrCat("datum: ", why)), "");
-      next(call, std::move(request), std::move(done));
-    });
-  });
+void HistoryWatch::UpdateGate() const {
+  parts_.gate->RefuseWrites(awaits_voters_ ? kGrowthTask : lacks_log_ ? kLogTask : nullptr);
 }
 
 void HistoryWatch::Start() {
@@ -202,8 +193,10 @@ base::Duration HistoryWatch::Tend() {
   const start::Facts facts = CurrentFacts();
   const raft::NodeStatus node = member_.replica.status();
   const bool has_id = facts.roster().ancestry().id() != 0;
-  if (!start::AwaitsVoters(facts) && awaits_voters_.exchange(false))
+  if (!start::AwaitsVoters(facts) && std::exchange(awaits_voters_, false)) {
+    UpdateGate();
     member_.start_tasks.Finish(kGrowthTask);
+  }
   const bool is_current = node.leader != raft::kNobody && member_.state.applied_term() == node.term;
   if (has_id || ((is_current || !member_.storage->began_cluster) && !parts_.format_raises_soon() &&
                  member_.storage->machine->format() < store::kFormatOfAncestry))
@@ -225,7 +218,8 @@ void HistoryWatch::CheckLog() {
   const bool is_deleted = member_.directory_guard.LogIsDeleted();
   LOG_IF_EVERY_N(ERROR, is_deleted, 100) << "log deleted effect=\"refuses writes\" help=\"save a "
                                             "snapshot before you stop this member\"";
-  if (lacks_log_.exchange(is_deleted) == is_deleted) return;
+  if (std::exchange(lacks_log_, is_deleted) == is_deleted) return;
+  UpdateGate();
   if (is_deleted) member_.start_tasks.Begin(kLogTask);
   // Only the state has the deleted entries. But a flush loses a state that is being deleted too.
   base::Pause(kDeletionTime);

@@ -15,7 +15,6 @@
 
 #include "base/worker.h"
 #include "server/local_member.h"
-#include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
 #include "server/start/facts.h"
 #include "server/start/host/lookout.h"
@@ -27,7 +26,7 @@ class HistoryWatch {
   // The pointers must outlive this object.
   struct Parts {
     LocalMember* member = nullptr;
-    const Gate* gate = nullptr;
+    Gate* gate = nullptr;
     std::function<bool()> format_raises_soon;
     // Makes the member start again.
     std::function<void()> restart;
@@ -35,9 +34,6 @@ class HistoryWatch {
 
   // `notes` are those with which the member has started.
   HistoryWatch(Parts parts, start::Notes notes);
-
-  // Refuses writes before a majority has joined a restored cluster, and while the log is deleted.
-  void Guard(MethodRegistry* registry) const;
 
   // See HealthSources::waits_for_restarts. That is so if a restore is cancelled. Threads: any.
   bool waits_for_restarts() const { return waits_for_restarts_; }
@@ -59,6 +55,8 @@ class HistoryWatch {
   void NotePeer(const start::Card& self, const std::string& address, const start::Card& peer);
   void NoteAnswers(const start::Facts& facts, const start::Answers& answers);
   void CheckLog();
+  // Refuses writes before a majority has joined a restored cluster, and while the log is deleted.
+  void UpdateGate() const;
   void SaveNotes();
   void AnswerWantedFiles();
   void TidyUp(const start::Facts& facts) const;
@@ -66,8 +64,8 @@ class HistoryWatch {
   const Parts parts_;
   LocalMember& member_;
   start::Lookout lookout_;
-  std::atomic<bool> awaits_voters_{false};
-  std::atomic<bool> lacks_log_{false};
+  bool awaits_voters_ = false;
+  bool lacks_log_ = false;
   std::atomic<bool> waits_for_restarts_{false};
   std::atomic<bool> hears_rival_{false};
   bool has_tidied_ = false;

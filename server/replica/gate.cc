@@ -169,6 +169,8 @@ void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftReques
   absl::Status served = CheckInCharge();
   if (served.ok()) served = Check(call, /*is_local=*/false);
   if (!served.ok()) return done(served, "");
+  if (const char* const why = why_refused_)
+    return done(absl::UnavailableError(absl::StrCat("datum: ", why)), "");
   const size_t bytes = request.ByteSizeLong();
   // An Apply and a policy have limits of their own.
   if (bytes + header_bytes_ > options_.max_request_bytes && !request.has_apply_message() &&

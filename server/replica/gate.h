@@ -47,6 +47,9 @@ class Gate {
   // `checks` must outlive all calls. Requires: there was no call yet.
   void set_value_checks(ValueChecks* checks) { value_checks_ = checks; }
 
+  // Publish fails with this constant text, until it is null again.
+  void RefuseWrites(const char* why) { why_refused_ = why; }
+
   // Proposes a write. `done` gets the encoded response.
   void Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                rpc::UnaryDone done) const;
@@ -129,6 +132,7 @@ class Gate {
   const base::Clock* const clock_;
   const Callers* const callers_;
   ValueChecks* value_checks_ = nullptr;
+  std::atomic<const char*> why_refused_ = nullptr;
   std::atomic<bool> stopping_ = false;
 };
 

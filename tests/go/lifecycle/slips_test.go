@@ -27,7 +27,9 @@ func (s *set) takesWrites(i int) bool {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Second)
 	defer cancel()
-	_, err = client.Put(ctx, "probe", "")
+	if _, err = client.Put(ctx, "probe", ""); err != nil {
+		_, err = client.RoleAdd(ctx, "probe")
+	}
 	return err == nil
 }
 
