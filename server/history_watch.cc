@@ -216,12 +216,13 @@ base::Duration HistoryWatch::Tend() {
 
 void HistoryWatch::CheckLog() {
   const bool is_deleted = member_.directory_guard.LogIsDeleted();
-  LOG_IF_EVERY_N(ERROR, is_deleted, 100) << "log deleted effect=\"refuses writes\" help=\"save a "
-                                            "snapshot before you stop this member\"";
-  if (std::exchange(lacks_log_, is_deleted) == is_deleted) return;
+  LOG_IF_EVERY_N(ERROR, is_deleted, 10) << "log deleted effect=\"refuses writes\" help=\"save a "
+                                           "snapshot before you stop this member\"";
+  if (!std::exchange(lacks_log_, is_deleted) && !is_deleted) return;
   UpdateGate();
   if (is_deleted) member_.start_tasks.Begin(kLogTask);
-  // Only the state has the deleted entries. But a flush loses a state that is being deleted too.
+  // Only the state keeps the entries now, also those of other members' clients. But a flush loses a
+  // state that is being deleted too.
   base::Pause(kDeletionTime);
   if (Exists(member_.storage->state_path() + "/CURRENT")) member_.storage->machine->Flush();
   if (!is_deleted) member_.start_tasks.Finish(kLogTask);

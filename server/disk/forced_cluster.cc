@@ -46,6 +46,7 @@ void NoteNewRoster(Storage* storage) {
   *roster->mutable_ancestry() =
       store::AncestryIn(identity.cluster_id(), storage->notes().roster().ancestry());
   roster->mutable_ancestry()->set_origin(store::Ancestry::FORCED);
+  roster->mutable_ancestry()->clear_voters_awaited();
   roster->set_index(storage->start.last_index.value());
   store::Member* const self = roster->add_members();
   self->set_id(identity.member_id());
@@ -68,7 +69,11 @@ absl::Status KeepOnlyThisMember(const Config& config, Storage* storage) {
   const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
   const bool stays = urls == Config().initial_advertise_peer_urls ||
                      std::ranges::find_first_of(urls, storage->peer_urls) != urls.end();
-  if (!has_data || (stays && start.configurations.back().second == raft::Configuration({self})))
+  // The others may be lost before they have joined a restore. At its first boot, the flag is old.
+  const bool awaits_voters =
+      storage->notes().roster().ancestry().voters_awaited() > 0 && !storage->began_cluster;
+  if (!has_data || (stays && !awaits_voters &&
+                    start.configurations.back().second == raft::Configuration({self})))
     return absl::OkStatus();
 
   // If the process ends before the entry is durable, the next start with the flag does all again.

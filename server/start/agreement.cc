@@ -19,6 +19,10 @@
 namespace server::start {
 namespace {
 
+// Places in the rank of a data directory.
+constexpr int kIndex = 2;
+constexpr int kRevision = 3;
+
 constexpr char kHowToCancel[] = "to cancel, restart all members without --restore-id";
 
 // The rules for one round of answers.
@@ -163,13 +167,24 @@ class Agreement {
     const bool is_older_copy = IsOnlyVoter(roster, best.card().member_id()) &&
                                roster.index() < other.card().roster().index();
     // A member that was restored from another file has stayed at its first entry.
-    constexpr int kIndex = 2;
-    constexpr int kRevision = 3;
     const auto& ours = best.offer().rank();
     const auto& theirs = other.offer().rank();
     const bool has_later_file = std::min(ours.size(), theirs.size()) > kRevision &&
                                 theirs[kIndex] == 1 && theirs[kRevision] > ours[kRevision];
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
+  }
+
+  // A reader is in no list, but may have outlived the voters with the last writes.
+  const Card* UnlistedWithMore(const Party& best) const {
+    for (const IntroduceResponse* answer : sides_.own.answers) {
+      const Card& card = answer->card();
+      if (!facts_.listed.contains(card.place().name()) && AreOneCluster(card, best.card()) &&
+          best.offer().rank_size() > kIndex &&
+          std::pair(card.trail().term(), card.trail().index()) >
+              std::pair(best.offer().rank(kIndex - 1), best.offer().rank(kIndex)))
+        return &card;
+    }
+    return nullptr;
   }
 
   // A host that has gone back writes newer backups with older data. So in one history, the
@@ -203,6 +218,13 @@ class Agreement {
     if (compares_members && !std::ranges::all_of(candidates, is_behind)) {
       return Waiting("your choice, because the data is of different clusters",
                      "compare it with `datumctl inspect DIR`, and use --restore-from=member:NAME");
+    }
+    if (const Card* const ahead = compares_members ? UnlistedWithMore(*best) : nullptr) {
+      return Waiting(absl::StrCat("your choice, because ", ahead->place().name(),
+                                  " is not listed and has later entries"),
+                     "stop that member, and restore its file of `datumctl snapshot save "
+                     "--data-dir`. To go on without these entries, use --restore-from=member:" +
+                         best->name);
     }
     const auto has_other_backup = [&chosen = best->offer().ancestry()](const Party* other) {
       const Ancestry& ancestry = other->offer().ancestry();

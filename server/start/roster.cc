@@ -17,7 +17,10 @@ void AddNoted(const Ancestry& noted, Ancestry* applied) {
     if (applied->restore_ids_size() < store::kAncestryItemsMax && !store::HasRestore(*applied, id))
       applied->add_restore_ids(id);
   }
-  if (applied->origin() != Ancestry::UNKNOWN || noted.origin() == Ancestry::UNKNOWN) return;
+  // Without an id, the record cannot show that a force has followed it.
+  const bool is_outdated = applied->origin() == Ancestry::UNKNOWN ||
+                           (applied->id() == 0 && noted.origin() == Ancestry::FORCED);
+  if (!is_outdated || noted.origin() == Ancestry::UNKNOWN) return;
   applied->set_origin(noted.origin());
   applied->set_voters_awaited(noted.voters_awaited());
 }

@@ -123,3 +123,32 @@ func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {
 	s.whole()
 	s.has("saved")
 }
+
+func TestARestoredMemberCanBeForcedIfTheOthersNeverJoin(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.put("saved")
+	s.ctl("snapshot", "save", "saved.db")
+	s.restoreOnlyTheFirst(s.home + "/saved.db")
+	s.start(0)
+	s.said(0, "role=leader")
+	s.flags = []string{"--force-new-cluster"}
+	s.restart(0)
+	s.write(0, "alone")
+}
+
+func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
+	s := startSet(t, 3, auto)
+	must.Succeed(t, s.pods[5].Launch(s.list(5), "--join-as-learner", "--learner-serves"))
+	s.await(5, "/readyz")
+	s.read(0)
+	s.stop(0)
+	s.write(5, "later")
+	s.lose(1, 2)
+	s.order("a", "members")
+	s.start(0, 1, 2)
+	s.said(0, "p5 is not listed and has later entries")
+	s.stop(5)
+	s.run(os.Getenv("DATUMCTL"), "snapshot", "save", "--data-dir=p5.datum", "reader.db")
+	s.restore("b", s.home+"/reader.db")
+	s.has("later")
+}
