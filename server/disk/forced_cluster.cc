@@ -69,9 +69,8 @@ absl::Status KeepOnlyThisMember(const Config& config, Storage* storage) {
   const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
   const bool stays = urls == Config().initial_advertise_peer_urls ||
                      std::ranges::find_first_of(urls, storage->peer_urls) != urls.end();
-  // The others may be lost before they have joined a restore. At its first boot, the flag is old.
-  const bool awaits_voters =
-      storage->notes().roster().ancestry().voters_awaited() > 0 && !storage->began_cluster;
+  // The others may be lost before they have joined a restore.
+  const bool awaits_voters = storage->notes().roster().ancestry().voters_awaited() > 0;
   if (!has_data || (stays && !awaits_voters &&
                     start.configurations.back().second == raft::Configuration({self})))
     return absl::OkStatus();

@@ -14,12 +14,14 @@
 #include "base/canary.h"
 #include "server/disk/data_dir.h"
 #include "server/start/cards.h"
+#include "server/start/member_rules.h"
 #include "server/start/roster.h"
 
 namespace server::start {
 namespace {
 
 // Places in the rank of a data directory.
+constexpr int kTerm = 1;
 constexpr int kIndex = 2;
 constexpr int kRevision = 3;
 
@@ -174,17 +176,36 @@ class Agreement {
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
   }
 
-  // A reader is in no list, but may have outlived the voters with the last writes.
-  const Card* UnlistedWithMore(const Party& best) const {
+  // A reader is in no list, but may have outlived the voters with the last writes. The objection
+  // is noted, because the reader's silence must not end it.
+  std::optional<Decision> ObjectTo(const Party& best) const {
+    const auto is_later = [&](const auto& end) {
+      return best.offer().rank_size() > kIndex &&
+             std::pair(end.term(), end.index()) >
+                 std::pair(best.offer().rank(kTerm), best.offer().rank(kIndex));
+    };
+    const Notes::Objection& noted = facts_.directory.notes.objection();
+    if (noted.order() == best.offer().order() && is_later(noted)) {
+      return Waiting(absl::StrCat("your choice, because ", noted.member(),
+                                  " is not listed and has later entries"),
+                     "stop that member, and restore its file of `datumctl snapshot save "
+                     "--data-dir`. To go on without these entries, use --restore-from=member:" +
+                         best.name);
+    }
     for (const IntroduceResponse* answer : sides_.own.answers) {
       const Card& card = answer->card();
-      if (!facts_.listed.contains(card.place().name()) && AreOneCluster(card, best.card()) &&
-          best.offer().rank_size() > kIndex &&
-          std::pair(card.trail().term(), card.trail().index()) >
-              std::pair(best.offer().rank(kIndex - 1), best.offer().rank(kIndex)))
-        return &card;
+      if (facts_.listed.contains(card.place().name()) || !AreOneCluster(card, best.card()) ||
+          !is_later(card.trail()))
+        continue;
+      Decision decision = Recording(facts_);
+      Notes::Objection* const objection = decision.notes.mutable_objection();
+      objection->set_order(best.offer().order());
+      objection->set_member(card.place().name());
+      objection->set_term(card.trail().term());
+      objection->set_index(card.trail().index());
+      return decision;
     }
-    return nullptr;
+    return std::nullopt;
   }
 
   // A host that has gone back writes newer backups with older data. So in one history, the
@@ -219,13 +240,8 @@ class Agreement {
       return Waiting("your choice, because the data is of different clusters",
                      "compare it with `datumctl inspect DIR`, and use --restore-from=member:NAME");
     }
-    if (const Card* const ahead = compares_members ? UnlistedWithMore(*best) : nullptr) {
-      return Waiting(absl::StrCat("your choice, because ", ahead->place().name(),
-                                  " is not listed and has later entries"),
-                     "stop that member, and restore its file of `datumctl snapshot save "
-                     "--data-dir`. To go on without these entries, use --restore-from=member:" +
-                         best->name);
-    }
+    if (auto decision = compares_members ? ObjectTo(*best) : std::nullopt)
+      return *std::move(decision);
     const auto has_other_backup = [&chosen = best->offer().ancestry()](const Party* other) {
       const Ancestry& ancestry = other->offer().ancestry();
       return ancestry.id() != 0 && ancestry.id() != chosen.id() &&
@@ -269,9 +285,21 @@ class Agreement {
     });
   }
 
+  // Such as readers. A member with a leader is in a cluster that goes on, and has no last revision.
+  int64_t HighestOfUnlisted() const {
+    int64_t highest = facts_.staged ? facts_.staged->plan.known.highest_revision() : 0;
+    for (const auto& [name, address, answer] : answers_) {
+      if (answer.ok() && !facts_.listed.contains(name) && !answer->card().has_leader() &&
+          BelongTogether(self_, answer->card()))
+        highest = std::max({highest, answer->card().revision(), answer->restored_revision()});
+    }
+    return highest;
+  }
+
   RestorePlan Plan() const {
     RestorePlan plan;
     plan.known.set_origin(Ancestry::RESTORED);
+    plan.known.set_highest_revision(HighestOfUnlisted());
     if (parties_.size() > 1) plan.known.set_voters_awaited(parties_.size() / 2 + 1);
     for (const Party& party : parties_) {
       Ancestry known = party.ancestry();
@@ -300,6 +328,8 @@ class Agreement {
     // Members may have served again meanwhile.
     if (plan.known.SerializeAsString() != facts_.staged->plan.known.SerializeAsString())
       return {Action::kUnstage};
+    // Only its call tells an empty directory of a reader.
+    if (auto decision = ListenBeforeServingAlone(facts_)) return *std::move(decision);
     std::set<std::string> earlier;
     for (const Party& party : parties_) {
       if (party.answer != &own_ && party.offer().consent() != facts_.staged->attempt) {

@@ -129,8 +129,6 @@ func TestARestoredMemberCanBeForcedIfTheOthersNeverJoin(t *testing.T) {
 	s.put("saved")
 	s.ctl("snapshot", "save", "saved.db")
 	s.restoreOnlyTheFirst(s.home + "/saved.db")
-	s.start(0)
-	s.said(0, "role=leader")
 	s.flags = []string{"--force-new-cluster"}
 	s.restart(0)
 	s.write(0, "alone")
@@ -138,8 +136,11 @@ func TestARestoredMemberCanBeForcedIfTheOthersNeverJoin(t *testing.T) {
 
 func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 	s := startSet(t, 3, auto)
-	must.Succeed(t, s.pods[5].Launch(s.list(5), "--join-as-learner", "--learner-serves"))
-	s.await(5, "/readyz")
+	startReader := func() {
+		must.Succeed(t, s.pods[5].Launch(s.list(5), "--join-as-learner", "--learner-serves"))
+		s.await(5, "/readyz")
+	}
+	startReader()
 	s.read(0)
 	s.stop(0)
 	s.write(5, "later")
@@ -148,7 +149,17 @@ func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 	s.start(0, 1, 2)
 	s.said(0, "p5 is not listed and has later entries")
 	s.stop(5)
+	s.restart(0)
+	s.said(0, "p5 is not listed and has later entries")
 	s.run(os.Getenv("DATUMCTL"), "snapshot", "save", "--data-dir=p5.datum", "reader.db")
-	s.restore("b", s.home+"/reader.db")
+	s.restore("a", s.home+"/reader.db")
 	s.has("later")
+	// Now only the reader knows the highest revision.
+	startReader()
+	highest := s.write(5, "last")
+	s.lose(0, 1, 2)
+	s.restore("b", s.home+"/reader.db")
+	if next := s.put("next"); next <= highest {
+		t.Errorf("revision %d was given out twice", next)
+	}
 }
