@@ -98,11 +98,10 @@ start::Facts HistoryWatch::CurrentFacts() const {
       member_.state.applied_term() == node.term && applied >= node.commit_index.value();
   std::unique_lock lock(mutex_);
   start::Facts facts = facts_;
-  facts.running = {
-      .has_leader = node.leader != raft::kNobody,
-      .revision = is_current || node.leader == raft::kNobody ? member_.state.revision() : 0,
-      .has_source_of = has_source_of_,
-      .is_fenced = member_.replica.mode() == ReplicaMode::kFenced};
+  facts.running = {.has_leader = node.leader != raft::kNobody,
+                   .revision = is_current ? member_.state.revision() : 0,
+                   .has_source_of = has_source_of_,
+                   .is_fenced = member_.replica.mode() == ReplicaMode::kFenced};
   lock.unlock();
   start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
   facts.directory.trail = member_.trail.Get();

@@ -143,14 +143,14 @@ void LocalMember::FollowState() {
       [this](raft::LogPosition position) { storage->KeepTaken(position); });
   storage->machine->set_on_commit(
       [this](std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers) {
-        if (trail.Follow(numbers.applied)) keeper.OnNews();
+        if (trail.Follow(numbers.applied, numbers.revision)) keeper.OnNews();
         metrics.OnCommit(batch, numbers);
         leases.OnCommit(batch, numbers);
         for (const Observer& observer : observers_) observer.on_commit(batch);
       });
   storage->machine->set_on_installed([this] {
     storage->RemoveOtherStates();
-    if (trail.Follow(storage->machine->applied())) keeper.OnNews();
+    if (trail.Follow(storage->machine->applied(), storage->machine->revision())) keeper.OnNews();
     LoadLeases();
     for (const Observer& observer : observers_) observer.on_installed();
   });

@@ -19,7 +19,7 @@ OwnTrail::OwnTrail(const Storage* storage)
   // The log may have been cut at damage, or copied before the file.
   if (!raft::Log(start.log_base, start.term_runs, start.last_index, {}).Matches(EndOf(trail_)))
     trail_.Clear();
-  Follow(storage->machine->applied());
+  Follow(storage->machine->applied(), storage->machine->revision());
 }
 
 store::Trail OwnTrail::Get() const {
@@ -33,7 +33,7 @@ bool OwnTrail::MayHaveForkedFrom(const store::Trail& theirs) const {
          (theirs.index() != 0 && !store::MarkAt(whole_, theirs.index()));
 }
 
-bool OwnTrail::Follow(raft::LogPosition applied) {
+bool OwnTrail::Follow(raft::LogPosition applied, int64_t revision) {
   std::unique_lock lock(mutex_);
   if (applied.index.value() <= whole_.index()) return false;
   // Only the first mark can come in the middle of a term.
@@ -42,6 +42,7 @@ bool OwnTrail::Follow(raft::LogPosition applied) {
   if (applied.term.value() == whole_.term() && !awaits_mark) {
     whole_.set_index(applied.index.value());
     trail_.set_index(std::max(trail_.index(), whole_.index()));
+    trail_.set_revision(std::max(trail_.revision(), revision));
     return false;
   }
   lock.unlock();
@@ -49,6 +50,7 @@ bool OwnTrail::Follow(raft::LogPosition applied) {
     ASSIGN_OR_RETURN(store::Trail next, store::ReadTrail(*view->reader));
     next.set_term(applied.term.value());
     next.set_index(applied.index.value());
+    next.set_revision(revision);
     lock.lock();
     if (next.index() > trail_.index()) trail_ = store::Shortened(next);
     whole_ = std::move(next);

@@ -31,7 +31,7 @@ class OwnTrail {
   // Compares with all terms of the state. A trail that ends before those may have forked too.
   bool MayHaveForkedFrom(const store::Trail& theirs) const;
   // The state has reached `applied`. Returns true if that is in a new term.
-  bool Follow(raft::LogPosition applied);
+  bool Follow(raft::LogPosition applied, int64_t revision);
   // The next call repeats a write that has failed.
   void Save();
 

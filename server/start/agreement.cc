@@ -148,11 +148,15 @@ class Agreement {
     return Waiting("a member that has the source", "correct the source");
   }
 
-  const Card* UntoldQuorum() const {
-    if (base::Planted("any-restore-evicts")) return nullptr;
+  std::vector<const Side*> AllSides() const {
     std::vector<const Side*> all = {&sides_.own};
     for (const Side& rival : sides_.rivals) all.push_back(&rival);
-    for (const Side* side : all) {
+    return all;
+  }
+
+  const Card* UntoldQuorum() const {
+    if (base::Planted("any-restore-evicts")) return nullptr;
+    for (const Side* side : AllSides()) {
       for (const IntroduceResponse* answer : side->answers) {
         const Card& card = answer->card();
         if (side->has_quorum && card.stage() != Card::RESTORES && Claims(card, self_.place()))
@@ -176,32 +180,46 @@ class Agreement {
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
   }
 
+  // Such as readers. Those of a cluster that goes on are left out.
+  std::vector<const IntroduceResponse*> Unlisted() const {
+    std::vector<const IntroduceResponse*> unlisted;
+    for (const Side* side : AllSides()) {
+      if (side->has_quorum) continue;
+      for (const IntroduceResponse* answer : side->answers) {
+        if (!facts_.listed.contains(answer->card().place().name())) unlisted.push_back(answer);
+      }
+    }
+    return unlisted;
+  }
+
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
   // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
+    if (best.offer().rank_size() <= kIndex) return std::nullopt;
     const auto is_later = [&](const auto& end) {
-      return best.offer().rank_size() > kIndex &&
-             std::pair(end.term(), end.index()) >
-                 std::pair(best.offer().rank(kTerm), best.offer().rank(kIndex));
+      return std::pair(end.term(), end.index()) >
+             std::pair(best.offer().rank(kTerm), best.offer().rank(kIndex));
     };
     const Notes::Objection& noted = facts_.directory.notes.objection();
     if (noted.order() == best.offer().order() && is_later(noted)) {
       return Waiting(absl::StrCat("your choice, because ", noted.member(),
-                                  " is not listed and has later entries"),
+                                  " is not listed and has other entries"),
                      "stop that member, and restore its file of `datumctl snapshot save "
                      "--data-dir`. To go on without these entries, use --restore-from=member:" +
                          best.name);
     }
-    for (const IntroduceResponse* answer : sides_.own.answers) {
+    for (const IntroduceResponse* answer : Unlisted()) {
       const Card& card = answer->card();
-      if (facts_.listed.contains(card.place().name()) || !AreOneCluster(card, best.card()) ||
-          !is_later(card.trail()))
-        continue;
+      const Ancestry& theirs = card.roster().ancestry();
+      const bool is_comparable = AreOneCluster(card, best.card());
+      const bool is_superseded = theirs.id() == 0 || store::DescendsFrom(best.ancestry(), theirs) ||
+                                 store::HasReplaced(best.ancestry(), theirs);
+      if (is_comparable ? !is_later(card.trail()) : is_superseded) continue;
       Decision decision = Recording(facts_);
       Notes::Objection* const objection = decision.notes.mutable_objection();
       objection->set_order(best.offer().order());
       objection->set_member(card.place().name());
-      objection->set_term(card.trail().term());
+      objection->set_term(is_comparable ? card.trail().term() : UINT64_MAX);
       objection->set_index(card.trail().index());
       return decision;
     }
@@ -285,14 +303,10 @@ class Agreement {
     });
   }
 
-  // Such as readers. A member with a leader is in a cluster that goes on, and has no last revision.
   int64_t HighestOfUnlisted() const {
     int64_t highest = facts_.staged ? facts_.staged->plan.known.highest_revision() : 0;
-    for (const auto& [name, address, answer] : answers_) {
-      if (answer.ok() && !facts_.listed.contains(name) && !answer->card().has_leader() &&
-          BelongTogether(self_, answer->card()))
-        highest = std::max({highest, answer->card().revision(), answer->restored_revision()});
-    }
+    for (const IntroduceResponse* answer : Unlisted())
+      highest = std::max({highest, answer->card().trail().revision(), answer->restored_revision()});
     return highest;
   }
 

@@ -135,6 +135,12 @@ func TestARestoredMemberCanBeForcedIfTheOthersNeverJoin(t *testing.T) {
 }
 
 func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
+	t.Parallel()
+	t.Run("of the same history", func(t *testing.T) { asksForAReader(t, false) })
+	t.Run("of a later history", func(t *testing.T) { asksForAReader(t, true) })
+}
+
+func asksForAReader(t *testing.T, isRestored bool) {
 	s := startSet(t, 3, auto)
 	startReader := func() {
 		must.Succeed(t, s.pods[5].Launch(s.list(5), "--join-as-learner", "--learner-serves"))
@@ -143,14 +149,18 @@ func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 	startReader()
 	s.read(0)
 	s.stop(0)
+	if isRestored {
+		s.order("without", "members", "--initial-cluster=p1="+s.pods[1].PeerURL+",p2="+s.pods[2].PeerURL)
+		s.restart(1, 2)
+	}
 	s.write(5, "later")
 	s.lose(1, 2)
 	s.order("a", "members")
 	s.start(0, 1, 2)
-	s.said(0, "p5 is not listed and has later entries")
+	s.said(0, "p5 is not listed and has other entries")
 	s.stop(5)
 	s.restart(0)
-	s.said(0, "p5 is not listed and has later entries")
+	s.said(0, "p5 is not listed and has other entries")
 	s.run(os.Getenv("DATUMCTL"), "snapshot", "save", "--data-dir=p5.datum", "reader.db")
 	s.restore("a", s.home+"/reader.db")
 	s.has("later")
@@ -158,6 +168,11 @@ func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 	startReader()
 	highest := s.write(5, "last")
 	s.lose(0, 1, 2)
+	// A reader that does not serve has not opened its state.
+	s.flags = nil
+	s.restoreByHand("reader.db")
+	s.start(0, 1, 2)
+	s.said(5, "member does not serve")
 	s.restore("b", s.home+"/reader.db")
 	if next := s.put("next"); next <= highest {
 		t.Errorf("revision %d was given out twice", next)
