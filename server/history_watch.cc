@@ -105,6 +105,11 @@ start::Facts HistoryWatch::CurrentFacts() const {
   lock.unlock();
   start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
   facts.directory.trail = member_.trail.Get();
+  // After a crash, the log may have more revisions than the trail, but only one in each entry.
+  const uint64_t unapplied = std::max(node.last_index.value(), applied) - applied;
+  facts.directory.trail.set_revision(
+      std::max(facts.directory.trail.revision(),
+               member_.state.revision() + static_cast<int64_t>(unapplied)));
   // A member that does not lead may have other voters in its log.
   facts.unnoted = {applied, node.leader == node.self ? node.last_index.value() : UINT64_MAX};
   return facts;

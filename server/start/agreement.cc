@@ -180,13 +180,18 @@ class Agreement {
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
   }
 
-  // Such as readers. Those of a cluster that goes on are left out.
+  // Such as readers. Those of a cluster that goes on are left out. Requires: all parties answer.
   std::vector<const IntroduceResponse*> Unlisted() const {
     std::vector<const IntroduceResponse*> unlisted;
     for (const Side* side : AllSides()) {
       if (side->has_quorum) continue;
       for (const IntroduceResponse* answer : side->answers) {
-        if (!facts_.listed.contains(answer->card().place().name())) unlisted.push_back(answer);
+        // The list may have the same name on a new host.
+        const auto is_same = [&](const Party& party) {
+          return party.name == answer->card().place().name() &&
+                 party.card().process() == answer->card().process();
+        };
+        if (std::ranges::none_of(parties_, is_same)) unlisted.push_back(answer);
       }
     }
     return unlisted;
@@ -212,13 +217,13 @@ class Agreement {
       const Card& card = answer->card();
       const Ancestry& theirs = card.roster().ancestry();
       const bool is_comparable = AreOneCluster(card, best.card());
-      const bool is_superseded = theirs.id() == 0 || store::DescendsFrom(best.ancestry(), theirs) ||
-                                 store::HasReplaced(best.ancestry(), theirs);
-      if (is_comparable ? !is_later(card.trail()) : is_superseded) continue;
+      if (is_comparable ? !is_later(card.trail()) : store::HasReplaced(best.ancestry(), theirs))
+        continue;
       Decision decision = Recording(facts_);
       Notes::Objection* const objection = decision.notes.mutable_objection();
       objection->set_order(best.offer().order());
-      objection->set_member(card.place().name());
+      objection->set_member(
+          absl::StrCat(card.place().name(), " at ", absl::StrJoin(card.place().peer_urls(), ",")));
       objection->set_term(is_comparable ? card.trail().term() : UINT64_MAX);
       objection->set_index(card.trail().index());
       return decision;

@@ -59,6 +59,11 @@ absl::StatusOr<Directory> LocalHost::Inspect() {
   // Not before, because a directory that is refused must stay as it is.
   if (!OwnData(config_.data_dir).empty()) RETURN_IF_ERROR(Lock());
   ASSIGN_OR_RETURN(Directory found, InspectDirectory(config_.data_dir));
+  // A member that yields shows its revision to a restore. Before format 7, it has saved no trail.
+  if (found.notes.has_rival() && found.trail.index() == 0 && !found.has_unfinished_swap) {
+    if (const auto work = Scratch(); work.ok())
+      found.trail.set_revision(HighestKnownRevision(config_, {}, **work));
+  }
   if (found.has_member() || found.has_unfinished_swap || directory_ == nullptr ||
       !Exists(directory_->meta()))
     return found;

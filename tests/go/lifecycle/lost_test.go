@@ -157,10 +157,10 @@ func asksForAReader(t *testing.T, isRestored bool) {
 	s.lose(1, 2)
 	s.order("a", "members")
 	s.start(0, 1, 2)
-	s.said(0, "p5 is not listed and has other entries")
+	s.said(0, "p5 at .* is not listed and has other entries")
 	s.stop(5)
 	s.restart(0)
-	s.said(0, "p5 is not listed and has other entries")
+	s.said(0, "p5 at .* is not listed and has other entries")
 	s.run(os.Getenv("DATUMCTL"), "snapshot", "save", "--data-dir=p5.datum", "reader.db")
 	s.restore("a", s.home+"/reader.db")
 	s.has("later")
@@ -177,4 +177,21 @@ func asksForAReader(t *testing.T, isRestored bool) {
 	if next := s.put("next"); next <= highest {
 		t.Errorf("revision %d was given out twice", next)
 	}
+}
+
+func TestARestoreFromMembersAsksForAVoterWhoseNameHasANewHost(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.ctl("snapshot", "save", "old.db")
+	s.put("later")
+	s.lose(0, 1)
+	// A restore by hand descends from the history of p2, but has not replaced it.
+	s.run(os.Getenv("DATUMCTL"), "snapshot", "restore", "old.db", "--name=p0", "--data-dir=p0.datum", s.list(),
+		"--initial-advertise-peer-urls="+s.pods[0].PeerURL, "--initial-cluster-token="+s.home)
+	s.start(0)
+	s.said(0, "data loaded")
+	s.stop(0)
+	s.order("a", "members", strings.Replace(s.list(), s.pods[2].PeerURL, s.pods[3].PeerURL, 1))
+	s.start(0, 1)
+	must.Succeed(t, s.pods[3].Launch(append(s.flags, "--name=p2")...))
+	s.said(1, "p2 at "+s.pods[2].PeerURL+" is not listed and has other entries")
 }
