@@ -101,7 +101,8 @@ start::Facts HistoryWatch::CurrentFacts() const {
   facts.running = {.has_leader = node.leader != raft::kNobody,
                    .revision = is_current ? member_.state.revision() : 0,
                    .has_source_of = has_source_of_,
-                   .is_fenced = member_.replica.mode() == ReplicaMode::kFenced};
+                   .is_fenced = member_.replica.mode() == ReplicaMode::kFenced,
+                   .last_index = node.last_index.value()};
   lock.unlock();
   start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
   facts.directory.trail = member_.trail.Get();

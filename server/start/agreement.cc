@@ -197,35 +197,36 @@ class Agreement {
     return unlisted;
   }
 
+  static bool MayLackEntriesOf(const Party& best, const Card& card) {
+    if (!AreOneCluster(card, best.card()))
+      return !store::HasReplaced(best.ancestry(), card.roster().ancestry());
+    const auto& rank = best.offer().rank();
+    return rank.size() > kIndex &&
+           (card.trail().term() > rank[kTerm] ||
+            std::max(card.trail().index(), card.last_index()) > rank[kIndex]);
+  }
+
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
   // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
-    if (best.offer().rank_size() <= kIndex) return std::nullopt;
-    const auto is_later = [&](const auto& end) {
-      return std::pair(end.term(), end.index()) >
-             std::pair(best.offer().rank(kTerm), best.offer().rank(kIndex));
-    };
     const Notes::Objection& noted = facts_.directory.notes.objection();
-    if (noted.order() == best.offer().order() && is_later(noted)) {
-      return Waiting(absl::StrCat("your choice, because ", noted.member(),
-                                  " is not listed and has other entries"),
-                     "stop that member, and restore its file of `datumctl snapshot save "
-                     "--data-dir`. To go on without these entries, use --restore-from=member:" +
-                         best.name);
+    if (noted.order() == best.offer().order()) {
+      return Waiting(
+          absl::StrCat("your choice, because ", noted.member(),
+                       " is not listed and has other entries"),
+          absl::StrCat("they may be older or newer, so compare the data with `datumctl inspect "
+                       "DIR`. To keep the listed data, use --restore-from=member:",
+                       best.name,
+                       ". To replace it, stop that member, and restore its file of `datumctl "
+                       "snapshot save --data-dir`"));
     }
     for (const IntroduceResponse* answer : Unlisted()) {
-      const Card& card = answer->card();
-      const Ancestry& theirs = card.roster().ancestry();
-      const bool is_comparable = AreOneCluster(card, best.card());
-      if (is_comparable ? !is_later(card.trail()) : store::HasReplaced(best.ancestry(), theirs))
-        continue;
+      if (!MayLackEntriesOf(best, answer->card())) continue;
+      const Place& place = answer->card().place();
       Decision decision = Recording(facts_);
-      Notes::Objection* const objection = decision.notes.mutable_objection();
-      objection->set_order(best.offer().order());
-      objection->set_member(
-          absl::StrCat(card.place().name(), " at ", absl::StrJoin(card.place().peer_urls(), ",")));
-      objection->set_term(is_comparable ? card.trail().term() : UINT64_MAX);
-      objection->set_index(card.trail().index());
+      decision.notes.mutable_objection()->set_order(best.offer().order());
+      decision.notes.mutable_objection()->set_member(
+          absl::StrCat(place.name(), " at ", absl::StrJoin(place.peer_urls(), ",")));
       return decision;
     }
     return std::nullopt;

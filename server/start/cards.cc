@@ -115,6 +115,7 @@ Card CardOf(const Facts& facts) {
   if (facts.running) {
     card.set_has_leader(facts.running->has_leader);
     card.set_revision(facts.running->revision);
+    card.set_last_index(facts.running->last_index);
     card.set_is_fenced(facts.running->is_fenced);
     card.set_has_source_of(facts.running->has_source_of);
   }

@@ -116,6 +116,7 @@ struct Running {
   int64_t revision = 0;
   std::string has_source_of;
   bool is_fenced = false;
+  uint64_t last_index = 0;
 };
 
 struct Facts {

@@ -142,11 +142,11 @@ func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 
 func asksForAReader(t *testing.T, isRestored bool) {
 	s := startSet(t, 3, auto)
-	startReader := func() {
+	launchReader := func() {
 		must.Succeed(t, s.pods[5].Launch(s.list(5), "--join-as-learner", "--learner-serves"))
-		s.await(5, "/readyz")
 	}
-	startReader()
+	launchReader()
+	s.await(5, "/readyz")
 	s.read(0)
 	s.stop(0)
 	if isRestored {
@@ -154,7 +154,12 @@ func asksForAReader(t *testing.T, isRestored bool) {
 		s.restart(1, 2)
 	}
 	s.write(5, "later")
+	s.kill(5, 1, 2)
 	s.lose(1, 2)
+	// As before format 7, only the reader's log has its last entries.
+	s.run("rm", "-f", "p5.datum/log/trail")
+	launchReader()
+	s.said(5, "listening member")
 	s.order("a", "members")
 	s.start(0, 1, 2)
 	s.said(0, "p5 at .* is not listed and has other entries")
@@ -165,7 +170,7 @@ func asksForAReader(t *testing.T, isRestored bool) {
 	s.restore("a", s.home+"/reader.db")
 	s.has("later")
 	// Now only the reader knows the highest revision.
-	startReader()
+	launchReader()
 	highest := s.write(5, "last")
 	s.lose(0, 1, 2)
 	// A reader that does not serve has not opened its state.
