@@ -16,6 +16,7 @@
 #include "base/log_values.h"
 #include "base/pause.h"
 #include "glog/logging.h"
+#include "server/config/config.h"
 #include "server/config/url.h"
 
 namespace server {
@@ -145,6 +146,11 @@ std::string LoopbackAdvice(const Texts& listen_peer_urls, const Texts& advertise
                       ", but listens only on loopback, at ", absl::StrJoin(listen_peer_urls, ","),
                       ". Unless a proxy is in between, other members cannot reach it: add the "
                       "advertised address to --listen-peer-urls");
+}
+
+bool HasPeerUrlFlag(const Config& flags) {
+  static const auto* const kDefaultUrls = new auto(Config().initial_advertise_peer_urls);
+  return flags.initial_advertise_peer_urls != *kDefaultUrls;
 }
 
 }  // namespace server

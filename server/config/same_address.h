@@ -12,6 +12,8 @@
 
 namespace server {
 
+struct Config;
+
 // Returns the IP addresses of a host name, or none.
 using Resolver = std::function<std::vector<std::string>(const std::string& name)>;
 
@@ -32,5 +34,8 @@ bool SameUrls(const std::vector<std::string>& a, const std::vector<std::string>&
 // Otherwise empty.
 std::string LoopbackAdvice(const std::vector<std::string>& listen_peer_urls,
                            const std::vector<std::string>& advertised, const Resolver& resolve);
+
+// True if --initial-advertise-peer-urls is not the default.
+bool HasPeerUrlFlag(const Config& flags);
 
 }  // namespace server

@@ -12,6 +12,7 @@
 #include "glog/logging.h"
 #include "proto/membership_change.pb.h"
 #include "raft/core/configuration.h"
+#include "server/config/same_address.h"
 #include "store/ancestry/ancestry.h"
 
 namespace server {
@@ -67,8 +68,8 @@ absl::Status KeepOnlyThisMember(const Config& config, Storage* storage) {
   const bool has_data = start.last_index > raft::Index{} && !start.configurations.empty();
   // A single member at another address may be a copy, so it needs a history of its own too.
   const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
-  const bool stays = urls == Config().initial_advertise_peer_urls ||
-                     std::ranges::find_first_of(urls, storage->peer_urls) != urls.end();
+  const bool stays =
+      !HasPeerUrlFlag(config) || std::ranges::find_first_of(urls, storage->peer_urls) != urls.end();
   // The others may be lost before they have joined a restore.
   const bool awaits_voters = storage->notes().roster().ancestry().voters_awaited() > 0;
   if (!has_data || (stays && !awaits_voters &&

@@ -197,9 +197,15 @@ class Agreement {
     return unlisted;
   }
 
+  // Before format 7, only a running member knows where its log ends.
+  static bool ShowsPosition(const Card& card) {
+    return card.stage() == Card::RUNS || card.trail().index() != 0;
+  }
+
   static bool MayLackEntriesOf(const Party& best, const Card& card) {
     if (!AreOneCluster(card, best.card()))
       return !store::HasReplaced(best.ancestry(), card.roster().ancestry());
+    if (!ShowsPosition(card)) return true;
     const auto& rank = best.offer().rank();
     return rank.size() > kIndex &&
            (card.trail().term() > rank[kTerm] ||
@@ -207,10 +213,11 @@ class Agreement {
   }
 
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
-  // is noted, because the reader's silence must not end it.
+  // is noted, because the reader's silence must not end it. Other flags or another source do.
   std::optional<Decision> ObjectTo(const Party& best) const {
     const Notes::Objection& noted = facts_.directory.notes.objection();
-    if (noted.order() == best.offer().order()) {
+    const std::string order = best.offer().order() + absl::StrJoin(best.offer().rank(), " ");
+    if (noted.order() == order) {
       return Waiting(
           absl::StrCat("your choice, because ", noted.member(),
                        " is not listed and has other entries"),
@@ -223,8 +230,11 @@ class Agreement {
     for (const IntroduceResponse* answer : Unlisted()) {
       if (!MayLackEntriesOf(best, answer->card())) continue;
       const Place& place = answer->card().place();
+      if (answer->card().stage() == Card::STARTS && !ShowsPosition(answer->card()))
+        return Waiting(place.name() + " to finish its start",
+                       "see its log, or use --restore-from=member:" + best.name);
       Decision decision = Recording(facts_);
-      decision.notes.mutable_objection()->set_order(best.offer().order());
+      decision.notes.mutable_objection()->set_order(order);
       decision.notes.mutable_objection()->set_member(
           absl::StrCat(place.name(), " at ", absl::StrJoin(place.peer_urls(), ",")));
       return decision;
@@ -312,7 +322,8 @@ class Agreement {
   int64_t HighestOfUnlisted() const {
     int64_t highest = facts_.staged ? facts_.staged->plan.known.highest_revision() : 0;
     for (const IntroduceResponse* answer : Unlisted())
-      highest = std::max({highest, answer->card().trail().revision(), answer->restored_revision()});
+      highest = std::max({highest, answer->card().revision(), answer->card().trail().revision(),
+                          answer->restored_revision()});
     return highest;
   }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/sha1.h"
+#include "server/config/same_address.h"
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
 #include "server/start/roster.h"
@@ -89,11 +90,6 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
 bool HasRestoreOrder(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
-}
-
-bool HasPeerUrlFlag(const Config& flags) {
-  static const auto* const kDefaultUrls = new auto(Config().initial_advertise_peer_urls);
-  return flags.initial_advertise_peer_urls != *kDefaultUrls;
 }
 
 Card CardOf(const Facts& facts) {

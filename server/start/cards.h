@@ -17,9 +17,6 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
 // True if the flags order a restore that this directory does not remember.
 bool HasRestoreOrder(const Facts& facts);
 
-// False if --initial-advertise-peer-urls has its default.
-bool HasPeerUrlFlag(const Config& flags);
-
 Card CardOf(const Facts& facts);
 
 // Requires: HasRestoreOrder.

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/canary.h"
 #include "base/log_values.h"
+#include "server/config/same_address.h"
 #include "server/start/cards.h"
 #include "server/start/roster.h"
 #include "server/start/sides.h"

@@ -18,6 +18,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/config/same_address.h"
 #include "server/disk/first_files.h"
 #include "server/disk/member_folder.h"
 #include "server/disk/space_watch.h"
@@ -45,7 +46,7 @@ void KeepOnly(uint64_t self, const Config& config, EtcdMembers* of) {
   for (auto& [id, member] : of->members) member.set_is_learner(false);
   // A force often runs on another host.
   const std::vector<std::string>& urls = config.initial_advertise_peer_urls;
-  if (urls != Config().initial_advertise_peer_urls)
+  if (HasPeerUrlFlag(config))
     of->members.at(self).mutable_peer_urls()->Assign(urls.begin(), urls.end());
   of->voter_sets = {{self}};
 }

@@ -200,3 +200,25 @@ func TestARestoreFromMembersAsksForAVoterWhoseNameHasANewHost(t *testing.T) {
 	must.Succeed(t, s.pods[3].Launch(append(s.flags, "--name=p2")...))
 	s.said(1, "p2 at "+s.pods[2].PeerURL+" is not listed and has other entries")
 }
+
+func TestARestoreWithAShorterListCountsTheVoterThatWaits(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.stop(0)
+	var highest int64
+	for range 30 {
+		highest = s.put("later")
+	}
+	s.stop(1, 2)
+	// As before format 7.
+	s.run("rm", "p2.datum/log/trail")
+	s.order("a", "members")
+	s.start(2)
+	s.said(2, "waiting to restore")
+	s.startAlone(0, s.flags...)
+	s.said(0, "p2 at .* is not listed and has other entries")
+	s.stop(0)
+	s.startAlone(0, "--restore-id=b", "--restore-from=member:p0", "--restore-bump-revision=1")
+	if next := s.write(0, "next"); next <= highest {
+		t.Errorf("revision %d was given out twice", next)
+	}
+}
