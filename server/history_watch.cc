@@ -240,9 +240,11 @@ void HistoryWatch::SaveNotes() {
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
   const Membership membership = member_.state.membership();
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
+  const bool has_leader = member_.replica.status().leader != raft::kNobody;
   const std::map<uint64_t, std::string> urls = member_.peers.last_urls();
   std::unique_lock lock(mutex_);
   start::Notes& notes = facts_.directory.notes;
+  if (has_leader) notes.clear_objection();
   notes.clear_last_urls();
   for (const auto& [id, url] : urls) {
     start::Notes::LastUrl* const last = notes.add_last_urls();

@@ -98,6 +98,8 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
       {restores, term, index, static_cast<uint64_t>(machine->revision())},
       absl::StrCat(path, " with revision ", machine->revision(), ", term ", term, ", index ", index,
                    damage.empty() ? "" : ", but ", damage)};
+  for (const store::Member& member : machine->membership().members)
+    source.members[member.name()] = {member.peer_urls().begin(), member.peer_urls().end()};
   source.restore = [machine = std::move(machine), copy,
                     file = work + kSourceFile](const RestoreOptions& options) mutable {
     RETURN_IF_ERROR(SaveMachine(*machine, {file}, [](uint64_t, uint64_t) {}).status());

@@ -28,6 +28,8 @@ struct RestoreSource {
   std::function<absl::Status(RestoreOptions)> restore;
   // Of a scheduled backup.
   store::Ancestry ancestry;
+  // Of a data directory.
+  UrlsByName members;
 };
 
 inline constexpr char kEmptySource[] = "empty";

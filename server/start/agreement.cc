@@ -194,6 +194,12 @@ class Agreement {
         if (std::ranges::none_of(parties_, is_same)) unlisted.push_back(answer);
       }
     }
+    // A member of release 0.3 that waits for a restore shows no id, and so is on no side.
+    for (const auto& [name, address, answer] : answers_) {
+      if (answer.ok() && answer->card().process() == 0 && answer->has_restore_offer() &&
+          answer->token_hash() == facts_.token_hash && !facts_.listed.contains(name))
+        unlisted.push_back(&*answer);
+    }
     return unlisted;
   }
 
@@ -213,10 +219,10 @@ class Agreement {
   }
 
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
-  // is noted, because the reader's silence must not end it. Other flags or another source do.
+  // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
     const Notes::Objection& noted = facts_.directory.notes.objection();
-    const std::string order = best.offer().order() + absl::StrJoin(best.offer().rank(), " ");
+    const std::string& order = best.offer().order();
     if (noted.order() == order) {
       return Waiting(
           absl::StrCat("your choice, because ", noted.member(),

@@ -222,6 +222,11 @@ UrlsByName ExpectedMembers(const Facts& facts) {
     for (const InitialMember& member : facts.first_start->cluster.members)
       add(member.name, member.peer_urls);
   }
+  // A directory of release 0.3 has no roster.
+  if (facts.roster().members().empty() && facts.flags.restore.from == "members" && facts.source &&
+      facts.source->ok()) {
+    for (const auto& [name, urls] : (*facts.source)->members) add(name, urls);
+  }
   const Notes& notes = facts.directory.notes;
   for (const Place& party : notes.consent().parties()) add(party.name(), party.peer_urls());
   // The list of an only voter may name the host to which it has moved.

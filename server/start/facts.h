@@ -79,6 +79,8 @@ struct Source {
   int64_t highest_revision = 0;
   // Of a scheduled backup.
   Ancestry ancestry;
+  // Of a data directory.
+  UrlsByName members;
 };
 
 // What the members know of the clusters that a restore replaces.

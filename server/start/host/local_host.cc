@@ -59,8 +59,11 @@ absl::StatusOr<Directory> LocalHost::Inspect() {
   // Not before, because a directory that is refused must stay as it is.
   if (!OwnData(config_.data_dir).empty()) RETURN_IF_ERROR(Lock());
   ASSIGN_OR_RETURN(Directory found, InspectDirectory(config_.data_dir));
-  // A member that yields shows its revision to a restore. Before format 7, it has saved no trail.
-  if (found.notes.has_rival() && found.trail.index() == 0 && !found.has_unfinished_swap) {
+  // A member that waits shows its revision to a restore. Before format 7, it has saved no trail.
+  const std::string& id = config_.restore.id;
+  const bool waits = found.notes.has_rival() ||
+                     (!id.empty() && !store::HasRestore(found.notes.roster().ancestry(), id));
+  if (waits && found.has_member() && found.trail.index() == 0 && !found.has_unfinished_swap) {
     if (const auto work = Scratch(); work.ok())
       found.trail.set_revision(HighestKnownRevision(config_, {}, **work));
   }
@@ -121,7 +124,7 @@ absl::StatusOr<Source> LocalHost::FindSource(const Identity& identity) {
   ASSIGN_OR_RETURN(const auto work, Scratch());
   if (!highest_revision_) highest_revision_ = HighestKnownRevision(config_, traces, *work);
   ASSIGN_OR_RETURN(const RestoreSource source, FindRestoreSource(config_, identity, traces, *work));
-  return Source{source.rank, source.text, *highest_revision_, source.ancestry};
+  return Source{source.rank, source.text, *highest_revision_, source.ancestry, source.members};
 }
 
 absl::Status LocalHost::Show(EarlyAnswers answers) {

@@ -216,7 +216,10 @@ func TestARestoreWithAShorterListCountsTheVoterThatWaits(t *testing.T) {
 	s.said(2, "waiting to restore")
 	s.startAlone(0, s.flags...)
 	s.said(0, "p2 at .* is not listed and has other entries")
-	s.stop(0)
+	s.stop(0, 2)
+	s.order("a", "file://"+s.home+"/missing")
+	s.start(2)
+	s.said(2, "waiting to restore")
 	s.startAlone(0, "--restore-id=b", "--restore-from=member:p0", "--restore-bump-revision=1")
 	if next := s.write(0, "next"); next <= highest {
 		t.Errorf("revision %d was given out twice", next)

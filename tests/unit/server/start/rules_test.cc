@@ -95,6 +95,24 @@ TEST_F(RulesTest, OnlyAStandbyOrAnEmptyDirectoryFollows) {
   EXPECT_EQ(Decide(Facts(&flags_, 1)).action, Action::kFollow);
 }
 
+TEST_F(RulesTest, ARestoreOfAnOlderDirectoryAsksItsUnlistedMembers) {
+  flags_.initial_cluster = "a=http://a:1";
+  flags_.restore = {.id = "new", .from = "members"};
+  Facts facts = WithMember();
+  facts.backups.emplace();
+  facts.archive.emplace();
+  facts.source = Source{.rank = {0, 1, 1, 1}, .members = {{"b", {"http://b:1"}}}};
+  EXPECT_TRUE(ExpectedMembers(facts).contains("b"));
+  EXPECT_EQ(Decide(facts).action, Action::kStage);
+  IntroduceResponse waiting;
+  waiting.set_waits(true);
+  waiting.set_token_hash(TokenHash(flags_));
+  waiting.mutable_restore_offer();
+  facts.answers = Answers{{"b", "b:1", waiting}};
+  AddCards(0xa, ExpectedMembers(facts), &*facts.answers);
+  EXPECT_EQ(Decide(facts).notes.objection().member(), "b at http://b:1");
+}
+
 TEST_F(RulesTest, TheDirectoryOfAnotherMemberIsRefused) {
   flags_.name = "another";
   EXPECT_THAT(Decide(WithMember()).why,
