@@ -327,9 +327,15 @@ class Agreement {
 
   int64_t HighestOfUnlisted() const {
     int64_t highest = facts_.staged ? facts_.staged->plan.known.highest_revision() : 0;
-    for (const IntroduceResponse* answer : Unlisted())
+    for (const IntroduceResponse* answer : Unlisted()) {
+      // Release 0.3 shows only its last index, and an entry makes one revision at most.
+      const auto& rank = answer->restore_offer().rank();
+      if (answer->card().process() == 0 && rank.size() > kIndex)
+        highest =
+            std::max(highest, answer->restored_revision() + static_cast<int64_t>(rank[kIndex]));
       highest = std::max({highest, answer->card().revision(), answer->card().trail().revision(),
                           answer->restored_revision()});
+    }
     return highest;
   }
 

@@ -223,8 +223,8 @@ UrlsByName ExpectedMembers(const Facts& facts) {
       add(member.name, member.peer_urls);
   }
   // A directory of release 0.3 has no roster.
-  if (facts.roster().members().empty() && facts.flags.restore.from == "members" && facts.source &&
-      facts.source->ok()) {
+  if (facts.roster().members().empty() && facts.flags.restore.from.starts_with("member") &&
+      facts.source && facts.source->ok()) {
     for (const auto& [name, urls] : (*facts.source)->members) add(name, urls);
   }
   const Notes& notes = facts.directory.notes;

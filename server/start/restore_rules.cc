@@ -47,13 +47,19 @@ std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
                                      const std::string& id) {
   const Ancestry& own = facts.roster().ancestry();
   const bool has_consented = HasConsented(facts, id);
+  // The original of a copied directory may run elsewhere, and does not need the copy.
+  const bool is_needed =
+      sides.own.has_quorum &&
+      (!has_consented || std::ranges::any_of(sides.own.answers, [&](const auto* answer) {
+        return Claims(answer->card(), CardOf(facts).place());
+      }));
   for (const Side& rival : sides.rivals) {
     for (const IntroduceResponse* answer : rival.answers) {
       if (std::ranges::count(answer->restore_ids(), id) == 0) continue;
       const Ancestry& restored = answer->card().roster().ancestry();
       const bool is_meant = has_consented || own.id() == 0 || store::HasReplaced(restored, own) ||
                             store::DescendsFrom(restored, own);
-      if (is_meant && !sides.own.has_quorum && answer->card().stage() != Card::YIELDS)
+      if (is_meant && !is_needed && answer->card().stage() != Card::YIELDS)
         return Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
     }
   }

@@ -112,3 +112,19 @@ func TestAMemberAtAFormerUrlFoundsNoSecondCluster(t *testing.T) {
 	s.startAlone(0)
 	s.said(0, "waiting to join|member does not serve")
 }
+
+func TestCopiesOfAllDisksAreRestoredBesideTheirOriginals(t *testing.T) {
+	s := startSet(t, 2, auto)
+	s.put("copied")
+	s.stop(0, 1)
+	s.run("cp", "-a", "p0.datum", "p2.datum")
+	s.run("cp", "-a", "p1.datum", "p3.datum")
+	s.start(0, 1)
+	s.put("original")
+	s.order("a", "members", "--initial-cluster=p0="+s.pods[2].PeerURL+",p1="+s.pods[3].PeerURL)
+	for i := range 2 {
+		must.Succeed(t, s.pods[2+i].Launch(append(s.flags, "--name="+s.pods[i].Name)...))
+	}
+	s.write(3, "staging")
+	s.has("original")
+}

@@ -107,10 +107,13 @@ TEST_F(RulesTest, ARestoreOfAnOlderDirectoryAsksItsUnlistedMembers) {
   IntroduceResponse waiting;
   waiting.set_waits(true);
   waiting.set_token_hash(TokenHash(flags_));
-  waiting.mutable_restore_offer();
+  for (const int number : {0, 1, 50}) waiting.mutable_restore_offer()->add_rank(number);
   facts.answers = Answers{{"b", "b:1", waiting}};
   AddCards(0xa, ExpectedMembers(facts), &*facts.answers);
   EXPECT_EQ(Decide(facts).notes.objection().member(), "b at http://b:1");
+  flags_.restore.from = "member:a";
+  EXPECT_TRUE(ExpectedMembers(facts).contains("b"));
+  EXPECT_EQ(Decide(facts).plan.known.highest_revision(), 50);
 }
 
 TEST_F(RulesTest, TheDirectoryOfAnotherMemberIsRefused) {
