@@ -331,8 +331,8 @@ class Agreement {
       // Release 0.3 shows only its last index, and an entry makes one revision at most.
       const auto& rank = answer->restore_offer().rank();
       if (answer->card().process() == 0 && rank.size() > kIndex)
-        highest =
-            std::max(highest, answer->restored_revision() + static_cast<int64_t>(rank[kIndex]));
+        highest = std::max(highest, std::max(answer->restored_revision(), self_.revision()) +
+                                        static_cast<int64_t>(rank[kIndex]));
       highest = std::max({highest, answer->card().revision(), answer->card().trail().revision(),
                           answer->restored_revision()});
     }

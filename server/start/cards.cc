@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/sha1.h"
 #include "server/config/same_address.h"
+#include "server/config/url.h"
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
 #include "server/start/roster.h"
@@ -90,6 +91,13 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
 bool HasRestoreOrder(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
+}
+
+bool HasAddress(const std::vector<std::string>& urls, const std::string& address) {
+  return std::ranges::any_of(urls, [&](const std::string& text) {
+    const auto url = ParseUrl(text);
+    return url.ok() && url->Address() == address;
+  });
 }
 
 Card CardOf(const Facts& facts) {

@@ -17,6 +17,9 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
 // True if the flags order a restore that this directory does not remember.
 bool HasRestoreOrder(const Facts& facts);
 
+// True if `address`, as in an answer, is that of one of these URLs.
+bool HasAddress(const std::vector<std::string>& urls, const std::string& address);
+
 Card CardOf(const Facts& facts);
 
 // Requires: HasRestoreOrder.

@@ -80,7 +80,9 @@ class Joining {
   const InitialMember* Listed(const Answered& one) const {
     const std::vector<InitialMember>& members = first_.cluster.members;
     const auto found = std::ranges::find(members, one.name, &InitialMember::name);
-    return found == members.end() || found->id == first_.cluster.self ? nullptr : &*found;
+    // A caller may have a listed name, such as the original of a copy.
+    const bool is_listed = found != members.end() && HasAddress(found->peer_urls, one.address);
+    return is_listed && found->id != first_.cluster.self ? &*found : nullptr;
   }
 
   // The flags of a member that must join describe no cluster, so it accepts every answer.

@@ -47,11 +47,12 @@ std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
                                      const std::string& id) {
   const Ancestry& own = facts.roster().ancestry();
   const bool has_consented = HasConsented(facts, id);
+  const Card self = CardOf(facts);
   // The original of a copied directory may run elsewhere, and does not need the copy.
   const bool is_needed =
       sides.own.has_quorum &&
       (!has_consented || std::ranges::any_of(sides.own.answers, [&](const auto* answer) {
-        return Claims(answer->card(), CardOf(facts).place());
+        return Claims(answer->card(), self.place());
       }));
   for (const Side& rival : sides.rivals) {
     for (const IntroduceResponse* answer : rival.answers) {
@@ -59,7 +60,12 @@ std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
       const Ancestry& restored = answer->card().roster().ancestry();
       const bool is_meant = has_consented || own.id() == 0 || store::HasReplaced(restored, own) ||
                             store::DescendsFrom(restored, own);
-      if (is_meant && !is_needed && answer->card().stage() != Card::YIELDS)
+      // A copy with a list of its own must not follow a restore of its original.
+      const bool is_tied = has_consented || Claims(answer->card(), self.place()) ||
+                           std::ranges::any_of(self.listed(), [&](const Place& place) {
+                             return IsAt(place.name(), place.peer_urls(), answer->card().place());
+                           });
+      if (is_meant && is_tied && !is_needed && answer->card().stage() != Card::YIELDS)
         return Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
     }
   }

@@ -47,10 +47,11 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   others_.List(asked_);
 
   const Card self = CardOf(facts);
-  const auto request_for = [&](const std::string& name, const std::string&) {
+  const auto request_for = [&](const std::string& name, const std::string& address) {
     IntroduceRequest request = LookRequest(self.member_id());
     // Otherwise two callers would keep each other calling.
-    if (expected.contains(name) && !facts.flags.dry_run) *request.mutable_caller() = self.place();
+    if (expected.contains(name) && HasAddress(expected.at(name), address) && !facts.flags.dry_run)
+      *request.mutable_caller() = self.place();
     return request;
   };
   Answers answers = others_.Ask(request_for, kLookTimeout, [&](const IntroduceResponse& answer) {

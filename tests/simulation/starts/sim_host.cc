@@ -143,8 +143,10 @@ Answers SimHost::Look(const Facts& facts, bool for_leader) {
     names_by_url_.emplace(world_.machines[caller].url, world_.machines[caller].flags.name);
   Answers answers;
   for (const auto& [url, name] : names_by_url_) {
-    const auto& answer =
-        answers.emplace_back(ListedMembers::Answered{name, url, Call(world_.At(url), {})}).response;
+    const auto& answer = answers
+                             .emplace_back(ListedMembers::Answered{
+                                 name, url.substr(url.rfind('/') + 1), Call(world_.At(url), {})})
+                             .response;
     if (for_leader && answer.ok() && answer->card().has_leader() &&
         AreOneCluster(CardOf(facts), answer->card()))
       break;
@@ -154,8 +156,10 @@ Answers SimHost::Look(const Facts& facts, bool for_leader) {
 
 Answers SimHost::Introduce(const std::map<std::string, IntroduceRequest>& requests) {
   Answers answers;
-  for (const auto& [url, request] : requests)
-    answers.push_back({names_by_url_.at(url), url, Call(world_.At(url), request)});
+  for (const auto& [address, request] : requests) {
+    const std::string url = "http://" + address;
+    answers.push_back({names_by_url_.at(url), address, Call(world_.At(url), request)});
+  }
   return answers;
 }
 

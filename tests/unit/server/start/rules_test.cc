@@ -122,6 +122,19 @@ TEST_F(RulesTest, TheDirectoryOfAnotherMemberIsRefused) {
               testing::EndsWith(" is that of member a (a) of cluster c, but --name is another"));
 }
 
+TEST_F(RulesTest, ACallerWithAListedNameAtAnotherAddressIsNotJoined) {
+  Facts facts(&flags_, 1);
+  facts.directory.identity.set_data_dir_uuid("uuid");
+  facts.first_start = {ComputeInitialCluster(flags_).value(), true, TokenHash(flags_)};
+  facts.backups.emplace();
+  facts.answers = OlderAnswer(0xc, false);
+  EXPECT_EQ(Decide(facts).action, Action::kAskToJoin);
+  facts.answers->front().address = "original:1";
+  *facts.answers->front().response->mutable_card()->mutable_place() =
+      PlaceOf("b", {"http://original:1"});
+  EXPECT_EQ(Decide(facts).action, Action::kWait);
+}
+
 TEST_F(RulesTest, AnExistingClusterIsRememberedUntilTheTokenChanges) {
   Facts facts(&flags_, 1);
   facts.directory.identity.set_data_dir_uuid("uuid");
