@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "base/pause.h"
 #include "base/random.h"
 #include "glog/logging.h"
 #include "server/disk/etcd_directory.h"
