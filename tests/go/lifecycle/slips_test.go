@@ -115,7 +115,11 @@ func TestARestoreThatHasFilledTheDiskCanBeCancelled(t *testing.T) {
 	s := newSet(t, 3, auto)
 	s.run("mkdir", "p0.datum")
 	s.run("mount", "-t", "tmpfs", "-o", "size=400m", "small", "p0.datum")
-	t.Cleanup(func() { s.run("umount", "--lazy", "p0.datum") })
+	t.Cleanup(func() {
+		defer s.run("umount", "--lazy", "p0.datum")
+		// A member ends by itself if its disk is taken away.
+		s.stop(0)
+	})
 	s.start(0, 1, 2)
 	s.whole()
 	s.put("kept")
