@@ -120,7 +120,7 @@ void MaintenanceService::Register(MethodRegistry* registry) const {
               const absl::Status allowed =
                   caller.ok() ? FromStore(state_->auth()->CheckAdmin(*caller)) : caller.status();
               if (!allowed.ok()) return done(allowed, "");
-            } else if (!gate_->CheckInCharge().ok()) {
+            } else if (!gate_->takes_writes()) {
               return ListAlarms(request.alarm(), done);
             }
             etcdserverpb::InternalRaftRequest command;

@@ -49,6 +49,7 @@ class Gate {
 
   // Publish fails with this constant text, until it is null again.
   void RefuseWrites(const char* why) { why_refused_ = why; }
+  bool takes_writes() const { return why_refused_ == nullptr && CheckInCharge().ok(); }
 
   // Proposes a write. `done` gets the encoded response.
   void Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
