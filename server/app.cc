@@ -128,7 +128,11 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
     if (signals.stop_asked()) return absl::CancelledError("ended after its removal");
   }
   ASSIGN_OR_RETURN(ArchiveStores stores, ArchiveStores::Open(config));
+  Listeners::Reserved reserved;
   const auto show = [&](const start::Decision& decision) {
+    // A refused gRPC client pauses for a second or more. But one that waits tries no other member.
+    if (decision.opens_alone && reserved == nullptr) reserved = Listeners::Reserve(config, tls);
+    if (!decision.opens_alone && decision.action != start::Action::kOpen) reserved = nullptr;
     if (joining_port != nullptr)
       joining_port->Show(decision.waits_for_restarts, decision.notes.has_rival());
   };
@@ -160,7 +164,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   RETURN_IF_ERROR(app->StartArchiving(stop_asked));
   if (app->archiving_.restarts()) return app;
   joining_port = nullptr;  // frees its addresses for the next server
-  RETURN_IF_ERROR(app->StartParts());
+  RETURN_IF_ERROR(app->StartParts(std::move(reserved)));
   return app;
 }
 
@@ -194,9 +198,10 @@ absl::Status App::StartArchiving(const std::function<bool()>& stop_asked) {
   return absl::OkStatus();
 }
 
-absl::Status App::StartParts() {
+absl::Status App::StartParts(Listeners::Reserved reserved) {
   // The ports open first, because a member that cannot be reached must not start elections.
-  RETURN_IF_ERROR(listeners_.Open(&member_, &calls_.registry, router_, nacos_.get()));
+  RETURN_IF_ERROR(
+      listeners_.Open(&member_, &calls_.registry, router_, nacos_.get(), std::move(reserved)));
   if (!member_.config.IsStandby()) member_.Start();
   const Config& config = member_.config;
   LOG(INFO) << "listening member=" << config.name

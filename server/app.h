@@ -70,7 +70,7 @@ class App {
       Signals signals);
 
   absl::Status StartArchiving(const std::function<bool()>& stop_asked);
-  absl::Status StartParts();
+  absl::Status StartParts(Listeners::Reserved reserved);
   void OnEnd(const Signals& signals) const;
 
   std::shared_ptr<void> etcd_lock_;

@@ -16,6 +16,7 @@
 #include "server/app_options.h"
 #include "server/calls/decoded_memory.h"
 #include "server/config/url.h"
+#include "server/members/listed_members.h"
 
 namespace server {
 namespace {
@@ -49,17 +50,13 @@ std::vector<rpc::ServerAddress> ClientAddresses(const Config& config, const TlsC
 
 rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, const Router& router,
                                rpc::Loop* raft_loop) {
-  rpc::ServerOptions options;
-  options.endpoint = "peer";
+  rpc::ServerOptions options = PeerPortOptions();
   options.shared_loop = raft_loop;
   options.addresses =
       AddressesOf(config.listen_peer_urls, tls.for_peers, router.HandlerOf(Port::kPeer));
   options.receive_bytes_max = kPeerMessageBytesMax;
   options.concurrent_streams_max = kPeerStreamsMax;
   options.memory_bytes_max = config.rpc_memory_bytes;
-  // Members ping each other on silent connections, to notice when the network is interrupted.
-  options.ping_interval_min = std::chrono::milliseconds(100);
-  options.pings_without_calls = true;
   // The limit for clients is lower, so they cannot use up all connections.
   options.descriptors_percent = 75;
   options.keepalive_time = std::chrono::seconds(2);
@@ -68,12 +65,17 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
   return options;
 }
 
+rpc::ServerOptions ClientSocketOptions(const Config& config) {
+  return {.keepalive_timeout = config.grpc_keepalive_timeout,
+          .descriptors_percent = 60,
+          .unread_max = config.unread_timeout};
+}
+
 rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls, const Router& router,
                                  const MethodRegistry& registry) {
-  rpc::ServerOptions options;
+  rpc::ServerOptions options = ClientSocketOptions(config);
   options.name = "clients";
   options.loops = static_cast<int>(config.client_threads);
-  options.descriptors_percent = 60;
   options.addresses = ClientAddresses(config, tls, router);
   options.receive_bytes_max = config.max_request_bytes + kRequestOverheadBytes;
   options.http_body_bytes_max = kJsonGrowthMax * options.receive_bytes_max;
@@ -89,9 +91,7 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls, c
       static_cast<uint32_t>(std::min<uint64_t>(config.max_concurrent_streams, kClientStreamsMax));
   options.ping_interval_min = config.grpc_keepalive_min_time;
   options.keepalive_time = config.grpc_keepalive_interval;
-  options.keepalive_timeout = config.grpc_keepalive_timeout;
   options.memory_bytes_max = config.rpc_memory_bytes;
-  options.unread_max = config.unread_timeout;
   return options;
 }
 
@@ -123,8 +123,14 @@ void LogMethods(const char* name, const rpc::Registry& registry) {
 
 }  // namespace
 
+Listeners::Reserved Listeners::Reserve(const Config& config, const TlsContexts& tls) {
+  rpc::ServerOptions options = ClientSocketOptions(config);
+  options.addresses = AddressesOf(config.listen_client_urls, tls.for_clients, {});
+  return rpc::Server::Reserve(options);
+}
+
 absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_methods,
-                             const Router& router, const nacos::Face* nacos) {
+                             const Router& router, const nacos::Face* nacos, Reserved reserved) {
   const Config& config = member->config;
   member->peer_registry.Wrap(ClaimDecodedRequests);
   ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
@@ -132,6 +138,7 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
                                    &member->peer_registry, &member->clock));
   // One server for both, so that they share the limits on memory and connections.
   rpc::ServerOptions options = ClientOptions(config, member->tls, router, *client_methods);
+  options.reserved = std::move(reserved);
   const std::vector<std::string> nacos_grpc_urls = NacosGrpcUrls(config);
   if (nacos != nullptr) {
     for (rpc::ServerAddress& address :

@@ -23,9 +23,13 @@ namespace server {
 
 class Listeners {
  public:
+  // Clients can connect while it exists, and are served after Open. It may be null.
+  using Reserved = std::shared_ptr<rpc::Acceptor>;
+  static Reserved Reserve(const Config& config, const TlsContexts& tls);
+
   // All arguments must outlive Close. `nacos` may be null. Errors: those of rpc::Server::Start.
   absl::Status Open(LocalMember* member, const MethodRegistry* client_methods, const Router& router,
-                    const nacos::Face* nacos);
+                    const nacos::Face* nacos, Reserved reserved);
   // Lets the calls of clients end for `grace`, and then stops the node of `member`.
   // `after_node` must end the calls that wait for something else.
   void Close(LocalMember* member, base::Duration grace, const std::function<void()>& after_node);

@@ -47,6 +47,9 @@ class Acceptor {
   // machine.
   absl::Status Listen(const std::string& address, int* port);
 
+  // The number of calls of Listen.
+  size_t addresses() const { return addresses_; }
+
   void Start(Take take);
   // Stops listening. Take is not called after this returns. Idempotent.
   void Stop();

@@ -44,6 +44,12 @@ base::Duration UnacknowledgedMax(const ServerOptions& options) {
   return options.unacknowledged_max.value_or(options.unread_max + options.keepalive_timeout);
 }
 
+std::shared_ptr<Acceptor> AcceptorFor(const ServerOptions& options) {
+  return std::make_shared<Acceptor>(
+      AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
+                      .unacknowledged_max = UnacknowledgedMax(options)});
+}
+
 // Objects of one loop, which it owns until they have ended.
 template <typename Participant>
 class Owned {
@@ -70,8 +76,7 @@ class ServerImpl final : public Server {
   ServerImpl(const ServerOptions& options, const Registry* registry, const base::Clock* clock)
       : state_{options, *registry},
         memory_(std::make_shared<ClientMemory>(options.memory_bytes_max)),
-        acceptor_(AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
-                                  .unacknowledged_max = UnacknowledgedMax(options)}) {
+        acceptor_(options.reserved != nullptr ? options.reserved : AcceptorFor(options)) {
     for (int i = 0; i < options.loops; ++i) {
       loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock,
                                                     options.shared_loop));
@@ -85,10 +90,10 @@ class ServerImpl final : public Server {
 
   absl::Status Listen() {
     ports_.assign(state_.options.addresses.size(), 0);
-    for (size_t i = 0; i < state_.options.addresses.size(); ++i) {
-      RETURN_IF_ERROR(acceptor_.Listen(state_.options.addresses[i].address, &ports_[i]));
+    for (size_t i = acceptor_->addresses(); i < state_.options.addresses.size(); ++i) {
+      RETURN_IF_ERROR(acceptor_->Listen(state_.options.addresses[i].address, &ports_[i]));
     }
-    acceptor_.Start([this](size_t address, int fd) {
+    acceptor_->Start([this](size_t address, int fd) {
       // accepted_ needs no lock, because the acceptor has only one thread.
       ServerLoop* const next = loops_[accepted_++ % loops_.size()].get();
       // The clients of the loop wait while it takes new connections. So a burst of connections
@@ -114,7 +119,7 @@ class ServerImpl final : public Server {
   }
 
   void Stop(base::Duration grace) override {
-    acceptor_.Stop();
+    acceptor_->Stop();
     ForEachLoop([](ServerLoop* loop) { loop->shedding.reset(); });
     memory_->WhenTight(nullptr);
     ForEachLoop([](ServerLoop* loop) {
@@ -290,10 +295,18 @@ class ServerImpl final : public Server {
   // Guarded by mutex_.
   int connections_ = 0;
   std::vector<std::unique_ptr<ServerLoop>> loops_;
-  Acceptor acceptor_;
+  const std::shared_ptr<Acceptor> acceptor_;
 };
 
 }  // namespace
+
+std::shared_ptr<Acceptor> Server::Reserve(const ServerOptions& options) {
+  std::shared_ptr<Acceptor> acceptor = AcceptorFor(options);
+  for (const ServerAddress& address : options.addresses) {
+    if (int port = 0; !acceptor->Listen(address.address, &port).ok()) return nullptr;
+  }
+  return acceptor;
+}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
                                                       const Registry* registry,

@@ -25,6 +25,7 @@
 
 namespace rpc {
 
+class Acceptor;
 class Loop;
 
 // An address at which a server listens, and the protocols that it serves there.
@@ -48,6 +49,8 @@ struct ServerAddress {
 
 struct ServerOptions {
   std::vector<ServerAddress> addresses;
+  // If set, it is the result of Server::Reserve for the first addresses.
+  std::shared_ptr<Acceptor> reserved;
   // At most 9 characters. Part of the names of the threads.
   std::string name = "rpc";
   // Names the port in the log: "client" or "peer".
@@ -92,10 +95,12 @@ class Server {
   static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options,
                                                        const Registry* registry,
                                                        const base::Clock* clock);
+  // Lets connections wait in the kernel for a later server. Null if an address cannot be used.
+  static std::shared_ptr<Acceptor> Reserve(const ServerOptions& options);
   // Calls Stop with a grace of 0.
   virtual ~Server() = default;
 
-  // The port of each address, in the order of ServerOptions::addresses.
+  // The port of each address, in the order of ServerOptions::addresses. 0 for a reserved one.
   virtual const std::vector<int>& ports() const = 0;
 
   // For metrics: what is in use now. Threads: any.

@@ -128,6 +128,13 @@ void ListedMembers::Cancel() {
   for (const auto& [address, other] : others_) other.client->Cancel();
 }
 
+rpc::ServerOptions PeerPortOptions() {
+  // Members ping each other on silent connections, to notice when the network is interrupted.
+  return {.endpoint = "peer",
+          .ping_interval_min = std::chrono::milliseconds(100),
+          .pings_without_calls = true};
+}
+
 absl::Status WaitingPort::Open(const Config& config, const TlsContexts& tls,
                                const base::Clock* clock, Answer answer) {
   registry_.AddUnary(
@@ -137,8 +144,7 @@ absl::Status WaitingPort::Open(const Config& config, const TlsContexts& tls,
                                        const rpc::UnaryDone& done) {
             rpc::Reply(done, absl::OkStatus(), answer(request));
           })));
-  rpc::ServerOptions options;
-  options.endpoint = "peer";
+  rpc::ServerOptions options = PeerPortOptions();
   options.addresses = AddressesOf(config.listen_peer_urls, tls.for_peers, {});
   ASSIGN_OR_RETURN(server_, rpc::Server::Start(options, &registry_, clock));
   return absl::OkStatus();

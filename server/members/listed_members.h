@@ -111,4 +111,7 @@ class WaitingPort {
   std::unique_ptr<rpc::Server> server_;
 };
 
+// What the peer port of a waiting member shares with that of a running one.
+rpc::ServerOptions PeerPortOptions();
+
 }  // namespace server

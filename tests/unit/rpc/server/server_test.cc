@@ -26,6 +26,7 @@
 #include "rpc/grpc/health.h"
 #include "rpc/grpc/reflection.h"
 #include "tests/unit/rpc/moved_clock.h"
+#include "tests/unit/rpc/raw_client.h"
 #include "tests/unit/rpc/server/grpc_bytes.h"
 
 namespace rpc {
@@ -453,6 +454,20 @@ TEST_F(ServerTest, TheErrorNamesTheBadOrUsedAddress) {
   options.addresses = {"192.0.2.1:0"};
   status = Server::Start(options, &registry_, &clock_).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable) << status;
+}
+
+TEST_F(ServerTest, AClientOfAReservedPortWaitsForTheServer) {
+  StartServer();
+  ServerOptions options = {.addresses = {address_}};
+  EXPECT_EQ(Server::Reserve(options), nullptr);
+  const int port = server_->ports()[0];
+  server_->Stop(base::Duration::zero());
+  options.reserved = Server::Reserve(options);
+  RawHttp2Client early(port);
+  early.Call(1, GrpcFields("/grpc.health.v1.Health/Check"), "");
+  const auto server = Server::Start(options, &registry_, &clock_);
+  ASSERT_TRUE(server.ok()) << server.status();
+  EXPECT_EQ(early.ReadResponse(1).fields["grpc-status"], "0");
 }
 
 TEST_F(ServerTest, HealthReportsWhetherItServes) {
