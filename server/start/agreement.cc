@@ -37,7 +37,7 @@ class Agreement {
         sides_(sides),
         own_(EarlyAnswers(facts).To({})) {
     for (const auto& [name, urls] : facts.listed) {
-      if (name != facts.flags.name) parties_.push_back({name, AnswerOf(name, answers)});
+      if (name != facts.flags.name) parties_.push_back({name, AnswerOf(name, urls, answers)});
     }
     parties_.push_back({facts.flags.name, &own_});
     std::ranges::sort(parties_, {}, &Party::name);
@@ -120,8 +120,10 @@ class Agreement {
 
   // The next restart may end a healthy cluster, so the source must be known to work.
   Decision AwaitRestart(const Party& next) const {
-    const bool is_healthy =
-        sides_.own.has_quorum || std::ranges::any_of(sides_.rivals, &Side::has_quorum);
+    const bool was_healthy_pair =
+        parties_.size() == 2 && next.answer != nullptr && next.card().stage() == Card::RUNS;
+    const bool is_healthy = was_healthy_pair || sides_.own.has_quorum ||
+                            std::ranges::any_of(sides_.rivals, &Side::has_quorum);
     const RestoreOffer& offer = own_.restore_offer();
     if (is_healthy && StateBytes() == 0 && !base::Planted("typo-passes-rollout")) {
       if (!offer.rank().empty()) {
@@ -410,14 +412,14 @@ Decision DecideAgreement(const Facts& facts, const Answers& answers, const Card&
   return Agreement(facts, answers, self, sides).Run();
 }
 
-const IntroduceResponse* AnswerOf(const std::string& name, const Answers& answers) {
-  const IntroduceResponse* found = nullptr;
+const IntroduceResponse* AnswerOf(const std::string& name, const std::vector<std::string>& urls,
+                                  const Answers& answers) {
   for (const auto& [asked, address, answer] : answers) {
-    if (!answer.ok() || answer->card().place().name() != name) continue;
-    // The roster may know that name at another address, such as that of a copy's original.
-    if (found == nullptr || answer->has_restore_offer()) found = &*answer;
+    // A copy and its original have the same name, and call each other.
+    if (answer.ok() && answer->card().place().name() == name && HasAddress(urls, address))
+      return &*answer;
   }
-  return found;
+  return nullptr;
 }
 
 bool HasConsented(const Facts& facts, const std::string& restore_id) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "server/start/decision.h"
 #include "server/start/facts.h"
@@ -19,8 +20,9 @@ namespace server::start {
 Decision DecideAgreement(const Facts& facts, const Answers& answers, const Card& self,
                          const Sides& sides);
 
-// Null if that member has not answered.
-const IntroduceResponse* AnswerOf(const std::string& name, const Answers& answers);
+// Null if that member has not answered at one of these URLs.
+const IntroduceResponse* AnswerOf(const std::string& name, const std::vector<std::string>& urls,
+                                  const Answers& answers);
 
 bool HasConsented(const Facts& facts, const std::string& restore_id);
 

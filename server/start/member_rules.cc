@@ -34,8 +34,8 @@ Decision Yielding(const Facts& facts, const Place& rival, std::string why) {
   decision.help = absl::StrCat(
       "nothing is deleted. `datumctl inspect DIR` shows which data is newest. If the other cluster "
       "is right, move this directory aside, and this member joins it or says how to add it. If "
-      "this "
-      "one is right, move the other directories aside, or restart all members with --auto-members, "
+      "this one is right, move the other directories aside, or restart all members with "
+      "--auto-members, "
       "a new --restore-id and --restore-from=",
       facts.flags.join_as_learner ? "FILE of `datumctl snapshot save --data-dir`"
                                   : "member:" + facts.flags.name,
@@ -81,11 +81,6 @@ std::string ConflictText(const Card& self, const Card& rival) {
                       store::HistoryText(self.roster().ancestry()));
 }
 
-bool IsRegisteredHere(const Card& self) {
-  const RosterMember* const member = FindMember(self.roster(), self.member_id());
-  return member == nullptr || IsAt(self.place().name(), member->peer_urls(), self.place());
-}
-
 // The only voter writes each change of members itself. If it lacks one, its disk has gone back.
 std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, const Card& newest) {
   const uint64_t index = newest.roster().index();
@@ -93,10 +88,7 @@ std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, co
       !IsRegisteredHere(self))
     return std::nullopt;
   // A copy that has registered its own address is no successor, unless the list names it.
-  const bool is_listed = std::ranges::any_of(self.listed(), [&](const Place& place) {
-    return IsAt(place.name(), place.peer_urls(), newest.place());
-  });
-  if (newest.member_id() == self.member_id() && !is_listed) return std::nullopt;
+  if (newest.member_id() == self.member_id() && !Lists(self, newest.place())) return std::nullopt;
   if (!facts.unnoted) return Decision{Action::kReadLog};
   if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
   return YieldingTo(facts, newest,
@@ -107,7 +99,9 @@ std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, co
 std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self, const Side& own) {
   for (const IntroduceResponse* answer : own.answers) {
     const Card& card = answer->card();
-    if (!card.has_leader() || !HasRemoved(card.roster(), self.member_id())) continue;
+    if (!card.has_leader() || !HasRemoved(card.roster(), self.member_id()) ||
+        IsCopyBeside(self, card))
+      continue;
     const Ancestry& ancestry = self.roster().ancestry();
     const bool is_known = ancestry.id() != 0 && card.roster().ancestry().id() != 0;
     Decision decision = Rejoining(facts, *answer, is_known ? RemovedLabel(ancestry) : "outdated",
@@ -143,7 +137,7 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
     if (auto decision = DecideRemoval(facts, self, sides.own)) return decision;
     for (const Side& rival : sides.rivals) {
       for (const IntroduceResponse* answer : rival.answers) {
-        if (FollowsRestore(facts, sides.own, *answer))
+        if (FollowsRestore(facts, sides.own, *answer) && !IsCopyBeside(self, answer->card()))
           return Rejoining(facts, *answer, "outdated", "the cluster was restored");
       }
     }
@@ -327,7 +321,9 @@ std::optional<Decision> ListenBeforeServingAlone(const Facts& facts) {
                          : may_have_grown ? kLongListening
                                           : kShortListening))
     return std::nullopt;
-  return Decision{Action::kListen};
+  return Decision{.action = Action::kListen,
+                  .opens_alone = !HasRestoreOrder(facts) &&
+                                 IsOnlyVoter(facts.roster(), facts.directory.identity.member_id())};
 }
 
 }  // namespace server::start

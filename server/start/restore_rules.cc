@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -42,6 +43,12 @@ bool IsRestoredByHand(const Facts& facts) {
          !directory.notes.ignored_restore() && !directory.notes.has_rival() && !spreads;
 }
 
+bool HasParty(const Card& card, const datum::start::Consent& consent) {
+  return std::ranges::any_of(consent.parties(), [&](const Place& party) {
+    return IsAt(party.name(), party.peer_urls(), card.place()) || Claims(card, party);
+  });
+}
+
 // Joins the cluster that the restore has made, if the restore was meant for this data.
 std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
                                      const std::string& id) {
@@ -60,11 +67,10 @@ std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
       const Ancestry& restored = answer->card().roster().ancestry();
       const bool is_meant = has_consented || own.id() == 0 || store::HasReplaced(restored, own) ||
                             store::DescendsFrom(restored, own);
-      // A copy with a list of its own must not follow a restore of its original.
-      const bool is_tied = has_consented || Claims(answer->card(), self.place()) ||
-                           std::ranges::any_of(self.listed(), [&](const Place& place) {
-                             return IsAt(place.name(), place.peer_urls(), answer->card().place());
-                           });
+      // The original of a copy may have used the same name. And the list may have changed since the
+      // consent.
+      const bool is_tied = CanJoin(self, answer->card()) ||
+                           HasParty(answer->card(), facts.directory.notes.consent());
       if (is_meant && is_tied && !is_needed && answer->card().stage() != Card::YIELDS)
         return Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
     }
@@ -81,7 +87,12 @@ Decision DecideCancellation(const Facts& facts, const Answers& answers, const Si
   const std::string ids = absl::StrJoin(consent.restore_ids(), ",");
   for (const Place& party : consent.parties()) {
     if (party.name() == facts.flags.name || sides.own.has_leader) continue;
-    const IntroduceResponse* const answer = AnswerOf(party.name(), answers);
+    // The party may have moved since.
+    const std::vector<std::string> urls =
+        facts.listed.contains(party.name())
+            ? facts.listed.at(party.name())
+            : std::vector(party.peer_urls().begin(), party.peer_urls().end());
+    const IntroduceResponse* const answer = AnswerOf(party.name(), urls, answers);
     if (answer != nullptr && answer->restore_offer().attempt() != consent.attempt()) continue;
     if (base::Planted("consent-forgotten")) continue;
     return {
@@ -104,7 +115,8 @@ Decision DecideCancellation(const Facts& facts, const Answers& answers, const Si
 // The name was used, but not for the data in this directory.
 Decision DecideUsedName(const Facts& facts, const Answers& answers, const Sides& sides) {
   const bool all_answer = std::ranges::all_of(facts.listed, [&](const auto& listed) {
-    return listed.first == facts.flags.name || AnswerOf(listed.first, answers) != nullptr;
+    return listed.first == facts.flags.name ||
+           AnswerOf(listed.first, listed.second, answers) != nullptr;
   });
   if (facts.directory.has_member() ? all_answer || sides.own.has_leader : !sides.rivals.empty())
     return Ignoring(facts, "this restore was done before");
@@ -118,7 +130,8 @@ Decision DecideOrder(const Facts& facts, const Answers& answers, const Card& sel
   const std::string& id = facts.flags.restore.id;
   const auto remembers = [&](const Side& side) {
     return std::ranges::any_of(side.answers, [&](const IntroduceResponse* answer) {
-      return store::HasRestore(answer->card().roster().ancestry(), id);
+      return store::HasRestore(answer->card().roster().ancestry(), id) &&
+             !IsCopyBeside(self, answer->card());
     });
   };
   if (remembers(sides.own)) return Ignoring(facts, "the cluster has used this name");

@@ -22,13 +22,6 @@ bool AreOneAddress(const std::string& a, const std::string& b) {
                        absl::StripPrefix(CanonicalUrl(b), "https://");
 }
 
-bool Lists(const Card& card, const Place& place) {
-  return place.name() != card.place().name() &&
-         std::ranges::any_of(card.listed(), [&](const Place& listed) {
-           return IsAt(listed.name(), listed.peer_urls(), place);
-         });
-}
-
 // Empty if the card does not know it.
 std::string_view DirectoryOf(const Card& card, uint64_t member_id) {
   if (member_id == card.member_id()) return card.data_dir_uuid();
@@ -106,6 +99,12 @@ bool IsAt(const std::string& name, const Urls& peer_urls, const Place& place) {
          std::ranges::find_first_of(peer_urls, place.peer_urls(), AreOneAddress) != peer_urls.end();
 }
 
+bool Lists(const Card& card, const Place& place) {
+  return std::ranges::any_of(card.listed(), [&](const Place& listed) {
+    return IsAt(listed.name(), listed.peer_urls(), place);
+  });
+}
+
 bool Claims(const Card& card, const Place& place) {
   for (const Place& former : card.former_places()) {
     if (IsAt(former.name(), former.peer_urls(), place)) return true;
@@ -116,6 +115,19 @@ bool Claims(const Card& card, const Place& place) {
     return member.id() != card.member_id() &&
            IsAt(lacks_name ? place.name() : member.name(), member.peer_urls(), place);
   });
+}
+
+bool IsRegisteredHere(const Card& self) {
+  const RosterMember* const member = FindMember(self.roster(), self.member_id());
+  return member == nullptr || IsAt(self.place().name(), member->peer_urls(), self.place());
+}
+
+bool CanJoin(const Card& self, const Card& other) {
+  return Claims(other, self.place()) || Lists(other, self.place()) || Lists(self, other.place());
+}
+
+bool IsCopyBeside(const Card& self, const Card& other) {
+  return !IsRegisteredHere(self) && !CanJoin(self, other);
 }
 
 bool AreOneCluster(const Card& a, const Card& b) {
@@ -151,7 +163,8 @@ bool AreOneCluster(const Card& a, const Card& b) {
 bool BelongTogether(const Card& a, const Card& b) {
   const auto expects = [](const Card& one, const Card& other) {
     return Claims(one, other.place()) ||
-           (Lists(one, other.place()) && (one.follows_list() || Lists(other, one.place())));
+           (one.place().name() != other.place().name() && Lists(one, other.place()) &&
+            (one.follows_list() || Lists(other, one.place())));
   };
   const auto follows = [](const Card& one, const Card& other) {
     return store::DescendsFrom(one.roster().ancestry(), other.roster().ancestry());

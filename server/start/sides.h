@@ -17,8 +17,21 @@ using Urls = google::protobuf::RepeatedPtrField<std::string>;
 // The scheme does not count, because a restore is how members change to TLS.
 bool IsAt(const std::string& name, const Urls& peer_urls, const Place& place);
 
+// True if the --initial-cluster of `card` has `place`.
+bool Lists(const Card& card, const Place& place);
+
 // True if the cluster of `card` has another member at `place`.
 bool Claims(const Card& card, const Place& place);
+
+// False if the roster has this member at other URLs.
+bool IsRegisteredHere(const Card& self);
+
+// True if `self` would still meet `other` with an empty directory.
+bool CanJoin(const Card& self, const Card& other);
+
+// True if only a copied roster ties `self` to `other`. A restore of the original, or a removal from
+// it, is not meant for the copy.
+bool IsCopyBeside(const Card& self, const Card& other);
 
 // False if a directory has no member. Without the ids of both histories, the directories decide.
 bool AreOneCluster(const Card& a, const Card& b);

@@ -10,17 +10,45 @@ namespace {
 
 size_t VotersOf(const Log& log) { return log->membership->configuration().voters().size(); }
 
-}  // namespace
-
-bool ServesAndExpects(const Machine& one, const Machine& other) {
-  if (one.leader == nullptr || &one == &other || !World::Reaches(one, other)) return false;
+bool Expects(const Machine& one, const Machine& other) {
+  if (&one == &other || !World::Reaches(one, other)) return false;
   const Member* const member = one.log()->membership->FindByUrls({other.url});
   return member != nullptr && member->name == other.flags.name && member->id != one.member_id();
 }
 
+// Readers, and voters that the list has dropped, may have outlived the listed members.
+void CheckUnlisted(World* world, const Machine& machine, const Log& restored) {
+  if (machine.log() == nullptr) return;
+  for (const Machine& other : world->machines) {
+    if (other.running == nullptr || other.leader != nullptr || other.log() == nullptr ||
+        other.log()->history != machine.log()->history || !Expects(other, machine) ||
+        !Expects(machine, other))
+      continue;
+    world->Require(restored->revision > other.log()->revision,
+                   "5: a restore uses the revisions of an unlisted member again", other);
+    world->Require(machine.flags.restore.from != "members" || HasWritesOf(restored, other.log()),
+                   "1: a restore from members drops the writes of an unlisted member", other);
+  }
+}
+
+}  // namespace
+
+bool ServesAndExpects(const Machine& one, const Machine& other) {
+  return one.leader != nullptr && Expects(one, other);
+}
+
 void CheckSetAside(World* world, const Machine& machine) {
   const Log& log = machine.log();
-  if (log == nullptr || machine.disk.data.notes.has_consent()) return;
+  if (log == nullptr) return;
+  // A consent is copied with its disk.
+  const auto& parties = machine.disk.data.notes.consent().parties();
+  const Machine& site = parties.empty() ? machine : *world->At(parties[0].peer_urls(0));
+  const bool has_successor = std::ranges::any_of(world->machines, [&](const Machine& other) {
+    return (other.is_staging == machine.is_staging || other.is_staging == site.is_staging) &&
+           other.member_id() != 0 && (other.log() != log || other.leader != nullptr);
+  });
+  world->Require(has_successor, "1: a copy and its original take each other's data away", machine);
+  if (machine.disk.data.notes.has_consent()) return;
   const std::string& id = machine.flags.restore.id;
   const bool was_told = !id.empty() && !log->history->restore_ids.contains(id);
   const bool was_removed = std::ranges::any_of(world->machines, [&](const Machine& other) {
@@ -56,6 +84,7 @@ void CheckCommit(World* world, Machine* machine, uint64_t attempt, const Log& re
         });
     data.log->history->is_ended |= outside <= VotersOf(data.log) / 2;
   }
+  CheckUnlisted(world, *machine, restored);
   world->Require(!is_remembered, "2: an old --restore-id acts", *machine);
   restored->history->restore_ids.insert(id);
   restored->history->voters_due = parties.size() / 2 + 1;
@@ -77,9 +106,14 @@ void CheckOpen(World* world, const Machine& machine) {
              (!must_serve || other.leader != nullptr);
     });
   };
-  world->Require(
-      !has(data.gave_way_to, false) || has(data.log->history, true) || data.gave_way_to->is_copied,
-      "4: a member serves data that it has consented to give up", machine);
+  // The restored cluster has given way itself.
+  const bool has_yielded = std::ranges::any_of(world->machines, [&](const Machine& other) {
+    return other.log() != nullptr && other.log()->history == data.gave_way_to &&
+           other.disk.data.notes.has_rival();
+  });
+  world->Require(has_yielded || !has(data.gave_way_to, false) || has(data.log->history, true) ||
+                     data.gave_way_to->is_copied,
+                 "4: a member serves data that it has consented to give up", machine);
 }
 
 void CheckDeletion(World* world, const Machine& machine, const Log& log, const Log& old) {
@@ -93,6 +127,8 @@ void CheckWrite(World* world, const Machine& machine) {
 
 void CheckOneCluster(World* world) {
   for (const Machine& one : world->machines) {
+    world->Require(one.leader == nullptr || one.leader->is_staging == one.is_staging,
+                   "3: a copy and an original serve together", one);
     for (const Machine& other : world->machines) {
       world->Require(
           other.leader == nullptr || other.leader == one.leader || !ServesAndExpects(one, other),

@@ -99,7 +99,8 @@ const Facts& CurrentFacts(Machine* machine) {
   Facts& facts = *machine->running;
   const Log& log = machine->log();
   facts.running = {machine->leader != nullptr, machine->leader == nullptr ? 0 : log->revision,
-                   facts.running.value_or(Running()).has_source_of};
+                   facts.running.value_or(Running()).has_source_of, /*is_fenced=*/false,
+                   LastOf(*machine).second};
   facts.free_bytes = machine->host->FreeBytes();
   facts.unnoted = UnnotedEntries();
   if (log != nullptr && log->index != facts.directory.trail.index())

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "tests/simulation/starts/members.h"
 #include "tests/simulation/starts/sim_host.h"
 
@@ -30,6 +31,8 @@ class Operator {
         {"job: restart all", &Operator::Deploy},
         {"job: save", &Operator::Save},
         {"job: restore", &Operator::Restore},
+        {"job: restore on fewer hosts", &Operator::RestoreOnFewer},
+        {"job: restore copies", &Operator::RestoreCopies},
         {"job: cancel", &Operator::Cancel},
         {"job: restore by hand", &Operator::RestoreByHand},
         {"job: force", &Operator::Force},
@@ -53,6 +56,7 @@ class Operator {
     world_.kill_chance = random_.Chance(0.5) ? 0.06 : 0;
     settings_ = {AnySize(), random_.Chance(0.7), random_.Chance(0.2), random_.Chance(0.2)};
     site_.RestartAll();
+    if (random_.Chance(0.3)) AddReader();
     Proceed();
     Save();
     for (uint64_t steps = random_.Between(2, 12); steps > 0 && world_.violation.empty(); --steps) {
@@ -146,6 +150,45 @@ class Operator {
     random_.Chance(0.5) ? RestartSome() : Cancel();
   }
 
+  // The other hosts may only seem lost.
+  void RestoreOnFewer() {
+    StopSome();
+    Proceed();
+    settings_.size = random_.Between(1, settings_.size);
+    site_.OrderRestore(AnySource());
+    site_.RestartAll();
+  }
+
+  // With the names and the token of the originals, and perhaps with their next --restore-id.
+  void RestoreCopies() {
+    Settings copied = {.size = random_.Between(1, std::min(settings_.size, Site::kStagingHosts))};
+    copied.restore = {absl::StrCat("r", random_.Between(1, 4)),
+                      Any(std::array{"members", "member:n0", "saved.db"})};
+    for (size_t i = 0; i < copied.size; ++i) CopyHost(site_.voters()[i], &site_.staging()[i]);
+    if (random_.Chance(0.3)) {
+      Restore();
+      Proceed();
+    }
+    std::vector<std::string> list;
+    for (size_t i = 0; i < copied.size; ++i)
+      list.push_back(absl::StrCat("n", i, "=", site_.staging()[i].url));
+    for (size_t i = 0; i < copied.size; ++i) {
+      Machine* const copy = &site_.staging()[i];
+      Config flags = site_.FlagsOf(site_.voters()[i], copied);
+      flags.initial_advertise_peer_urls = {copy->url};
+      flags.initial_cluster = absl::StrJoin(list, ",");
+      Start(&world_, copy, flags);
+    }
+  }
+
+  void CopyHost(const Machine& original, Machine* copy) {
+    Stop(&world_, copy);
+    for (Machine& other : site_.staging()) other.disk.data.gave_way_to = nullptr;
+    copy->disk = original.disk;
+    copy->disk.data.gave_way_to = nullptr;
+    copy->files = original.files;
+  }
+
   void Mistype() {
     Settle(&world_);
     const bool was_healthy = settings_.size > 1 && site_.Serves() &&
@@ -154,8 +197,10 @@ class Operator {
                                  std::ssize(site_.voters());
     site_.OrderRestore(random_.Chance(0.5) ? "typo.db" : "damaged.db");
     site_.Roll();
-    world_.Require(!was_healthy || IsReady(site_.voters()[0]),
-                   "1: a bad source stops a healthy cluster", site_.voters()[0]);
+    // Any restart ends a quorum of two, but the rollout must stop there.
+    const Machine& last = site_.voters()[0];
+    world_.Require(!was_healthy || (settings_.size == 2 ? last.running != nullptr : IsReady(last)),
+                   "1: a bad source stops a healthy cluster", last);
   }
 
   void Cancel() {
@@ -272,11 +317,8 @@ class Operator {
   void Clone() {
     const Machine& original = AnyVoter();
     if (original.log() == nullptr) return;
-    Machine& clone = site_.staging();
-    Stop(&world_, &clone);
-    clone.disk = original.disk;
-    clone.disk.data.gave_way_to = nullptr;
-    clone.files = original.files;
+    Machine& clone = site_.staging()[0];
+    CopyHost(original, &clone);
     Config flags = FlagsAlone(clone);
     flags.name = original.flags.name;
     flags.initial_cluster = absl::StrCat(flags.name, "=", clone.url);

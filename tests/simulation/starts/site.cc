@@ -10,9 +10,10 @@
 namespace server::start::simulation {
 
 Site::Site(World* in) : world(*in) {
-  world.machines.resize(kVotersMax + 2);
+  world.machines.resize(kVotersMax + 1 + kStagingHosts);
   for (size_t i = 0; i < world.machines.size(); ++i)
     world.machines[i].url = absl::StrCat("http://h", i, ":1");
+  for (Machine& machine : staging()) machine.is_staging = true;
 }
 
 Config Site::FlagsOf(const Machine& machine, const Settings& from) const {

@@ -25,13 +25,13 @@ struct Settings {
 class Site {
  public:
   static constexpr size_t kVotersMax = 5;
+  static constexpr size_t kStagingHosts = 3;
 
   explicit Site(World* in);
 
   std::span<Machine> voters() const { return {world.machines.data(), settings.size}; }
   Machine& reader() const { return world.machines[kVotersMax]; }
-  // It is in nobody's list.
-  Machine& staging() const { return world.machines[kVotersMax + 1]; }
+  std::span<Machine> staging() const { return std::span(world.machines).last(kStagingHosts); }
 
   // A host beyond the size lists itself too.
   Config FlagsOf(const Machine& machine, const Settings& from) const;

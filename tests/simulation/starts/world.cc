@@ -23,6 +23,7 @@ store::Trail TrailOf(const Log& log) {
   store::Trail trail = *log->terms;
   trail.set_term(log->term);
   trail.set_index(log->index);
+  trail.set_revision(log->revision);
   return trail;
 }
 

@@ -85,6 +85,8 @@ struct Machine {
   std::string url;
   Config flags;
   Disk disk;
+  // It runs copies, and is in no list of the other hosts.
+  bool is_staging = false;
   bool is_full = false;
   bool is_cut_off = false;
   // --backup-dir.
