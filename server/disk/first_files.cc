@@ -41,6 +41,7 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   identity.set_data_dir_uuid(first.data_dir_uuid);
   // Written last, because a directory without an identity belongs to no member.
   promises->SaveIdentity(identity);
+  NoteOwner(&files, directory, *promises);
   return files.SyncDirectory(directory.path());
 }
 

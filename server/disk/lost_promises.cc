@@ -258,6 +258,36 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::Fil
   return RecoverPromises(files, directory, token, "meta/ is missing");
 }
 
+absl::Status CheckOneOwner(base::FileSystem* files, const std::string& data_dir) {
+  datum::disk::Identity known;
+  std::string known_in = "meta";
+  if (const auto promises = PeekPromises(files, data_dir); promises.ok())
+    known = (*promises)->identity().value_or(known);
+  for (const std::string& name : files->List(data_dir).value_or(std::vector<std::string>())) {
+    Remains part;
+    if (name == "log" ||
+        (name.starts_with("state-") && name.find_first_not_of("0123456789", 6) == name.npos))
+      ReadOwner(files, absl::StrCat(data_dir, "/", name), &part);
+    const datum::disk::Identity& owner = part.identity;
+    // The state of another member of the cluster follows from the same log.
+    const bool is_of_peer =
+        owner.cluster_id() == known.cluster_id() && owner.member_id() != known.member_id();
+    if (owner.data_dir_uuid().empty() || owner.data_dir_uuid() == known.data_dir_uuid() ||
+        is_of_peer)
+      continue;
+    if (known.member_id() != 0) {
+      return absl::DataLossError(
+          absl::StrCat("data directory ", data_dir, ": ", name, "/ and ", known_in,
+                       "/ come from different data directories, and would give wrong data "
+                       "together. Put back the folders that belong together. Or move the whole "
+                       "directory aside, and join or restore again"));
+    }
+    known = owner;
+    known_in = name;
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,
                                                               const std::string& data_dir) {
   ASSIGN_OR_RETURN(auto copy, store::FileMeta::Open(files, data_dir, kCopyName));

@@ -49,6 +49,8 @@ struct Directory {
   // Any file of a member, and its log or state.
   bool has_files = false;
   bool has_data = false;
+  // An error if they come from different directories.
+  absl::Status one_owner;
   // A founder that has not voted can still found the cluster with others.
   bool has_voted = false;
   // A restore has made the directory, and no server has run on it.

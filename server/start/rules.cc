@@ -97,6 +97,7 @@ Decision Decide(const Facts& facts) {
                      ": `datumctl snapshot restore` into it was interrupted. Run it again"));
   }
   if (auto decision = DecideMemberFolder(facts)) return *std::move(decision);
+  if (!directory.one_owner.ok()) return Refusal(std::string(directory.one_owner.message()));
   if (directory.has_member()) return DecideMember(facts);
   if (directory.has_data)
     return {.action = Action::kRecoverPromises, .why = "the directory has data, but no identity"};

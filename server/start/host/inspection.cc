@@ -65,6 +65,7 @@ absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   ASSIGN_OR_RETURN(directory.folder, MemberFolder::Read(data_dir));
   directory.has_kept_database = Exists(directory.folder.kept_database());
   base::PosixFileSystem disk;
+  directory.one_owner = CheckOneOwner(&disk, data_dir);
   const auto promises = PeekPromises(&disk, data_dir);
   if (absl::IsDataLoss(promises.status())) return directory;
   RETURN_IF_ERROR(promises.status());
