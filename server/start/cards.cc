@@ -29,21 +29,28 @@ std::string OrderOf(const Facts& facts) {
   return {digest.begin(), digest.end()};
 }
 
-// The registered URLs count if this process answers there. They also count if the flag is gone,
-// unless the original of this copy answers.
+std::span<const Answers::value_type> AnswersIn(const Facts& facts) {
+  return facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>();
+}
+
+void AddUrls(const auto& urls, Place* place) {
+  for (const std::string& url : urls) {
+    if (std::ranges::count(place->peer_urls(), url) == 0) place->add_peer_urls(url);
+  }
+}
+
+// One address has many names. So each URL counts at which this process has answered itself.
 Place OwnPlace(const Facts& facts) {
   Place place = PlaceOf(facts.flags.name, facts.flags.initial_advertise_peer_urls);
-  const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
-  if (self == nullptr) return place;
-  bool is_registered = !HasPeerUrlFlag(facts.flags);
-  for (const auto& [name, address, answer] :
-       facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>()) {
-    if (!answer.ok() || answer->data_dir_uuid() != facts.directory.identity.data_dir_uuid())
-      continue;
-    is_registered = answer->card().process() == facts.process;
-    if (is_registered) break;
+  if (UsesRegisteredUrls(facts)) {
+    if (!HasPeerUrlFlag(facts.flags)) place.clear_peer_urls();
+    AddUrls(FindMember(facts.roster(), facts.directory.identity.member_id())->peer_urls(), &place);
   }
-  if (is_registered) *place.mutable_peer_urls() = self->peer_urls();
+  for (const auto& [name, address, answer] : AnswersIn(facts)) {
+    if (!answer.ok() || answer->card().process() != facts.process) continue;
+    const auto& urls = answer->card().place().peer_urls();
+    AddUrls(UrlsAt({urls.begin(), urls.end()}, address), &place);
+  }
   return place;
 }
 
@@ -93,11 +100,32 @@ bool HasRestoreOrder(const Facts& facts) {
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
 }
 
-bool HasAddress(const std::vector<std::string>& urls, const std::string& address) {
-  return std::ranges::any_of(urls, [&](const std::string& text) {
+std::vector<std::string> UrlsAt(std::vector<std::string> urls, const std::string& address) {
+  std::erase_if(urls, [&](const std::string& text) {
     const auto url = ParseUrl(text);
-    return url.ok() && url->Address() == address;
+    return !url.ok() || url->Address() != address;
   });
+  return urls;
+}
+
+bool HasAddress(const std::vector<std::string>& urls, const std::string& address) {
+  return !UrlsAt(urls, address).empty();
+}
+
+bool UsesRegisteredUrls(const Facts& facts) {
+  const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
+  if (self == nullptr) return false;
+  bool original_answers = false;
+  for (const auto& [name, address, answer] : AnswersIn(facts)) {
+    if (!answer.ok() || answer->data_dir_uuid() != facts.directory.identity.data_dir_uuid())
+      continue;
+    if (answer->card().process() != facts.process) {
+      original_answers = true;
+    } else if (HasAddress({self->peer_urls().begin(), self->peer_urls().end()}, address)) {
+      return true;
+    }
+  }
+  return !HasPeerUrlFlag(facts.flags) && !original_answers;
 }
 
 Card CardOf(const Facts& facts) {
@@ -250,7 +278,15 @@ UrlsByName ExpectedMembers(const Facts& facts) {
 
 void AddCards(uint64_t self, const UrlsByName& asked, Answers* answers) {
   for (auto& [name, address, answer] : *answers) {
-    if (!answer.ok() || answer->has_card()) continue;
+    if (!answer.ok()) continue;
+    if (answer->has_card()) {
+      for (const auto& same : *answers) {
+        if (same.response.ok() && same.response->card().process() == answer->card().process())
+          AddUrls(UrlsAt(asked.at(same.name), same.address),
+                  answer->mutable_card()->mutable_place());
+      }
+      continue;
+    }
     Card* const card = answer->mutable_card();
     card->set_stage(answer->has_restore_offer() ? Card::RESTORES : Card::RUNS);
     *card->mutable_place() = PlaceOf(name, asked.at(name));

@@ -19,6 +19,11 @@ bool HasRestoreOrder(const Facts& facts);
 
 // True if `address`, as in an answer, is that of one of these URLs.
 bool HasAddress(const std::vector<std::string>& urls, const std::string& address);
+std::vector<std::string> UrlsAt(std::vector<std::string> urls, const std::string& address);
+
+// True if this process has answered at a URL that its roster has for it. Also true if the flag for
+// the URLs is gone, unless the original of this copy answers.
+bool UsesRegisteredUrls(const Facts& facts);
 
 Card CardOf(const Facts& facts);
 
@@ -43,6 +48,7 @@ class EarlyAnswers {
 UrlsByName ExpectedMembers(const Facts& facts);
 
 // Gives the answers of older releases a card. `self` is the member that has asked.
+// The place on each card also gets the URLs at which its process has answered.
 void AddCards(uint64_t self, const UrlsByName& asked, Answers* answers);
 
 }  // namespace server::start

@@ -190,8 +190,9 @@ std::optional<Decision> DecideMove(const Facts& facts, const Card& self) {
   const bool was_forced =
       facts.flags.force_new_cluster || roster.ancestry().origin() == Ancestry::FORCED;
   if (!was_forced || roster.members_size() != 1 || !IsOnlyVoter(roster, self.member_id()) ||
-      roster.index() == 0 || !HasPeerUrlFlag(facts.flags) ||
-      std::ranges::is_permutation(roster.members(0).peer_urls(), self.place().peer_urls()))
+      roster.index() == 0 || !HasPeerUrlFlag(facts.flags) || UsesRegisteredUrls(facts) ||
+      std::ranges::is_permutation(roster.members(0).peer_urls(),
+                                  facts.flags.initial_advertise_peer_urls))
     return std::nullopt;
   // The log may have members that the roster lacks.
   if (!facts.unnoted) return Decision{Action::kReadLog};

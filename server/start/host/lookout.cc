@@ -24,12 +24,15 @@ constexpr size_t kCallerBytesMax = 4096;
 }  // namespace
 
 void Lookout::NoteCaller(const IntroduceRequest& request) {
-  if (request.caller().ByteSizeLong() > kCallerBytesMax) return;
+  if (request.caller().ByteSizeLong() + request.called_url().size() > kCallerBytesMax) return;
   const std::lock_guard lock(mutex_);
-  for (const std::string& url : request.caller().peer_urls()) {
+  const auto note = [&](const std::string& url, const std::string& name) {
     if (callers_.size() < kCallersMax || callers_.contains(url))
-      callers_[url] = {request.caller().name(), clock_->Now() + kCallerLifetime};
-  }
+      callers_[url] = {name, clock_->Now() + kCallerLifetime};
+  };
+  for (const std::string& url : request.caller().peer_urls()) note(url, request.caller().name());
+  // The answer from there shows that the URL leads to this member.
+  if (!request.called_url().empty()) note(request.called_url(), "");
 }
 
 Answers Lookout::Look(const Facts& facts, bool for_leader,
@@ -39,7 +42,11 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
-    for (const auto& [url, caller] : callers_) asked_[caller.name].push_back(url);
+    for (const auto& [url, caller] : callers_) {
+      if (!caller.name.empty() ||
+          std::ranges::count(facts.flags.initial_advertise_peer_urls, url) == 0)
+        asked_[caller.name.empty() ? facts.flags.name : caller.name].push_back(url);
+    }
   }
   for (auto& [name, urls] : asked_)
     std::erase_if(urls,
@@ -50,8 +57,10 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   const auto request_for = [&](const std::string& name, const std::string& address) {
     IntroduceRequest request = LookRequest(self.member_id());
     // Otherwise two callers would keep each other calling.
-    if (expected.contains(name) && HasAddress(expected.at(name), address) && !facts.flags.dry_run)
+    if (expected.contains(name) && HasAddress(expected.at(name), address) && !facts.flags.dry_run) {
       *request.mutable_caller() = self.place();
+      request.set_called_url(UrlsAt(expected.at(name), address).front());
+    }
     return request;
   };
   Answers answers = others_.Ask(request_for, kLookTimeout, [&](const IntroduceResponse& answer) {

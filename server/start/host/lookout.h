@@ -34,6 +34,7 @@ class Lookout {
 
  private:
   struct Caller {
+    // Empty for a URL at which this member was called.
     std::string name;
     base::TimePoint until;
   };

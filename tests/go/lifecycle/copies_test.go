@@ -5,6 +5,7 @@ package lifecycle
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"datum.dev/tests/must"
@@ -127,4 +128,36 @@ func TestCopiesOfAllDisksAreRestoredBesideTheirOriginals(t *testing.T) {
 	}
 	s.write(3, "staging")
 	s.has("original")
+}
+
+func TestFoldersOfTwoDirectoriesDoNotOpenTogether(t *testing.T) {
+	s := startSet(t, 1, auto)
+	s.put("second")
+	s.restore("a", "members")
+	s.stop(0)
+	for _, folder := range []string{"log", "state-1"} {
+		s.run("mv", "p0.datum/"+folder, "own")
+		s.run("cp", "-a", "p0.datum/set-aside-before-a/"+folder, "p0.datum")
+		s.start(0)
+		s.ended(0, folder+"/ and meta/ come from different data directories")
+		s.run("rm", "-r", "p0.datum/"+folder)
+		s.run("mv", "own", "p0.datum/"+folder)
+	}
+	s.start(0)
+	s.whole()
+}
+
+func TestMembersKnowEachOtherUnderOtherNamesOfTheirAddresses(t *testing.T) {
+	s := newSet(t, 3, auto+",http://localhost:*")
+	advertised := s.pods[0].PeerURL
+	for _, pod := range s.pods {
+		pod.PeerURL = strings.Replace(pod.PeerURL, "127.0.0.1", "localhost", 1)
+	}
+	s.start(s.all()...)
+	s.whole()
+	s.put("second")
+	s.lose(0)
+	must.Succeed(t, s.pods[0].Launch("--initial-cluster=p0="+advertised))
+	s.whole()
+	s.restore("a", "members")
 }
