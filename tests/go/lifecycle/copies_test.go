@@ -161,3 +161,17 @@ func TestMembersKnowEachOtherUnderOtherNamesOfTheirAddresses(t *testing.T) {
 	s.whole()
 	s.restore("a", "members")
 }
+
+func TestALogFromAnEarlierClusterWithTheSameFlagsIsRefused(t *testing.T) {
+	s := startSet(t, 3)
+	s.stop(s.all()...)
+	s.run("mv", "p0.datum/log", "earlier")
+	s.lose(s.all()...)
+	s.start(s.all()...)
+	s.whole()
+	s.stop(1, 0, 2)
+	s.run("rm", "-r", "p1.datum/log")
+	s.run("mv", "earlier", "p1.datum/log")
+	s.start(1)
+	s.ended(1, "come from different data directories")
+}
