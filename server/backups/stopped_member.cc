@@ -25,7 +25,7 @@
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
-#include "server/disk/lost_promises.h"
+#include "server/disk/one_owner.h"
 #include "store/kv_machine.h"
 #include "store/log/raft_log_recovery.h"
 
@@ -141,8 +141,7 @@ absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std:
 
 absl::StatusOr<Machine> OpenStoppedMember(const std::string& data_dir, const std::string& work,
                                           std::string* damage) {
-  base::PosixFileSystem files;
-  RETURN_IF_ERROR(CheckOneOwner(&files, data_dir));
+  RETURN_IF_ERROR(CheckOneOwner(data_dir));
   std::string state_damage;
   ASSIGN_OR_RETURN(Machine machine, OpenNewestState(data_dir, work, &state_damage));
   RETURN_IF_ERROR(CopyFiles(data_dir + "/log", work + "/log"));

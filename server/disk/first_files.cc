@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/one_owner.h"
 #include "store/log/raft_log.h"
 
 namespace server {
@@ -32,7 +33,9 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   ASSIGN_OR_RETURN(const auto promises, OpenPromises(&files, directory));
   promises->SaveHardState({.current_term = first.term});
   promises->SaveConfiguration(first.configuration.first, first.configuration.second);
-  promises->SaveNotes(first.notes.SerializeAsString());
+  datum::start::Notes notes = first.notes;
+  NoteSegments(directory.path(), &notes);
+  promises->SaveNotes(notes.SerializeAsString());
   datum::disk::Identity identity;
   identity.set_cluster_id(first.cluster_id);
   identity.set_member_id(first.member_id);

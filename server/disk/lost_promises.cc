@@ -12,7 +12,6 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "proto/start.pb.h"
 #include "store/engine/rocks_engine.h"
 #include "store/kv_machine.h"
 #include "store/log/file_meta.h"
@@ -71,19 +70,6 @@ void ReadOwner(base::FileSystem* files, const std::string& directory, Remains* r
   remains->identity = owner.identity();
   remains->boots = owner.boots();
   remains->Learn(raft::Index(owner.configuration().index()), ConfigurationOf(owner));
-}
-
-// The folders of another member follow from the same log. But equal flags give equal ids, so the
-// roster decides, unless an older release has run here without one.
-bool IsPeer(const datum::disk::Identity& other, const store::Promises& promises) {
-  const datum::disk::Identity self = promises.identity().value_or(datum::disk::Identity());
-  if (other.cluster_id() != self.cluster_id() || other.member_id() == self.member_id())
-    return false;
-  if (promises.notes().empty()) return promises.boots() > 0;
-  datum::start::Notes notes;
-  return notes.ParseFromString(promises.notes()) &&
-         std::ranges::count(notes.roster().members(), other.data_dir_uuid(),
-                            &store::Member::data_dir_uuid) > 0;
 }
 
 // Errors: base::NewerDataError. A state that cannot be read for another reason is ignored.
@@ -272,32 +258,10 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::Fil
   return RecoverPromises(files, directory, token, "meta/ is missing");
 }
 
-absl::Status CheckOneOwner(base::FileSystem* files, const std::string& data_dir) {
-  datum::disk::Identity known;
-  std::string known_in = "meta";
-  const auto promises = PeekPromises(files, data_dir);
-  if (promises.ok()) known = (*promises)->identity().value_or(known);
-  for (const std::string& name : files->List(data_dir).value_or(std::vector<std::string>())) {
-    Remains part;
-    if (name == "log" ||
-        (name.starts_with("state-") && name.find_first_not_of("0123456789", 6) == name.npos))
-      ReadOwner(files, absl::StrCat(data_dir, "/", name), &part);
-    const datum::disk::Identity& owner = part.identity;
-    const bool is_of_peer = promises.ok() && IsPeer(owner, **promises);
-    if (owner.data_dir_uuid().empty() || owner.data_dir_uuid() == known.data_dir_uuid() ||
-        is_of_peer)
-      continue;
-    if (known.member_id() != 0) {
-      return absl::DataLossError(
-          absl::StrCat("data directory ", data_dir, ": ", name, "/ and ", known_in,
-                       "/ come from different data directories, and would give wrong data "
-                       "together. Put back the folders that belong together. Or move the whole "
-                       "directory aside, and join or restore again"));
-    }
-    known = owner;
-    known_in = name;
-  }
-  return absl::OkStatus();
+datum::disk::Identity OwnerOf(base::FileSystem* files, const std::string& folder) {
+  Remains remains;
+  ReadOwner(files, folder, &remains);
+  return remains.identity;
 }
 
 absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,

@@ -41,7 +41,7 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::Fil
 absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,
                                                               const std::string& data_dir);
 
-// DataLoss if the promises, the log and the state name different owners. Changes nothing.
-absl::Status CheckOneOwner(base::FileSystem* files, const std::string& data_dir);
+// What NoteOwner has written into the folder of a log or a state. Empty if that is missing.
+datum::disk::Identity OwnerOf(base::FileSystem* files, const std::string& folder);
 
 }  // namespace server

@@ -210,6 +210,7 @@ absl::Status Storage::StartMember() {
   options.log.log_reserve_bytes = config_.log_reserve_bytes;
   options.log.log_reserve_entries = config_.snapshot_catchup_entries;
   options.log.random_seed = base::EntropySeed();
+  options.log.owner = identity().data_dir_uuid();
   options.machine = machine_options_;
   options.state_damage = state_damage_;
   options.renew_state = [this] {

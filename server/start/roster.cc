@@ -51,6 +51,7 @@ Notes ValidNotes(Notes notes, const Identity& identity, uint64_t boots) {
     notes.clear_rival();
     notes.clear_rival_voters();
     notes.clear_has_forked();
+    notes.clear_segments();
     notes.set_boots(boots);
   }
   Roster* const roster = notes.mutable_roster();

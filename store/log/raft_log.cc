@@ -245,7 +245,7 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   // A spare has its space already. A new file must be able to grow after another program has
   // filled the disk, because deletes and alarms still need the log.
   segment->file->Reserve(options_.segment_bytes);
-  segment->generation = random_.Next();
+  segment->generation = raft_log_format::GenerationOf(options_.owner, random_.Next());
   segment->base = base;
   segment->end = kSectorBytes;
   OrDie(segment->file->WriteAt(

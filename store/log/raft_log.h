@@ -46,6 +46,8 @@ struct RaftLogOptions {
   // The log must exist, because one was created here before. If it does not, that is damage.
   bool must_exist = false;
   uint64_t random_seed = 0;
+  // The uuid of the data directory. New segments carry its checksum.
+  std::string owner;
   // Called with a description of damage before anything is cut. The caller records durably that
   // this member may have lost acknowledged entries. If it returns an error, Open returns that and
   // changes nothing. Without this function, Open fails if the log is damaged.

@@ -54,6 +54,10 @@ void AppendRecord(uint64_t generation, const raft::Entry& entry, std::string* ou
 
 }  // namespace
 
+uint64_t GenerationOf(std::string_view owner, uint64_t random) {
+  return uint64_t{base::Crc32c(owner)} << 32 | static_cast<uint32_t>(random);
+}
+
 std::string EncodeHeader(const SegmentHeader& header) {
   std::string out(kSegmentMagic);
   PutNumber(&out, kVersion);

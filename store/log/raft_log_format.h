@@ -56,6 +56,9 @@ constexpr uint64_t Padded(uint64_t bytes) {
   return (bytes + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
 }
 
+// The upper half is the CRC-32C of `owner`. In releases before 0.4, that half is random too.
+uint64_t GenerationOf(std::string_view owner, uint64_t random);
+
 std::string EncodeHeader(const SegmentHeader& header);
 // Nothing if `bytes` does not begin with a valid segment header.
 std::optional<SegmentHeader> DecodeHeader(std::string_view bytes);

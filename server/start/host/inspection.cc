@@ -13,6 +13,7 @@
 #include "server/disk/directory_swap.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/one_owner.h"
 #include "server/disk/trail_file.h"
 #include "server/start/roster.h"
 #include "store/log/raft_log_recovery.h"
@@ -52,6 +53,7 @@ void AddPromises(const store::Promises& promises, Directory* directory) {
 
 absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   Directory directory;
+  directory.notes.mutable_segments();
   // DataDir::Open says what is wrong with a path that cannot be listed.
   if (NamesIn(data_dir).empty()) return directory;
   const std::vector<std::string> files = OwnData(data_dir);
@@ -65,11 +67,12 @@ absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   ASSIGN_OR_RETURN(directory.folder, MemberFolder::Read(data_dir));
   directory.has_kept_database = Exists(directory.folder.kept_database());
   base::PosixFileSystem disk;
-  directory.one_owner = CheckOneOwner(&disk, data_dir);
+  directory.one_owner = CheckOneOwner(data_dir);
   const auto promises = PeekPromises(&disk, data_dir);
   if (absl::IsDataLoss(promises.status())) return directory;
   RETURN_IF_ERROR(promises.status());
   AddPromises(**promises, &directory);
+  if (directory.one_owner.ok()) NoteSegments(data_dir, &directory.notes);
   directory.trail = ReadTrailFile(data_dir);
   return directory;
 }

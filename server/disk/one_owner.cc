@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/disk/one_owner.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
+#include "server/disk/lost_promises.h"
+#include "store/log/raft_log_format.h"
+
+namespace server {
+namespace {
+
+// By the path within the data directory. The log itself reports a segment that is damaged.
+std::map<std::string, uint64_t> GenerationsIn(const std::string& data_dir) {
+  base::PosixFileSystem files;
+  std::map<std::string, uint64_t> generations;
+  for (const std::string& name :
+       files.List(data_dir + "/log").value_or(std::vector<std::string>())) {
+    if (!name.ends_with(".log")) continue;
+    const auto file = files.Open(absl::StrCat(data_dir, "/log/", name), /*create=*/false);
+    if (!file.ok()) continue;
+    const std::string sector =
+        (*file)->ReadAt(0, store::raft_log_format::kSectorBytes).value_or("");
+    if (const auto header = store::raft_log_format::DecodeHeader(sector))
+      generations["log/" + name] = header->generation;
+  }
+  return generations;
+}
+
+bool IsLogOrState(std::string_view name) {
+  constexpr std::string_view kState = "state-";
+  return name == "log" || (name.starts_with(kState) &&
+                           name.find_first_not_of("0123456789", kState.size()) == name.npos);
+}
+
+absl::Status MixedError(const std::string& data_dir, const std::string& part,
+                        const std::string& other) {
+  return absl::DataLossError(absl::StrCat(
+      "data directory ", data_dir, ": ", part, " and ", other,
+      " come from different data directories, and would give wrong data together. Put back the "
+      "files that belong together. Or move the whole directory aside, and join or restore again"));
+}
+
+}  // namespace
+
+absl::Status CheckOneOwner(const std::string& data_dir) {
+  base::PosixFileSystem files;
+  const auto promises = PeekPromises(&files, data_dir);
+  datum::disk::Identity self;
+  datum::start::Notes notes;
+  if (promises.ok()) {
+    self = (*promises)->identity().value_or(self);
+    if (!notes.ParseFromString((*promises)->notes())) notes.Clear();
+    // An older release may have written segments since.
+    if (notes.boots() != (*promises)->boots()) notes.clear_segments();
+  }
+  // The files of other members follow from the same entries.
+  std::set<std::string> owners;
+  if (self.member_id() != 0) owners.insert(self.data_dir_uuid());
+  if (self.member_id() != 0 && !notes.has_roster()) {
+    for (const auto& member : self.initial_members()) owners.insert(member.data_dir_uuid());
+  }
+  for (const auto& member : notes.roster().members()) owners.insert(member.data_dir_uuid());
+  std::string known_in = "meta/";
+  for (const std::string& name : files.List(data_dir).value_or(std::vector<std::string>())) {
+    if (!IsLogOrState(name)) continue;
+    const std::string owner = OwnerOf(&files, absl::StrCat(data_dir, "/", name)).data_dir_uuid();
+    if (owner.empty() || owners.contains(owner)) continue;
+    if (!owners.empty()) return MixedError(data_dir, name + "/", known_in);
+    owners.insert(owner);
+    known_in = name + "/";
+  }
+  if (!notes.has_segments()) return absl::OkStatus();
+  for (const auto& [name, generation] : GenerationsIn(data_dir)) {
+    const auto has_written = [found = generation](const std::string& owner) {
+      return store::raft_log_format::GenerationOf(owner, found) == found;
+    };
+    if (std::ranges::count(notes.segments().generations(), generation) == 0 &&
+        std::ranges::none_of(owners, has_written))
+      return MixedError(data_dir, name, known_in);
+  }
+  return absl::OkStatus();
+}
+
+void NoteSegments(const std::string& data_dir, datum::start::Notes* notes) {
+  notes->mutable_segments()->Clear();
+  for (const auto& [name, generation] : GenerationsIn(data_dir))
+    notes->mutable_segments()->add_generations(generation);
+}
+
+}  // namespace server
