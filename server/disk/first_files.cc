@@ -34,7 +34,7 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   promises->SaveHardState({.current_term = first.term});
   promises->SaveConfiguration(first.configuration.first, first.configuration.second);
   datum::start::Notes notes = first.notes;
-  NoteSegments(directory.path(), &notes);
+  NoteSegments(directory.path(), first.data_dir_uuid, &notes);
   promises->SaveNotes(notes.SerializeAsString());
   datum::disk::Identity identity;
   identity.set_cluster_id(first.cluster_id);
@@ -44,7 +44,7 @@ absl::Status WriteFirstFiles(const DataDir& directory, const Config& config,
   identity.set_data_dir_uuid(first.data_dir_uuid);
   // Written last, because a directory without an identity belongs to no member.
   promises->SaveIdentity(identity);
-  NoteOwner(&files, directory, *promises);
+  NoteOwner(&files, directory, *promises, notes.SerializeAsString());
   return files.SyncDirectory(directory.path());
 }
 

@@ -28,6 +28,7 @@ constexpr char kOwnerName[] = "owner";
 // The data about the member that the log and the state still contain.
 struct Remains {
   datum::disk::Identity identity;
+  std::string notes;
   uint64_t boots = 0;
   uint64_t state_number = 1;
   // The highest term of an entry.
@@ -68,6 +69,7 @@ void ReadOwner(base::FileSystem* files, const std::string& directory, Remains* r
   datum::disk::Owner owner;
   if (!owner.ParseFromString(records->at(kOwnerName)) || owner.boots() < remains->boots) return;
   remains->identity = owner.identity();
+  remains->notes = owner.notes();
   remains->boots = owner.boots();
   remains->Learn(raft::Index(owner.configuration().index()), ConfigurationOf(owner));
 }
@@ -176,8 +178,10 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenPromises(base::FileSystem* 
   return store::Promises::Load(std::move(meta));
 }
 
-void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::Promises& promises) {
+void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::Promises& promises,
+               const std::string& notes) {
   datum::disk::Owner owner;
+  owner.set_notes(notes);
   *owner.mutable_identity() = *promises.identity();
   owner.set_boots(promises.boots());
   *owner.mutable_configuration() = store::RecordOf(promises.configuration());
@@ -258,10 +262,10 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenOrRecoverPromises(base::Fil
   return RecoverPromises(files, directory, token, "meta/ is missing");
 }
 
-datum::disk::Identity OwnerOf(base::FileSystem* files, const std::string& folder) {
+FolderOwner OwnerOf(base::FileSystem* files, const std::string& folder) {
   Remains remains;
   ReadOwner(files, folder, &remains);
-  return remains.identity;
+  return {remains.identity.data_dir_uuid(), remains.notes};
 }
 
 absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* files,

@@ -26,7 +26,8 @@ absl::StatusOr<std::unique_ptr<store::Promises>> OpenPromises(base::FileSystem* 
 
 // Records the identity of the member in log/ and in the state directory. Must be called at each
 // start. A missing state directory is skipped.
-void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::Promises& promises);
+void NoteOwner(base::FileSystem* files, const DataDir& directory, const store::Promises& promises,
+               const std::string& notes);
 
 // Like OpenPromises, but it creates new promises if both copies are lost. `token` is
 // --initial-cluster-token.
@@ -42,6 +43,11 @@ absl::StatusOr<std::unique_ptr<store::Promises>> PeekPromises(base::FileSystem* 
                                                               const std::string& data_dir);
 
 // What NoteOwner has written into the folder of a log or a state. Empty if that is missing.
-datum::disk::Identity OwnerOf(base::FileSystem* files, const std::string& folder);
+struct FolderOwner {
+  std::string uuid;
+  // An encoded datum.start.Notes with the segments. Empty after a boot of an older release.
+  std::string notes;
+};
+FolderOwner OwnerOf(base::FileSystem* files, const std::string& folder);
 
 }  // namespace server

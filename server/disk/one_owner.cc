@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string_view>
@@ -34,6 +35,10 @@ std::map<std::string, uint64_t> GenerationsIn(const std::string& data_dir) {
   return generations;
 }
 
+bool HasWritten(uint64_t generation, const std::string& owner) {
+  return store::raft_log_format::GenerationOf(owner, generation) == generation;
+}
+
 bool IsLogOrState(std::string_view name) {
   constexpr std::string_view kState = "state-";
   return name == "log" || (name.starts_with(kState) &&
@@ -45,12 +50,15 @@ absl::Status MixedError(const std::string& data_dir, const std::string& part,
   return absl::DataLossError(absl::StrCat(
       "data directory ", data_dir, ": ", part, " and ", other,
       " come from different data directories, and would give wrong data together. Put back the "
-      "files that belong together. Or move the whole directory aside, and join or restore again"));
+      "files that belong together. Or move the whole directory aside, and join or restore again. "
+      "If you know that they belong together, create the file ",
+      kTrustFile, " there"));
 }
 
 }  // namespace
 
 absl::Status CheckOneOwner(const std::string& data_dir) {
+  if (Exists(absl::StrCat(data_dir, "/", kTrustFile))) return absl::OkStatus();
   base::PosixFileSystem files;
   const auto promises = PeekPromises(&files, data_dir);
   datum::disk::Identity self;
@@ -71,28 +79,31 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
   std::string known_in = "meta/";
   for (const std::string& name : files.List(data_dir).value_or(std::vector<std::string>())) {
     if (!IsLogOrState(name)) continue;
-    const std::string owner = OwnerOf(&files, absl::StrCat(data_dir, "/", name)).data_dir_uuid();
+    const FolderOwner folder = OwnerOf(&files, absl::StrCat(data_dir, "/", name));
+    const std::string& owner = folder.uuid;
     if (owner.empty() || owners.contains(owner)) continue;
     if (!owners.empty()) return MixedError(data_dir, name + "/", known_in);
     owners.insert(owner);
     known_in = name + "/";
+    if (!notes.ParseFromString(folder.notes)) notes.Clear();
   }
   if (!notes.has_segments()) return absl::OkStatus();
   for (const auto& [name, generation] : GenerationsIn(data_dir)) {
-    const auto has_written = [found = generation](const std::string& owner) {
-      return store::raft_log_format::GenerationOf(owner, found) == found;
-    };
     if (std::ranges::count(notes.segments().generations(), generation) == 0 &&
-        std::ranges::none_of(owners, has_written))
+        std::ranges::none_of(owners, std::bind_front(HasWritten, generation)))
       return MixedError(data_dir, name, known_in);
   }
   return absl::OkStatus();
 }
 
-void NoteSegments(const std::string& data_dir, datum::start::Notes* notes) {
-  notes->mutable_segments()->Clear();
-  for (const auto& [name, generation] : GenerationsIn(data_dir))
-    notes->mutable_segments()->add_generations(generation);
+void NoteSegments(const std::string& data_dir, const std::string& uuid,
+                  datum::start::Notes* notes) {
+  // A segment that is missing now may be put back.
+  auto* const noted = notes->mutable_segments()->mutable_generations();
+  for (const auto& [name, generation] : GenerationsIn(data_dir)) {
+    if (!HasWritten(generation, uuid) && std::ranges::count(*noted, generation) == 0)
+      noted->Add(generation);
+  }
 }
 
 }  // namespace server

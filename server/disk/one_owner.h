@@ -14,10 +14,13 @@
 
 namespace server {
 
+// With this file in the data directory, the check passes. The next boot removes it.
+inline constexpr char kTrustFile[] = "trust-files";
+
 // Errors: DataLoss, with the name of the foreign folder or segment.
 absl::Status CheckOneOwner(const std::string& data_dir);
 
-// Makes later checks accept the present segments.
-void NoteSegments(const std::string& data_dir, datum::start::Notes* notes);
+// Makes later checks accept the present segments of the directory with this uuid.
+void NoteSegments(const std::string& data_dir, const std::string& uuid, datum::start::Notes* notes);
 
 }  // namespace server

@@ -14,6 +14,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/one_owner.h"
 #include "server/disk/space_watch.h"
 #include "server/disk/state_options.h"
 #include "store/auth/auth_change.h"
@@ -223,7 +224,10 @@ absl::Status Storage::StartMember() {
   machine = std::move(started.machine);
   log = std::move(started.log);
   start = std::move(started.node);
-  NoteOwner(&files, *directory, *promises);
+  datum::start::Notes segments;
+  NoteSegments(directory->path(), identity().data_dir_uuid(), &segments);
+  NoteOwner(&files, *directory, *promises, segments.SerializeAsString());
+  files.Remove(absl::StrCat(directory->path(), "/", kTrustFile)).IgnoreError();
   const auto& vote = start.hard_state.voted_for;
   found = absl::StrCat(
       "term=", start.hard_state.current_term.value(),

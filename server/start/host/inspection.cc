@@ -72,7 +72,8 @@ absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   if (absl::IsDataLoss(promises.status())) return directory;
   RETURN_IF_ERROR(promises.status());
   AddPromises(**promises, &directory);
-  if (directory.one_owner.ok()) NoteSegments(data_dir, &directory.notes);
+  if (directory.one_owner.ok())
+    NoteSegments(data_dir, directory.identity.data_dir_uuid(), &directory.notes);
   directory.trail = ReadTrailFile(data_dir);
   return directory;
 }

@@ -143,6 +143,10 @@ func TestFoldersOfTwoDirectoriesDoNotOpenTogether(t *testing.T) {
 		s.run("rm", "-r", "p0.datum/"+folder)
 		s.run("mv", "own", "p0.datum/"+folder)
 	}
+	s.run("mv", "p0.datum/log", "own")
+	s.start(0)
+	s.ended(0, "the log is damaged")
+	s.run("sh", "-c", "rm -rf p0.datum/log && mv own p0.datum/log")
 	s.start(0)
 	s.whole()
 }
@@ -173,8 +177,15 @@ func TestALogFromAnEarlierClusterWithTheSameFlagsIsRefused(t *testing.T) {
 	s.run("sh", "-c", "cp earlier/*.log p1.datum/log")
 	s.start(1)
 	s.ended(1, "1.log and meta/ come from different data directories")
+	s.run("sh", "-c", "mv p1.datum/meta* .")
+	s.start(1)
+	s.ended(1, "1.log and .* come from different data directories")
+	s.run("sh", "-c", "mv meta* p1.datum")
 	s.run("rm", "-r", "p1.datum/log")
 	s.run("mv", "earlier", "p1.datum/log")
 	s.start(1)
 	s.ended(1, "come from different data directories")
+	s.run("touch", "p1.datum/trust-files")
+	s.start(1)
+	s.said(1, "data loaded")
 }
