@@ -11,7 +11,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/crc32c.h"
 #include "base/file.h"
+#include "base/log_values.h"
+#include "glog/logging.h"
 #include "server/disk/lost_promises.h"
 #include "store/log/raft_log_format.h"
 
@@ -45,20 +49,37 @@ bool IsLogOrState(std::string_view name) {
                            name.find_first_not_of("0123456789", kState.size()) == name.npos);
 }
 
-absl::Status MixedError(const std::string& data_dir, const std::string& part,
-                        const std::string& other) {
+// The name depends on the files, so a forgotten consent does not cover others.
+std::string TrustFileOf(const std::string& data_dir) {
+  base::PosixFileSystem files;
+  std::set<std::string> parts;
+  for (const std::string& name : files.List(data_dir).value_or(std::vector<std::string>())) {
+    if (IsLogOrState(name))
+      parts.insert(name + OwnerOf(&files, absl::StrCat(data_dir, "/", name)).uuid);
+  }
+  for (const auto& [name, generation] : GenerationsIn(data_dir))
+    parts.insert(absl::StrCat(generation));
+  return absl::StrCat(data_dir, "/trust-", absl::Hex(base::Crc32c(absl::StrJoin(parts, ","))));
+}
+
+absl::Status RefuseUnlessTrusted(const std::string& data_dir, const std::string& part,
+                                 const std::string& other) {
+  const std::string trust = TrustFileOf(data_dir);
+  if (Exists(trust)) {
+    LOG(WARNING) << "foreign files accepted cause=" << base::Quoted(trust);
+    return absl::OkStatus();
+  }
   return absl::DataLossError(absl::StrCat(
       "data directory ", data_dir, ": ", part, " and ", other,
       " come from different data directories, and would give wrong data together. Put back the "
       "files that belong together. Or move the whole directory aside, and join or restore again. "
-      "If you know that they belong together, create the file ",
-      kTrustFile, " there"));
+      "If you know that they belong together, keep a copy of the directory, and create the file ",
+      trust));
 }
 
 }  // namespace
 
 absl::Status CheckOneOwner(const std::string& data_dir) {
-  if (Exists(absl::StrCat(data_dir, "/", kTrustFile))) return absl::OkStatus();
   base::PosixFileSystem files;
   const auto promises = PeekPromises(&files, data_dir);
   datum::disk::Identity self;
@@ -82,7 +103,7 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
     const FolderOwner folder = OwnerOf(&files, absl::StrCat(data_dir, "/", name));
     const std::string& owner = folder.uuid;
     if (owner.empty() || owners.contains(owner)) continue;
-    if (!owners.empty()) return MixedError(data_dir, name + "/", known_in);
+    if (!owners.empty()) return RefuseUnlessTrusted(data_dir, name + "/", known_in);
     owners.insert(owner);
     known_in = name + "/";
     if (!notes.ParseFromString(folder.notes)) notes.Clear();
@@ -91,7 +112,7 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
   for (const auto& [name, generation] : GenerationsIn(data_dir)) {
     if (std::ranges::count(notes.segments().generations(), generation) == 0 &&
         std::ranges::none_of(owners, std::bind_front(HasWritten, generation)))
-      return MixedError(data_dir, name, known_in);
+      return RefuseUnlessTrusted(data_dir, name, known_in);
   }
   return absl::OkStatus();
 }

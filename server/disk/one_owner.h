@@ -14,9 +14,6 @@
 
 namespace server {
 
-// With this file in the data directory, the check passes. The next boot removes it.
-inline constexpr char kTrustFile[] = "trust-files";
-
 // Errors: DataLoss, with the name of the foreign folder or segment.
 absl::Status CheckOneOwner(const std::string& data_dir);
 

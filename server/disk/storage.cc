@@ -227,7 +227,6 @@ absl::Status Storage::StartMember() {
   datum::start::Notes segments;
   NoteSegments(directory->path(), identity().data_dir_uuid(), &segments);
   NoteOwner(&files, *directory, *promises, segments.SerializeAsString());
-  files.Remove(absl::StrCat(directory->path(), "/", kTrustFile)).IgnoreError();
   const auto& vote = start.hard_state.voted_for;
   found = absl::StrCat(
       "term=", start.hard_state.current_term.value(),

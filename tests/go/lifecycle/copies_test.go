@@ -5,6 +5,7 @@ package lifecycle
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -181,11 +182,16 @@ func TestALogFromAnEarlierClusterWithTheSameFlagsIsRefused(t *testing.T) {
 	s.start(1)
 	s.ended(1, "1.log and .* come from different data directories")
 	s.run("sh", "-c", "mv meta* p1.datum")
+	trust := func() {
+		s.run("touch", regexp.MustCompile(`p1.datum/trust-\w+`).FindString(s.pods[1].LogOfThisProcess()))
+	}
+	// This consent does not cover the next files.
+	trust()
 	s.run("rm", "-r", "p1.datum/log")
 	s.run("mv", "earlier", "p1.datum/log")
 	s.start(1)
 	s.ended(1, "come from different data directories")
-	s.run("touch", "p1.datum/trust-files")
+	trust()
 	s.start(1)
 	s.said(1, "data loaded")
 }
