@@ -8,7 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "base/file.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -71,13 +73,32 @@ RestoreSource EmptySource() {
           }};
 }
 
+// Other folders are those of restores and removals, so their data has been replaced on purpose.
+int64_t RevisionAside(const std::string& data_dir, const std::string& work) {
+  int64_t highest = 0;
+  for (const std::string& name : NamesIn(data_dir)) {
+    absl::string_view label = name;
+    const std::string copy = work + "/aside";
+    if (int number = 0; !absl::ConsumePrefix(&label, "set-aside-") ||
+                        !absl::SimpleAtoi(label, &number) || !DataDir::Make(copy).ok())
+      continue;
+    std::string damage;
+    if (const auto opened = OpenStoppedMember(absl::StrCat(data_dir, "/", name), copy, &damage);
+        opened.ok())
+      highest = std::max(highest, (*opened)->revision());
+    DataDir::RemoveAll(copy);
+  }
+  return highest;
+}
+
 // The rank is Raft's: the highest term, and then the highest index, has all that the others have
 // acknowledged. Each restore begins with term 1 again.
 absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t restores,
                                               const std::string& work) {
   if (std::ranges::all_of(OwnData(path),
                           [](const std::string& name) { return name.starts_with("meta"); })) {
-    RestoreSource none = {.text = "no data in " + path};
+    RestoreSource none = {.text = "no data in " + path,
+                          .revision_aside = static_cast<uint64_t>(RevisionAside(path, work))};
     for (const std::string& name : NamesIn(path)) {
       if (name.starts_with("set-aside-"))
         absl::StrAppend(&none.text, ", but older data in ", path, "/", name);
@@ -260,9 +281,10 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
 
 int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
                              const std::string& work) {
-  int64_t highest = traces.restored_revision;
-  if (Exists(config.data_dir + "/log"))
-    highest = std::max(highest, HighestRevisionIn(config.data_dir, work));
+  int64_t highest =
+      std::max(traces.restored_revision, Exists(config.data_dir + "/log")
+                                             ? HighestRevisionIn(config.data_dir, work)
+                                             : RevisionAside(config.data_dir, work));
   // The directory may be an older copy.
   for (const std::string& path : traces.last_of_each) {
     if (const auto backup = ReadBackup(config, work, path); backup.ok())

@@ -30,6 +30,8 @@ struct RestoreSource {
   store::Ancestry ancestry;
   // Of a data directory.
   UrlsByName members;
+  // Of a data directory that is empty, because damage or a wipe has set its data aside.
+  uint64_t revision_aside = 0;
 };
 
 inline constexpr char kEmptySource[] = "empty";

@@ -223,6 +223,13 @@ class Agreement {
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
   // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
+    if (facts_.source && best.offer().rank_size() > kRevision &&
+        (*facts_.source)->revision_aside > best.offer().rank(kRevision)) {
+      return Waiting("your choice, because this member has set aside data with later revisions",
+                     "compare the data with `datumctl inspect DIR`. Name that folder in "
+                     "--restore-from, or use --restore-from=member:" +
+                         best.name);
+    }
     const Notes::Objection& noted = facts_.directory.notes.objection();
     const std::string& order = best.offer().order();
     if (noted.order() == order) {
@@ -316,14 +323,19 @@ class Agreement {
   // True if the voters that are not listed are no quorum, as far as any member of it knows.
   bool EndsHistory(const Ancestry& ancestry) const {
     const auto is_outside = [&](const RosterMember& member) {
-      return !member.is_learner() && std::ranges::none_of(parties_, [&](const Party& party) {
+      return std::ranges::none_of(parties_, [&](const Party& party) {
         return IsAt(member.name(), member.peer_urls(), party.card().place());
       });
     };
     return std::ranges::all_of(parties_, [&](const Party& party) {
       const Roster& roster = party.card().roster();
-      const size_t outside = std::ranges::count_if(roster.members(), is_outside);
-      return party.ancestry().id() != ancestry.id() || outside <= CountVoters(roster) / 2;
+      int margin = 0;
+      for (const RosterMember& member : roster.members()) {
+        // A roster may have missed a promotion.
+        if (is_outside(member) && (!member.is_learner() || member.votes_when_ready())) --margin;
+        if (!is_outside(member) && !member.is_learner()) ++margin;
+      }
+      return party.ancestry().id() != ancestry.id() || margin >= 0;
     });
   }
 

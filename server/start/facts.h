@@ -83,6 +83,8 @@ struct Source {
   Ancestry ancestry;
   // Of a data directory.
   UrlsByName members;
+  // Of a data directory that is empty, because damage or a wipe has set its data aside.
+  uint64_t revision_aside = 0;
 };
 
 // What the members know of the clusters that a restore replaces.

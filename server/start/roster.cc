@@ -82,6 +82,7 @@ void FollowMembers(const Membership& membership, Roster* roster) {
     known->set_name(member.name);
     known->mutable_peer_urls()->Assign(member.peer_urls.begin(), member.peer_urls.end());
     known->set_is_learner(member.is_learner);
+    known->set_votes_when_ready(member.votes_when_ready);
     known->set_data_dir_uuid(member.data_dir_uuid);
   }
 }

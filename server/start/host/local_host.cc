@@ -124,7 +124,8 @@ absl::StatusOr<Source> LocalHost::FindSource(const Identity& identity) {
   ASSIGN_OR_RETURN(const auto work, Scratch());
   if (!highest_revision_) highest_revision_ = HighestKnownRevision(config_, traces, *work);
   ASSIGN_OR_RETURN(const RestoreSource source, FindRestoreSource(config_, identity, traces, *work));
-  return Source{source.rank, source.text, *highest_revision_, source.ancestry, source.members};
+  return Source{source.rank,     source.text,    *highest_revision_,
+                source.ancestry, source.members, source.revision_aside};
 }
 
 absl::Status LocalHost::Show(EarlyAnswers answers) {

@@ -225,3 +225,16 @@ func TestARestoreWithAShorterListCountsTheVoterThatWaits(t *testing.T) {
 		t.Errorf("revision %d was given out twice", next)
 	}
 }
+
+func TestARestoreFromMembersAsksIfLaterWritesWereSetAside(t *testing.T) {
+	s := startSet(t, 3, auto)
+	s.stop(2)
+	s.write(0, "later")
+	s.stop(0, 1)
+	s.run("sh", "-c", "rm -r p0.datum/meta* p1.datum/meta*")
+	s.start(0, 1)
+	s.wait("waiting to join", 0, 1)
+	s.order("a", "members")
+	s.restart(s.all()...)
+	s.wait("has set aside data with later revisions", 0, 1)
+}
