@@ -73,9 +73,17 @@ RestoreSource EmptySource() {
           }};
 }
 
-// Other folders are those of restores and removals, so their data has been replaced on purpose.
-int64_t RevisionAside(const std::string& data_dir, const std::string& work) {
-  int64_t highest = 0;
+// The rank is Raft's: the highest term, and then the highest index, has all that the others have
+// acknowledged. Each restore begins with term 1 again.
+std::vector<uint64_t> RankOf(const store::KvMachine& machine, uint64_t restores) {
+  return {restores, machine.applied().term.value(), machine.applied().index.value(),
+          static_cast<uint64_t>(machine.revision())};
+}
+
+// The highest number at each place, among the folders with a number. Other folders are those of
+// restores and removals, so their data has been replaced on purpose.
+std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& work) {
+  std::vector<uint64_t> highest(4);
   for (const std::string& name : NamesIn(data_dir)) {
     absl::string_view label = name;
     const std::string copy = work + "/aside";
@@ -85,23 +93,20 @@ int64_t RevisionAside(const std::string& data_dir, const std::string& work) {
     std::string damage;
     if (const auto opened = OpenStoppedMember(absl::StrCat(data_dir, "/", name), copy, &damage);
         opened.ok())
-      highest = std::max(highest, (*opened)->revision());
+      std::ranges::transform(highest, RankOf(**opened, 0), highest.begin(), std::ranges::max);
     DataDir::RemoveAll(copy);
   }
   return highest;
 }
 
-// The rank is Raft's: the highest term, and then the highest index, has all that the others have
-// acknowledged. Each restore begins with term 1 again.
 absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t restores,
                                               const std::string& work) {
   if (std::ranges::all_of(OwnData(path),
                           [](const std::string& name) { return name.starts_with("meta"); })) {
-    RestoreSource none = {.text = "no data in " + path,
-                          .revision_aside = static_cast<uint64_t>(RevisionAside(path, work))};
+    RestoreSource none = {.text = "no data in " + path, .rank_aside = RankAside(path, work)};
     for (const std::string& name : NamesIn(path)) {
       if (name.starts_with("set-aside-"))
-        absl::StrAppend(&none.text, ", but older data in ", path, "/", name);
+        absl::StrAppend(&none.text, ", but data in ", path, "/", name);
     }
     return none;
   }
@@ -116,7 +121,7 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
   const uint64_t term = machine->applied().term.value();
   const uint64_t index = machine->applied().index.value();
   RestoreSource source = {
-      {restores, term, index, static_cast<uint64_t>(machine->revision())},
+      RankOf(*machine, restores),
       absl::StrCat(path, " with revision ", machine->revision(), ", term ", term, ", index ", index,
                    damage.empty() ? "" : ", but ", damage)};
   for (const store::Member& member : machine->membership().members)
@@ -281,10 +286,10 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
 
 int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
                              const std::string& work) {
-  int64_t highest =
-      std::max(traces.restored_revision, Exists(config.data_dir + "/log")
-                                             ? HighestRevisionIn(config.data_dir, work)
-                                             : RevisionAside(config.data_dir, work));
+  int64_t highest = std::max(traces.restored_revision,
+                             Exists(config.data_dir + "/log")
+                                 ? HighestRevisionIn(config.data_dir, work)
+                                 : static_cast<int64_t>(RankAside(config.data_dir, work).back()));
   // The directory may be an older copy.
   for (const std::string& path : traces.last_of_each) {
     if (const auto backup = ReadBackup(config, work, path); backup.ok())

@@ -31,7 +31,7 @@ struct RestoreSource {
   // Of a data directory.
   UrlsByName members;
   // Of a data directory that is empty, because damage or a wipe has set its data aside.
-  uint64_t revision_aside = 0;
+  std::vector<uint64_t> rank_aside;
 };
 
 inline constexpr char kEmptySource[] = "empty";

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
@@ -223,9 +224,10 @@ class Agreement {
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
   // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
-    if (facts_.source && best.offer().rank_size() > kRevision &&
-        (*facts_.source)->revision_aside > best.offer().rank(kRevision)) {
-      return Waiting("your choice, because this member has set aside data with later revisions",
+    const std::vector<uint64_t> aside =
+        facts_.source ? (*facts_.source)->rank_aside : std::vector<uint64_t>();
+    if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
+      return Waiting("your choice, because this member has set aside data with later entries",
                      "compare the data with `datumctl inspect DIR`. Name that folder in "
                      "--restore-from, or use --restore-from=member:" +
                          best.name);

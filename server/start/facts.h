@@ -84,7 +84,7 @@ struct Source {
   // Of a data directory.
   UrlsByName members;
   // Of a data directory that is empty, because damage or a wipe has set its data aside.
-  uint64_t revision_aside = 0;
+  std::vector<uint64_t> rank_aside;
 };
 
 // What the members know of the clusters that a restore replaces.

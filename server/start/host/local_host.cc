@@ -125,7 +125,7 @@ absl::StatusOr<Source> LocalHost::FindSource(const Identity& identity) {
   if (!highest_revision_) highest_revision_ = HighestKnownRevision(config_, traces, *work);
   ASSIGN_OR_RETURN(const RestoreSource source, FindRestoreSource(config_, identity, traces, *work));
   return Source{source.rank,     source.text,    *highest_revision_,
-                source.ancestry, source.members, source.revision_aside};
+                source.ancestry, source.members, source.rank_aside};
 }
 
 absl::Status LocalHost::Show(EarlyAnswers answers) {

@@ -3,11 +3,14 @@
 package lifecycle
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/must"
 )
@@ -229,12 +232,15 @@ func TestARestoreWithAShorterListCountsTheVoterThatWaits(t *testing.T) {
 func TestARestoreFromMembersAsksIfLaterWritesWereSetAside(t *testing.T) {
 	s := startSet(t, 3, auto)
 	s.stop(2)
-	s.write(0, "later")
+	s.call(0, "a write without a revision", func(ctx context.Context, client *clientv3.Client) error {
+		_, err := client.Grant(ctx, 600)
+		return err
+	})
 	s.stop(0, 1)
 	s.run("sh", "-c", "rm -r p0.datum/meta* p1.datum/meta*")
 	s.start(0, 1)
 	s.wait("waiting to join", 0, 1)
 	s.order("a", "members")
 	s.restart(s.all()...)
-	s.wait("has set aside data with later revisions", 0, 1)
+	s.wait("has set aside data with later entries", 0, 1)
 }
