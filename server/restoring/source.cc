@@ -73,6 +73,11 @@ RestoreSource EmptySource() {
           }};
 }
 
+bool HasLogOrState(const std::string& path) {
+  return !std::ranges::all_of(OwnData(path),
+                              [](const std::string& name) { return name.starts_with("meta"); });
+}
+
 // The rank is Raft's: the highest term, and then the highest index, has all that the others have
 // acknowledged. Each restore begins with term 1 again.
 std::vector<uint64_t> RankOf(const store::KvMachine& machine, uint64_t restores) {
@@ -101,8 +106,7 @@ std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& 
 
 absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t restores,
                                               const std::string& work) {
-  if (std::ranges::all_of(OwnData(path),
-                          [](const std::string& name) { return name.starts_with("meta"); })) {
+  if (!HasLogOrState(path)) {
     RestoreSource none = {.text = "no data in " + path, .rank_aside = RankAside(path, work)};
     for (const std::string& name : NamesIn(path)) {
       if (name.starts_with("set-aside-"))
@@ -286,10 +290,17 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
 
 int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
                              const std::string& work) {
-  int64_t highest = std::max(traces.restored_revision,
-                             Exists(config.data_dir + "/log")
-                                 ? HighestRevisionIn(config.data_dir, work)
-                                 : static_cast<int64_t>(RankAside(config.data_dir, work).back()));
+  int64_t highest = traces.restored_revision;
+  std::vector<std::string> folders = {config.data_dir};
+  for (const std::string& name : NamesIn(config.data_dir)) {
+    if (name.starts_with("set-aside-")) folders.push_back(absl::StrCat(config.data_dir, "/", name));
+  }
+  for (const std::string& folder : folders) {
+    const std::string copy = work + "/revisions";
+    if (!HasLogOrState(folder) || !DataDir::Make(copy).ok()) continue;
+    highest = std::max(highest, HighestRevisionIn(folder, copy));
+    DataDir::RemoveAll(copy);
+  }
   // The directory may be an older copy.
   for (const std::string& path : traces.last_of_each) {
     if (const auto backup = ReadBackup(config, work, path); backup.ok())

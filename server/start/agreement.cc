@@ -227,10 +227,11 @@ class Agreement {
     const std::vector<uint64_t> aside =
         facts_.source ? (*facts_.source)->rank_aside : std::vector<uint64_t>();
     if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
-      return Waiting("your choice, because this member has set aside data with later entries",
-                     "compare the data with `datumctl inspect DIR`. Name that folder in "
-                     "--restore-from, or use --restore-from=member:" +
-                         best.name);
+      return Waiting(
+          "your choice, because this member has set aside data that may have later entries",
+          "compare the data with `datumctl inspect DIR`. Name that folder in "
+          "--restore-from, or use --restore-from=member:" +
+              best.name);
     }
     const Notes::Objection& noted = facts_.directory.notes.objection();
     const std::string& order = best.offer().order();

@@ -242,5 +242,20 @@ func TestARestoreFromMembersAsksIfLaterWritesWereSetAside(t *testing.T) {
 	s.wait("waiting to join", 0, 1)
 	s.order("a", "members")
 	s.restart(s.all()...)
-	s.wait("has set aside data with later entries", 0, 1)
+	s.wait("has set aside data that may have later entries", 0, 1)
+}
+
+func TestARestoreGoesOnAboveTheRevisionsThatWereSetAside(t *testing.T) {
+	s := startSet(t, 1, auto)
+	s.restore("a", "empty")
+	given := s.put("second")
+	s.stop(0)
+	s.run("rm", "-r", "p0.datum/member")
+	s.flags = nil
+	s.start(0)
+	s.whole()
+	s.restore("b", "empty")
+	if next := s.put("third"); next <= given {
+		t.Fatalf("revision %d follows %d", next, given)
+	}
 }

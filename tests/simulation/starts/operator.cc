@@ -170,6 +170,7 @@ class Operator {
       Proceed();
     }
     std::vector<std::string> list;
+    list.reserve(copied.size);
     for (size_t i = 0; i < copied.size; ++i)
       list.push_back(absl::StrCat("n", i, "=", site_.staging()[i].url));
     for (size_t i = 0; i < copied.size; ++i) {
