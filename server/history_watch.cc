@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "glog/logging.h"
 #include "server/disk/etcd_directory.h"
+#include "server/disk/noted_revision.h"
 #include "server/disk/trail_file.h"
 #include "server/replica/ancestry_change.h"
 #include "server/restoring/source.h"
@@ -55,6 +56,7 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
       facts_(&member_.config, base::EntropySeed()) {
   if (member_.config.IsStandby()) return;
   facts_.directory.identity = member_.storage->identity();
+  facts_.directory.noted_revision = NotedRevision(member_.config.data_dir);
   std::map<uint64_t, std::string> urls;
   for (const auto& last : notes.last_urls()) urls[last.member_id()] = last.url();
   member_.peers.set_last_urls(std::move(urls));

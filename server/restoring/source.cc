@@ -26,6 +26,7 @@
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
+#include "server/disk/noted_revision.h"
 #include "server/http_client/url_text.h"
 #include "server/moments/when.h"
 #include "store/kv_machine.h"
@@ -92,7 +93,7 @@ std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& 
   for (const std::string& name : NamesIn(data_dir)) {
     absl::string_view label = name;
     const std::string copy = work + "/aside";
-    if (int number = 0; !absl::ConsumePrefix(&label, "set-aside-") ||
+    if (uint64_t number = 0; !absl::ConsumePrefix(&label, "set-aside-") ||
                         !absl::SimpleAtoi(label, &number) || !DataDir::Make(copy).ok())
       continue;
     std::string damage;
@@ -290,12 +291,10 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
 
 int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
                              const std::string& work) {
-  int64_t highest = traces.restored_revision;
-  std::vector<std::string> folders = {config.data_dir};
-  for (const std::string& name : NamesIn(config.data_dir)) {
-    if (name.starts_with("set-aside-")) folders.push_back(absl::StrCat(config.data_dir, "/", name));
-  }
-  for (const std::string& folder : folders) {
+  int64_t highest = std::max(traces.restored_revision, NotedRevision(config.data_dir));
+  for (const std::string& folder : DataFoldersIn(config.data_dir)) {
+    if (const auto etcd = ReadSnapshotStatus(folder + "/member/snap/db"); etcd.ok())
+      highest = std::max(highest, etcd->summary.revision);
     const std::string copy = work + "/revisions";
     if (!HasLogOrState(folder) || !DataDir::Make(copy).ok()) continue;
     highest = std::max(highest, HighestRevisionIn(folder, copy));

@@ -353,6 +353,11 @@ class Agreement {
       highest = std::max({highest, answer->card().revision(), answer->card().trail().revision(),
                           answer->restored_revision()});
     }
+    // A member that has set its data aside is on no side.
+    for (const auto& [name, address, answer] : answers_) {
+      if (answer.ok() && answer->card().member_id() == 0 && BelongTogether(self_, answer->card()))
+        highest = std::max(highest, answer->card().trail().revision());
+    }
     return highest;
   }
 

@@ -141,6 +141,8 @@ Card CardOf(const Facts& facts) {
   *card.mutable_roster() = facts.roster();
   for (const Place& place : FormerPlaces(facts.directory.notes)) *card.add_former_places() = place;
   *card.mutable_trail() = facts.directory.trail;
+  card.mutable_trail()->set_revision(
+      std::max(card.trail().revision(), facts.directory.noted_revision));
   card.set_has_forked(facts.directory.notes.has_forked());
   if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
   if (facts.source && facts.source->ok()) card.set_revision((*facts.source)->highest_revision);

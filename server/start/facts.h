@@ -46,6 +46,8 @@ struct Directory {
   Identity identity;
   Notes notes;
   store::Trail trail;
+  // See NotedRevision.
+  int64_t noted_revision = 0;
   // Any file of a member, and its log or state.
   bool has_files = false;
   bool has_data = false;

@@ -13,6 +13,7 @@
 #include "server/disk/directory_swap.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/noted_revision.h"
 #include "server/disk/one_owner.h"
 #include "server/disk/trail_file.h"
 #include "server/start/roster.h"
@@ -67,6 +68,7 @@ absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   ASSIGN_OR_RETURN(directory.folder, MemberFolder::Read(data_dir));
   directory.has_kept_database = Exists(directory.folder.kept_database());
   base::PosixFileSystem disk;
+  directory.noted_revision = NotedRevision(data_dir);
   directory.one_owner = CheckOneOwner(data_dir);
   const auto promises = PeekPromises(&disk, data_dir);
   if (absl::IsDataLoss(promises.status())) return directory;

@@ -246,16 +246,24 @@ func TestARestoreFromMembersAsksIfLaterWritesWereSetAside(t *testing.T) {
 }
 
 func TestARestoreGoesOnAboveTheRevisionsThatWereSetAside(t *testing.T) {
-	s := startSet(t, 1, auto)
-	s.restore("a", "empty")
-	given := s.put("second")
-	s.stop(0)
-	s.run("rm", "-r", "p0.datum/member")
-	s.flags = nil
-	s.start(0)
-	s.whole()
-	s.restore("b", "empty")
-	if next := s.put("third"); next <= given {
-		t.Fatalf("revision %d follows %d", next, given)
+	t.Parallel()
+	for _, listed := range []int{2, 1} {
+		t.Run(fmt.Sprint(listed), func(t *testing.T) {
+			s := startSet(t, 2, auto)
+			s.restore("a", "empty")
+			given := s.put("second")
+			s.stop(0, 1)
+			s.run("sh", "-c", "rm -r p?.datum/member p?.datum/state-*")
+			s.flags = nil
+			s.start(0, 1)
+			s.whole()
+			s.lose(0)
+			s.size = listed
+			s.order("b", "empty")
+			s.restart(s.all()...)
+			if next := s.put("third"); next <= given {
+				t.Fatalf("revision %d follows %d", next, given)
+			}
+		})
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
@@ -91,4 +93,23 @@ func TestAUselessMemberFolderDisplacesNothing(t *testing.T) {
 	shell(t, member, `echo no database > "$DATA/member/snap/db"`)
 	requireRefusal(t, member, "cannot take over")
 	shell(t, member, `test -d "$DATA/meta"`)
+}
+
+func TestARestoreGoesOnAboveTheRevisionOfEtcd(t *testing.T) {
+	t.Parallel()
+	member := startEtcd(t, 1).Member(0)
+	revision := func(value string) int64 {
+		put(t, member, value)
+		return must.Return[*clientv3.GetResponse](t)(connect(t, member).Get(t.Context(), "a")).Header.Revision
+	}
+	for range 10 {
+		put(t, member, "etcd")
+	}
+	given := revision("etcd")
+	must.Succeed(t, member.Stop())
+	member.UseBinary(datum())
+	must.Succeed(t, member.Launch("--auto-members=http://127.0.0.1:*", "--restore-id=a", "--restore-from=empty", "--restore-bump-revision=1"))
+	if next := revision("datum"); next <= given {
+		t.Fatalf("revision %d follows %d", next, given)
+	}
 }
