@@ -26,6 +26,7 @@
 #include "server/disk/data_dir.h"
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
+#include "server/disk/member_folder.h"
 #include "server/disk/noted_revision.h"
 #include "server/http_client/url_text.h"
 #include "server/moments/when.h"
@@ -94,7 +95,7 @@ std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& 
     absl::string_view label = name;
     const std::string copy = work + "/aside";
     if (uint64_t number = 0; !absl::ConsumePrefix(&label, "set-aside-") ||
-                        !absl::SimpleAtoi(label, &number) || !DataDir::Make(copy).ok())
+                             !absl::SimpleAtoi(label, &number) || !DataDir::Make(copy).ok())
       continue;
     std::string damage;
     if (const auto opened = OpenStoppedMember(absl::StrCat(data_dir, "/", name), copy, &damage);
@@ -108,6 +109,13 @@ std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& 
 absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t restores,
                                               const std::string& work) {
   if (!HasLogOrState(path)) {
+    // Only a takeover reads etcd's log, so this data has no rank.
+    if (const auto folder = MemberFolder::Read(path);
+        folder.ok() && folder->kind == MemberFolder::Kind::kOfEtcd) {
+      return RestoreSource{.text = absl::StrCat("data of etcd in ", folder->database(),
+                                                ", which a start without --restore-id takes over"),
+                           .rank_aside = {UINT64_MAX}};
+    }
     RestoreSource none = {.text = "no data in " + path, .rank_aside = RankAside(path, work)};
     for (const std::string& name : NamesIn(path)) {
       if (name.starts_with("set-aside-"))

@@ -197,10 +197,13 @@ class Agreement {
         if (std::ranges::none_of(parties_, is_same)) unlisted.push_back(answer);
       }
     }
-    // A member of release 0.3 that waits for a restore shows no id, and so is on no side.
+    // Without a card, these are on no side: a member of release 0.3 that waits for a restore, and
+    // one that waits for a takeover.
     for (const auto& [name, address, answer] : answers_) {
-      if (answer.ok() && answer->card().process() == 0 && answer->has_restore_offer() &&
-          answer->token_hash() == facts_.token_hash && !facts_.listed.contains(name))
+      if (!answer.ok() || answer->card().process() != 0 || facts_.listed.contains(name)) continue;
+      if (answer->has_restore_offer()
+              ? answer->token_hash() == facts_.token_hash
+              : answer->token_hash().empty() && answer->restored_revision() > 0)
         unlisted.push_back(&*answer);
     }
     return unlisted;
@@ -228,8 +231,8 @@ class Agreement {
         facts_.source ? (*facts_.source)->rank_aside : std::vector<uint64_t>();
     if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
       return Waiting(
-          "your choice, because this member has set aside data that may have later entries",
-          "compare the data with `datumctl inspect DIR`. Name that folder in "
+          "your choice, because this member has other data, which may have later entries",
+          "compare the data with `datumctl inspect DIR`. Name that folder or file in "
           "--restore-from, or use --restore-from=member:" +
               best.name);
     }

@@ -85,7 +85,7 @@ struct Source {
   Ancestry ancestry;
   // Of a data directory.
   UrlsByName members;
-  // Of a data directory that is empty, because damage or a wipe has set its data aside.
+  // Of a data directory whose data is etcd's, or was set aside after damage or a wipe.
   std::vector<uint64_t> rank_aside;
 };
 

@@ -63,13 +63,26 @@ absl::StatusOr<std::unique_ptr<Standings>> Standings::Open(const Config& config,
   response.set_cluster_id(own.cluster_id());
   response.set_why("takes over from etcd; a leader accepts this member after that");
   RETURN_IF_ERROR(
-      standings->port_.Open(config, tls, clock, [response](const auto&) { return response; }));
+      standings->port_.Open(config, tls, clock, [response, self = standings.get()](const auto&) {
+        IntroduceResponse current = response;
+        current.set_restored_revision(self->revision_);
+        return current;
+      }));
   return standings;
 }
 
 void Standings::Publish(const Standing& own) {
   const std::lock_guard lock(mutex_);
   own_ = own;
+}
+
+void Standings::Announce(const Config& config, int64_t revision) {
+  revision_ = revision;
+  datum::peer::IntroduceRequest request = LookRequest(published().member_id());
+  const auto& urls = config.initial_advertise_peer_urls;
+  request.mutable_caller()->set_name(config.name);
+  request.mutable_caller()->mutable_peer_urls()->Assign(urls.begin(), urls.end());
+  others_.Ask([&](const auto&, const auto&) { return request; }, kLookTimeout);
 }
 
 Standing Standings::published() const {

@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -43,6 +44,9 @@ class Standings {
   void Publish(const datum::takeover::Standing& own);
   // The answers by address. Returns within a few seconds.
   std::map<std::string, absl::StatusOr<datum::takeover::Standing>> Ask();
+  // Calls the others as a member does. A restore there then learns of this data, and of its
+  // revision.
+  void Announce(const Config& config, int64_t revision);
 
  private:
   Standings(const UrlsByName& others, const TlsContexts& tls, const base::Clock* clock)
@@ -52,6 +56,7 @@ class Standings {
 
   mutable std::mutex mutex_;
   datum::takeover::Standing own_;  // guarded by mutex_
+  std::atomic<int64_t> revision_ = 0;
   ListedMembers others_;
   WaitingPort port_;
 };

@@ -25,6 +25,7 @@
 #include "server/takeover/conversion.h"
 #include "server/takeover/election.h"
 #include "server/takeover/standings.h"
+#include "store/backup/snapshot_import.h"
 
 namespace server {
 namespace {
@@ -150,6 +151,7 @@ class Takeover {
           LOG(WARNING) << "takeover waits cause=" << base::Quoted(step.why)
                        << " others=" << base::Quoted(others);
         }
+        AnnounceIfStranded();
         base::Pause(kRoundPause);
         return false;
       case Kind::kConvert:
@@ -181,6 +183,18 @@ class Takeover {
       lines.push_back(absl::StrCat(address, ": ", TextOf(answer, view_.own.cluster_id())));
     }
     return absl::StrJoin(lines, "; ");
+  }
+
+  // The others may have lost their disks. The revision costs a scan, so members that start together
+  // do not read it.
+  void AnnounceIfStranded() {
+    if (2 * (view_.others.size() + 1) > etcd_.members.members.size() ||
+        context_.clock->Now() < began_ + std::chrono::seconds(1))
+      return;
+    if (revision_ == 0)
+      revision_ = std::max<int64_t>(
+          1, store::SummarizeSnapshot(*etcd_.database).value_or(store::SnapshotSummary()).revision);
+    standings_->Announce(config_, revision_);
   }
 
   bool IsReportDue() {
@@ -246,6 +260,7 @@ class Takeover {
   const std::string state_path_;
   const base::TimePoint began_;
   base::TimePoint report_due_;
+  int64_t revision_ = 0;
   base::PosixFileSystem files_;
   ElectionView view_;
   // Valid if view_.has_state.

@@ -242,7 +242,7 @@ func TestARestoreFromMembersAsksIfLaterWritesWereSetAside(t *testing.T) {
 	s.wait("waiting to join", 0, 1)
 	s.order("a", "members")
 	s.restart(s.all()...)
-	s.wait("has set aside data that may have later entries", 0, 1)
+	s.wait("has other data, which may have later entries", 0, 1)
 }
 
 func TestARestoreGoesOnAboveTheRevisionsThatWereSetAside(t *testing.T) {

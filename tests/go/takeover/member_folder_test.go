@@ -113,3 +113,26 @@ func TestARestoreGoesOnAboveTheRevisionOfEtcd(t *testing.T) {
 		t.Fatalf("revision %d follows %d", next, given)
 	}
 }
+
+func TestARestoreFromMembersAsksIfAMemberHasDataOfEtcd(t *testing.T) {
+	t.Parallel()
+	cluster := startEtcd(t, 3)
+	empty, old := cluster.Member(0), cluster.Member(1)
+	kill(t, datum(), cluster.Members...)
+	must.Succeed(t, empty.Wipe())
+	alone := "--initial-cluster=" + empty.Name + "=" + empty.PeerURL
+	restart(t, empty, "", alone)
+	restore := []string{"--auto-members=http://127.0.0.1:*", "--restore-id=a", "--restore-from=members"}
+	says := func(member *launcher.Member, text string) {
+		must.Happen(t, text, func() bool { return strings.Contains(member.LogOfThisProcess(), text) })
+	}
+	for _, member := range cluster.Members {
+		must.Succeed(t, member.Launch(restore...))
+	}
+	says(old, "your choice, because this member has other data")
+	kill(t, datum(), cluster.Members...)
+	must.Succeed(t, old.Launch())
+	says(old, "takeover waits")
+	must.Succeed(t, empty.Launch(append(restore, alone)...))
+	says(empty, "is not listed and has other entries")
+}
