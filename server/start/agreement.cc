@@ -232,7 +232,7 @@ class Agreement {
     if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
       return Waiting(
           "your choice, because this member has other data, which may have later entries",
-          "compare the data with `datumctl inspect DIR`. Name that folder or file in "
+          "compare the data with `datumctl inspect DIR`. Name that folder in "
           "--restore-from, or use --restore-from=member:" +
               best.name);
     }
@@ -359,7 +359,7 @@ class Agreement {
     // A member that has set its data aside is on no side.
     for (const auto& [name, address, answer] : answers_) {
       if (answer.ok() && answer->card().member_id() == 0 && BelongTogether(self_, answer->card()))
-        highest = std::max(highest, answer->card().trail().revision());
+        highest = std::max(highest, answer->card().revision());
     }
     return highest;
   }

@@ -141,12 +141,14 @@ Card CardOf(const Facts& facts) {
   *card.mutable_roster() = facts.roster();
   for (const Place& place : FormerPlaces(facts.directory.notes)) *card.add_former_places() = place;
   *card.mutable_trail() = facts.directory.trail;
-  card.mutable_trail()->set_revision(
-      std::max(card.trail().revision(), facts.directory.noted_revision));
   card.set_has_forked(facts.directory.notes.has_forked());
   if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
-  if (facts.source && facts.source->ok()) card.set_revision((*facts.source)->highest_revision);
+  const int64_t noted = facts.directory.noted_revision;
+  card.set_revision(
+      std::max(noted, facts.source && facts.source->ok() ? (*facts.source)->highest_revision : 0));
   if (facts.running) {
+    // One of the two revisions is that of the state, and the other one an upper bound.
+    card.mutable_trail()->set_revision(std::max(card.trail().revision(), noted));
     card.set_has_leader(facts.running->has_leader);
     card.set_revision(facts.running->revision);
     card.set_last_index(facts.running->last_index);

@@ -146,6 +146,8 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
     Decision decision = YieldingTo(facts, *rival.card, ConflictText(self, *rival.card));
     if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);
     if (MustYield(sides.own, rival)) return decision;
+    // The others may need this member to gather their quorum. The blank cluster yields then.
+    if (rival.is_blank && !sides.own.is_blank && !facts.running) continue;
     // Without the note, this member still counts for a quorum, to which the rival would yield.
     decision.action = Action::kWait;
     if (rival.has_quorum && !rival.is_fenced && !sides.own.has_quorum && !sides.own.is_fenced &&
@@ -204,7 +206,12 @@ std::optional<Decision> DecideMove(const Facts& facts, const Card& self) {
 // Silence ends no conflict, because the rival may only restart.
 Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& sides) {
   const Place& place = facts.directory.notes.rival();
-  if (!sides.own.has_leader) {
+  // A cluster that starts cannot always show that it is blank.
+  const bool has_only_blank_rivals = !sides.own.is_blank && !sides.rivals.empty() &&
+                                     std::ranges::all_of(sides.rivals, [](const Side& rival) {
+                                       return rival.is_blank && rival.has_leader;
+                                     });
+  if (!sides.own.has_leader && !has_only_blank_rivals) {
     for (const Side& rival : sides.rivals) {
       const bool yields_too = std::ranges::any_of(
           rival.answers, [](const auto* answer) { return answer->card().stage() == Card::YIELDS; });

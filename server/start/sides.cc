@@ -63,10 +63,13 @@ bool Collide(const Card& a, const Card& b) {
 void Assess(const Card* self, const std::vector<const Card*>& heard, Side* side) {
   std::set<uint64_t> present;
   int64_t revision = 0;
+  bool has_blank_trails = true;
   const auto count = [&](const Card& card, bool takes_part) {
     if (card.roster().index() > side->card->roster().index()) side->card = &card;
     if (takes_part) present.insert(card.member_id());
     if (card.has_leader()) revision = std::max(revision, card.revision());
+    has_blank_trails &= !card.has_leader() && card.trail().index() != 0 &&
+                        card.trail().revision() == store::kEmptyStoreRevision;
     side->is_fenced |= card.is_fenced();
     side->has_leader |= card.has_leader();
   };
@@ -89,7 +92,7 @@ void Assess(const Card* self, const std::vector<const Card*>& heard, Side* side)
   });
   side->has_leader &= displaced == 0 || 2 * displaced < CountVoters(roster);
   side->has_quorum = side->has_leader || voters > CountVoters(roster) / 2;
-  side->is_blank = revision == store::kEmptyStoreRevision;
+  side->is_blank = revision == store::kEmptyStoreRevision || has_blank_trails;
 }
 
 }  // namespace
@@ -213,7 +216,9 @@ bool MustYield(const Side& own, const Side& rival) {
   // If only a list ties them, the smaller one is usually a copy with the flags of the larger one.
   const size_t voters = CountVoters(own.card->roster());
   const size_t others = CountVoters(rival.card->roster());
-  if (voters != others && !Collide(*own.card, *rival.card)) return voters < others;
+  // After a takeover or an upgrade, a directory has no roster yet.
+  if (std::min(voters, others) > 0 && voters != others && !Collide(*own.card, *rival.card))
+    return voters < others;
   // A member that has lost its disk may have founded a cluster while the others were down.
   if (own.is_blank != rival.is_blank) return own.is_blank;
   // Clients rely on the cluster that serves already.

@@ -195,3 +195,19 @@ func TestALogFromAnEarlierClusterWithTheSameFlagsIsRefused(t *testing.T) {
 	s.start(1)
 	s.said(1, "data loaded")
 }
+
+func TestBlankClustersYieldIfAllStartTogether(t *testing.T) {
+	s := newSet(t, 5, auto)
+	for _, i := range s.all() {
+		s.startAlone(i)
+	}
+	for _, i := range s.all() {
+		s.await(i, "/readyz")
+	}
+	s.write(2, "kept")
+	s.restart(s.all()...)
+	for _, i := range []int{0, 1, 3, 4} {
+		s.said(i, "member does not serve")
+	}
+	s.await(2, "/readyz")
+}
