@@ -144,6 +144,7 @@ void LocalMember::FollowState() {
   storage->machine->set_on_commit(
       [this](std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers) {
         if (trail.Follow(numbers.applied, numbers.revision)) keeper.OnNews();
+        if (!config.IsStandby()) trail.SaveIfFirstWrite(numbers.revision);
         metrics.OnCommit(batch, numbers);
         leases.OnCommit(batch, numbers);
         for (const Observer& observer : observers_) observer.on_commit(batch);

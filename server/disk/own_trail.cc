@@ -9,12 +9,14 @@
 #include "base/status.h"
 #include "raft/core/log.h"
 #include "server/disk/trail_file.h"
+#include "store/format/keys.h"
 #include "store/format/state_format.h"
 
 namespace server {
 
 OwnTrail::OwnTrail(const Storage* storage)
     : storage_(*storage), trail_(ReadTrailFile(storage->directory->path())) {
+  file_is_blank_ = trail_.revision() == store::kEmptyStoreRevision;
   const raft::NodeStart& start = storage->start;
   // The log may have been cut at damage, or copied before the file.
   if (!raft::Log(start.log_base, start.term_runs, start.last_index, {}).Matches(EndOf(trail_)))
@@ -61,10 +63,19 @@ bool OwnTrail::Follow(raft::LogPosition applied, int64_t revision) {
 }
 
 void OwnTrail::Save() {
+  const std::lock_guard lock(file_mutex_);
   const store::Trail trail = Get();
   if (saved_index_ == trail.index() || storage_.directory->format() < store::kFormatOfAncestry)
     return;
-  if (WriteTrailFile(storage_.directory->path(), trail).ok()) saved_index_ = trail.index();
+  const bool is_blank = trail.revision() == store::kEmptyStoreRevision;
+  if (!WriteTrailFile(storage_.directory->path(), trail, /*sync=*/file_is_blank_ && !is_blank).ok())
+    return;
+  saved_index_ = trail.index();
+  file_is_blank_ = is_blank;
+}
+
+void OwnTrail::SaveIfFirstWrite(int64_t revision) {
+  if (revision > store::kEmptyStoreRevision && !std::exchange(has_seen_write_, true)) Save();
 }
 
 }  // namespace server

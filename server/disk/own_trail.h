@@ -34,6 +34,9 @@ class OwnTrail {
   bool Follow(raft::LogPosition applied, int64_t revision);
   // The next call repeats a write that has failed.
   void Save();
+  // A start takes a blank trail for a cluster without keys. So this must follow Follow before the
+  // write is acknowledged. Threads: the apply thread.
+  void SaveIfFirstWrite(int64_t revision);
 
  private:
   const Storage& storage_;
@@ -41,6 +44,10 @@ class OwnTrail {
   store::Trail trail_;
   // The record of the state, which may be behind `trail_`.
   store::Trail whole_;
+  bool has_seen_write_ = false;
+  // Guards the file and the next two.
+  std::mutex file_mutex_;
+  bool file_is_blank_ = false;
   std::optional<uint64_t> saved_index_;
 };
 

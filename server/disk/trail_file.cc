@@ -38,10 +38,11 @@ store::Trail ReadTrailFile(const std::string& data_dir) {
   return trail;
 }
 
-absl::Status WriteTrailFile(const std::string& data_dir, const store::Trail& trail) {
+absl::Status WriteTrailFile(const std::string& data_dir, const store::Trail& trail, bool sync) {
   ASSIGN_OR_RETURN(const auto file,
                    base::PosixFileSystem().Open(data_dir + kTrailPath, /*create=*/true));
-  return file->WriteAt(0, WithLengthAndCrc(trail.SerializeAsString()));
+  RETURN_IF_ERROR(file->WriteAt(0, WithLengthAndCrc(trail.SerializeAsString())));
+  return sync ? file->Sync() : absl::OkStatus();
 }
 
 }  // namespace server

@@ -18,6 +18,7 @@ namespace server {
 store::Trail ReadTrailFile(const std::string& data_dir);
 
 // Writes in place, so that a full disk is no obstacle. Errors: those of the disk.
-absl::Status WriteTrailFile(const std::string& data_dir, const store::Trail& trail);
+absl::Status WriteTrailFile(const std::string& data_dir, const store::Trail& trail,
+                            bool sync = false);
 
 }  // namespace server

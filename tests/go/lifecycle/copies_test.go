@@ -205,6 +205,7 @@ func TestBlankClustersYieldIfAllStartTogether(t *testing.T) {
 		s.await(i, "/readyz")
 	}
 	s.write(2, "kept")
+	s.kill(2)
 	s.restart(s.all()...)
 	for _, i := range []int{0, 1, 3, 4} {
 		s.said(i, "member does not serve")
