@@ -46,6 +46,8 @@ struct Directory {
   Identity identity;
   Notes notes;
   store::Trail trail;
+  // In the promises, which older releases write too.
+  size_t voters = 0;
   // See NotedRevision.
   int64_t noted_revision = 0;
   // Any file of a member, and its log or state.

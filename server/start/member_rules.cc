@@ -143,10 +143,10 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
     }
   }
   for (const Side& rival : sides.rivals) {
-    // After an upgrade or a takeover, only the open state shows which side is larger.
+    // After an upgrade or a takeover, the larger side has no roster yet to show its quorum.
     if (sides.own.card->roster().members().empty() && !facts.running &&
         !Claims(*rival.card, self.place()) &&
-        static_cast<int>(CountVoters(rival.card->roster())) <= self.listed_size() / 2)
+        CountVoters(rival.card->roster()) < facts.directory.voters)
       continue;
     Decision decision = YieldingTo(facts, *rival.card, ConflictText(self, *rival.card));
     if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);

@@ -38,6 +38,7 @@ void AddPromises(const store::Promises& promises, Directory* directory) {
   // Each record in the copy ends with its write number.
   directory->identity.DiscardUnknownFields();
   notes.DiscardUnknownFields();
+  directory->voters = promises.configuration().second.voters().size();
   directory->has_voted = promises.hard_state().current_term != raft::Term{};
   directory->is_unused = directory->has_member() && directory->has_data && promises.boots() == 0 &&
                          promises.configuration().first == raft::Index(1);

@@ -75,6 +75,18 @@ TEST_F(RulesTest, TheFolderOfEtcdDecidesAsItsTableSays) {
   }
 }
 
+TEST_F(RulesTest, ADirectoryWithoutARosterOpensOnlyBesideASmallerCluster) {
+  flags_.initial_cluster += ",c=http://c:1";
+  Facts facts = WithMember();
+  Answers answers = OlderAnswer(0xd, /*was_removed=*/false);
+  answers[0].response->mutable_card()->mutable_roster()->add_members()->set_id(0xb);
+  facts.answers = answers;
+  facts.directory.voters = 1;
+  EXPECT_EQ(Decide(facts).event, "member does not serve");
+  facts.directory.voters = 3;
+  EXPECT_EQ(Decide(facts).action, Action::kOpen);
+}
+
 TEST_F(RulesTest, OnlyAStandbyOrAnEmptyDirectoryFollows) {
   const struct {
     Standby stage;
