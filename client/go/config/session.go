@@ -69,7 +69,8 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 		defer s.client.Close()
 		err = work(s)
 	}
-	if ctx.Err() != nil {
+	// clientv3 closes the connection after a refused login, and that ends the session too.
+	if ctx.Err() != nil && !isRefusal(err) && !errors.Is(err, errStandby) {
 		return context.Cause(ctx)
 	}
 	return err
