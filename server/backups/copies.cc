@@ -21,6 +21,7 @@
 #include "server/disk/trail_file.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
+#include "store/kv_machine.h"
 
 namespace server {
 namespace {
