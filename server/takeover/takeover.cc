@@ -151,7 +151,6 @@ class Takeover {
           LOG(WARNING) << "takeover waits cause=" << base::Quoted(step.why)
                        << " others=" << base::Quoted(others);
         }
-        AnnounceIfStranded();
         base::Pause(kRoundPause);
         return false;
       case Kind::kConvert:
@@ -178,19 +177,24 @@ class Takeover {
   std::string AskOthers() {
     view_.others.clear();
     std::vector<std::string> lines;
+    bool one_starts = false;
     for (const auto& [address, answer] : standings_->Ask()) {
+      one_starts |= absl::IsUnimplemented(answer.status());
       if (answer.ok()) view_.others.push_back(*answer);
       lines.push_back(absl::StrCat(address, ": ", TextOf(answer, view_.own.cluster_id())));
     }
+    if (one_starts || IsStranded()) Announce();
     return absl::StrJoin(lines, "; ");
   }
 
-  // The others may have lost their disks. The revision costs a scan, so members that start together
-  // do not read it.
-  void AnnounceIfStranded() {
-    if (2 * (view_.others.size() + 1) > etcd_.members.members.size() ||
-        context_.clock->Now() < began_ + std::chrono::seconds(1))
-      return;
+  // The others may have lost their disks.
+  bool IsStranded() const {
+    return 2 * (view_.others.size() + 1) <= etcd_.members.members.size() &&
+           context_.clock->Now() >= began_ + std::chrono::seconds(1);
+  }
+
+  // The revision costs a scan, so members that all take over do not read it.
+  void Announce() {
     if (revision_ == 0)
       revision_ = std::max<int64_t>(
           1, store::SummarizeSnapshot(*etcd_.database).value_or(store::SnapshotSummary()).revision);
