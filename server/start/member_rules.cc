@@ -23,6 +23,8 @@ constexpr base::Duration kShortListening = std::chrono::milliseconds(300);
 constexpr base::Duration kLongListening = std::chrono::milliseconds(1500);
 // After a power cut, the others may be starting too.
 constexpr base::Duration kForceListening = std::chrono::seconds(3);
+// A loser that cannot call the winner never yields.
+constexpr base::Duration kTimeToYield = std::chrono::seconds(10);
 
 // The note keeps the member away also while the rival restarts.
 Decision Yielding(const Facts& facts, const Place& rival, std::string why) {
@@ -261,6 +263,16 @@ std::optional<Decision> DecideClone(const Card& self, const Side& own) {
                   "stop this copy, or make it a cluster of its own with --force-new-cluster"};
 }
 
+// A loser serves until its next look. An older release does not look.
+bool AwaitsLoser(const Facts& facts, const Sides& sides) {
+  return facts.listened < kTimeToYield && !facts.flags.dry_run && !sides.own.has_leader &&
+         std::ranges::any_of(
+             sides.rivals,
+             [&](const Side& loser) {
+               return loser.has_leader && loser.card->process() != 0 && MustYield(loser, sides.own);
+             });
+}
+
 }  // namespace
 
 Decision DecideMember(const Facts& facts) {
@@ -298,6 +310,7 @@ Decision DecideMember(const Facts& facts) {
   if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, sides);
   if (auto decision = DecideMove(facts, self)) return *std::move(decision);
   if (auto decision = DecideClone(self, sides.own)) return *std::move(decision);
+  if (AwaitsLoser(facts, sides)) return {Action::kListen};
   return {.action = Action::kOpen,
           .why = "the directory has a member, and no other cluster takes its place"};
 }

@@ -87,6 +87,19 @@ TEST_F(RulesTest, ADirectoryWithoutARosterOpensOnlyBesideASmallerCluster) {
   EXPECT_EQ(Decide(facts).action, Action::kOpen);
 }
 
+TEST_F(RulesTest, AWinnerGivesTheServingLoserTimeToYield) {
+  Facts facts = WithMember();
+  facts.directory.notes.mutable_roster()->add_members()->set_id(0xa);
+  Answers answers = OlderAnswer(0xd, /*was_removed=*/false);
+  answers[0].response->mutable_card()->set_process(2);
+  answers[0].response->mutable_card()->set_revision(1);
+  facts.answers = answers;
+  facts.listened = std::chrono::seconds(2);
+  EXPECT_EQ(Decide(facts).action, Action::kListen);
+  facts.listened = std::chrono::seconds(10);
+  EXPECT_EQ(Decide(facts).action, Action::kOpen);
+}
+
 TEST_F(RulesTest, OnlyAStandbyOrAnEmptyDirectoryFollows) {
   const struct {
     Standby stage;
