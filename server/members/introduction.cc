@@ -202,10 +202,16 @@ LeaderDecision DecideIntroduction(const LeaderView& view, const IntroduceRequest
     return DecideAddition(view, request);
   }
   if (member == nullptr || (member->started() && member->name != request.name())) {
+    std::string removal;
+    for (const auto& [id, namesake] : view.membership.members) {
+      if (namesake.name == request.name())
+        removal = "; if it replaces the member of that name, first: etcdctl member remove " +
+                  base::Hex(id);
+    }
     return Refuse(absl::StrCat("no member of cluster ", base::Hex(view.cluster_id), " is called ",
                                request.name(), " at ", absl::StrJoin(urls, ","),
                                "; to add it: etcdctl member add ", request.name(),
-                               " --peer-urls=", absl::StrJoin(urls, ",")));
+                               " --peer-urls=", absl::StrJoin(urls, ","), removal));
   }
   if (!member->data_dir_uuid.empty() && member->data_dir_uuid != request.data_dir_uuid()) {
     return DecideReplacement(view, *member, request);
