@@ -3,6 +3,7 @@
 #include "server/start/agreement.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -27,6 +28,15 @@ constexpr int kIndex = 2;
 constexpr int kRevision = 3;
 
 constexpr char kHowToCancel[] = "to cancel, restart all members without --restore-id";
+
+// A quorum is silent for a moment when it restarts, or ends its takeover.
+constexpr base::Duration kQuorumSilence = std::chrono::seconds(5);
+
+// Such a member has no card, and is on no side.
+bool TakesOver(const IntroduceResponse& answer) {
+  return answer.card().process() == 0 && answer.token_hash().empty() &&
+         answer.restored_revision() > 0;
+}
 
 // The rules for one round of answers.
 class Agreement {
@@ -60,11 +70,20 @@ class Agreement {
         return Waiting("an end of the error of " + party.name, "see its log");
     }
     if (const Card* const untold = UntoldQuorum()) {
-      return Waiting(
-          absl::StrCat("the end of the cluster of ", untold->place().name(),
-                       ", which has this member and a quorum, and was not told to restore"),
-          "list all its voters, or stop them. To look at a backup, use another peer URL");
+      Decision decision =
+          Waiting(absl::StrCat("the end of the cluster of ", untold->place().name(),
+                               ", which has this member and a quorum, and was not told to restore"),
+                  "list all its voters, or stop them. To look at a backup, use another peer URL");
+      decision.holds_for = kQuorumSilence;
+      return decision;
     }
+    if (facts_.listened < facts_.held_until) return {Action::kListen};
+    // The other voters of a takeover may call later.
+    if (facts_.listened < kQuorumSilence &&
+        std::ranges::any_of(
+            answers_,
+            [](const auto& one) { return one.response.ok() && TakesOver(*one.response); }))
+      return {Action::kListen};
     return Choose();
   }
 
@@ -166,6 +185,14 @@ class Agreement {
           return &card;
       }
     }
+    std::set<uint64_t> taking_over;
+    for (const auto& [name, address, answer] : answers_) {
+      if (!answer.ok() || !TakesOver(*answer) || !Claims(answer->card(), self_.place())) continue;
+      const Roster& roster = answer->card().roster();
+      const RosterMember* const member = FindMember(roster, answer->answerer());
+      if (member != nullptr && !member->is_learner()) taking_over.insert(member->id());
+      if (taking_over.size() > CountVoters(roster) / 2) return &answer->card();
+    }
     return nullptr;
   }
 
@@ -201,9 +228,8 @@ class Agreement {
     // one that waits for a takeover.
     for (const auto& [name, address, answer] : answers_) {
       if (!answer.ok() || answer->card().process() != 0 || facts_.listed.contains(name)) continue;
-      if (answer->has_restore_offer()
-              ? answer->token_hash() == facts_.token_hash
-              : answer->token_hash().empty() && answer->restored_revision() > 0)
+      if (answer->has_restore_offer() ? answer->token_hash() == facts_.token_hash
+                                      : TakesOver(*answer))
         unlisted.push_back(&*answer);
     }
     return unlisted;

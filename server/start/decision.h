@@ -69,6 +69,8 @@ struct Decision {
 
   // See HealthSources::waits_for_restarts.
   bool waits_for_restarts = false;
+  // kWait: the cause counts for this long, even if it is no longer seen.
+  base::Duration holds_for{};
   // kListen: the only voter opens its directory next, unless a cluster calls.
   bool opens_alone = false;
   // kSetAside: the cluster has removed this member.

@@ -152,6 +152,8 @@ struct Facts {
   std::optional<Answers> answers;
   // How long the peer port had been open when they were asked for.
   base::Duration listened{};
+  // The value of `listened` at which Decision::holds_for ends.
+  base::Duration held_until{};
   // The answers are those to an introduction, where one was sent.
   bool is_introduced = false;
 

@@ -39,8 +39,9 @@ Decision Yielding(const Facts& facts, const Place& rival, std::string why) {
       "this one is right, move the other directories aside, or restart all members with "
       "--auto-members, "
       "a new --restore-id and --restore-from=",
-      facts.flags.join_as_learner ? "FILE of `datumctl snapshot save --data-dir`"
-                                  : "member:" + facts.flags.name,
+      facts.flags.join_as_learner
+          ? "FILE of `datumctl snapshot save --data-dir`"
+          : "member:" + (facts.roster().members().empty() ? "NAME" : facts.flags.name),
       ". If both must run, give them other peer URLs and lists");
   return decision;
 }

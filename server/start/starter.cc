@@ -111,6 +111,7 @@ absl::StatusOr<bool> Starter::CarryOut(const Decision& decision) {
       break;
     case Action::kListen:
     case Action::kWait:
+      facts_.held_until = std::max(facts_.held_until, facts_.listened + decision.holds_for);
       ForgetWhatMayChange();
       break;
     default:

@@ -45,11 +45,9 @@ Standing StandingOfServing(uint64_t cluster_id, uint64_t member_id, const Member
   return standing;
 }
 
-absl::StatusOr<std::unique_ptr<Standings>> Standings::Open(const Config& config,
-                                                           const TlsContexts& tls,
-                                                           const base::Clock* clock,
-                                                           const std::set<std::string>& urls,
-                                                           const Standing& own) {
+absl::StatusOr<std::unique_ptr<Standings>> Standings::Open(
+    const Config& config, const TlsContexts& tls, const base::Clock* clock,
+    const std::set<std::string>& urls, const Standing& own, const EtcdMembers& members) {
   std::unique_ptr<Standings> standings(
       new Standings({{"etcd", {urls.begin(), urls.end()}}}, tls, clock));
   standings->Publish(own);
@@ -61,6 +59,13 @@ absl::StatusOr<std::unique_ptr<Standings>> Standings::Open(const Config& config,
   response.set_state(IntroduceResponse::LIVING);
   response.set_answerer(own.member_id());
   response.set_cluster_id(own.cluster_id());
+  for (const auto& [id, member] : members.members) {
+    datum::peer::KnownMember* const known = response.add_members();
+    known->set_id(id);
+    known->set_name(member.name());
+    *known->mutable_peer_urls() = member.peer_urls();
+    known->set_is_learner(member.is_learner());
+  }
   response.set_why("takes over from etcd; a leader accepts this member after that");
   RETURN_IF_ERROR(
       standings->port_.Open(config, tls, clock, [response, self = standings.get()](const auto&) {

@@ -19,6 +19,7 @@
 #include "server/config/config.h"
 #include "server/members/listed_members.h"
 #include "server/replica/membership.h"
+#include "server/takeover/etcd_members.h"
 #include "server/tls/tls_contexts.h"
 
 namespace server {
@@ -38,7 +39,8 @@ class Standings {
                                                          const TlsContexts& tls,
                                                          const base::Clock* clock,
                                                          const std::set<std::string>& urls,
-                                                         const datum::takeover::Standing& own);
+                                                         const datum::takeover::Standing& own,
+                                                         const EtcdMembers& members);
 
   // Others may act on it at once, so its vote must be durable.
   void Publish(const datum::takeover::Standing& own);

@@ -124,7 +124,7 @@ class Takeover {
     ASSIGN_OR_RETURN(standings_, Standings::Open(config_, context_.tls, context_.clock,
                                                  is_forced ? std::set<std::string>()
                                                            : UrlsOfOthers(etcd_, config_),
-                                                 view_.own));
+                                                 view_.own, etcd_.members));
     for (bool done = false; !done;) {
       ASSIGN_OR_RETURN(done, RunRound());
     }

@@ -41,7 +41,9 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   asked_ = expected;
   {
     const std::lock_guard lock(mutex_);
-    std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
+    // A member that converts etcd's data answers, but does not call.
+    if (facts.running || !HasRestoreOrder(facts))
+      std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
     for (const auto& [url, caller] : callers_) {
       if (!caller.name.empty() ||
           std::ranges::count(facts.flags.initial_advertise_peer_urls, url) == 0)

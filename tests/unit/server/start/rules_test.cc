@@ -100,6 +100,35 @@ TEST_F(RulesTest, AWinnerGivesTheServingLoserTimeToYield) {
   EXPECT_EQ(Decide(facts).action, Action::kOpen);
 }
 
+TEST_F(RulesTest, ARestoreWaitsForAQuorumThatTakesOver) {
+  flags_.initial_cluster = "a=http://a:1";
+  flags_.restore = {.id = "trial", .from = "empty"};
+  Facts facts(&flags_, 1);
+  facts.backups = facts.archive = Traces();
+  facts.source = Source{.rank = {1}};
+  facts.listened = std::chrono::minutes(1);
+  IntroduceResponse answer;
+  answer.set_cluster_id(0xe);
+  answer.set_restored_revision(46);
+  for (const std::string name : {"a", "b", "c"}) {
+    datum::peer::KnownMember* const member = answer.add_members();
+    member->set_id(answer.members_size());
+    member->set_name(name);
+    member->add_peer_urls("http://" + name + ":1");
+  }
+  Answers answers = {{"b", "b:1", answer}, {"c", "c:1", answer}};
+  answers[0].response->set_answerer(2);
+  answers[1].response->set_answerer(3);
+  AddCards(0, {{"b", {"http://b:1"}}, {"c", {"http://c:1"}}}, &answers);
+  facts.answers = answers;
+  const Decision waiting = Decide(facts);
+  EXPECT_THAT(waiting.why, testing::HasSubstr("was not told to restore"));
+  facts.answers = Answers{answers[0]};
+  EXPECT_EQ(Decide(facts).action, Action::kStage);
+  facts.held_until = facts.listened + waiting.holds_for;
+  EXPECT_EQ(Decide(facts).action, Action::kListen);
+}
+
 TEST_F(RulesTest, OnlyAStandbyOrAnEmptyDirectoryFollows) {
   const struct {
     Standby stage;
