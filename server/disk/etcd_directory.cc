@@ -87,12 +87,11 @@ std::vector<std::string> OwnData(const std::string& data_dir) {
 }
 
 absl::Status CheckNoEtcdData(const Config& config) {
-  // The directory has a member of Datum.
-  for (const char* name : {"/meta", "/log"}) {
-    if (Exists(config.data_dir + name)) return absl::OkStatus();
-  }
+  // meta/ alone may only have notes, such as the consent to a restore.
+  if (Exists(config.data_dir + "/log")) return absl::OkStatus();
   std::string database = EtcdDatabaseIn(config.data_dir);
   if (!database.empty()) return Refused(config, config.data_dir, database);
+  if (Exists(config.data_dir + "/meta")) return absl::OkStatus();
   std::vector<std::string> names = NamesIn(config.data_dir);
   // --auto-tls and --peer-auto-tls have already put certificates there.
   std::erase(names, "fixtures");

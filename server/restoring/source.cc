@@ -113,7 +113,8 @@ absl::StatusOr<RestoreSource> DirectorySource(const std::string& path, uint64_t 
     if (const auto folder = MemberFolder::Read(path);
         folder.ok() && folder->kind == MemberFolder::Kind::kOfEtcd) {
       return RestoreSource{.text = absl::StrCat("data of etcd in ", folder->database(),
-                                                ", which a start without --restore-id takes over"),
+                                                ", which a start without --restore-id takes over "
+                                                "if member/ is directly in --data-dir"),
                            .rank_aside = {UINT64_MAX}};
     }
     RestoreSource none = {.text = "no data in " + path, .rank_aside = RankAside(path, work)};

@@ -69,8 +69,10 @@ std::optional<Decision> DecideMemberFolder(const Facts& facts) {
       break;
     case MemberFolder::Kind::kOfEtcd:
       // `datumctl snapshot restore` has imported this member/, or a first start prints that
-      // command.
-      if (!has_mark && (directory.has_files || facts.flags.takeover == "off")) return std::nullopt;
+      // command. Notes alone, such as a consent, are no import.
+      if (!has_mark &&
+          (directory.has_member() || directory.has_data || facts.flags.takeover == "off"))
+        return std::nullopt;
       break;
   }
   if (facts.flags.takeover == "on")

@@ -66,6 +66,8 @@ TEST_F(EtcdDirectoryTest, OtherFilesAreAccepted) {
 TEST_F(EtcdDirectoryTest, AMemberStartsAfterAnImportIntoEtcdsDirectory) {
   MakeEtcdMember(config_.data_dir);
   fs::create_directories(config_.data_dir + "/meta");
+  EXPECT_FALSE(CheckNoEtcdData(config_).ok()) << "notes alone are no import";
+  fs::create_directories(config_.data_dir + "/log");
   EXPECT_TRUE(CheckNoEtcdData(config_).ok());
 }
 

@@ -75,6 +75,12 @@ TEST_F(RulesTest, TheFolderOfEtcdDecidesAsItsTableSays) {
   }
 }
 
+TEST_F(RulesTest, TheNotesOfACancelledRestoreDoNotHideTheDataOfEtcd) {
+  Facts facts(&flags_, 1);
+  facts.directory = {.has_files = true, .folder = {"member", Kind::kOfEtcd}};
+  EXPECT_EQ(Decide(facts).action, Action::kTakeOver);
+}
+
 TEST_F(RulesTest, ADirectoryWithoutARosterOpensOnlyBesideASmallerCluster) {
   flags_.initial_cluster += ",c=http://c:1";
   Facts facts = WithMember();
