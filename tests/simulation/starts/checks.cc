@@ -94,11 +94,14 @@ void CheckForce(World* world, const Machine& machine) {
   world->Require(!machine.disk.data.ran_with_force, "2: an old --force-new-cluster acts", machine);
 }
 
+void CheckFounding(World* world, const Machine& machine, const Identity& identity) {
+  world->Require(identity.initial_members_size() != 1 || machine.rounds_expected < 4,
+                 "3: a member founds a cluster beside its own", machine);
+}
+
 void CheckOpen(World* world, const Machine& machine) {
   const Data& data = machine.disk.data;
-  world->Require(
-      data.identity.initial_members_size() != 1 || data.boots > 0 || machine.rounds_expected < 4,
-      "3: a member founds a cluster beside its own", machine);
+  if (data.boots == 0) CheckFounding(world, machine, data.identity);
   if (data.gave_way_to == nullptr || data.log == nullptr) return;
   const auto has = [&](const std::shared_ptr<TrueHistory>& history, bool must_serve) {
     return std::ranges::any_of(world->machines, [&](const Machine& other) {

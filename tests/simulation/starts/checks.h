@@ -16,6 +16,7 @@ void CheckSetAside(World* world, const Machine& machine);
 // Also notes who has consented.
 void CheckCommit(World* world, Machine* machine, uint64_t attempt, const Log& restored);
 void CheckForce(World* world, const Machine& machine);
+void CheckFounding(World* world, const Machine& machine, const Identity& identity);
 void CheckOpen(World* world, const Machine& machine);
 // `old` is a log that `machine` deletes or overwrites, because it has `log`.
 void CheckDeletion(World* world, const Machine& machine, const Log& log, const Log& old);

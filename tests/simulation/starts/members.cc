@@ -173,6 +173,7 @@ void StepStart(World* world, Machine* machine) {
   for (int step = 0; step < 20; ++step) {
     const Decision decision = machine->starter->Next().value();
     const Action action = decision.action;
+    if (action == Action::kFound) CheckFounding(world, *machine, decision.identity);
     const bool pauses = action == Action::kWait || action == Action::kRefuse;
     if (action != Action::kAskToJoin) {
       if (!pauses || decision.why != machine->last.why || decision.others != machine->last.others)
