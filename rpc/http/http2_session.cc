@@ -50,6 +50,18 @@ struct Http2Session::Callbacks {
     return static_cast<Http2Stream*>(nghttp2_session_get_stream_user_data(session, id));
   }
 
+  // Null, after a reset, if `check` finds the request of a client malformed.
+  template <typename Check>
+  static Http2Stream* FindValid(nghttp2_session* session, int32_t id, Check check) {
+    Http2Stream* const stream = Find(session, id);
+    if (stream == nullptr || nghttp2_session_check_server_session(session) == 0 ||
+        check(stream->rules_))
+      return stream;
+    if (!std::exchange(stream->is_malformed_, true))
+      nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_PROTOCOL_ERROR);
+    return nullptr;
+  }
+
   static void* Counted(void* block, void* user) {
     Of(user).allocated_bytes_ += malloc_usable_size(block);
     return block;
@@ -97,7 +109,9 @@ struct Http2Session::Callbacks {
     if (self.header_bytes_ > size_t{2} * self.settings_.header_bytes_max) {
       return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    Http2Stream* const stream = Find(session, frame->hd.stream_id);
+    Http2Stream* const stream = FindValid(session, frame->hd.stream_id, [&](auto& rules) {
+      return rules.AddField(View(name, name_bytes), View(value, value_bytes));
+    });
     if (stream != nullptr) stream->OnHeader(View(name, name_bytes), View(value, value_bytes));
     return is_first ? PauseIfAsked(&self) : 0;
   }
@@ -108,13 +122,15 @@ struct Http2Session::Callbacks {
     switch (frame->hd.type) {
       case NGHTTP2_HEADERS: {
         self.header_bytes_ = 0;
-        Http2Stream* const stream = Find(session, frame->hd.stream_id);
+        Http2Stream* const stream = FindValid(session, frame->hd.stream_id,
+                                              [&](auto& rules) { return rules.EndFields(ended); });
         if (stream != nullptr) stream->OnHeadersEnd(ended);
         break;
       }
       case NGHTTP2_DATA: {
         if (frame->hd.length == 0 && !ended) self.owner_->OnEmptyData();
-        Http2Stream* const stream = Find(session, frame->hd.stream_id);
+        Http2Stream* const stream = FindValid(session, frame->hd.stream_id,
+                                              [&](auto& rules) { return rules.AddData(0, ended); });
         if (stream != nullptr && ended) stream->OnEnd();
         break;
       }
@@ -144,7 +160,8 @@ struct Http2Session::Callbacks {
     Of(user).content_bytes_ += size;
     nghttp2_session_consume_connection(session, size);
     nghttp2_session_consume_stream(session, id, size);
-    Http2Stream* const stream = Find(session, id);
+    Http2Stream* const stream =
+        FindValid(session, id, [&](auto& rules) { return rules.AddData(size, false); });
     if (stream != nullptr) stream->OnData(View(bytes, size));
     return PauseIfAsked(&Of(user));
   }
@@ -249,6 +266,8 @@ Http2Session::Http2Session(Side side, const Http2Settings& settings, Owner* owne
   // Without this option, nghttp2 keeps up to concurrent_streams_max closed streams in memory, for
   // priorities.
   nghttp2_option_set_no_closed_streams(option, 1);
+  // See Http2RequestRules.
+  nghttp2_option_set_no_http_messaging(option, side == Side::kServer ? 1 : 0);
   const nghttp2_session_callbacks* const callbacks = Callbacks::All();
   nghttp2_mem memory = {this, Callbacks::Malloc, Callbacks::Free, Callbacks::Calloc,
                         Callbacks::Realloc};
@@ -346,6 +365,7 @@ void Http2Session::SubmitResponse(int32_t id, const std::vector<Http2Field>& fie
 }
 
 void Http2Session::Replace(int32_t id, Http2Stream* successor) {
+  successor->rules_ = Find(id)->rules_;
   Remove(Find(id));
   nghttp2_session_set_stream_user_data(session_, id, successor);
   Add(successor);

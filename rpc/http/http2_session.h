@@ -2,7 +2,7 @@
 //
 // http2_session.h: the state of one HTTP/2 connection, for servers and clients.
 //
-// It wraps nghttp2 and is the only file that includes its header. It does no input or output:
+// It wraps nghttp2. It does no input or output:
 // received bytes go into Receive, and Send returns the bytes to send.
 //
 // Threads: one at a time. The virtual functions are called from Receive and Send. They may call the
@@ -17,6 +17,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "rpc/http/http2_request_rules.h"
 
 struct nghttp2_session;
 
@@ -79,6 +81,8 @@ class Http2Stream {
   // The list of the session's streams.
   Http2Stream* previous_ = nullptr;
   Http2Stream* next_ = nullptr;
+  Http2RequestRules rules_;
+  bool is_malformed_ = false;
 };
 
 class Http2Session {
