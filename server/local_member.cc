@@ -102,7 +102,8 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
       node(NodeOptionsOf(config, *storage),
            config.IsStandby() ? raft::NodeStart{.boot_count = 1} : storage->start,
            metrics.node().Measure({&clock, &log, storage->promises.get(), storage->machine.get(),
-                                   &peers, &snapshots_out, &raft_runner}),
+                                   &peers, &snapshots_out, &raft_runner, nullptr,
+                                   &storage->log_barrier}),
            [this](const raft::NodeStatus& status) { OnStatus(status); }),
       changer(&replica, &state, &clock),
       keeper(config.name, KeeperParts()),
@@ -122,6 +123,7 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
   peers.Register(&peer_registry, [this](std::string_view bytes) { node.Receive(bytes); });
   introductions.Register(&peer_registry);
   leases.Register(&peer_registry);
+  snapshots_in.set_window_bytes(config.PeerWindowBytes());
   snapshots_in.Register(&peer_registry);
   metrics.received_snapshots().Measure(&peer_registry);
 }
@@ -292,11 +294,16 @@ void LocalMember::HandOver() {
   }
   auto handed_over = std::make_shared<std::promise<void>>();
   auto done = handed_over->get_future();
-  const base::TimePoint deadline = clock.Now() + config.election_timeout;
+  // The vote of this member takes two more syncs. But a service manager does not wait for ever.
+  const base::Duration patience = std::max<base::Duration>(
+      config.election_timeout,
+      std::min<base::Duration>(2 * status.transfer_timeout - status.election_timeout,
+                               std::chrono::seconds(8)));
+  const base::TimePoint deadline = clock.Now() + patience;
   transfers.Add(raft::kNobody, status, deadline,
                 [handed_over](const absl::Status&) { handed_over->set_value(); });
   node.TransferLeadership(raft::kNobody);
-  done.wait_for(config.election_timeout);
+  done.wait_for(patience);
 }
 
 void LocalMember::BeginStop() {

@@ -24,13 +24,13 @@ CommitWait Core::commit_wait() const {
   if (!is_leader()) return leader_ == kNobody ? CommitWait::kNoLeader : CommitWait::kNone;
   const auto heard = [this](NodeId node) {
     return node == options_.self ||
-           leading_->progress.at(node).last_heard > now_ - options_.election_timeout;
+           leading_->progress.at(node).last_heard > now_ - election_timeout();
   };
   if (!configuration().IsQuorum(heard)) return CommitWait::kNoQuorum;
   if (state_lost_) return CommitWait::kNoState;
   if (DiskStalls()) return CommitWait::kOwnDisk;
-  const bool waits = commit_index_ < log_.last().index &&
-                     leading_->commit_moved_at + options_.election_timeout <= now_;
+  const bool waits =
+      commit_index_ < log_.last().index && leading_->commit_moved_at + election_timeout() <= now_;
   if (waits) {
     if (leading_->transfer) return CommitWait::kTransfer;
     const bool without_snapshots = configuration().IsQuorum([&](NodeId node) {

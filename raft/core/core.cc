@@ -83,10 +83,10 @@ void Core::OnStoodStill(base::Duration length) {
   // that is always late, for lack of CPU time, would wait for ever.
   if (std::exchange(pause_ignored_, true)) return;
   if (is_leader()) {
-    leading_->quorum_due = now_ + options_.election_timeout;
+    leading_->quorum_due = now_ + election_timeout();
   } else if (leader_ != kNobody && leader_heard_at_ != base::TimePoint::min()) {
     leader_heard_at_ += length;
-    const base::Duration moment = options_.election_timeout / 2;
+    const base::Duration moment = election_timeout() / 2;
     leader_due_ = std::max(leader_due_, now_ + moment + RandomUpTo(moment));
   }
 }
@@ -166,7 +166,7 @@ void Core::BecomeFollower(Term term, NodeId leader) {
   CHECK_GE(term, current_term());
   const bool changes = role_ != Role::kFollower || term != current_term();
   if (is_leader()) {
-    for (const ReadQueue::Read& read : leading_->reads.Abandon()) AnswerRead(read, false);
+    for (const ReadQueue::Read& read : leading_->reads.Abandon()) AnswerRead(read, std::nullopt);
     leading_.reset();
   }
   if (term > current_term()) {
@@ -188,6 +188,7 @@ void Core::EnterTerm(Term term, std::optional<NodeId> voted_for) {
   hard_state_.current_term = term;
   hard_state_.voted_for = voted_for;
   PersistHardState();
+  vote_counts_until_ = base::TimePoint::min();
   matched_index_ = Index{};
   complete_at_ = Index{};
 }
@@ -207,19 +208,24 @@ void Core::HearLeader(const Envelope& envelope) {
   leader_ = leader;
   quick_tries_ = 0;
   elections_left_out_ = 0;
+  vote_counts_until_ = base::TimePoint::min();
   leader_heard_at_ = now_;
   pause_ignored_ = false;
   leader_due_ = now_ + RandomElectionTimeout();
-  ReadLeaderClock(envelope.sent_at);
+  ReadLeaderClock(envelope);
 }
 
-// Estimates the leader's clock. `shown` is the time that it showed when it sent the message, so now
-// it shows at least that. The fastest message of the last election timeout gives the best bound.
-// Older bounds are dropped, because the clock of a machine that was paused may have lost time.
-void Core::ReadLeaderClock(base::TimePoint shown) {
-  const base::Duration ahead = shown - now_;
-  const bool is_old = leader_clock_read_at_ == base::TimePoint::min() ||
-                      leader_clock_read_at_ + options_.election_timeout <= now_;
+// Estimates the leader's clock. `sent_at` is the time that it showed when it sent the message, so
+// now it shows at least that. The fastest message of the last election timeout gives the best
+// bound. Older bounds are dropped, because the clock of a machine that was paused may have lost
+// time.
+void Core::ReadLeaderClock(const Envelope& envelope) {
+  const base::Duration ahead = envelope.sent_at - now_;
+  // Heartbeats come first, because entries may have waited for seconds on a thin link.
+  const base::Duration lifetime =
+      options_.election_timeout / (std::holds_alternative<Heartbeat>(envelope.message) ? 2 : 1);
+  const bool is_old =
+      leader_clock_read_at_ == base::TimePoint::min() || leader_clock_read_at_ + lifetime <= now_;
   if (!is_old && ahead <= leader_clock_ahead_) return;
   leader_clock_ahead_ = ahead;
   leader_clock_read_at_ = now_;
@@ -243,15 +249,6 @@ void Core::SendAfterPersist(NodeId to, Message message) {
   }
   effects_->send_after_persist.push_back(
       {options_.self, to, current_term(), options_.boot, std::move(message), now_});
-}
-
-base::Duration Core::RandomElectionTimeout() {
-  return options_.election_timeout + RandomUpTo(options_.election_timeout);
-}
-
-base::Duration Core::RandomUpTo(base::Duration limit) {
-  return base::Duration(
-      static_cast<int64_t>(random_.Between(0, static_cast<uint64_t>(limit.count()))));
 }
 
 }  // namespace raft

@@ -8,6 +8,7 @@
 //   core.cc         terms, the dispatch table (paper 5.1)
 //   election.cc     election task, votes (paper 5.2, 5.4.1; thesis 9.6)
 //   heartbeat.cc    heartbeat task, check-quorum (thesis 6.2)
+//   timers.cc       timeouts that follow the measured round trips and syncs
 //   publish.cc      the first step of the publish path: a write gets its term and index
 //   replication.cc  the leader's side of AppendEntries, commit (paper 5.3, 5.4.2)
 //   following.cc    the follower's side of AppendEntries
@@ -22,6 +23,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -53,7 +55,8 @@ struct CoreOptions {
   // leader appends it.
   std::string bootstrap_command;
   base::Duration heartbeat_interval = std::chrono::milliseconds(100);
-  // Followers wait for a leader for a random time between one and two election timeouts.
+  // Followers wait for a leader for a random time between one and two election timeouts. This is
+  // the floor of Core::election_timeout.
   base::Duration election_timeout = std::chrono::milliseconds(1000);
   // This node leads only as long as no other voter can.
   bool avoids_leadership = false;
@@ -103,6 +106,12 @@ class Core {
     return leading_ ? leading_->heartbeat_due : base::kForever;
   }
 
+  // The time that this node needs to hear from a quorum, or from its leader. 0 if it is not known.
+  base::Duration round_trip() const { return round_trip_; }
+  base::Duration election_timeout() const;
+  // The time after which a transfer of leadership is given up.
+  base::Duration transfer_timeout() const;
+
   // Receives one line for each change of role or term.
   void set_trace(std::function<void(const std::string&)> trace) { trace_ = std::move(trace); }
 
@@ -114,6 +123,8 @@ class Core {
   NodeId leader() const { return leader_; }
   const Log& log() const { return log_; }
   Index commit_index() const { return commit_index_; }
+  // The highest commit index that this node has heard of. Its log may be shorter.
+  Index cluster_commit() const { return std::max(commit_index_, heard_commit_); }
   Index persisted_index() const { return persisted_index_; }
   Index last_handed_out() const { return handed_out_; }
   Index last_applied() const { return last_applied_; }
@@ -146,26 +157,42 @@ class Core {
   void BecomeFollower(Term term, NodeId leader);
   void EnterTerm(Term term, std::optional<NodeId> voted_for);
   void HearLeader(const Envelope& envelope);
-  void ReadLeaderClock(base::TimePoint shown);
+  void ReadLeaderClock(const Envelope& envelope);
   void Trace(const std::string& line);
   void Send(NodeId to, Message message);
   void SendAfterPersist(NodeId to, Message message);
   void PersistHardState();
   void BeginWrite();
+  void Ignore(const Envelope&) {}
+
+  // timers.cc
+  // Longer times are pauses. They must not delay the next fail-over.
+  static constexpr base::Duration kRoundTripMax = std::chrono::milliseconds(750);
+  static constexpr base::Duration kSyncMax = std::chrono::seconds(4);
   base::Duration RandomElectionTimeout();
   base::Duration RandomUpTo(base::Duration limit);
-  void Ignore(const Envelope&) {}
+  base::Duration NextTryIn();
+  base::Duration RoundTripSince(base::TimePoint asked_at) const;
+  void AdoptRoundTrip(base::Duration measured);
+  void MeasureQuorum(const std::map<NodeId, Progress>& peers);
+  base::Duration SyncTime() const;
+  bool IsMuchSlower(base::Duration sync, base::Duration other) const;
 
   // election.cc
   void ElectionTask();
   void StartPreVote();
-  base::Duration NextTryIn();
   void StartElection(bool transfer);
   void BecomeLeader();
   bool HasLiveLeader() const;
   bool IsUpToDate(LogPosition last_log) const;
+  bool WritesHardState() const;
+  bool AwaitsElection(NodeId asker) const;
+  void OnVoteDurable();
+  void OnPreVote(const Envelope& envelope);
   void OnRequestVote(const Envelope& envelope);
   void OnRequestVoteReply(const Envelope& envelope);
+  bool Elect(const std::set<NodeId>& voters) const;
+  void CountPreVote(NodeId voter);
   void CountVote(NodeId voter);
   void OnVoteRefused(NodeId voter);
 
@@ -215,6 +242,8 @@ class Core {
   void OnPersisted(WriteNumber write);
   void OnOwnFetched(const Fetched& fetched);
   void OnApplied(const Applied& applied);
+  bool MayApply(const Entry& entry) const;
+  void FreeApplied();
   void HandOutCommitted();
   void HandOut(const EntryRef& entry);
   void EvictLog();
@@ -235,7 +264,7 @@ class Core {
   void OnReadIndexReply(const Envelope& envelope);
   void StartReadRoundIfDue();
   void FinishReadRoundIfConfirmed();
-  void AnswerRead(const ReadQueue::Read& read, bool granted);
+  void AnswerRead(const ReadQueue::Read& read, std::optional<Index> read_index);
   bool CommittedInOwnTerm() const;
 
   // membership.cc
@@ -295,15 +324,17 @@ class Core {
 
   // The highest entry known to be durable on a quorum. Never falls.
   Index commit_index_;
+  Index heard_commit_;
   // See HasCommitted. A peer counts until it is lost.
   std::map<NodeId, LogPosition> committed_;
   // The highest entry that is durable here. Falls only when the log is truncated.
   Index persisted_index_;
-  // The last entry given to the state machine: <= min(commit_index_, persisted_index_).
+  // The last entry given to the state machine: <= commit_index_.
   Index handed_out_;
   // Invariant: <= handed_out_.
   Index last_applied_;
-  // The entries in (last_applied_, handed_out_], by index and size, and the sum of their sizes.
+  // The handed out entries that are not applied or not durable yet, by index and size, and the sum
+  // of their sizes.
   std::deque<std::pair<Index, size_t>> applying_;
   size_t applying_bytes_ = 0;
 
@@ -317,6 +348,9 @@ class Core {
   };
   std::deque<OutstandingWrite> outstanding_writes_;
   WriteNumber last_write_;
+  // The time that the last write took, with its wait for earlier ones.
+  base::Duration last_sync_{};
+  base::Duration round_trip_{};
 
   // Follower: the time at which the election task runs, unless a leader is heard before.
   base::TimePoint leader_due_;
@@ -351,9 +385,14 @@ class Core {
   StateDigest applied_digest_;
   base::TimePoint applied_at_;
 
-  // Candidate: the voters that granted the current kind of vote in this term. A set, so that a
-  // repeated reply counts once.
+  // The voters that have granted this node's pre-vote, and when it began. Empty if it has given
+  // way. Sets, so that a repeated reply counts once.
+  std::set<NodeId> pre_votes_;
+  base::TimePoint pre_vote_began_;
+  // The votes of this term. They outlast the next pre-vote, because a slow disk answers late.
   std::set<NodeId> votes_;
+  // Until then, the candidate that has this node's vote may still win.
+  base::TimePoint vote_counts_until_ = base::TimePoint::min();
   // The voters that refused this vote.
   std::set<NodeId> refusals_;
 

@@ -62,7 +62,7 @@ struct Effects {
 
   std::vector<Envelope> send_after_persist;  // 3. promises: sent only after 2 and all earlier
                                              //    writes are durable
-  std::vector<EntryRef> apply;               // 4. committed and persisted here, in log order
+  std::vector<EntryRef> apply;               // 4. committed, in log order
   std::vector<ReadGrant> reads;              // 5. reads that may be served or must be repeated
   std::vector<RefusedPublish> refused;       // 6. publishes that were refused
   std::vector<Fetch> fetches;                // 7. entries to read from the disk

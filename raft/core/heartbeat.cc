@@ -11,6 +11,7 @@ namespace raft {
 
 void Core::HeartbeatTask() {
   RecordDigestIfIdle();
+  MeasureQuorum(leading_->progress);
   if (now_ >= leading_->quorum_due) CheckQuorum();
   if (is_leader()) TransferTask();
   if (is_leader() && !base::Planted("avoider-keeps-leading")) HandOverIfAvoiding();
@@ -25,7 +26,8 @@ void Core::BroadcastHeartbeat(Audience audience) {
   for (const auto& [peer, progress] : leading_->progress) {
     if (audience == Audience::kVoters && configuration().IsLearner(peer)) continue;
     Send(peer, Heartbeat{commit_index_, leading_->reads.round(), leading_->agreed_digest,
-                         progress.boot, progress.acknowledged, progress.acknowledged_in});
+                         progress.boot, progress.acknowledged, progress.acknowledged_in,
+                         std::max(progress.round_trip, round_trip_)});
   }
 }
 
@@ -38,7 +40,7 @@ void Core::BroadcastHeartbeat(Audience audience) {
 void Core::CheckQuorum() {
   const bool heard = configuration().IsQuorum([this](NodeId node) {
     if (node == options_.self) return true;
-    return leading_->progress.at(node).last_heard > now_ - options_.election_timeout;
+    return leading_->progress.at(node).last_heard > now_ - election_timeout();
   });
   if (heard) {
     leading_->quorum_due = now_ + options_.heartbeat_interval;
@@ -53,7 +55,9 @@ void Core::CheckQuorum() {
 
 void Core::OnHeartbeat(const Envelope& envelope) {
   const auto& heartbeat = std::get<Heartbeat>(envelope.message);
+  AdoptRoundTrip(heartbeat.round_trip);
   HearLeader(envelope);
+  heard_commit_ = std::max(heard_commit_, heartbeat.leader_commit);
   // The leader's commit index applies to this log only up to the index at which the two logs are
   // known to agree (scylladb/scylladb#9965).
   Index proven = matched_index_;
@@ -65,7 +69,8 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   CompareWithAgreed(heartbeat.agreed);
   const StateDigest digest = digests_.empty() ? StateDigest{} : digests_.back();
   Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_,
-                                     options_.avoids_leadership || hard_state_.abstaining});
+                                     options_.avoids_leadership || hard_state_.abstaining,
+                                     envelope.sent_at, SyncTime()});
 }
 
 void Core::OnHeartbeatReply(const Envelope& envelope) {
@@ -74,6 +79,9 @@ void Core::OnHeartbeatReply(const Envelope& envelope) {
   if (heard == nullptr) return;
   Progress& progress = *heard;
   progress.confirmed_round = std::max(progress.confirmed_round, reply.round);
+  const base::Duration trip = RoundTripSince(reply.asked_at);
+  progress.round_trip = std::min(trip, std::exchange(progress.last_round_trip, trip));
+  progress.sync = reply.sync;
   progress.has_state = !reply.needs_snapshot;
   progress.avoids_leadership = reply.avoids_leadership;
   if (base::Planted("any-answer-confirms")) progress.confirmed_round = leading_->reads.round();

@@ -16,7 +16,7 @@ void CheckInvariants(const Core& core) {
   CHECK_LE(core.persisted_index_, last);
   CHECK_LE(core.last_applied_, core.handed_out_);
   CHECK_LE(core.handed_out_, core.commit_index_);
-  CHECK_LE(core.handed_out_, core.persisted_index_);
+  CHECK(core.log_.TermAt(core.handed_out_) <= core.log_.TermAt(core.persisted_index_));
   CHECK_LE(core.log_.last().term, core.current_term());
   CHECK_LE(core.matched_index_, last);
 

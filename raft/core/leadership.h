@@ -47,7 +47,7 @@ struct Leadership {
     bool sent = false;
   };
   std::optional<Transfer> transfer;
-  // A leader that avoids leadership tries no transfer before this time.
+  // The leader begins no transfer by itself before this time, unless its state is lost.
   base::TimePoint hand_over_due = base::TimePoint::min();
 
   // The digests that members have reported, by index, and the newest one on which a quorum agrees.

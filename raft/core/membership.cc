@@ -48,7 +48,7 @@ std::optional<RefusalReason> Core::RefuseConfiguration(const Proposal& proposal)
   for (NodeId voter : next->configuration.voters()) {
     if (!configuration().IsLearner(voter)) continue;
     const Progress& learner = leading_->progress.at(voter);
-    const bool heard = learner.last_heard > now_ - options_.election_timeout;
+    const bool heard = learner.last_heard > now_ - election_timeout();
     const uint64_t last = log_.last().index.value();
     if (!heard || learner.match_index.value() * 10 < last * kReadyTenths) {
       return RefusalReason::kLearnerNotReady;

@@ -56,12 +56,16 @@ struct RequestVote {
   // The leader itself asked the sender to stand for election (thesis 3.10). So the receiver grants
   // the vote even if it hears the leader.
   bool transfer = false;
+  // As the candidate has measured it. The voter waits accordingly.
+  base::Duration round_trip{};
 };
 
 struct RequestVoteReply {
   bool pre_vote = false;
   Term for_term;
   bool granted = false;
+  // Envelope::sent_at of a pre-vote.
+  base::TimePoint asked_at{};
 };
 
 // AppendEntries RPC (paper, figure 2). Without entries it asks whether the logs agree at prev_log,
@@ -99,6 +103,8 @@ struct Heartbeat {
   // receiver's log lacks it, its disk has lost acknowledged data.
   LogPosition acknowledged;
   Boot acknowledged_in;
+  // To the receiver or to a quorum, whichever is longer.
+  base::Duration round_trip{};
 };
 
 struct HeartbeatReply {
@@ -109,6 +115,10 @@ struct HeartbeatReply {
   bool needs_snapshot = false;
   // This member should get leadership only if no other can.
   bool avoids_leadership = false;
+  // Envelope::sent_at of the heartbeat.
+  base::TimePoint asked_at{};
+  // What this member's last write took, or what its present one has taken if that is more.
+  base::Duration sync{};
 };
 
 // Publishes of a follower's clients, for the leader of the envelope's term. No other leader may

@@ -46,7 +46,7 @@ void Core::TruncateFrom(Index first) {
 }
 
 void Core::OnPersisted(WriteNumber write) {
-  EvictLog();
+  last_sync_ = now_ - oldest_write_at().value_or(now_);
   bool own_vote_is_durable = false;
   while (!outstanding_writes_.empty() && outstanding_writes_.front().number <= write) {
     const OutstandingWrite& done = outstanding_writes_.front();
@@ -55,28 +55,43 @@ void Core::OnPersisted(WriteNumber write) {
     outstanding_writes_.pop_front();
   }
   CHECK_LE(persisted_index_, log_.last().index);
-  if (role_ == Role::kCandidate && own_vote_is_durable) CountVote(options_.self);
+  FreeApplied();
+  if (own_vote_is_durable) OnVoteDurable();
   if (is_leader()) AdvanceCommit();
   VoteAgainIfComplete();
   HandOutCommitted();
 }
 
-// Entries are evicted from memory once they are applied. If applying is slow or the state is lost,
-// committed and durable entries are evicted too, but only above twice the limit. They are read from
-// disk again when they are needed.
+// Entries are evicted from memory once they are applied and durable. If applying is slow or the
+// state is lost, committed and durable entries are evicted too, but only above twice the limit.
+// They are read from disk again when they are needed.
 void Core::EvictLog() {
-  log_.Evict(last_applied_, options_.log_cache_bytes_max);
+  log_.Evict(std::min(last_applied_, persisted_index_), options_.log_cache_bytes_max);
   log_.Evict(std::min(commit_index_, persisted_index_), 2 * options_.log_cache_bytes_max);
 }
 
-// Entries are applied only after they are durable on this node. The state machine gets no more
-// entries than `applying_bytes_max`.
+// A committed command is durable on a quorum, so it need not wait for this disk. Other entries do:
+// the server writes files for them, and leases rely on an applied term being durable here.
+bool Core::MayApply(const Entry& entry) const {
+  return entry.index <= persisted_index_ ||
+         (entry.kind == EntryKind::kCommand && log_.TermAt(persisted_index_) == entry.term);
+}
+
+void Core::FreeApplied() {
+  while (!applying_.empty() &&
+         applying_.front().first <= std::min(last_applied_, persisted_index_)) {
+    applying_bytes_ -= applying_.front().second;
+    applying_.pop_front();
+  }
+  EvictLog();
+}
+
+// The state machine gets no more entries than `applying_bytes_max`.
 void Core::HandOutCommitted() {
   bool installing = installing_;
   if (base::Planted("applies-while-installing")) installing = false;
   if (installing || state_lost_) return;
-  const Index through = std::min(commit_index_, persisted_index_);
-  while (handed_out_ < through && applying_bytes_ < options_.applying_bytes_max) {
+  while (handed_out_ < commit_index_ && applying_bytes_ < options_.applying_bytes_max) {
     const Index next = handed_out_ + 1;
     if (!log_.InMemory(next)) {
       // The entry was evicted from memory. That can happen if applying is slow, or if an older
@@ -85,6 +100,7 @@ void Core::HandOutCommitted() {
       fetching_own_ = next;
       return;
     }
+    if (!MayApply(*log_.At(next))) return;
     HandOut(log_.At(next));
   }
 }
@@ -113,14 +129,10 @@ void Core::OnOwnFetched(const Fetched& fetched) {
 void Core::OnApplied(const Applied& applied) {
   CHECK_LE(applied.index, handed_out_);
   last_applied_ = std::max(last_applied_, applied.index);
-  while (!applying_.empty() && applying_.front().first <= applied.index) {
-    applying_bytes_ -= applying_.front().second;
-    applying_.pop_front();
-  }
   applied_digest_ = applied.idle_digest;
   applied_at_ = now_;
   RecordDigest(applied.digest);
-  EvictLog();
+  FreeApplied();
   HandOutCommitted();
 }
 

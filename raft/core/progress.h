@@ -63,6 +63,11 @@ struct Progress {
 
   // The time of the peer's last answer in this term. Used for check-quorum.
   base::TimePoint last_heard = base::TimePoint::min();
+  // The shorter of the last two round trips, so that one late answer changes no timer.
+  base::Duration round_trip{};
+  base::Duration last_round_trip{};
+  // See HeartbeatReply.
+  base::Duration sync{};
   // The highest confirmation round that this peer answered.
   ReadRound confirmed_round;
   // True if the peer has a state. Empty until it has answered a heartbeat.

@@ -53,7 +53,11 @@ void Core::OnReadIndexReply(const Envelope& envelope) {
 void Core::StartReadRoundIfDue() {
   bool may_start = CommittedInOwnTerm();
   if (base::Planted("read-before-own-term")) may_start = true;
-  if (leading_->reads.in_flight() || !leading_->reads.has_waiting() || !may_start) return;
+  // On a long link, a round costs less than the wait for the last one.
+  const auto rounds_max = std::min<size_t>(1 + round_trip_ / std::chrono::milliseconds(2), 64);
+  if (leading_->reads.in_flight().size() >= rounds_max || !leading_->reads.has_waiting() ||
+      !may_start)
+    return;
   leading_->reads.StartRound(commit_index_);
   if (!leading_->progress.empty()) BroadcastHeartbeat(Audience::kVoters);
   FinishReadRoundIfConfirmed();
@@ -61,22 +65,23 @@ void Core::StartReadRoundIfDue() {
 
 // A quorum has answered this round or a later one, so no newer leader existed when the round began.
 void Core::FinishReadRoundIfConfirmed() {
-  if (!leading_->reads.in_flight()) return;
-  bool confirmed = configuration().IsQuorum([this](NodeId node) {
-    return node == options_.self ||
-           leading_->progress.at(node).confirmed_round >= leading_->reads.round();
-  });
-  if (base::Planted("read-not-confirmed")) confirmed = true;
-  if (!confirmed) return;
-  for (const ReadQueue::Read& read : leading_->reads.FinishRound()) AnswerRead(read, true);
+  ReadQueue& reads = leading_->reads;
+  const auto confirms = [&](NodeId node) {
+    return node == options_.self || base::Planted("read-not-confirmed") ||
+           leading_->progress.at(node).confirmed_round >= reads.in_flight().front().number;
+  };
+  while (!reads.in_flight().empty() && configuration().IsQuorum(confirms)) {
+    const ReadQueue::Round round = reads.FinishRound();
+    for (const ReadQueue::Read& read : round.reads) AnswerRead(read, round.read_index);
+  }
   StartReadRoundIfDue();
 }
 
-void Core::AnswerRead(const ReadQueue::Read& read, bool granted) {
+void Core::AnswerRead(const ReadQueue::Read& read, std::optional<Index> read_index) {
   if (read.from == options_.self) {
-    effects_->reads.push_back({read.id, granted, leading_->reads.read_index()});
-  } else if (granted) {
-    Send(read.from, ReadIndexReply{read.id, leading_->reads.read_index()});
+    effects_->reads.push_back({read.id, read_index.has_value(), read_index.value_or(Index{})});
+  } else if (read_index) {
+    Send(read.from, ReadIndexReply{read.id, *read_index});
   }
 }
 

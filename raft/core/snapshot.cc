@@ -24,7 +24,7 @@ void Core::RequestSnapshot(NodeId peer, Progress* progress) {
   progress->snapshot_under_way = true;
   // The snapshot is taken later, so it contains at least this index.
   progress->snapshot_floor = last_applied_;
-  progress->snapshot_due = now_ + options_.election_timeout;
+  progress->snapshot_due = now_ + election_timeout();
   effects_->snapshots.push_back({peer, current_term()});
 }
 
@@ -34,7 +34,7 @@ void Core::OnSnapshotSent(const SnapshotSent& sent) {
   if (found == leading_->progress.end()) return;
   Progress& progress = found->second;
   progress.snapshot_under_way = false;
-  progress.snapshot_due = now_ + options_.election_timeout;
+  progress.snapshot_due = now_ + election_timeout();
   if (!sent.ok) return;
   progress.snapshot_floor = std::max(progress.snapshot_floor, sent.position.index);
   progress.keep_until = log_.last().index;
@@ -115,13 +115,12 @@ void Core::OnSnapshotInstalled(const SnapshotInstalled& installed) {
 // The log is released only up to the index that the flushed state contains. While a peer receives a
 // snapshot or catches up after one, the entries after that snapshot are kept for it.
 void Core::OnStateFlushed(const StateFlushed& flushed) {
-  Index through = std::min(flushed.index, last_applied_);
+  Index through = std::min({flushed.index, last_applied_, persisted_index_});
   for (const auto& [peer, progress] : this->progress()) {
     // Its next snapshot has only the files that are new by then.
     if (flushed.log_is_long && configuration().IsLearner(peer)) continue;
-    const bool catches_up =
-        progress.match_index < progress.keep_until &&
-        progress.last_heard > now_ - kCatchUpPatience * options_.election_timeout;
+    const bool catches_up = progress.match_index < progress.keep_until &&
+                            progress.last_heard > now_ - kCatchUpPatience * election_timeout();
     if (progress.snapshot_under_way || catches_up) {
       through = std::min(through, std::max(progress.snapshot_floor, progress.match_index));
     }

@@ -6,11 +6,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/canary.h"
 #include "glog/logging.h"
 #include "raft/core/core.h"
 
 namespace raft {
 namespace {
+
+// Publishes wait during a transfer, so a pause follows one that has failed.
+constexpr int kPauseTimeouts = 3;
 
 bool IsWillingAndReady(const Progress& peer, Index commit_index) {
   return !peer.avoids_leadership && peer.state == Progress::State::kReplicate &&
@@ -26,7 +30,7 @@ NodeId Core::BestSuccessor(bool heard) const {
   std::pair<bool, Index> best_rank;
   for (const auto& [peer, progress] : leading_->progress) {
     if (!configuration().IsVoter(peer)) continue;
-    if ((progress.last_heard > now_ - options_.election_timeout) != heard) continue;
+    if ((progress.last_heard > now_ - election_timeout()) != heard) continue;
     // A leader without a state needs a successor that is known to have one.
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
     if (!fits) continue;
@@ -39,13 +43,14 @@ NodeId Core::BestSuccessor(bool heard) const {
 }
 
 // Thesis 3.10: the leader refuses new publishes, brings the target up to date, and then asks it to
-// stand for election. If that takes longer than an election timeout, the leader continues.
+// stand for election. If that takes longer than transfer_timeout, the leader continues.
 void Core::OnTransferLeadership(NodeId to) {
   if (!is_leader() || to == options_.self) return;
   if (leading_->transfer && (to == kNobody || to == leading_->transfer->to)) return;
   if (to == kNobody) to = BestSuccessor(true);
   if (to == kNobody || !configuration().IsVoter(to)) return;
-  leading_->transfer = Leadership::Transfer{to, now_ + options_.election_timeout};
+  leading_->transfer = Leadership::Transfer{to};
+  leading_->transfer->deadline = now_ + transfer_timeout();
   Trace("transfers leadership");
   SendTimeoutNowIfCaughtUp();
 }
@@ -65,17 +70,17 @@ void Core::OnTimeoutNow(const Envelope& envelope) {
 
 bool Core::DiskStalls() const {
   const auto asked_at = oldest_write_at();
-  return asked_at && *asked_at + options_.election_timeout <= now_;
+  return asked_at && *asked_at + election_timeout() <= now_;
 }
 
-// True if this disk stalls while another member's disk makes progress. If all disks stall, for
-// example because they share a machine, a transfer would only add an election.
+// True if this disk stalls while a quorum of much faster disks makes progress. Otherwise a transfer
+// would only add an election.
 bool Core::DiskLagsBehindOthers() const {
   if (!DiskStalls()) return false;
   // A disk that has much to write may only be busy, and the successor's would be as busy.
   constexpr size_t kBulkBytes = 1 << 20;
   constexpr int kBulkTimeouts = 5;
-  if (now_ < *oldest_write_at() + kBulkTimeouts * options_.election_timeout) {
+  if (now_ < *oldest_write_at() + kBulkTimeouts * election_timeout()) {
     size_t bytes = 0;
     for (Index index = log_.last().index; index > persisted_index_ && log_.InMemory(index);
          index = index - 1) {
@@ -83,8 +88,16 @@ bool Core::DiskLagsBehindOthers() const {
       if (bytes >= kBulkBytes) return false;
     }
   }
-  const NodeId other = BestSuccessor(true);
-  return other != kNobody && leading_->progress.at(other).match_index > persisted_index_;
+  if (base::Planted("slow-hand-over-to-any-disk")) {
+    const NodeId other = BestSuccessor(true);
+    return other != kNobody && leading_->progress.at(other).match_index > persisted_index_;
+  }
+  return configuration().IsQuorum([this](NodeId node) {
+    if (node == options_.self) return false;
+    const Progress& peer = leading_->progress.at(node);
+    return peer.last_heard > now_ - election_timeout() && peer.match_index > persisted_index_ &&
+           IsMuchSlower(now_ - *oldest_write_at(), peer.sync);
+  });
 }
 
 std::optional<base::TimePoint> Core::oldest_write_at() const {
@@ -96,31 +109,33 @@ std::optional<base::TimePoint> Core::oldest_write_at() const {
 // the next successor (hashicorp/raft#503: a leader whose disk stalled stayed leader because it
 // still sent heartbeats).
 void Core::TransferTask() {
-  const bool unfit = DiskLagsBehindOthers() || state_lost_;
   if (leading_->transfer && now_ >= leading_->transfer->deadline) {
     leading_->transfer.reset();
     Trace("gives up the transfer");
+    leading_->hand_over_due = now_ + kPauseTimeouts * election_timeout();
     // The successor may still win its election. This node steps down so as not to prevent it.
-    if (unfit && BestSuccessor(true) != kNobody) return BecomeFollower(current_term(), kNobody);
+    if (state_lost_ && BestSuccessor(true) != kNobody)
+      return BecomeFollower(current_term(), kNobody);
   }
+  const bool unfit = state_lost_ || (now_ >= leading_->hand_over_due && DiskLagsBehindOthers());
   if (unfit && !leading_->transfer) OnTransferLeadership(kNobody);
 }
 
 // Publishes wait during a transfer. So this tries one only with a successor that was sent all
-// committed entries, and pauses after a failure.
+// committed entries.
 void Core::HandOverIfAvoiding() {
-  constexpr int kPauseTimeouts = 4;
   if (!options_.avoids_leadership || leading_->transfer || now_ < leading_->hand_over_due) return;
   const NodeId successor = BestSuccessor(true);
   if (successor == kNobody || !CommittedInOwnTerm()) return;
   const Progress& progress = leading_->progress.at(successor);
   if (progress.has_state != true || !IsWillingAndReady(progress, commit_index_)) return;
-  leading_->hand_over_due = now_ + kPauseTimeouts * options_.election_timeout;
+  // That member would hand leadership back. Its next write may take twice as long.
+  if (IsMuchSlower(2 * progress.sync, SyncTime() / 4)) return;
   OnTransferLeadership(successor);
 }
 
 // The connection to the leader, or to the candidate that got this node's vote, broke or was
-// refused. Its process has probably ended, so leader due is set to an earlier time. If the hint is
+// refused. Its process has probably ended, so this node stands at once. If the hint is
 // wrong, it costs one pre-vote, which the members that still hear the leader refuse.
 void Core::OnPeerLost(NodeId peer) {
   constexpr int kQuickTries = 8;
@@ -130,7 +145,8 @@ void Core::OnPeerLost(NodeId peer) {
   leader_heard_at_ = base::TimePoint::min();
   lost_leader_ = peer;
   quick_tries_ = kQuickTries;
-  leader_due_ = std::min(leader_due_, now_ + RandomUpTo(options_.heartbeat_interval / 2));
+  vote_counts_until_ = base::TimePoint::min();
+  leader_due_ = now_;
 }
 
 }  // namespace raft

@@ -22,6 +22,8 @@ constexpr base::Duration kExpireInterval = milliseconds(50);
 constexpr base::Duration kTimeoutDelay = milliseconds(5);
 // A slow disk delays the replication of a publish by at most this time.
 constexpr base::Duration kGroupWaitMax = milliseconds(3);
+constexpr base::Duration kReadWaitMin = milliseconds(3);
+
 // An id is the boot number, followed by a counter of this many bits. That is enough for a million
 // ids a second for twelve days.
 constexpr int kCounterBits = 40;
@@ -106,7 +108,8 @@ void Driver::HandOutAnswers() {
 }
 
 base::TimePoint Driver::next_due() const {
-  return std::min({core_.next_due(), expire_due_, propose_due_, notices_.next_due()});
+  return std::min({core_.next_due(), expire_due_, propose_due_, notices_.next_due(),
+                   reads_can_wait() ? ReadsDue() : base::kForever});
 }
 
 void Driver::Take(InboxItem item) {
@@ -196,10 +199,12 @@ void Driver::TakeGrants(Effects* effects) {
   for (const ReadGrant& grant : std::exchange(effects->reads, {})) reads_.OnGrant(grant);
 }
 
-// If the answer takes longer than usual, later reads do not wait for it: it may be lost.
-bool Driver::reads_can_wait() const {
-  return reads_.HasAskedSince(now_ - options_.heartbeat_interval);
+// Later reads wait for an answer only briefly: the link may be long, or the answer lost.
+base::TimePoint Driver::ReadsDue() const {
+  return reads_.unanswered_since() + std::max(kReadWaitMin, core_.round_trip() / 8);
 }
+
+bool Driver::reads_can_wait() const { return now_ < ReadsDue(); }
 
 // Carries out the effects, in the order given in effects.h.
 void Driver::Do(Effects effects) {
@@ -277,13 +282,20 @@ void Driver::Answer(PublishDone done, PublishOutcome::Kind kind) {
   answers_.push_back([done = std::move(done), kind] { done({kind, {}}); });
 }
 
-// Ends the process if the disk has not finished a write for a long time. Such a disk rarely
-// recovers, and until then other members cannot tell that this one does not work. CockroachDB does
-// the same.
-void Driver::EndIfDiskIsDead() const {
-  if (options_.disk_stall_max == base::Duration::zero()) return;
+// Ends the process if the disk has not finished a write for a long time, while the others commit.
+// Such a disk rarely recovers, and its clients are better off elsewhere. Shared storage stops and
+// returns at slightly different moments, so commits near either end of a stall prove nothing.
+void Driver::EndIfDiskIsDead() {
+  const base::Duration limit = options_.disk_stall_max;
   const auto asked_at = core_.oldest_write_at();
-  if (!asked_at || *asked_at + options_.disk_stall_max > now_) return;
+  const bool others_commit =
+      std::exchange(seen_commit_, core_.cluster_commit()) < core_.cluster_commit();
+  if (limit == base::Duration::zero() || !asked_at || now_ < *asked_at + limit / 4) {
+    end_due_ = base::kForever;
+    return;
+  }
+  if (others_commit) end_due_ = std::min(end_due_, now_ + limit / 2);
+  if (now_ < std::max(end_due_, *asked_at + limit)) return;
   const auto waited = std::chrono::duration_cast<std::chrono::seconds>(now_ - *asked_at);
   base::EndProcess("the disk below the data directory has not finished a write for " +
                    std::to_string(waited.count()) + " s: this member stops");
@@ -309,7 +321,7 @@ void Driver::Expire() {
   held_publishes_.erase(expired, held_publishes_.end());
   // Only the election timeout grows with the distance between members. A request that is repeated
   // too early starts a round on the leader, for which the next read must wait.
-  reads_.AskStaleAgain(now_ - options_.election_timeout / 2);
+  reads_.AskStaleAgain(now_ - core_.election_timeout() / 2);
   reads_.TakeExpired(expired_at, core_.leader() != kNobody, &answers_);
 }
 
@@ -346,6 +358,9 @@ void Driver::UpdateStatus() {
   next.state_lost = core_.state_lost();
   next.is_learner = core_.configuration().IsLearner(options_.self);
   next.transferring = core_.transferring();
+  next.round_trip = core_.round_trip();
+  next.election_timeout = core_.election_timeout();
+  next.transfer_timeout = core_.transfer_timeout();
   const bool leader_changed = next.leader != status_.leader || next.term != status_.term;
   const bool changed =
       leader_changed || next.role != status_.role || next.has_later_boot != status_.has_later_boot;

@@ -91,7 +91,8 @@ class Driver {
   void Refuse(const RefusedPublish& refused);
   void FetchFromDisk(const Fetch& fetch);
   void SendSnapshot(const SnapshotRequest& request);
-  void EndIfDiskIsDead() const;
+  void EndIfDiskIsDead();
+  base::TimePoint ReadsDue() const;
   void Answer(PublishDone done, PublishOutcome::Kind kind);
 
   const NodeOptions options_;
@@ -102,6 +103,9 @@ class Driver {
 
   base::TimePoint now_;
   base::TimePoint expire_due_;
+  // For EndIfDiskIsDead.
+  Index seen_commit_;
+  base::TimePoint end_due_ = base::kForever;
   Effects effects_;
   CommitNotices notices_;
   std::vector<AnswerQueue::Answer> answers_;

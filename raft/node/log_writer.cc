@@ -18,6 +18,7 @@ void LogWriter::Write(Effects* effects) {
     }
   }
   ++unfinished_;
+  if (barrier_ != nullptr) barrier_->OnQueued();
   queue_.Push({effects->write, effects->hard_state, effects->restart_log, effects->log_settled,
                std::move(effects->append), std::move(effects->send_after_persist),
                effects->release_log});
@@ -64,6 +65,7 @@ bool LogWriter::RunOnce() {
   if (log_settled) promises_->LogSettled(*log_settled);
   for (const Job& job : jobs) sender_->Send(job.send_after_persist);
   unfinished_ -= jobs.size();
+  if (barrier_ != nullptr) barrier_->OnDurable(jobs.size());
   if (last_write != WriteNumber{}) inbox_->PushReport(Persisted{last_write});
   if (release_log) inbox_->PushReport(LogReleased{log_->Release(*release_log)});
   return true;

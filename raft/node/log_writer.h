@@ -18,6 +18,7 @@
 #include "base/batch_queue.h"
 #include "raft/core/effects.h"
 #include "raft/node/inbox.h"
+#include "raft/node/log_barrier.h"
 #include "raft/node/ports.h"
 #include "raft/node/sender.h"
 
@@ -25,8 +26,9 @@ namespace raft {
 
 class LogWriter {
  public:
-  LogWriter(LogStore* log, PromiseStore* promises, Sender* sender, Inbox* inbox)
-      : log_(log), promises_(promises), sender_(sender), inbox_(inbox) {}
+  LogWriter(LogStore* log, PromiseStore* promises, Sender* sender, Inbox* inbox,
+            LogBarrier* barrier = nullptr)
+      : log_(log), promises_(promises), sender_(sender), inbox_(inbox), barrier_(barrier) {}
 
   // Queues the hard state and entries of *effects, and the messages that must wait for their write.
   void Write(Effects* effects);
@@ -54,6 +56,7 @@ class LogWriter {
   PromiseStore* const promises_;
   Sender* const sender_;
   Inbox* const inbox_;
+  LogBarrier* const barrier_;
   base::BatchQueue<Job> queue_;
   // The jobs that are queued, or whose messages have not been sent yet.
   std::atomic<size_t> unfinished_ = 0;

@@ -44,7 +44,7 @@ class Node::Impl {
         read_threads_(options.read_threads),
         inbox_(options.inbox_publishes_max, options.inbox_bytes_max, [this] { runner_->Wake(); }),
         sender_(ports.transport),
-        log_writer_(ports.log, ports.promises, &sender_, &inbox_),
+        log_writer_(ports.log, ports.promises, &sender_, &inbox_, ports.barrier),
         applier_(options.self, ports.machine, &publishes_, &answers_, &inbox_),
         driver_(options, std::move(start),
                 {&inbox_, &sender_, ports.log, &log_writer_, &applier_, &publishes_, &answers_,

@@ -21,6 +21,7 @@
 #include "base/time.h"
 #include "raft/core/core.h"
 #include "raft/core/types.h"
+#include "raft/node/log_barrier.h"
 #include "raft/node/node_start.h"
 #include "raft/node/ports.h"
 #include "raft/node/role_history.h"
@@ -81,6 +82,10 @@ struct NodeStatus {
   bool state_lost = false;
   bool is_learner = false;
   bool transferring = false;
+  // As measured. See raft/core/core.h.
+  base::Duration round_trip{};
+  base::Duration election_timeout{};
+  base::Duration transfer_timeout{};
 };
 
 // The status, with what only a person who watches the node needs. All from the same moment.
@@ -123,7 +128,8 @@ struct NodeOptions {
   size_t applying_bytes_max = 64 << 20;
   // The threads that run the callbacks of reads.
   int read_threads = 2;
-  // The process ends if the disk does not finish a write for this long. 0: never.
+  // The process ends if the disk does not finish a write for this long, while the others commit. 0:
+  // never.
   base::Duration disk_stall_max = std::chrono::seconds(20);
   uint64_t random_seed = 0;
 
@@ -140,8 +146,9 @@ struct NodePorts {
   SnapshotTransport* snapshots;
   // Provides the raft thread.
   base::TaskRunner* runner;
-  // May be null.
+  // Both may be null.
   NodeObserver* observer = nullptr;
+  LogBarrier* barrier = nullptr;
 };
 
 class Node {

@@ -36,9 +36,9 @@ class ReadTable {
 
   // A request must be made.
   bool has_waiting() const { return !waiting_.empty() || repeats_; }
-  // A request that was made after `since` has no answer yet.
-  bool HasAskedSince(base::TimePoint since) const {
-    return !asked_.empty() && last_asked_at_ > since;
+  // The time of the last request, if that has no answer yet.
+  base::TimePoint unanswered_since() const {
+    return asked_.empty() ? base::TimePoint::min() : last_asked_at_;
   }
 
   // All waiting reads are now requested under `id`.

@@ -8,12 +8,10 @@ namespace raft {
 
 namespace {
 
-// Heartbeats and votes do not wait behind large AppendEntries messages. Otherwise a busy leader
-// would lose its leadership. Messages about the log keep their order, because each AppendEntries
-// builds on the one before it.
+// Only messages with commands wait behind other commands. Otherwise a busy leader would lose its
+// leadership. An empty AppendEntries waits too, because it builds on the one before it.
 bool IsUrgent(const Message& message) {
   return !std::holds_alternative<AppendEntries>(message) &&
-         !std::holds_alternative<AppendEntriesReply>(message) &&
          !std::holds_alternative<PublishForward>(message);
 }
 

@@ -2,6 +2,7 @@
 
 #include "raft/wire/codec.h"
 
+#include <algorithm>
 #include <cstring>
 #include <limits>
 #include <utility>
@@ -36,6 +37,9 @@ void Put(StateDigest digest, wire::StateDigest* out) {
 
 StateDigest Digest(const wire::StateDigest& in) { return {Index(in.index()), in.hash()}; }
 
+// A wrong measurement must not overflow.
+base::Duration Measured(int64_t ns) { return std::clamp(base::Duration(ns), {}, kClockMax); }
+
 struct Encoder {
   wire::Envelope* out;
 
@@ -45,12 +49,14 @@ struct Encoder {
     to->set_for_term(m.for_term.value());
     Put(m.last_log, to->mutable_last_log());
     to->set_transfer(m.transfer);
+    to->set_round_trip_ns(m.round_trip.count());
   }
   void operator()(const RequestVoteReply& m) {
     auto* to = out->mutable_request_vote_reply();
     to->set_pre_vote(m.pre_vote);
     to->set_for_term(m.for_term.value());
     to->set_granted(m.granted);
+    to->set_asked_at_ns(m.asked_at.time_since_epoch().count());
   }
   void operator()(const AppendEntries& m) {
     auto* to = out->mutable_append_entries();
@@ -72,6 +78,7 @@ struct Encoder {
     to->set_heard_boot(m.heard_boot.value());
     Put(m.acknowledged, to->mutable_acknowledged());
     to->set_acknowledged_in(m.acknowledged_in.value());
+    to->set_round_trip_ns(m.round_trip.count());
   }
   void operator()(const HeartbeatReply& m) {
     auto* to = out->mutable_heartbeat_reply();
@@ -79,6 +86,8 @@ struct Encoder {
     Put(m.digest, to->mutable_digest());
     to->set_needs_snapshot(m.needs_snapshot);
     to->set_avoids_leadership(m.avoids_leadership);
+    to->set_asked_at_ns(m.asked_at.time_since_epoch().count());
+    to->set_sync_ns(m.sync.count());
   }
   void operator()(const PublishForward&) { out->mutable_publish_forward(); }
   void operator()(const PublishRefusal& m) {
@@ -227,11 +236,13 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
   switch (in->message_case()) {
     case wire::Envelope::kRequestVote: {
       const auto& m = in->request_vote();
-      return RequestVote{m.pre_vote(), Term(m.for_term()), Position(m.last_log()), m.transfer()};
+      return RequestVote{m.pre_vote(), Term(m.for_term()), Position(m.last_log()), m.transfer(),
+                         Measured(m.round_trip_ns())};
     }
     case wire::Envelope::kRequestVoteReply: {
       const auto& m = in->request_vote_reply();
-      return RequestVoteReply{m.pre_vote(), Term(m.for_term()), m.granted()};
+      return RequestVoteReply{m.pre_vote(), Term(m.for_term()), m.granted(),
+                              base::TimePoint(Measured(m.asked_at_ns()))};
     }
     case wire::Envelope::kAppendEntries:
       return DecodeAppend(in->mutable_append_entries(), Term(in->term()));
@@ -244,12 +255,17 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
       const auto& m = in->heartbeat();
       return Heartbeat{Index(m.leader_commit()),   ReadRound(m.round()),
                        Digest(m.agreed()),         Boot(m.heard_boot()),
-                       Position(m.acknowledged()), Boot(m.acknowledged_in())};
+                       Position(m.acknowledged()), Boot(m.acknowledged_in()),
+                       Measured(m.round_trip_ns())};
     }
     case wire::Envelope::kHeartbeatReply: {
       const auto& m = in->heartbeat_reply();
-      return HeartbeatReply{ReadRound(m.round()), Digest(m.digest()), m.needs_snapshot(),
-                            m.avoids_leadership()};
+      return HeartbeatReply{ReadRound(m.round()),
+                            Digest(m.digest()),
+                            m.needs_snapshot(),
+                            m.avoids_leadership(),
+                            base::TimePoint(Measured(m.asked_at_ns())),
+                            Measured(m.sync_ns())};
     }
     case wire::Envelope::kPublishForward:
       return DecodeForward(in->mutable_publish_forward());

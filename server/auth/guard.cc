@@ -123,7 +123,7 @@ class Guard {
     base::TimePoint deadline = gate_->DeadlineOf(call);
     if (IsEmergency() && callers_->knows_rights()) {
       // Long enough for a member that has just started to hear from a leader.
-      deadline = std::min(deadline, gate_->Now() + 2 * gate_->options().election_timeout);
+      deadline = std::min(deadline, gate_->Now() + 2 * gate_->ElectionTimeout());
     }
     gate_->replica().ReadIndex(deadline,
                                [this, go_on = std::move(go_on)](raft::ReadOutcome outcome) {

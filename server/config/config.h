@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -131,6 +132,7 @@ struct Config {
   bool dry_run = false;
   uint64_t max_learners = 1;
   bool learner_serves = false;
+  bool public_member_list = false;
   bool avoid_leadership = false;
 
   base::Duration heartbeat_interval = std::chrono::milliseconds(50);
@@ -237,6 +239,8 @@ struct Config {
 
   // The timeout of a request without a deadline, as in etcd.
   base::Duration RequestTimeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }
+  // What one other member may have under way to this one.
+  uint64_t PeerWindowBytes() const { return std::min<uint64_t>(queue_bytes / 4, 32 << 20); }
 };
 
 // A member of the first configuration.

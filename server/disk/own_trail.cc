@@ -67,6 +67,7 @@ void OwnTrail::Save() {
   const store::Trail trail = Get();
   if (saved_index_ == trail.index() || storage_.directory->format() < store::kFormatOfAncestry)
     return;
+  storage_.log_barrier.Await();
   const bool is_blank = trail.revision() == store::kEmptyStoreRevision;
   if (!WriteTrailFile(storage_.directory->path(), trail, /*sync=*/file_is_blank_ && !is_blank).ok())
     return;

@@ -9,12 +9,14 @@
 namespace server {
 
 absl::StatusOr<std::unique_ptr<store::Engine>> OpenStateEngine(const Config& config,
-                                                               const std::string& path) {
+                                                               const std::string& path,
+                                                               const raft::LogBarrier* log) {
   store::RocksOptions options;
   options.directory = path;
   options.block_cache_bytes = config.block_cache_bytes;
   options.write_buffers_bytes = config.write_buffer_bytes;
   options.background_jobs = std::max(static_cast<int>(config.rocksdb_threads), 1);
+  if (log != nullptr) options.before_durable = [log] { log->Await(); };
   return store::RocksEngine::Open(options);
 }
 

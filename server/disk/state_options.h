@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "raft/node/log_barrier.h"
 #include "server/config/config.h"
 #include "store/engine/engine.h"
 #include "store/kv_machine.h"
@@ -15,8 +16,8 @@
 namespace server {
 
 // Errors: those of RocksEngine::Open.
-absl::StatusOr<std::unique_ptr<store::Engine>> OpenStateEngine(const Config& config,
-                                                               const std::string& path);
+absl::StatusOr<std::unique_ptr<store::Engine>> OpenStateEngine(
+    const Config& config, const std::string& path, const raft::LogBarrier* log = nullptr);
 
 // Without the ids of the cluster and the member.
 store::KvMachineOptions MachineOptionsOf(const Config& config);

@@ -188,7 +188,7 @@ absl::Status Storage::OpenState() {
   if (must_exist && !Exists(path)) {
     state_damage_ = path + " is missing";
   } else {
-    auto engine = OpenStateEngine(config_, path);
+    auto engine = OpenStateEngine(config_, path, &log_barrier);
     auto opened = engine.ok() ? store::KvMachine::Open(*std::move(engine), machine_options_)
                               : engine.status();
     if (opened.ok()) {
@@ -217,7 +217,7 @@ absl::Status Storage::StartMember() {
   options.renew_state = [this] {
     const std::string path = directory->state(promises->state_number());
     DataDir::RemoveAll(path);
-    return OpenStateEngine(config_, path);
+    return OpenStateEngine(config_, path, &log_barrier);
   };
   ASSIGN_OR_RETURN(store::StartedMember started,
                    store::StartMember(&files, promises.get(), std::move(machine), options));
@@ -274,7 +274,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> Storage::TakeStaged(const std::st
     return absl::InternalError(absl::StrCat(staged, " cannot be renamed to ", path));
   }
   RETURN_IF_ERROR(files.SyncDirectory(directory->path()));
-  auto engine = OpenStateEngine(config_, path);
+  auto engine = OpenStateEngine(config_, path, &log_barrier);
   if (!engine.ok()) DataDir::RemoveAll(path);
   return engine;
 }

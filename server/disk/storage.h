@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "base/file.h"
 #include "proto/start.pb.h"
+#include "raft/node/log_barrier.h"
 #include "raft/node/node_start.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
@@ -39,6 +40,7 @@ bool KnowsRights(const raft::NodeStart& start);
 struct Storage {
   std::unique_ptr<DataDir> directory;
   base::PosixFileSystem files;
+  raft::LogBarrier log_barrier;
   std::unique_ptr<store::Promises> promises;
   std::unique_ptr<store::KvMachine> machine;
   std::unique_ptr<store::RaftLog> log;

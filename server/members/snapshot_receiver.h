@@ -55,6 +55,8 @@ class SnapshotReceiver {
                    AcceptFormat accept, Inspect inspect, Arrived arrived, OldState old_state);
 
   void Register(rpc::Registry* registry);
+  // The memory for pieces that wait for the disk. Requires: Start was not called yet.
+  void set_window_bytes(uint64_t bytes) { window_pieces_ = static_cast<uint32_t>(bytes >> 20U); }
 
   // Starts the thread that runs the handlers.
   void Start();
@@ -93,6 +95,7 @@ class SnapshotReceiver {
   absl::StatusOr<Transfer*> Find(uint64_t number);
   void Abandon();
 
+  uint32_t window_pieces_ = 4;
   const std::string directory_;
   const std::string taken_;
   const CheckSender check_;

@@ -11,7 +11,7 @@ namespace server::nacos {
 void AddServerCheck(const Gate* gate, GrpcRoutes* routes) {
   routes->Add(
       "ServerCheckRequest", "ServerCheckResponse", [gate](const GrpcRoutes::Request& request) {
-        gate->replica().ReadIndex(gate->Now() + 3 * gate->options().election_timeout,
+        gate->replica().ReadIndex(gate->Now() + 3 * gate->ElectionTimeout(),
                                   [request](raft::ReadOutcome outcome) {
                                     if (outcome != raft::ReadOutcome::kReady)
                                       return request->Answer(ErrorStatus(WireError::kNoLeader));

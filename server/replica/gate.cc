@@ -127,11 +127,15 @@ absl::Status Gate::CheckLeaderWanted(const rpc::Call& call, const raft::NodeStat
   return absl::OkStatus();
 }
 
+base::Duration Gate::ElectionTimeout() const {
+  return std::max(options_.election_timeout, replica_->status().election_timeout);
+}
+
 bool Gate::LeaderIsGone() const { return LeaderIsGone(replica_->status()); }
 
 bool Gate::LeaderIsGone(const raft::NodeStatus& status) const {
   return status.leader == raft::kNobody &&
-         status.leader_lost_at + 3 * options_.election_timeout <= clock_->Now() && !IsStandby();
+         status.leader_lost_at + 3 * ElectionTimeout() <= clock_->Now() && !IsStandby();
 }
 
 absl::Status Gate::CheckServed() const {
@@ -255,7 +259,7 @@ void Gate::Send(const rpc::Call& call, const store::Caller& caller,
         // since.
         const raft::NodeStatus status = replica_->status();
         const bool leader_lost = status.leader_lost_at != base::TimePoint::min() &&
-                                 status.leader_lost_at + 2 * options_.election_timeout > began;
+                                 status.leader_lost_at + 2 * ElectionTimeout() > began;
         done(FromPublish(outcome.kind, leader_lost), "");
       });
 }

@@ -93,6 +93,8 @@ class Gate {
   // True if there has been no leader for three election timeouts. An election takes less time, so
   // clients do not notice it.
   bool LeaderIsGone() const;
+  // Grows with the distance between the members.
+  base::Duration ElectionTimeout() const;
 
   // See Callers.
   absl::StatusOr<store::Caller> CallerOf(const rpc::Call& call) const;

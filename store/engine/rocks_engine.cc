@@ -78,8 +78,13 @@ class DamageNote {
 class BackgroundListener final : public rocksdb::EventListener {
  public:
   // Both must outlive the database.
-  BackgroundListener(DamageNote* note, WriteGate* gate) : note_(note), gate_(gate) {}
+  BackgroundListener(DamageNote* note, WriteGate* gate, std::function<void()> before_durable)
+      : note_(note), gate_(gate), before_durable_(std::move(before_durable)) {}
 
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
+    if (before_durable_ && file.reason == rocksdb::TableFileCreationReason::kFlush)
+      before_durable_();
+  }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     note_->Take("RocksDB's background work", *error);
   }
@@ -90,6 +95,7 @@ class BackgroundListener final : public rocksdb::EventListener {
  private:
   DamageNote* const note_;
   WriteGate* const gate_;
+  const std::function<void()> before_durable_;
 };
 
 bool LosesRecords(Family family) {
@@ -166,7 +172,8 @@ class RocksEngine::Database {
     // RocksDB requires the default family. It stays empty.
     descriptors.emplace_back(rocksdb::kDefaultColumnFamilyName, PortableFamilyOptions());
     rocksdb::DBOptions options = DatabaseOptions(options_);
-    options.listeners = {std::make_shared<BackgroundListener>(&note_, &gate_)};
+    options.listeners = {
+        std::make_shared<BackgroundListener>(&note_, &gate_, options_.before_durable)};
     rocksdb::DB* db = nullptr;
     const rocksdb::Status status =
         rocksdb::DB::Open(options, options_.directory, descriptors, &all_handles_, &db);

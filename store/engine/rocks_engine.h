@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -45,6 +46,8 @@ struct RocksOptions {
   size_t blob_bytes_min = 0;
   // RocksDB's own threads for flushes and compactions.
   int background_jobs = 2;
+  // Called after a flush has written its file, and before that file counts. May block, or be empty.
+  std::function<void()> before_durable;
 };
 
 class RocksEngine final : public Engine {

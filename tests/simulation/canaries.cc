@@ -27,6 +27,10 @@ constexpr Canary kCanaries[] = {
     {"votes-for-everybody", "A4", "a member votes for several candidates in one term"},
     {"pre-votes-kept", "A4", "a candidate counts its pre-votes as votes"},
     {"log-up-to-date-dropped", "A5", "a member votes for a candidate whose log is behind its own"},
+    {"slow-hand-over-to-any-disk", "A9", "a leader hands over to a disk that is no faster"},
+    {"slow-votes-time-out", "A9", "an election ends before slow disks have written its votes"},
+    {"slow-timers-fixed", "A9", "the election timeout does not follow the round trip"},
+    {"state-flushed-before-log", "C6", "the state becomes durable with entries that the log lacks"},
     {"one-voter-not-asked", "A13", "the leader assumes that some voters have all entries"},
     {"commit-older-term-by-counting", "B1",
      "a leader commits an entry of an older term by counting copies"},
@@ -114,7 +118,8 @@ constexpr const char* kQuick[] = {
     "meta-not-synced",         "ack-before-fsync",     "one-voter-not-asked",
     "read-before-applied",     "forward-taken-twice",  "idle-digests-not-compared",
     "late-read-index-dropped", "lease-ages-in-outage", "lease-gets-no-grace",
-    "lease-renewed-by-outage", "lease-graces-add-up"};
+    "lease-renewed-by-outage", "lease-graces-add-up",  "slow-hand-over-to-any-disk",
+    "slow-votes-time-out",     "slow-timers-fixed"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;
@@ -133,6 +138,7 @@ Found Find(const Canary& canary, const RunnerOptions& options) {
   some.seeds = kStep;
   some.verbose = false;
   some.leases = std::string(canary.name).starts_with("lease-");
+  some.slow = std::string(canary.name).starts_with("slow-");
   const uint64_t end = options.first_seed + options.seeds;
   while (some.first_seed < end && found.failure.seed == 0) {
     found.failure = RunSeeds(some, &totals);

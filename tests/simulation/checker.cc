@@ -248,7 +248,8 @@ void Checker::OnMessage(const raft::Envelope& envelope, const raft::Core& core) 
 
 void Checker::OnApply(NodeId node, const raft::Entry& entry, uint64_t operation,
                       const DurableLog& disk) {
-  if (!disk.Holds(entry.position())) {
+  // A command only needs to be committed, which is checked below.
+  if (entry.kind != raft::EntryKind::kCommand && !disk.Holds(entry.position())) {
     Fail(Text("applied is durable: n", node, " applies ", entry.position(),
               ", which is not on its own disk"));
   }

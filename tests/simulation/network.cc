@@ -15,6 +15,13 @@ void Network::Send(size_t from, size_t to, Packet sent) {
   base::Random* random = world_->random();
   auto packet = std::make_shared<const Packet>(std::move(sent));
   const size_t place = Place({from, to});
+  if (const auto shaped = shapes_.find({from, to}); shaped != shapes_.end()) {
+    auto& [latency, rate, free_at] = shaped->second;
+    free_at = std::max(free_at, world_->now()) +
+              microseconds(std::ssize(packet->bytes) * 1'000'000 / rate);
+    return After(latency + (packet->urgent ? base::Duration() : free_at - world_->now()), to,
+                 packet);
+  }
   if (settings_.replay > 0) {
     Remember(to, packet);
     if (random->Chance(settings_.replay)) {
@@ -75,6 +82,7 @@ void Network::Heal() {
   MendCuts();
   settings_ = {.latency = settings_.latency};
   recent_.clear();
+  shapes_.clear();
 }
 
 }  // namespace simulation

@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -37,6 +38,7 @@ struct Packet {
   // The data directory of the sender.
   uint64_t from_uuid = 0;
   std::string bytes;
+  bool urgent = false;
 };
 
 class Network {
@@ -62,6 +64,11 @@ class Network {
   // Delays everything on these links by `by`.
   void Slow(const std::vector<Link>& links, base::Duration by, base::Duration length);
 
+  // From now on until Heal, the link has two connections that keep their order and lose nothing.
+  // Only data waits for the rate.
+  void Shape(const Link& link, base::Duration latency, int64_t bytes_per_second) {
+    shapes_[link] = {latency, bytes_per_second};
+  }
   bool IsCut(size_t from, size_t to) const { return cuts_[Place({from, to})] > 0; }
 
   // From now on the network has no faults.
@@ -74,6 +81,12 @@ class Network {
     size_t to;
     std::shared_ptr<const Packet> packet;
   };
+  struct Shaped {
+    base::Duration latency;
+    int64_t bytes_per_second;
+    base::TimePoint free_at;
+  };
+
   size_t Place(const Link& link) const { return link.first * (hosts_ + 1) + link.second; }
   void After(base::Duration delay, size_t to, std::shared_ptr<const Packet> packet);
   void Remember(size_t to, const std::shared_ptr<const Packet>& packet);
@@ -89,6 +102,7 @@ class Network {
   // Counts calls of MendCuts, so that the end of an older cut changes nothing.
   uint64_t generation_ = 0;
   std::deque<Sent> recent_;
+  std::map<Link, Shaped> shapes_;
 };
 
 }  // namespace simulation

@@ -128,6 +128,7 @@ Failure RunSeeds(const RunnerOptions& options, Totals* totals) {
         run.length = options.length;
         run.elections = options.elections;
         run.leases = options.leases;
+        run.slow = options.slow;
         const Report report = ReportOf(run);
         PCHECK(write(reports, &report, sizeof report) == sizeof report);
         if (report.violation[0] != '\0') return;

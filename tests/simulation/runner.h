@@ -36,6 +36,7 @@ struct RunnerOptions {
   base::Duration length = std::chrono::seconds(60);
   bool elections = false;
   bool leases = false;
+  bool slow = false;
   // Also prints the output of the product's own checks to standard error.
   bool verbose = true;
 };

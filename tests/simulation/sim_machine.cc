@@ -93,7 +93,7 @@ absl::StatusOr<raft::InstalledState> SimMachine::Install(uint64_t staged) {
 
 std::optional<raft::Index> SimMachine::DoBackgroundWork(base::TimePoint now) {
   station_.Turn(now);
-  if (lost()) return std::nullopt;
+  if (lost() || (!MayFlush() && !base::Planted("state-flushed-before-log"))) return std::nullopt;
   if (random_->Chance(0.1)) {
     const absl::StatusOr<bool> more = machine_->CompactStep(random_->Between(1, 100));
     if (!more.ok() && !lost()) {

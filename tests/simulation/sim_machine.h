@@ -63,6 +63,8 @@ class SimMachine final : public raft::StateMachine {
   void set_on_configuration(std::function<void(const store::Membership&)> on_configuration) {
     on_configuration_ = std::move(on_configuration);
   }
+  // See raft::LogBarrier.
+  bool MayFlush() const { return disk_->Holds(applied()); }
   void set_flush_chance(double chance) { flush_chance_ = chance; }
 
   // The members and removed ids, as applied.

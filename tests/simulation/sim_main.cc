@@ -29,6 +29,7 @@ DEFINE_bool(twice, false, "run each seed twice, in two processes, and compare th
 DEFINE_string(only, "", "with --seed: run only the faults with these numbers, like 3,17");
 DEFINE_bool(elections, false, "only kill leaders, and check how soon there is a new one");
 DEFINE_bool(leases, false, "only cause outages, and check when leases end");
+DEFINE_bool(slow, false, "keep disks and links slow, and check that writes go on");
 DEFINE_bool(shrink, false, "with --seed: find a small set of faults that still fails");
 DEFINE_string(history, "", "with --seed: write the clients' history to this file");
 DEFINE_string(canary, "", "plant this bug, or 'all' in turn; exit code 0: the bugs were found");
@@ -43,6 +44,7 @@ RunOptions OptionsOf(uint64_t seed) {
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
   options.leases = FLAGS_leases;
+  options.slow = FLAGS_slow;
   if (FLAGS_only.empty()) return options;
   const std::vector<Fault> all = FaultsOf(options);
   std::vector<Fault> some;
@@ -63,6 +65,7 @@ RunnerOptions Seeds() {
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
   options.leases = FLAGS_leases;
+  options.slow = FLAGS_slow;
   return options;
 }
 

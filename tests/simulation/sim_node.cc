@@ -72,14 +72,14 @@ class SimNode::ObservedPromises final : public raft::PromiseStore {
 class SimNode::NetworkPort final : public raft::Transport {
  public:
   explicit NetworkPort(SimNode* node) : node_(node) {}
-  void Send(raft::NodeId to, std::string bytes, bool) override {
+  void Send(raft::NodeId to, std::string bytes, bool urgent) override {
     if (auto envelope = raft::DecodeEnvelope(bytes); envelope.ok()) {
       node_->around_.checker->OnSend(*envelope, node_->durable_);
       node_->around_.checker->OnMessage(*envelope, node_->running_->driver->core());
     } else {
       node_->around_.checker->Fail("a member sends a message that cannot be decoded");
     }
-    node_->around_.send(node_, to, {node_->id_.value(), node_->uuid_, std::move(bytes)});
+    node_->around_.send(node_, to, {node_->id_.value(), node_->uuid_, std::move(bytes), urgent});
   }
 
  private:
@@ -431,6 +431,8 @@ bool SimNode::ExportState(raft::LogPosition* position, std::string* bytes) {
     machine->DeclareLost(absl::DataLossError("it differs from the other members"));
     return false;
   }
+  // The server waits for its log here (raft::LogBarrier). The leader asks again.
+  if (!running_->machine->MayFlush()) return false;
   machine->Flush();
   const auto flushed = machine->persisted_applied();
   if (!flushed.ok()) return false;
@@ -521,6 +523,9 @@ void SimNode::PlanLog() {
   const bool ends = running_->write_under_way;
   base::Duration delay = ends ? world_->RandomDelay(settings_.sync_min, settings_.sync_max)
                               : TurnDelay(microseconds(5), microseconds(200));
+  if (ends && !healed_ && settings_.slow_sync > base::Duration::zero())
+    delay =
+        running_->syncs * world_->RandomDelay(settings_.slow_sync * 9 / 10, settings_.slow_sync);
   if (!healed_ && random->Chance(settings_.stall_chance)) {
     delay = world_->RandomDelay(milliseconds(100), milliseconds(2500));
   }
@@ -563,7 +568,12 @@ void SimNode::RaftTurn() {
 }
 
 void SimNode::LogTurn() {
+  const raft::HardState promised = durable_.hard_state;
+  const raft::Index last = durable_.last_index();
   if (running_->write_under_way || !running_->log_writer->RunOnce()) return;
+  // The promises have two copies.
+  running_->syncs =
+      (promised != durable_.hard_state ? 2 : 0) + (last != durable_.last_index() ? 1 : 0);
   running_->write_under_way = true;
   PlanLog();
 }

@@ -58,6 +58,8 @@ class SimNode {
     // The duration of a sync.
     base::Duration sync_min = std::chrono::microseconds(100);
     base::Duration sync_max = std::chrono::milliseconds(3);
+    // If not 0, each sync takes about this long until Heal.
+    base::Duration slow_sync{};
     // The chance that a disk write takes long, up to 2.5 s.
     double stall_chance = 0.0005;
     // The chance that a thread has to wait for the CPU.
@@ -176,6 +178,7 @@ class SimNode {
     std::unique_ptr<raft::Sender> held_sender;
     std::unique_ptr<raft::Inbox> held_reports;
     bool write_under_way = false;
+    int syncs = 0;
     raft::PublishTable publishes;
     raft::AnswerQueue answers;
     raft::AnswerQueue reads;

@@ -11,6 +11,7 @@
 #include "tests/simulation/administrator.h"
 #include "tests/simulation/checker.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/conditions.h"
 #include "tests/simulation/fault_injector.h"
 #include "tests/simulation/history_checker.h"
 #include "tests/simulation/network.h"
@@ -135,6 +136,7 @@ class Simulation {
   SimNode* FindNode(raft::NodeId id) const;
   void TellRemoved(SimNode* by, raft::NodeId removed);
   void RunUntil(base::TimePoint time);
+  void RunSlowly();
   void Heal();
   void ProbeUntilServed();
   SimNode* OnlyLeader();
@@ -144,6 +146,8 @@ class Simulation {
   bool Failed() const { return !checker_.violation().empty(); }
 
   const RunOptions options_;
+  // Used only with RunOptions::slow.
+  const Conditions conditions_ = Conditions::Draw(options_.seed);
   size_t members_ = 0;
   World world_;
   Timeline timeline_;
@@ -161,6 +165,7 @@ class Simulation {
   std::unique_ptr<Administrator> administrator_;
   // Null without RunOptions::leases.
   std::unique_ptr<SimLeases> leases_;
+  std::unique_ptr<ProgressChecker> progress_;
   bool served_after_healing_ = false;
 };
 
@@ -170,14 +175,15 @@ Simulation::Simulation(const RunOptions& options)
       timeline_(&world_, options.timeline),
       watchers_(options.seed, &checker_) {
   begin_ = world_.now();
-  end_ = begin_ + options.length;
-  members_ = MembersOf(options.seed);
-  const size_t hosts = HostsOf(options.seed);
+  end_ = begin_ + (options.slow ? conditions_.RunLength() + kHealing : options.length);
+  members_ = options.slow ? conditions_.hosts.size() : MembersOf(options.seed);
+  const size_t hosts = options.slow ? members_ : HostsOf(options.seed);
   base::Random* random = world_.random();
   NetworkSettings links = DrawNetwork(random);
   if (HasSlowLinks(options.seed)) links.latency = kSlowLatency;
   network_ = std::make_unique<Network>(
-      &world_, &timeline_, hosts, options.elections || options.leases ? NetworkSettings() : links,
+      &world_, &timeline_, hosts,
+      options.elections || options.leases || options.slow ? NetworkSettings() : links,
       [this](size_t to, const Packet& packet, bool flipped) {
         nodes_[to - 1]->Receive(packet, flipped);
       });
@@ -190,8 +196,10 @@ Simulation::Simulation(const RunOptions& options)
   operator_ = std::make_unique<Operator>(DrawOperator(random), &world_, &nodes_);
   faults_ = std::make_unique<FaultInjector>(&world_, &timeline_, network_.get(), operator_.get(),
                                             &nodes_);
-  clients_ = std::make_unique<Clients>(DrawClients(random), &world_, &checker_, &nodes_);
-  if (options.seed % 2 == 0) {
+  ClientSettings clients = DrawClients(random);
+  if (options.slow) clients = {.pause_max = 4 * conditions_.Step()};
+  clients_ = std::make_unique<Clients>(clients, &world_, &checker_, &nodes_);
+  if (options.seed % 2 == 0 && !options.slow) {
     administrator_ = std::make_unique<Administrator>(&world_, clients_.get());
   }
 }
@@ -199,7 +207,10 @@ Simulation::Simulation(const RunOptions& options)
 void Simulation::BuildNodes(size_t members, size_t hosts) {
   base::Random* random = world_.random();
   SimNode::Settings common = DrawNode(random, members);
-  if (options_.elections || options_.leases) common.stall_chance = 0;
+  // The defaults of the server.
+  if (options_.slow)
+    common = {common.founders, common.bootstrap_command, milliseconds(50), milliseconds(400)};
+  if (options_.elections || options_.leases || options_.slow) common.stall_chance = 0;
   if (HasSlowLinks(options_.seed)) {
     // With one entry for each round trip, no member could catch up before the run ends.
     common.append_bytes_max = SimNode::Settings().append_bytes_max;
@@ -209,10 +220,11 @@ void Simulation::BuildNodes(size_t members, size_t hosts) {
   // Clocks are up to 10 % slow or fast.
   if (clocks_drift) checker_.set_clock_drift(0.25);
   // If reserves differ, one leader sends a snapshot where another one still has the log entries.
-  const bool reserves_differ = random->Chance(0.3);
+  const bool reserves_differ = random->Chance(0.3) && !options_.slow;
   for (size_t host = 1; host <= hosts; ++host) {
     SimNode::Settings settings = common;
     settings.avoids_leadership = AvoidsLeadership(options_.seed, host);
+    if (options_.slow) settings.slow_sync = conditions_.hosts[host - 1].sync;
     if (clocks_drift) settings.drift = (static_cast<double>(random->Below(201)) - 100) / 1000;
     // The cache of a member must not change its answers.
     settings.index.cache_bytes = random->Chance(0.5) ? 0 : 64 << 10;
@@ -268,6 +280,20 @@ void Simulation::RunUntil(base::TimePoint time) {
   while (world_.now() < time && !Failed()) {
     world_.RunUntil(std::min(time, world_.now() + milliseconds(100)));
   }
+}
+
+void Simulation::RunSlowly() {
+  timeline_.Tell(conditions_.Describe());
+  for (size_t from = 1; from <= members_; ++from) {
+    for (size_t to = 1; to <= members_; ++to) {
+      const Conditions::Host& a = conditions_.hosts[from - 1];
+      const Conditions::Host& b = conditions_.hosts[to - 1];
+      network_->Shape({from, to}, std::max(a.round_trip, b.round_trip) / 2,
+                      std::min(a.bytes_per_second, b.bytes_per_second));
+    }
+  }
+  progress_ = std::make_unique<ProgressChecker>(&conditions_, &world_, &checker_, &nodes_);
+  progress_->Turn();
 }
 
 void Simulation::Heal() {
@@ -351,7 +377,9 @@ RunResult Simulation::Run() {
   for (size_t host = 1; host <= members_; ++host) {
     nodes_[host - 1]->Found(raft::NodeId(host));
   }
-  for (size_t i = 1; i <= LearnersOf(options_.seed); ++i) operator_->AddLearner(members_ + i);
+  if (options_.slow) RunSlowly();
+  for (size_t i = 1; i <= LearnersOf(options_.seed) && !options_.slow; ++i)
+    operator_->AddLearner(members_ + i);
   operator_->Start();
   faults_->Plan(options_.faults ? *options_.faults : FaultsOf(options_));
   clients_->Start();
@@ -396,6 +424,7 @@ RunResult Simulation::Run() {
 
 std::vector<Fault> FaultsOf(const RunOptions& options) {
   const base::Duration end = options.length - kHealing;
+  if (options.slow) return {};
   if (options.leases) return DrawOutages(options.seed, end);
   if (options.elections) {
     // Smaller clusters have no quorum without their leader.

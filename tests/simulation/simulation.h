@@ -26,6 +26,8 @@ struct RunOptions {
   bool elections = false;
   // Clients hold leases, and the only faults are those of DrawOutages.
   bool leases = false;
+  // Disks and links stay slow (conditions.h), and decide the length of the run.
+  bool slow = false;
   base::Duration length = std::chrono::seconds(60);
   // Replaces the faults that the seed draws.
   std::optional<std::vector<Fault>> faults;

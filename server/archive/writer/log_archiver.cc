@@ -51,6 +51,7 @@ absl::Status LogArchiver::CheckOwner() const { return CheckOwnership(head(), Gat
 
 std::optional<uint32_t> LogArchiver::OwnCrc(raft::Index index) const {
   if (own_entry_.first == index) return own_entry_.second;
+  source_.await_log();
   const auto own = source_.log->Read(index, 0);
   if (!own.ok()) return std::nullopt;
   // Right after a snapshot, the log can still have entries that were never committed.
@@ -297,6 +298,7 @@ absl::StatusOr<std::vector<raft::EntryRef>> LogArchiver::ReadEntries(const Point
   const raft::Index last(applied.index());
   raft::Index next(head().end().index() + 1);
   if (next > last) return entries;
+  source_.await_log();
   // Right after a snapshot, the log can still have entries that were never committed.
   ASSIGN_OR_RETURN(const auto newest, source_.log->Read(last, 0));
   if (newest.front()->term.value() != applied.term())

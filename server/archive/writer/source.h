@@ -36,6 +36,8 @@ struct Source {
   std::vector<std::string> own_urls;
   store::KvMachine* machine = nullptr;
   raft::LogStore* log = nullptr;
+  // See raft::LogBarrier.
+  std::function<void()> await_log = [] {};
   std::function<raft::NodeStatus()> status;
   const base::Clock* clock = nullptr;
   std::function<int64_t()> calendar_ms;

@@ -40,13 +40,13 @@ TEST_F(ReadTableTest, AReadIsServedWhenItsIndexIsApplied) {
 }
 
 TEST_F(ReadTableTest, KnowsIfARequestIsPending) {
-  EXPECT_FALSE(reads_.HasAskedSince(Seconds(0)));
+  EXPECT_LE(reads_.unanswered_since(), Seconds(0));
   Add();
   reads_.Asked(ReadId(1), Seconds(5));
-  EXPECT_TRUE(reads_.HasAskedSince(Seconds(4)));
-  EXPECT_FALSE(reads_.HasAskedSince(Seconds(5)));
+  EXPECT_GT(reads_.unanswered_since(), Seconds(4));
+  EXPECT_LE(reads_.unanswered_since(), Seconds(5));
   reads_.OnGrant({ReadId(1), true, Index(7)});
-  EXPECT_FALSE(reads_.HasAskedSince(Seconds(4)));
+  EXPECT_LE(reads_.unanswered_since(), Seconds(4));
 }
 
 TEST_F(ReadTableTest, ARefusedReadIsRequestedAgain) {

@@ -26,7 +26,7 @@ TEST(SenderTest, HeartbeatsAndVotesAreSentBeforeEntries) {
   }
   Sender(&transport).Send(envelopes);
   EXPECT_EQ(transport.urgent_,
-            (std::vector<bool>{false, false, false, true, true, true, true, true}));
+            (std::vector<bool>{false, false, true, true, true, true, true, true}));
 }
 
 }  // namespace

@@ -39,6 +39,19 @@ void Put(Engine* engine, Family family, std::string_view key, std::string_view v
   engine->Write({&operation, 1});
 }
 
+TEST(RocksEngineTest, AFlushCountsOnlyAfterItsCallback) {
+  const std::string directory = Directory("flushed");
+  std::string crashed;
+  const auto crash = [&] { std::filesystem::copy(directory, crashed = Directory("crashed")); };
+  const auto engine = RocksEngine::Open({.directory = directory, .before_durable = crash}).value();
+  Put(engine.get(), Family::kDatum, "a", "1");
+  engine->Flush();
+  ASSERT_FALSE(crashed.empty());
+  EXPECT_EQ(ValueOf(*Open(crashed).value(), Family::kDatum, "a"), "(none)");
+  crash();
+  EXPECT_EQ(ValueOf(*Open(crashed).value(), Family::kDatum, "a"), "1");
+}
+
 TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
   const std::unique_ptr<Engine> engine = Open(Directory("deletes")).value();
   for (const bool is_delete : {false, true}) {
