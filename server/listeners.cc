@@ -56,6 +56,8 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
       AddressesOf(config.listen_peer_urls, tls.for_peers, router.HandlerOf(Port::kPeer));
   options.receive_bytes_max = kPeerMessageBytesMax;
   options.concurrent_streams_max = kPeerStreamsMax;
+  // Credit returns only after half of a window.
+  options.window_bytes = static_cast<uint32_t>(2 * config.PeerWindowBytes());
   options.memory_bytes_max = config.rpc_memory_bytes;
   // The limit for clients is lower, so they cannot use up all connections.
   options.descriptors_percent = 75;

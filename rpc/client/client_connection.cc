@@ -13,7 +13,7 @@
 namespace rpc {
 namespace {
 
-// States of the store are sent between members, so the windows are large.
+// For answers. The window for requests is that of the server.
 constexpr uint32_t kWindowBytes = 4 << 20;
 
 Http2Connection::Options OptionsOf(const ClientConnection::Keepalive& keepalive) {

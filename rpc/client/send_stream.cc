@@ -16,8 +16,6 @@
 namespace rpc {
 namespace {
 
-// The maximum number of queued urgent messages. They are small.
-constexpr size_t kUrgentMax = 10'000;
 constexpr base::Duration kConnectTimeout = std::chrono::seconds(1);
 
 }  // namespace
@@ -41,16 +39,15 @@ class SendStream::Impl final : public Http2Stream,
     TryNextAddress();
   }
 
-  bool Send(std::string bytes, bool urgent) {
+  bool Send(std::string bytes) {
     {
       std::lock_guard lock(mutex_);
       const size_t largest = std::max(queued_bytes_ == 0 ? 0 : largest_bytes_, bytes.size());
-      const bool full = urgent ? urgent_.size() >= kUrgentMax
-                               : queued_bytes_ + bytes.size() > options_.queue_bytes_max + largest;
+      const bool full = queued_bytes_ + bytes.size() > options_.queue_bytes_max + largest;
       if (!connected_ || full) return false;
       largest_bytes_ = largest;
       queued_bytes_ += bytes.size();
-      (urgent ? urgent_ : queue_).push_back(std::move(bytes));
+      queue_.push_back(std::move(bytes));
       if (std::exchange(arriving_, true)) return true;
     }
     // Stop waits until this arrival has been handled.
@@ -151,7 +148,6 @@ class SendStream::Impl final : public Http2Stream,
     {
       std::lock_guard lock(mutex_);
       connected_ = false;
-      urgent_.clear();
       queue_.clear();
       queued_bytes_ = 0;
     }
@@ -173,15 +169,13 @@ class SendStream::Impl final : public Http2Stream,
     size_t size = 0;
     {
       std::lock_guard lock(mutex_);
-      for (std::deque<std::string>* queue : {&urgent_, &queue_}) {
-        while (!queue->empty() &&
-               (size == 0 || size + queue->front().size() <= options_.message_bytes_max)) {
-          size += queue->front().size() + kFrameHeaderBytes;
-          queued_bytes_ -= queue->front().size();
-          pieces.push_back(FrameHeader(queue->front().size()));
-          pieces.push_back(std::move(queue->front()));
-          queue->pop_front();
-        }
+      while (!queue_.empty() &&
+             (size == 0 || size + queue_.front().size() <= options_.message_bytes_max)) {
+        size += queue_.front().size() + kFrameHeaderBytes;
+        queued_bytes_ -= queue_.front().size();
+        pieces.push_back(FrameHeader(queue_.front().size()));
+        pieces.push_back(std::move(queue_.front()));
+        queue_.pop_front();
       }
     }
     if (!pieces.empty()) sending_.Add(Answer(std::move(pieces), nullptr));
@@ -204,17 +198,16 @@ class SendStream::Impl final : public Http2Stream,
   ClientConnection* connection_ = nullptr;
   int32_t id_ = -1;
   ResponseStatus status_;
-  // At most one message, so that urgent strings do not wait long.
+  // At most one message, so that the limit of the queue holds.
   MessageQueue sending_;
 
   mutable std::mutex mutex_;
   // The fields below are guarded by mutex_.
   bool connected_ = false;
   bool arriving_ = false;
-  std::deque<std::string> urgent_;
   std::deque<std::string> queue_;
   size_t queued_bytes_ = 0;
-  // The largest string since the queues were empty.
+  // The largest string since the queue was empty.
   size_t largest_bytes_ = 0;
 };
 
@@ -225,9 +218,7 @@ SendStream::SendStream(Dialer* dialer, SendStreamOptions options, OnChange on_ch
 
 SendStream::~SendStream() { impl_->Stop(); }
 
-bool SendStream::Send(std::string bytes, bool urgent) {
-  return impl_->Send(std::move(bytes), urgent);
-}
+bool SendStream::Send(std::string bytes) { return impl_->Send(std::move(bytes)); }
 
 bool SendStream::connected() const { return impl_->connected(); }
 

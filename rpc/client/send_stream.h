@@ -59,8 +59,7 @@ class SendStream {
   SendStream& operator=(const SendStream&) = delete;
 
   // Queues the string. Returns false if it was dropped instead. A queued string may still be lost.
-  // Urgent strings are sent first. All others are sent in order.
-  bool Send(std::string bytes, bool urgent = false);
+  bool Send(std::string bytes);
 
   bool connected() const;
 

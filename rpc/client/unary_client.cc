@@ -28,6 +28,7 @@ class PendingCall final : public Http2Stream {
     std::string message;
     base::TimePoint deadline;
     UnaryClient::Done done;
+    std::function<void()> sent;
   };
 
   // `ended` is called once, after `done`, and destroys the call.
@@ -53,6 +54,7 @@ class PendingCall final : public Http2Stream {
   void End(absl::StatusOr<std::string> result) {
     if (std::exchange(has_ended_, true)) return;
     deadline_.Clear();
+    NoteSent();
     request_.done(std::move(result));
     // The stream still refers to this object until it has closed.
     if (connection_ != nullptr) return connection_->Cancel(id_);
@@ -60,6 +62,10 @@ class PendingCall final : public Http2Stream {
   }
 
  private:
+  void NoteSent() {
+    if (request_.sent) std::exchange(request_.sent, nullptr)();
+  }
+
   void OnHeader(std::string_view name, std::string_view value) override {
     status_.Add(name, value);
   }
@@ -83,7 +89,9 @@ class PendingCall final : public Http2Stream {
     const size_t bytes = queue_.Promise(bytes_max);
     return {bytes, bytes == queue_.bytes()};
   }
-  void TakeBody(size_t, std::string* out) override { queue_.Take(out); }
+  void TakeBody(size_t, std::string* out) override {
+    if (queue_.Take(out) > 0) NoteSent();
+  }
   std::vector<Http2Field> Trailers() override { return {}; }
 
   Request request_;
@@ -109,6 +117,7 @@ class UnaryClient::Impl : public std::enable_shared_from_this<UnaryClient::Impl>
   Loop& loop() { return dialer_.loop(); }
 
   void Call(PendingCall::Request request) {
+    if (cancelled_ && request.sent) request.sent();
     if (cancelled_) return request.done(absl::CancelledError("this member stops"));
     auto call = std::make_unique<PendingCall>(&loop(), std::move(request),
                                               [this](PendingCall* ended) { Remove(ended); });
@@ -119,12 +128,16 @@ class UnaryClient::Impl : public std::enable_shared_from_this<UnaryClient::Impl>
     Connect();
   }
 
-  void Cancel() {
-    cancelled_ = true;
+  void EndCalls(const absl::Status& why) {
     // The calls are copied first, because ending a call changes calls_.
     std::vector<PendingCall*> calls;
     for (const auto& [call, owner] : calls_) calls.push_back(call);
-    for (PendingCall* call : calls) call->End(absl::CancelledError("this member stops"));
+    for (PendingCall* call : calls) call->End(why);
+  }
+
+  void Cancel() {
+    cancelled_ = true;
+    EndCalls(absl::CancelledError("this member stops"));
     current_ = nullptr;
     connections_.EndAll();
   }
@@ -181,9 +194,9 @@ UnaryClient::~UnaryClient() { Cancel(); }
 
 void UnaryClient::Call(const std::string& method,
                        const std::map<std::string, std::string>& metadata, std::string request,
-                       base::Duration timeout, Done done) {
+                       base::Duration timeout, Done done, std::function<void()> sent) {
   auto shared = std::make_shared<PendingCall::Request>(PendingCall::Request{
-      method, metadata, std::move(request), base::TimePoint(), std::move(done)});
+      method, metadata, std::move(request), base::TimePoint(), std::move(done), std::move(sent)});
   impl_->loop().Run([impl = impl_, shared, timeout] {
     shared->deadline = impl->loop().now() + timeout;
     impl->Call(std::move(*shared));
@@ -201,6 +214,16 @@ absl::StatusOr<std::string> UnaryClient::CallAndWait(
 
 void UnaryClient::Cancel() {
   impl_->loop().RunAndWait([impl = impl_] { impl->Cancel(); });
+}
+
+void UnaryClient::Abandon() {
+  impl_->loop().Run(
+      [impl = impl_] { impl->EndCalls(absl::UnavailableError("the call was given up")); });
+}
+
+void UnaryClients::Abandon(const std::string& address) {
+  std::lock_guard lock(mutex_);
+  if (const auto found = clients_.find(address); found != clients_.end()) found->second->Abandon();
 }
 
 void UnaryClients::Call(const std::string& address, const std::string& method,

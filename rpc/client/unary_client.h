@@ -34,9 +34,10 @@ class UnaryClient {
   UnaryClient& operator=(const UnaryClient&) = delete;
 
   // `method`: "/package.Service/Method". `done` is called once, on the dialer's loop, and must not
-  // block.
+  // block. The same holds for `sent`, which is called when later requests cannot overtake this one.
   void Call(const std::string& method, const std::map<std::string, std::string>& metadata,
-            std::string request, base::Duration timeout, Done done);
+            std::string request, base::Duration timeout, Done done,
+            std::function<void()> sent = nullptr);
 
   // Returns when the call has ended.
   absl::StatusOr<std::string> CallAndWait(const std::string& method,
@@ -45,6 +46,8 @@ class UnaryClient {
 
   // Cancels the pending calls. All later calls fail at once.
   void Cancel();
+  // Ends the pending calls soon, with Unavailable. Later calls work.
+  void Abandon();
 
  private:
   class Impl;
@@ -62,6 +65,7 @@ class UnaryClients {
   void Call(const std::string& address, const std::string& method,
             const std::map<std::string, std::string>& metadata, std::string request,
             base::Duration timeout, UnaryClient::Done done);
+  void Abandon(const std::string& address);
   // Cancels all pending calls, and returns when each `done` has been called.
   void Disconnect();
 

@@ -19,6 +19,8 @@ static_assert(kReadBytes >= Socket::kReadBytesMin);
 constexpr size_t kWriteBytes = 256 << 10;
 // The time that the input of one connection may take in each turn.
 constexpr base::Duration kInputTimeMax = std::chrono::milliseconds(5);
+// More than the heartbeats between two pings.
+constexpr size_t kBulkBytes = 16 << 10;
 constexpr base::Duration kEndingMax = std::chrono::seconds(1);
 
 // Connections have no buffers of their own while they are idle.
@@ -112,6 +114,7 @@ void Http2Connection::Begin(std::string_view bytes) {
 
 void Http2Connection::Take(std::string_view bytes) {
   received_at_ = loop_.now();
+  unanswered_bytes_ += bytes.size();
   pinged_ = false;
   pause_at_ = loop_.TurnTime() + kInputTimeMax;
   std::string_view rest = bytes;
@@ -155,6 +158,7 @@ void Http2Connection::Send() {
 }
 
 bool Http2Connection::Write(std::string_view bytes) {
+  unanswered_bytes_ = 0;
   const Socket::Result result = socket_->Write(bytes);
   if (result.outcome == Socket::Outcome::kClosed) {
     End();
@@ -185,6 +189,11 @@ void Http2Connection::ListenFor(uint32_t events) {
 
 void Http2Connection::OnSilence() {
   if (!open() || !greeted_ || pinged_) return End();
+  // On a thin link, the ping of the sender waits behind its data. It needs another sign of life.
+  if (options_.side == Http2Session::Side::kServer && unanswered_bytes_ >= kBulkBytes) {
+    session_->SubmitPing();
+    SendSoon();
+  }
   const base::TimePoint due = received_at_ + options_.keepalive_time;
   if (loop_.now() < due) return silence_.Set(due);
   session_->SubmitPing();

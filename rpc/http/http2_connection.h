@@ -117,6 +117,8 @@ class Http2Connection : public Loop::Participant, public Http2Session::Owner {
   bool pinged_ = false;
   base::TimePoint pinged_at_;
   base::TimePoint received_at_;
+  // Received since the last write.
+  size_t unanswered_bytes_ = 0;
   Loop::Timer silence_;
   Loop::Timer stuck_;
   Loop::Timer resume_;

@@ -65,6 +65,9 @@ struct ServerOptions {
   // Exceptions from both.
   LargerLimits larger_limits;
   uint32_t concurrent_streams_max = 10'000;
+  // If not 0, the flow control window of each stream and connection. The credit returns when bytes
+  // are read, so a window itself takes no memory.
+  uint32_t window_bytes = 0;
   // A client that pings more often is disconnected (GOAWAY too_many_pings).
   base::Duration ping_interval_min = std::chrono::seconds(5);
   // If false, a client without calls may ping only every two hours.

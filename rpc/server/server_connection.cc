@@ -17,6 +17,9 @@ Http2Connection::Options OptionsOf(const ServerOptions& server,
                                    std::shared_ptr<MemoryAccount> account, Newcomers* newcomers) {
   Http2Connection::Options options;
   options.settings.concurrent_streams_max = server.concurrent_streams_max;
+  if (server.window_bytes != 0)
+    options.settings.stream_window_bytes = options.settings.connection_window_bytes =
+        server.window_bytes;
   options.keepalive_time = server.keepalive_time;
   options.keepalive_timeout = server.keepalive_timeout;
   options.handshake_timeout = server.handshake_timeout;

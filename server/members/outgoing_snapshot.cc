@@ -3,6 +3,7 @@
 #include "server/members/outgoing_snapshot.h"
 
 #include <chrono>
+#include <deque>
 #include <future>
 #include <memory>
 #include <utility>
@@ -23,12 +24,15 @@ namespace {
 namespace wire = ::datum::snapshot;
 
 constexpr size_t kPieceBytes = 1 << 20;
-constexpr base::Duration kPiecePatience = std::chrono::seconds(30);
+// At 1 Mbit/s, a piece waits this long behind a full window. Pings find a dead peer sooner.
+constexpr base::Duration kPiecePatience = std::chrono::minutes(3);
+constexpr base::Duration kSpacePatience = std::chrono::seconds(30);
 
 class Sending {
  public:
-  explicit Sending(const OutgoingSnapshot& snapshot)
+  Sending(const OutgoingSnapshot& snapshot, uint32_t window_max)
       : snapshot_(snapshot),
+        window_max_(window_max),
         job_("snapshot progress peer=" + snapshot.peer.address, snapshot.origin.pace) {}
 
   absl::StatusOr<raft::LogPosition> Run() {
@@ -85,7 +89,7 @@ class Sending {
   // new one.
   absl::Status CheckSpace() {
     if (sent_bytes_ == 0) sends_since_ = clock_.Now();
-    if (!snapshot_.peer.is_learner || clock_.Now() < sends_since_ + kPiecePatience ||
+    if (!snapshot_.peer.is_learner || clock_.Now() < sends_since_ + kSpacePatience ||
         !snapshot_.origin.is_short_of_space()) {
       return absl::OkStatus();
     }
@@ -127,31 +131,45 @@ class Sending {
     return read;
   }
 
-  // Calls must arrive in order, so one is under way at a time. The next is prepared meanwhile.
+  absl::Status AwaitAllBut(size_t calls) {
+    for (; answers_.size() > calls; answers_.pop_front())
+      RETURN_IF_ERROR(answers_.front().get().status());
+    return absl::OkStatus();
+  }
+
+  // Calls must arrive in order, so one is sent at a time. The next is prepared meanwhile.
   absl::Status Start(const std::string& method, const google::protobuf::MessageLite& request) {
     std::string bytes = request.SerializeAsString();
-    if (answer_.valid()) RETURN_IF_ERROR(answer_.get().status());
-    const auto promise = std::make_shared<std::promise<Answer>>();
-    answer_ = promise->get_future();
-    snapshot_.client->Call("/datum.Peer/" + method, snapshot_.peer.metadata, std::move(bytes),
-                           kPiecePatience,
-                           [promise](Answer answer) { promise->set_value(std::move(answer)); });
+    RETURN_IF_ERROR(AwaitAllBut(std::clamp(began_.window(), 1U, window_max_) - 1));
+    if (sent_.valid()) sent_.get();
+    const auto answered = std::make_shared<std::promise<Answer>>();
+    const auto sent = std::make_shared<std::promise<void>>();
+    answers_.push_back(answered->get_future());
+    sent_ = sent->get_future();
+    snapshot_.client->Call(
+        "/datum.Peer/" + method, snapshot_.peer.metadata, std::move(bytes), kPiecePatience,
+        [answered](Answer answer) { answered->set_value(std::move(answer)); },
+        [sent] { sent->set_value(); });
     return absl::OkStatus();
   }
 
   absl::Status Call(const std::string& method, const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* response) {
+    // An end that follows a lost piece would discard all pieces.
+    RETURN_IF_ERROR(AwaitAllBut(0));
     RETURN_IF_ERROR(Start(method, request));
-    ASSIGN_OR_RETURN(const std::string answer, answer_.get());
+    ASSIGN_OR_RETURN(const std::string answer, std::exchange(answers_, {}).front().get());
     if (response->ParseFromString(answer)) return absl::OkStatus();
     return absl::InternalError("invalid response to " + method);
   }
 
   const OutgoingSnapshot& snapshot_;
+  const uint32_t window_max_;
   base::LongJob job_;
   base::PosixFileSystem files_;
   wire::BeginResponse began_;
-  std::future<Answer> answer_;
+  std::deque<std::future<Answer>> answers_;
+  std::future<void> sent_;
   uint64_t all_bytes_ = 0;
   // The size of the files before the present one.
   uint64_t done_bytes_ = 0;
@@ -163,7 +181,11 @@ class Sending {
 }  // namespace
 
 absl::StatusOr<raft::LogPosition> SendCheckpoint(const OutgoingSnapshot& snapshot) {
-  return Sending(snapshot).Run();
+  absl::StatusOr<raft::LogPosition> sent = Sending(snapshot, UINT32_MAX).Run();
+  // A proxy may have changed the order of the pieces.
+  const bool is_refused =
+      absl::IsInvalidArgument(sent.status()) || absl::IsFailedPrecondition(sent.status());
+  return is_refused ? Sending(snapshot, 1).Run() : sent;
 }
 
 }  // namespace server

@@ -242,7 +242,7 @@ void PeerTransport::Register(rpc::Registry* registry,
 void PeerTransport::ConnectNow(uint64_t id) const {
   std::shared_lock lock(mutex_);
   const auto found = peers_.find(id);
-  if (found != peers_.end()) found->second->stream->ConnectNow();
+  if (found != peers_.end()) found->second->ConnectNow();
 }
 
 void PeerTransport::Forget(const rpc::Stream* stream) {
@@ -256,11 +256,13 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
   peer->address = address;
   peer->traffic = TrafficWith(id);
   rpc::SendStreamOptions options = StreamOptionsOf(*peer);
+  peer->data = std::make_unique<rpc::SendStream>(dialer_, options, [](bool, const std::string&) {});
+  options.queue_bytes_max = 1 << 20;
   options.on_round_trip = [traffic = peer->traffic](base::Duration duration) {
     traffic->round_trip.Add(duration);
   };
   // The peer outlives its stream, so the reports may use it.
-  peer->stream = std::make_unique<rpc::SendStream>(
+  peer->control = std::make_unique<rpc::SendStream>(
       dialer_, options, [this, raw = peer.get()](bool connected, const std::string& detail) {
         Report(raw, connected, detail);
       });
@@ -299,21 +301,12 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   return options;
 }
 
-rpc::SendStream* PeerTransport::StreamFor(Peer* peer, size_t bytes, bool urgent) const {
-  // Above any batch of usual requests.
-  constexpr size_t kLargeBytes = 4 << 20;
-  // A large message may wait in the buffers of the network, so nobody knows when it has arrived.
-  constexpr base::Duration kLargeTime = std::chrono::minutes(1);
-  if (bytes > kLargeBytes) {
-    std::call_once(peer->opens_beside, [&] {
-      peer->beside = std::make_unique<rpc::SendStream>(dialer_, StreamOptionsOf(*peer),
-                                                       [](bool, const std::string&) {});
-    });
-    peer->large_until = clock_->Now() + kLargeTime;
-  }
-  const bool goes_beside =
-      urgent && clock_->Now() < peer->large_until.load() && peer->beside->connected();
-  return goes_beside ? peer->beside.get() : peer->stream.get();
+bool PeerTransport::Reaches(raft::NodeId peer) const {
+  if (!KnowsFormat(peer.value())) return false;
+  std::shared_lock lock(mutex_);
+  const auto found = peers_.find(peer.value());
+  return found != peers_.end() && found->second->connected_since != 0 &&
+         found->second->data->connected();
 }
 
 void PeerTransport::Report(Peer* peer, bool connected, const std::string& detail) {
@@ -338,7 +331,7 @@ void PeerTransport::Report(Peer* peer, bool connected, const std::string& detail
   LOG_IF(WARNING, changed && is_at_former_url)
       << "peer answers only at a former URL peer=" << who << " help=\"check `member list`\"";
   peer->sees_fork = why.ends_with(kForkText);
-  if (connected) return;
+  if (connected) return peer->data->ConnectNow();
   // The peer's own stream may have its trail from before the fork.
   if (peer->sees_fork) EndStreamsFrom(peer->id);
   if (was_up) peer->traffic->disconnects.Add();
@@ -357,7 +350,7 @@ void PeerTransport::SetPeers(const std::map<uint64_t, PeerPlace>& peers) {
       peers_[id] = std::move(opened);
     } else if (std::exchange(found->second->address, address) != address) {
       // An open stream stays. A member that moves restarts, and so ends it.
-      found->second->stream->ConnectNow();
+      found->second->ConnectNow();
     }
   }
   std::erase_if(peers_, [&](auto& item) {
@@ -407,7 +400,7 @@ void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
   if (found == peers_.end()) return;
   PeerTraffic& traffic = *found->second->traffic;
   const size_t size = bytes.size();
-  if (may_send && StreamFor(found->second.get(), size, urgent)->Send(std::move(bytes), urgent)) {
+  if (may_send && (urgent ? found->second->control : found->second->data)->Send(std::move(bytes))) {
     traffic.sent_bytes.Add(size);
   } else {
     traffic.sent_failures.Add();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// peer_transport.h: carries Raft messages between members, on one stream in each direction.
+// peer_transport.h: carries Raft messages between members, on two connections in each direction.
+// One has the commands, so that heartbeats and votes never wait behind them.
 //
 // The metadata of a stream names the cluster, the sender with its data directory and address, and
 // the receiver with its directory. The receiver refuses the stream if any of these is wrong. It
@@ -105,9 +106,7 @@ class PeerTransport final : public raft::Transport {
 
   // Drops the message if the member is not one of the peers, or may be too old for it.
   void Send(raft::NodeId to, std::string bytes, bool urgent) override;
-  bool Reaches(raft::NodeId peer) const override {
-    return ConnectedSince(peer.value()).has_value() && KnowsFormat(peer.value());
-  }
+  bool Reaches(raft::NodeId peer) const override;
 
   base::Format format() const { return hooks_.format ? hooks_.format() : base::kUnstatedFormat; }
   // The build that the member runs now. Empty if it is not connected.
@@ -154,16 +153,17 @@ class PeerTransport final : public raft::Transport {
     std::atomic<base::Duration::rep> connected_since{0};
     std::atomic<bool> sees_fork = false;
     std::shared_ptr<PeerTraffic> traffic;
-    std::unique_ptr<rpc::SendStream> stream;
-    // A second connection, which the first large message opens. Urgent messages take it until
-    // `large_until`, because they cannot pass a message that has begun.
-    std::once_flag opens_beside;
-    std::unique_ptr<rpc::SendStream> beside;
-    std::atomic<base::TimePoint> large_until{base::TimePoint::min()};
+    // The reports are those of `control`.
+    std::unique_ptr<rpc::SendStream> control;
+    std::unique_ptr<rpc::SendStream> data;
 
+    void ConnectNow() const {
+      control->ConnectNow();
+      data->ConnectNow();
+    }
     void Close() {
-      stream = nullptr;
-      beside = nullptr;
+      control = nullptr;
+      data = nullptr;
     }
   };
   struct Incoming {
@@ -181,8 +181,6 @@ class PeerTransport final : public raft::Transport {
   // False if the address is not registered. Requires: mutex_.
   bool SetLastUrl(const Peer& peer, const std::string& address);
   rpc::SendStreamOptions StreamOptionsOf(const Peer& peer) const;
-  // The stream that a message of this size must take.
-  rpc::SendStream* StreamFor(Peer* peer, size_t bytes, bool urgent) const;
   std::shared_ptr<PeerTraffic> TrafficWith(uint64_t id);
   absl::Status CheckCertificate(const rpc::Call& call) const;
   // True if the member has said on an open stream that it knows this member's format.

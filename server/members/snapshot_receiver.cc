@@ -131,6 +131,7 @@ absl::StatusOr<std::string> SnapshotReceiver::Begin(const std::string& request) 
   LOG(INFO) << "snapshot transfer started files=" << begin.files_size()
             << " missing_mib=" << base::MebiBytes(missing_bytes);
   response.set_transfer(transfer_->number);
+  response.set_window(window_pieces_);
   return response.SerializeAsString();
 }
 
