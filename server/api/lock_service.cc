@@ -73,6 +73,11 @@ void LockService::Confirm(const rpc::Call& call, SessionQueue::Place place,
                           rpc::UnaryDone done) const {
   etcdserverpb::RangeRequest own;
   own.set_key(place.key);
+  // The leader has just committed the release, so it needs no round to be current. A follower may
+  // be far behind.
+  const raft::NodeStatus node = session_queue_->gate().replica().status();
+  own.set_serializable(node.role == raft::Role::kLeader &&
+                       node.commit_wait == raft::CommitWait::kNone);
   const store::Caller caller = place.caller;
   session_queue_->Read(
       call, caller, own,

@@ -103,7 +103,8 @@ void SessionQueue::Run(const rpc::Call& call, TxnRequest txn, TxnDone done) cons
 
 void SessionQueue::Read(const rpc::Call& call, const store::Caller& caller, RangeRequest range,
                         RangeDone done) const {
-  gate_->Read(call, /*serializable=*/false,
+  const bool serializable = range.serializable();
+  gate_->Read(call, serializable,
               [this, caller, range = std::move(range), done = std::move(done)](absl::Status ready) {
                 if (!ready.ok()) return done(AsUnknown(ready));
                 RangeResponse response;

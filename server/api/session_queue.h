@@ -86,7 +86,7 @@ class SessionQueue {
   // Checks and executes a Txn, like one from a client.
   using TxnDone = std::function<void(absl::StatusOr<etcdserverpb::TxnResponse>)>;
   void Run(const rpc::Call& call, etcdserverpb::TxnRequest txn, TxnDone done) const;
-  // Executes a linearizable Range.
+  // Executes a Range, which is linearizable unless it says otherwise.
   using RangeDone = std::function<void(absl::StatusOr<etcdserverpb::RangeResponse>)>;
   void Read(const rpc::Call& call, const store::Caller& caller, etcdserverpb::RangeRequest range,
             RangeDone done) const;

@@ -77,11 +77,19 @@ class LeaseBook {
   // Notes that leases can be renewed now, and that the next round begins within `pause`. Returns
   // true if that ends an outage.
   bool NoteRound(base::TimePoint now, base::Duration pause);
+  void set_round_timeout(base::Duration timeout) { outages_.set_round_timeout(timeout); }
   const OutageClock& outages() const { return outages_; }
   // Takes part in a round of the leader. Requires: this member has applied an entry of the
   // request's term, and knows no later term.
   datum::peer::LeaseRoundResponse Answer(const datum::peer::LeaseRoundRequest& request,
                                          base::TimePoint now);
+
+  // Notes a renewal before it is forwarded. True if that counts as an answer in a round, as long as
+  // id() stays the same. Requires: as for Answer.
+  bool NoteAhead(int64_t lease, base::TimePoint now) {
+    return !forgetful_ && Note(lease, now) && FiledInTime(lease);
+  }
+  uint64_t id() const { return book_id_; }
 
   // Returns the last renewal of each lease, for another member.
   datum::peer::LeaseTable Renewals(base::TimePoint now) const;

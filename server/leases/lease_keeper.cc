@@ -21,8 +21,7 @@ using datum::peer::LeaseRoundResponse;
 
 // The maximum number of keep-alives without an answer, on one member.
 constexpr size_t kUnansweredMax = 200'000;
-// The maximum number of batches on their way to the leader, and of keep-alives in one batch.
-constexpr size_t kForwardsMax = 4;
+// The maximum number of keep-alives in one batch for the leader.
 constexpr size_t kForwardLeasesMax = 4096;
 // The pause after the leader has not answered, or no longer leads.
 constexpr base::Duration kForwardPause = std::chrono::milliseconds(50);
@@ -31,6 +30,11 @@ constexpr base::Duration kDropPause = std::chrono::milliseconds(20);
 constexpr base::Duration kIdlePause = std::chrono::seconds(1);
 
 constexpr int64_t kTtlUnknown = -1;
+
+// The batches that may be on their way to the leader.
+size_t ForwardsMax(base::Duration round_trip) {
+  return std::min<size_t>(4 + round_trip / std::chrono::milliseconds(4), 64);
+}
 
 LeaseLeaderOptions LeaderOptions(const LeaseKeeper::Parts& parts) {
   LeaseLeaderOptions options;
@@ -145,6 +149,9 @@ base::TimePoint LeaseKeeper::NextDue(base::TimePoint now) const {
 LeaseKeeper::Work LeaseKeeper::Plan(base::TimePoint now) {
   Work work;
   const raft::NodeStatus status = parts_.replica->status();
+  book_.set_round_timeout(ElectionTimeout());
+  if (status.leader != raft::kNobody && status.leader != last_leader_)
+    work.former_leader = std::exchange(last_leader_, status.leader);
   // Nobody can renew behind a fence. Without rounds, that time counts as an outage.
   const bool leads = status.leader == status.self && status.role == raft::Role::kLeader &&
                      parts_.replica->mode() == ReplicaMode::kInCharge;
@@ -172,7 +179,7 @@ LeaseKeeper::Work LeaseKeeper::Plan(base::TimePoint now) {
     queue_.clear();
     leader_.Advance(now, &work.effects);
   } else if (!leads) {
-    PlanForwarding(status.leader, now, &work);
+    PlanForwarding(status, now, &work);
   }
   while (!later_.empty() && later_.begin()->first <= now) {
     work.calls.push_back(std::move(later_.begin()->second));
@@ -181,9 +188,11 @@ LeaseKeeper::Work LeaseKeeper::Plan(base::TimePoint now) {
   return work;
 }
 
-void LeaseKeeper::PlanForwarding(raft::NodeId leader, base::TimePoint now, Work* work) {
+void LeaseKeeper::PlanForwarding(const raft::NodeStatus& status, base::TimePoint now, Work* work) {
   DropFromQueue(now, work);
-  if (leader == raft::kNobody || now < forward_after_ || forwards_ >= kForwardsMax) return;
+  if (status.leader == raft::kNobody || now < forward_after_ ||
+      forwards_ >= ForwardsMax(status.round_trip))
+    return;
   while (!queue_.empty() && work->forward.size() < kForwardLeasesMax) {
     Renewal renewal = std::move(queue_.front());
     queue_.pop_front();
@@ -193,7 +202,11 @@ void LeaseKeeper::PlanForwarding(raft::NodeId leader, base::TimePoint now, Work*
       work->forward.push_back(std::move(renewal));
     }
   }
-  work->forward_to = leader;
+  work->forward_to = status.leader;
+  work->book_id = book_.id();
+  const auto note = [&](const Renewal& renewal) { return book_.NoteAhead(renewal.lease, now); };
+  if (parts_.state->applied_term() == status.term && std::ranges::all_of(work->forward, note))
+    work->noted_in = status.term;
   if (!work->forward.empty()) ++forwards_;
 }
 
@@ -218,7 +231,14 @@ std::set<raft::NodeId> LeaseKeeper::Voters() const {
   return {configuration.voters().begin(), configuration.voters().end()};
 }
 
+base::Duration LeaseKeeper::ElectionTimeout() const {
+  return std::max(parts_.election_timeout, parts_.replica->status().election_timeout);
+}
+
 void LeaseKeeper::Perform(Work work) {
+  // The calls then go to the new leader.
+  if (work.former_leader != raft::kNobody)
+    clients_.Abandon(parts_.peers->AddressOf(work.former_leader.value()));
   for (LeaseLeader::Question& question : work.effects.questions) {
     AskPeer(std::move(question), work.term);
   }
@@ -229,7 +249,7 @@ void LeaseKeeper::Perform(Work work) {
   expired_.Add(work.effects.expire.size());
   for (const int64_t lease : work.effects.expire) ProposeEnd(lease, work.term);
   if (!work.effects.unknown.empty()) LookAgain(std::move(work.effects.unknown));
-  if (!work.forward.empty()) Forward(std::move(work.forward), work.forward_to);
+  if (!work.forward.empty()) Forward(&work);
   for (const std::function<void()>& call : work.calls) call();
 }
 
@@ -260,8 +280,8 @@ void LeaseKeeper::AskPeer(LeaseLeader::Question question, raft::Term term) {
     answers_.push_back(std::move(answer));
     WakeLocked();
   };
-  Call(question.to, kLeaseRoundMethod, question.request.SerializeAsString(),
-       parts_.election_timeout, done);
+  Call(question.to, kLeaseRoundMethod, question.request.SerializeAsString(), ElectionTimeout(),
+       done);
 }
 
 void LeaseKeeper::ProposeEnd(int64_t lease, raft::Term term) {
@@ -272,8 +292,7 @@ void LeaseKeeper::ProposeEnd(int64_t lease, raft::Term term) {
   // effect in a later term.
   request.set_in_term(term.value());
   if (parts_.calendar_ms) request.set_time_ms(static_cast<uint64_t>(parts_.calendar_ms()));
-  parts_.replica->Publish(request.SerializeAsString(),
-                          parts_.clock->Now() + 5 * parts_.election_timeout,
+  parts_.replica->Publish(request.SerializeAsString(), parts_.clock->Now() + 5 * ElectionTimeout(),
                           [this, lease, term](const raft::PublishOutcome&) {
                             std::lock_guard lock(mutex_);
                             ended_.push_back({term, lease});
@@ -311,16 +330,23 @@ void LeaseKeeper::GiveBack(std::vector<Renewal> renewals, base::Duration pause) 
   for (Renewal& renewal : stopped) Finish(std::move(renewal), ErrorStatus(WireError::kStopped));
 }
 
-void LeaseKeeper::Forward(std::vector<Renewal> renewals, raft::NodeId leader) {
+void LeaseKeeper::Forward(Work* work) {
+  std::vector<Renewal>& renewals = work->forward;
+  const raft::NodeId leader = work->forward_to;
   LeaseKeepAliveBatch batch;
   batch.set_cluster_id(parts_.peers->identity().cluster_id);
   batch.set_to(leader.value());
+  batch.set_noted_by(parts_.peers->identity().self);
+  batch.set_noted_in(work->noted_in.value());
   for (const Renewal& renewal : renewals) batch.add_leases(renewal.lease);
   auto shared = std::make_shared<std::vector<Renewal>>(std::move(renewals));
-  const auto done = [this, shared](absl::StatusOr<std::string> bytes) {
+  const auto done = [this, shared, is_noted = batch.noted_in() != 0,
+                     book_id = work->book_id](absl::StatusOr<std::string> bytes) {
     {
       std::lock_guard lock(mutex_);
       --forwards_;
+      if (is_noted && book_id != book_.id())
+        bytes = absl::AbortedError("the book may have lost its notes");
     }
     LeaseKeepAliveAnswers answers;
     if (bytes.ok() && !answers.ParseFromString(*bytes)) answers.Clear();
@@ -336,7 +362,7 @@ void LeaseKeeper::Forward(std::vector<Renewal> renewals, raft::NodeId leader) {
     }
     GiveBack(std::move(back), back.empty() ? base::Duration::zero() : kForwardPause);
   };
-  Call(leader, kLeaseKeepAliveMethod, batch.SerializeAsString(), 4 * parts_.election_timeout, done);
+  Call(leader, kLeaseKeepAliveMethod, batch.SerializeAsString(), 4 * ElectionTimeout(), done);
 }
 
 void LeaseKeeper::Stop() {

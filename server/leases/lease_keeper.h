@@ -123,6 +123,10 @@ class LeaseKeeper final : public LeaseClock {
     raft::Term term;
     std::vector<Renewal> forward;
     raft::NodeId forward_to;
+    // If not 0, the book with this id has noted all of `forward` in that term.
+    raft::Term noted_in;
+    uint64_t book_id = 0;
+    raft::NodeId former_leader;
     std::vector<std::function<void()>> calls;
   };
 
@@ -133,7 +137,7 @@ class LeaseKeeper final : public LeaseClock {
 
   // These functions require that mutex_ is held.
   Work Plan(base::TimePoint now);
-  void PlanForwarding(raft::NodeId leader, base::TimePoint now, Work* work);
+  void PlanForwarding(const raft::NodeStatus& status, base::TimePoint now, Work* work);
   // Ends keep-alives whose deadline has passed. Also returns those that other members have
   // forwarded, because this member is no longer the leader.
   void DropFromQueue(base::TimePoint now, Work* work);
@@ -149,12 +153,14 @@ class LeaseKeeper final : public LeaseClock {
   void Write(const LeaseBook::News& news, bool replaces_file, bool sync);
   void Perform(Work work);
   void AskPeer(LeaseLeader::Question question, raft::Term term);
-  void Forward(std::vector<Renewal> renewals, raft::NodeId leader);
+  void Forward(Work* work);
   void ProposeEnd(int64_t lease, raft::Term term);
   void LookAgain(std::vector<Renewal> renewals);
   void GiveBack(std::vector<Renewal> renewals, base::Duration pause);
   void Finish(Renewal renewal, absl::StatusOr<int64_t> ttl);
   std::set<raft::NodeId> Voters() const;
+  // Grows with the distance between the members.
+  base::Duration ElectionTimeout() const;
   // Unavailable if the member's address is not known.
   void Call(raft::NodeId member, const char* method, std::string request, base::Duration timeout,
             rpc::UnaryClient::Done done);
@@ -192,6 +198,7 @@ class LeaseKeeper final : public LeaseClock {
   std::deque<Renewal> queue_;
   size_t unanswered_ = 0;
   size_t forwards_ = 0;
+  raft::NodeId last_leader_;
   base::TimePoint forward_after_ = base::TimePoint::min();
   base::TimePoint drop_due_ = base::TimePoint::min();
   std::vector<Answer> answers_;

@@ -32,8 +32,10 @@ void LeaseLeader::Lead(raft::Term term, const std::set<raft::NodeId>& voters, ba
   }
   if (round_ && !std::ranges::includes(voters, round_->voters)) {
     // A removed voter never answers, so the round may never get its quorum. It begins again.
-    round_ =
-        Round{.number = ++last_number_, .voters = voters, .renewals = std::move(round_->renewals)};
+    round_ = Round{.number = ++last_number_,
+                   .voters = voters,
+                   .renewals = std::move(round_->renewals),
+                   .shared = std::move(round_->shared)};
     gathered_.clear();
   }
   voters_ = voters;
@@ -48,6 +50,9 @@ std::vector<Renewal> LeaseLeader::StopLeading() {
   if (round_) back.swap(round_->renewals);
   std::move(doomed_.begin(), doomed_.end(), std::back_inserter(back));
   std::move(waiting_.begin(), waiting_.end(), std::back_inserter(back));
+  std::move(noted_ahead_.begin(), noted_ahead_.end(), std::back_inserter(back));
+  noted_ahead_.clear();
+  unshared_.clear();
   doomed_.clear();
   waiting_.clear();
   round_.reset();
@@ -104,6 +109,7 @@ void LeaseLeader::Advance(base::TimePoint now, Effects* effects) {
   if (gathering_) return;
   Expire(now, effects);
   AnswerDoomed(now, effects);
+  AnswerNotedAhead(now, effects);
   Renew(now, effects);
   AskQuietMembers(now, effects);
 }
@@ -144,6 +150,21 @@ std::set<raft::NodeId> LeaseLeader::Counted() const {
   return IsQuorum(complete) ? complete : all;
 }
 
+// If the forwarder and this leader are a quorum, a round would add nothing.
+void LeaseLeader::AnswerNotedAhead(base::TimePoint now, Effects* effects) {
+  for (; !noted_ahead_.empty(); noted_ahead_.pop_front()) {
+    Renewal& renewal = noted_ahead_.front();
+    const int64_t lease = renewal.lease;
+    if (unshared_.size() < options_.round_leases_max && !book_->outages().InOutage(now) &&
+        IsMajority(voters_, {options_.self, renewal.noted_by}) && book_->NoteAhead(lease, now)) {
+      unshared_.push_back(lease);
+      effects->answered.push_back({std::move(renewal), book_->Find(lease)->ttl_seconds});
+    } else {
+      waiting_.push_back(std::move(renewal));
+    }
+  }
+}
+
 void LeaseLeader::Renew(base::TimePoint now, Effects* effects) {
   do {
     if (!round_ && (!waiting_.empty() || now >= pulse_due())) BeginRound(now, effects);
@@ -177,7 +198,9 @@ void LeaseLeader::BeginRound(base::TimePoint now, Effects* effects) {
       round.renewals.push_back(std::move(renewal));
     }
   }
-  if (!round.renewals.empty() || now >= pulse_due()) round_ = std::move(round);
+  if (round.renewals.empty() && now < pulse_due()) return;
+  round.shared.swap(unshared_);
+  round_ = std::move(round);
 }
 
 base::TimePoint LeaseLeader::pulse_due() const {
@@ -257,6 +280,7 @@ void LeaseLeader::AskInRound(base::TimePoint now, Effects* effects) {
     request.set_tell(gathering_);
     request.mutable_renewed()->Reserve(static_cast<int>(round_->renewals.size()));
     for (const Renewal& renewal : round_->renewals) request.add_renewed(renewal.lease);
+    for (const int64_t lease : round_->shared) request.add_renewed(lease);
     peer.asked_in = round_->number;
     Ask(id, round_->number, now, std::move(request), effects);
   }

@@ -34,6 +34,9 @@ struct Renewal {
   base::TimePoint deadline;
   // Another member forwarded it. It is returned to that member and not forwarded again.
   bool forwarded = false;
+  // See LeaseKeepAliveBatch.
+  raft::NodeId noted_by{};
+  raft::Term noted_in{};
   // The leader did not find the lease. A linearizable read has been done since.
   bool checked_again = false;
   // Gets the TTL, or 0 if the lease does not exist.
@@ -85,8 +88,10 @@ class LeaseLeader {
   // True if this leader has collected all acknowledged renewals.
   bool serves() const { return leads() && !gathering_; }
 
-  void Add(Renewal renewal) { waiting_.push_back(std::move(renewal)); }
-  size_t waiting() const { return waiting_.size(); }
+  void Add(Renewal renewal) {
+    (renewal.noted_in == term_ ? noted_ahead_ : waiting_).push_back(std::move(renewal));
+  }
+  size_t waiting() const { return waiting_.size() + noted_ahead_.size(); }
 
   // `term` and `number` are those of the question.
   void OnAnswer(raft::NodeId from, raft::Term term, uint64_t number,
@@ -122,12 +127,15 @@ class LeaseLeader {
     std::set<raft::NodeId> noted;
     bool filed = false;
     std::vector<Renewal> renewals;
+    // See unshared_.
+    std::vector<int64_t> shared;
   };
 
   void Gather(base::TimePoint now, Effects* effects);
   // The members whose renewals are used: the first quorum among those that are not forgetful, those
   // that have at most seen an outage, and all that have answered.
   std::set<raft::NodeId> Counted() const;
+  void AnswerNotedAhead(base::TimePoint now, Effects* effects);
   void Renew(base::TimePoint now, Effects* effects);
   void BeginRound(base::TimePoint now, Effects* effects);
   void FinishRound(base::TimePoint now, Effects* effects);
@@ -163,6 +171,9 @@ class LeaseLeader {
   std::optional<Round> round_;
 
   std::deque<Renewal> waiting_;
+  std::deque<Renewal> noted_ahead_;
+  // Leases that were renewed without a round. The next round tells the other voters.
+  std::vector<int64_t> unshared_;
   // Keep-alives of leases whose expiry is proposed.
   std::vector<Renewal> doomed_;
   size_t expiring_ = 0;

@@ -99,7 +99,7 @@ void LeaseKeeper::OnKeepAlives(const LeaseKeepAliveBatch& batch, rpc::UnaryDone 
   if (batch.leases_size() == 0) {
     return rpc::Reply(answers->done, absl::OkStatus(), answers->answers);
   }
-  const base::TimePoint deadline = parts_.clock->Now() + 3 * parts_.election_timeout;
+  const base::TimePoint deadline = parts_.clock->Now() + 3 * ElectionTimeout();
   bool taken = false;
   {
     std::lock_guard lock(mutex_);
@@ -111,6 +111,8 @@ void LeaseKeeper::OnKeepAlives(const LeaseKeepAliveBatch& batch, rpc::UnaryDone 
             {.lease = static_cast<int64_t>(batch.leases(i)),
              .deadline = deadline,
              .forwarded = true,
+             .noted_by = raft::NodeId(batch.noted_by()),
+             .noted_in = raft::Term(batch.noted_in()),
              .done = [answers, i](absl::StatusOr<int64_t> ttl) { answers->Set(i, ttl); }});
       }
       WakeLocked();
@@ -158,7 +160,7 @@ void LeaseKeeper::TimeToLiveThere(raft::NodeId leader, int64_t lease, bool keys,
   question.set_to(leader.value());
   question.set_lease(lease);
   question.set_keys(keys);
-  Call(leader, kLeaseTimeToLiveMethod, question.SerializeAsString(), 4 * parts_.election_timeout,
+  Call(leader, kLeaseTimeToLiveMethod, question.SerializeAsString(), 4 * ElectionTimeout(),
        [this, lease, keys, deadline,
         done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
          LeaseTimeToLiveAnswer answer;

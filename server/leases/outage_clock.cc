@@ -25,6 +25,7 @@ base::Duration OutageClock::OnRound(base::TimePoint now, base::Duration pause) {
   }
   served_at_ = now;
   pause_ = pause;
+  timing_.round_timeout = next_timeout_;
   return outage;
 }
 

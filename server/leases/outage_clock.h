@@ -26,13 +26,17 @@ struct LeaseTiming {
 
 class OutageClock {
  public:
-  explicit OutageClock(const LeaseTiming& timing) : timing_(timing), pause_(timing.pulse) {}
+  explicit OutageClock(const LeaseTiming& timing)
+      : timing_(timing), pause_(timing.pulse), next_timeout_(timing.round_timeout) {}
 
   // Forgets the time since the last round, because it concerns no lease.
   void Restart(base::TimePoint now) { served_at_ = now; }
   // Notes a round. The next one begins within `pause`. Returns the length of the outage that this
   // round ends, or zero.
   base::Duration OnRound(base::TimePoint now, base::Duration pause);
+
+  // Counts from the next round on, so that an outage that has begun stays one.
+  void set_round_timeout(base::Duration timeout) { next_timeout_ = timeout; }
 
   const LeaseTiming& timing() const { return timing_; }
   base::TimePoint round_due() const { return served_at_ + pause_; }
@@ -46,6 +50,7 @@ class OutageClock {
   LeaseTiming timing_;
   base::TimePoint served_at_;
   base::Duration pause_;
+  base::Duration next_timeout_;
   // There was no round in this boot yet.
   bool booting_ = true;
   base::Duration grace_{};

@@ -181,8 +181,16 @@ void SimLeases::RunClients(Member* leader) {
   for (auto& [lease, client] : clients_) {
     if (now < client.renewal_due) continue;
     client.renewal_due = now + client.ttl / 3;
+    // The client may use another member, which notes the renewal first.
+    const auto& [id, used] =
+        *std::next(members_.begin(), static_cast<int>(random->Below(members_.size())));
+    const raft::Term term = leader->node->core()->current_term();
+    const bool is_noted = used.boot && Reaches(*leader->node, *used.node) &&
+                          TakesPartIn(*used.node, term) && used.boot->book.NoteAhead(lease, now);
     leader->boot->leader.Add({.lease = lease,
                               .deadline = now + client.ttl,
+                              .noted_by = id,
+                              .noted_in = is_noted ? term : raft::Term{},
                               .done = [acknowledged = checker_.OnRenewalSent(lease)](
                                           const absl::StatusOr<int64_t>& ttl) {
                                 if (ttl.value_or(0) > 0) acknowledged();

@@ -93,6 +93,20 @@ TEST_F(LeaseLeaderTest, ARenewalIsAnsweredOnceAQuorumHasNotedIt) {
   EXPECT_EQ(answers_[1].second.value(), 20);
 }
 
+TEST_F(LeaseLeaderTest, TheNoteOfAForwarderCountsOnlyForAVoterOfThisTerm) {
+  Serve(4);
+  std::vector<uint64_t> answered;
+  for (const auto& [member, term] : {std::pair(2U, 4U), {3, 3}, {9, 4}}) {
+    leader_.Add({.lease = 7,
+                 .deadline = now_ + seconds(5),
+                 .noted_by = raft::NodeId(member),
+                 .noted_in = raft::Term(term),
+                 .done = [&answered, id = member](const auto&) { answered.push_back(id); }});
+  }
+  EXPECT_EQ(Advance().questions.at(0).request.renewed_size(), 3) << "the round tells of all";
+  EXPECT_EQ(answered, std::vector<uint64_t>{2});
+}
+
 TEST_F(LeaseLeaderTest, ARefusalDoesNotCountAndTheMemberIsAskedAgain) {
   Serve(4);
   KeepAlive(7);
