@@ -37,6 +37,7 @@ ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
   const uint64_t self = member->storage->identity().member_id();
   ClusterServiceOptions options;
   options.strict_reconfig_check = member->config.strict_reconfig_check;
+  options.public_member_list = member->config.public_member_list;
   options.max_learners = member->config.max_learners;
   options.connections.self = self;
   options.connections.steady = [member, self](uint64_t id) {

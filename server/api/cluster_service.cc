@@ -47,6 +47,12 @@ constexpr Method kMemberList = {
     .keys = kNoKeys,
 };
 
+constexpr Method kPublicMemberList = [] {
+  Method method = kMemberList;
+  method.right = MethodRight::kNone;
+  return method;
+}();
+
 constexpr Method kMemberPromote = {
     .path = "/etcdserverpb.Cluster/MemberPromote",
     .routes = {"/v3/cluster/member/promote"},
@@ -59,15 +65,16 @@ constexpr Method kMemberPromote = {
 
 void ClusterService::Register(MethodRegistry* registry) const {
   registry->AddUnary(
-      kMemberList, rpc::TypedUnary<etcdserverpb::MemberListRequest>(
-                       [this](const rpc::Call& call, const etcdserverpb::MemberListRequest& request,
-                              rpc::UnaryDone done) {
-                         gate_->Read(call, !request.linearizable(),
-                                     [this, done = std::move(done)](absl::Status ready) {
-                                       if (!ready.ok()) return done(ready, "");
-                                       rpc::Reply(done, absl::OkStatus(), List());
-                                     });
-                       }));
+      options_.public_member_list ? kPublicMemberList : kMemberList,
+      rpc::TypedUnary<etcdserverpb::MemberListRequest>(
+          [this](const rpc::Call& call, const etcdserverpb::MemberListRequest& request,
+                 rpc::UnaryDone done) {
+            gate_->Read(call, !request.linearizable(),
+                        [this, done = std::move(done)](absl::Status ready) {
+                          if (!ready.ok()) return done(ready, "");
+                          rpc::Reply(done, absl::OkStatus(), List());
+                        });
+          }));
   registry->AddUnary(
       kMemberAdd, rpc::TypedUnary<etcdserverpb::MemberAddRequest>(
                       [this](const rpc::Call& call, const etcdserverpb::MemberAddRequest& request,

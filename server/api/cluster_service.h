@@ -21,6 +21,7 @@ struct ClusterServiceOptions {
   // Refuses a change if it could leave the cluster without a quorum of started and connected
   // members (CheckAdd, CheckRemove).
   bool strict_reconfig_check = true;
+  bool public_member_list = false;
   Connections connections;
   // Returns a random number. The id of an added member depends on it.
   std::function<uint64_t()> salt;

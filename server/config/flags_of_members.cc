@@ -109,6 +109,10 @@ std::vector<Flag> ClusterFlags() {
       {"learner-serves", kGroup, "bool", "false",
        "While this member is a learner, it serves all requests as a follower does.",
        SetBool(&Config::learner_serves)},
+      {"public-member-list", kGroup, "bool", "false",
+       "Clients may list the members without a login, as in etcd before 3.4.42, 3.5.28 and 3.6.9. "
+       "Older versions of Patroni need that.",
+       SetBool(&Config::public_member_list)},
       {"avoid-leadership", kGroup, "bool", "false",
        "This member votes, but leads only as long as no other voter can.",
        SetBool(&Config::avoid_leadership)},

@@ -12,6 +12,7 @@
 #include "base/progress.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/api/lease_service.h"
 #include "server/disk/state_options.h"
 #include "server/takeover/etcd_command.h"
@@ -178,6 +179,10 @@ absl::StatusOr<Converted> ConvertEtcdData(const EtcdData& etcd, const Config& co
   Replay replay(etcd, config, machine.get(), proceed);
   RETURN_IF_ERROR(replay.Run());
   StoreRoles(replay.auth(), state);
+  // The data does not show the patch level of etcd.
+  LOG_IF(WARNING, replay.auth().enabled && etcd.minor_version <= 6 && !config.public_member_list)
+      << "member list needs a login cause=\"etcd before 3.4.42, 3.5.28 and 3.6.9 needed none\" "
+         "help=\"older clients such as Patroni 3 need --public-member-list on all members\"";
   machine->Flush();
   ASSIGN_OR_RETURN(const raft::LogPosition durable, machine->persisted_applied());
   if (durable != machine->applied()) return absl::DataLossError("the new state was not written");

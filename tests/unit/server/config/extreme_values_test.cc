@@ -86,6 +86,7 @@ void AddMemberRows(std::map<std::string, Row>* rows) {
       {"join-as-learner", Switch(FIELD(join_as_learner))},
       {"remove-unlisted-members", Switch(FIELD(remove_unlisted_members))},
       {"max-learners", Number(FIELD(max_learners), "1")},
+      {"public-member-list", Switch(FIELD(public_member_list))},
       {"learner-serves", Switch(FIELD(learner_serves))},
       {"avoid-leadership", Switch(FIELD(avoid_leadership))},
       {"dry-run", Switch(FIELD(dry_run))},
