@@ -162,7 +162,8 @@ void Core::OnRequestVote(const Envelope& envelope) {
     }
     leader_due_ = now_ + RandomElectionTimeout();
   }
-  SendAfterPersist(envelope.from, RequestVoteReply{false, request.for_term, granted});
+  SendAfterPersist(envelope.from,
+                   RequestVoteReply{false, request.for_term, granted, envelope.sent_at});
 }
 
 void Core::OnRequestVoteReply(const Envelope& envelope) {
@@ -177,6 +178,9 @@ void Core::OnRequestVoteReply(const Envelope& envelope) {
   }
   // A former leader of this term has no votes left, so it cannot lead twice.
   if (role_ != Role::kCandidate && !votes_.contains(options_.self)) return;
+  // A transfer has no pre-vote. This time includes syncs, but the first heartbeats correct it.
+  if (reply.granted && !base::Planted("slow-transfer-not-measured"))
+    AdoptRoundTrip(RoundTripSince(reply.asked_at));
   if (reply.granted || base::Planted("refusal-counts-as-vote")) return CountVote(envelope.from);
   OnVoteRefused(envelope.from);
 }

@@ -29,6 +29,8 @@ constexpr Canary kCanaries[] = {
     {"log-up-to-date-dropped", "A5", "a member votes for a candidate whose log is behind its own"},
     {"slow-hand-over-to-any-disk", "A9", "a leader hands over to a disk that is no faster"},
     {"slow-votes-time-out", "A9", "an election ends before slow disks have written its votes"},
+    {"slow-transfer-not-measured", "A11",
+     "a successor does not learn that the links have become long"},
     {"slow-timers-fixed", "A9", "the election timeout does not follow the round trip"},
     {"state-flushed-before-log", "C6", "the state becomes durable with entries that the log lacks"},
     {"one-voter-not-asked", "A13", "the leader assumes that some voters have all entries"},

@@ -136,6 +136,7 @@ class Simulation {
   SimNode* FindNode(raft::NodeId id) const;
   void TellRemoved(SimNode* by, raft::NodeId removed);
   void RunUntil(base::TimePoint time);
+  void ShapeLinks();
   void RunSlowly();
   void Heal();
   void ProbeUntilServed();
@@ -282,8 +283,7 @@ void Simulation::RunUntil(base::TimePoint time) {
   }
 }
 
-void Simulation::RunSlowly() {
-  timeline_.Tell(conditions_.Describe());
+void Simulation::ShapeLinks() {
   for (size_t from = 1; from <= members_; ++from) {
     for (size_t to = 1; to <= members_; ++to) {
       const Conditions::Host& a = conditions_.hosts[from - 1];
@@ -292,6 +292,12 @@ void Simulation::RunSlowly() {
                       std::min(a.bytes_per_second, b.bytes_per_second));
     }
   }
+}
+
+void Simulation::RunSlowly() {
+  timeline_.Tell(conditions_.Describe());
+  // In some runs, the members have measured short links first.
+  world_.After((options_.seed % 3 == 0 ? 8 : 0) * conditions_.Step(), [this] { ShapeLinks(); });
   progress_ = std::make_unique<ProgressChecker>(&conditions_, &world_, &checker_, &nodes_);
   progress_->Turn();
 }
