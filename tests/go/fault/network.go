@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/slow"
 )
 
 // All names that this process creates begin with this prefix and its pid. So a later run can remove
@@ -36,7 +37,7 @@ type Network struct {
 	names  []string
 }
 
-var networksMade atomic.Int64
+var networksMade, routesMade atomic.Int64
 
 var ownSubnet = sync.OnceValues(func() (string, error) {
 	for i := range 250 {
@@ -133,6 +134,31 @@ func (n *Network) HealAll() error {
 		}
 	}
 	return nil
+}
+
+// RouteThrough sends the packets between members through these links, until they are closed. Open
+// connections follow. Meanwhile, a Cut between members has no effect.
+func (n *Network) RouteThrough(links *slow.Links) error {
+	for a := range n.names {
+		for b := range a {
+			pair := fmt.Sprintf("dt%xn%x", os.Getpid(), routesMade.Add(1))
+			if err := links.Route(pair+"a", pair+"b"); err != nil {
+				return err
+			}
+			if err := errors.Join(n.addRoute(a, b, pair+"a"), n.addRoute(b, a, pair+"b")); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (n *Network) addRoute(from, to int, device string) error {
+	name, source := n.names[from], n.address(from)
+	return errors.Join(run("ip", "link", "set", device, "netns", name),
+		// The default queue would drop packets whenever this process waits for the CPU.
+		run("ip", "-n", name, "link", "set", device, "txqueuelen", "10000", "up"),
+		run("ip", "-n", name, "addr", "add", source, "peer", n.address(to), "dev", device))
 }
 
 func (n *Network) withOthers(i int, outwards, inwards func(from, to int) error) error {

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/slow"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -30,6 +31,8 @@ type Cluster struct {
 	Members []*Member
 	// nil if the cluster does not use TLS.
 	Certificates *Certificates
+	// nil without Options.SlowLinks.
+	Links *slow.Links
 
 	home   string
 	binary string
@@ -37,6 +40,7 @@ type Cluster struct {
 	asRoot bool // authentication is on
 	named  int  // the number of members ever created, so that no name is used twice
 
+	slowDisks bool
 	disturbed atomic.Bool
 }
 
@@ -47,6 +51,10 @@ type Options struct {
 	Flags   []string // for all members
 	// Clients and members use TLS, and both need certificates (Cluster.Certificates).
 	TLS bool
+	// Members on 127.0.0.1 reach each other through Cluster.Links. These are fast at first.
+	SlowLinks bool
+	// Each member has a Member.Disk. It is fast at first.
+	SlowDisks bool
 	// The place of member i. The default is 127.0.0.1 and the cluster's own directory.
 	Places []Place
 	// Called for each member before any member is launched. It can create the data directory, for
@@ -88,11 +96,17 @@ func StartWith(options Options) (*Cluster, error) {
 // test fails, the ends of the logs are shown.
 func ForTest(t testing.TB, n int, extraFlags ...string) *Cluster {
 	t.Helper()
-	binary := os.Getenv(ServerVariable)
-	if binary == "" {
+	return ForTestWith(t, Options{Members: n, Flags: extraFlags})
+}
+
+// ForTestWith is ForTest with more options. It sets Binary.
+func ForTestWith(t testing.TB, options Options) *Cluster {
+	t.Helper()
+	options.Binary = os.Getenv(ServerVariable)
+	if options.Binary == "" {
 		t.Fatalf("%s is not set: it must name the server's binary", ServerVariable)
 	}
-	cluster, err := Start(n, binary, extraFlags...)
+	cluster, err := StartWith(options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +130,10 @@ func startOnce(options Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster := &Cluster{home: home, binary: binary, flags: options.Flags}
+	cluster := &Cluster{home: home, binary: binary, flags: options.Flags, slowDisks: options.SlowDisks}
+	if options.SlowLinks {
+		cluster.Links = &slow.Links{}
+	}
 	if options.TLS {
 		if err := cluster.useTLS(options.Places); err != nil {
 			return nil, err
@@ -128,6 +145,7 @@ func startOnce(options Options) (*Cluster, error) {
 			place = options.Places[i]
 		}
 		if _, err := cluster.newMember(place); err != nil {
+			cluster.Close()
 			return nil, err
 		}
 	}
@@ -193,6 +211,9 @@ func (c *Cluster) Forget(gone *Member) error {
 		}
 	}
 	c.Members = kept
+	if gone.Disk != nil {
+		gone.Disk.Close()
+	}
 	return os.RemoveAll(gone.DataDir())
 }
 
@@ -255,8 +276,38 @@ func (c *Cluster) newMember(place Place) (*Member, error) {
 			return nil, err
 		}
 	}
+	if err := c.addSlowParts(member); err != nil {
+		return nil, err
+	}
 	c.Members = append(c.Members, member)
 	return member, nil
+}
+
+func (c *Cluster) addSlowParts(member *Member) (err error) {
+	member.listenPeerURL = member.PeerURL
+	if c.Links != nil {
+		ports, err := FreePorts(1)
+		if err != nil {
+			return err
+		}
+		scheme, advertised, _ := strings.Cut(member.PeerURL, "://")
+		behind := fmt.Sprint("127.0.0.1:", ports[0])
+		member.listenPeerURL = scheme + "://" + behind
+		if err := c.Links.Relay(advertised, behind, member.Pid); err != nil {
+			return err
+		}
+	}
+	if c.slowDisks {
+		member.Disk, err = slow.NewDisk()
+	}
+	return err
+}
+
+// DelayDisks adds this time to the syncs of all members. It needs Options.SlowDisks.
+func (c *Cluster) DelayDisks(delay time.Duration) {
+	for _, member := range c.Members {
+		member.Disk.Delay(delay)
+	}
 }
 
 func (c *Cluster) flagsOf(member *Member, state string) []string {
@@ -269,7 +320,7 @@ func (c *Cluster) flagsOf(member *Member, state string) []string {
 		"--data-dir=" + member.DataDir(),
 		"--listen-client-urls=" + member.ClientURL,
 		"--advertise-client-urls=" + member.ClientURL,
-		"--listen-peer-urls=" + member.PeerURL,
+		"--listen-peer-urls=" + member.listenPeerURL,
 		"--initial-advertise-peer-urls=" + member.PeerURL,
 		"--initial-cluster=" + c.initialCluster(),
 		"--initial-cluster-token=" + filepath.Base(c.home),
@@ -399,6 +450,12 @@ func (c *Cluster) Close() {
 		if member.Running() {
 			_ = member.Kill9()
 		}
+		if member.Disk != nil {
+			member.Disk.Close()
+		}
+	}
+	if c.Links != nil {
+		c.Links.Close()
 	}
 	if os.Getenv("DATUM_KEEP_CLUSTERS") == "" {
 		_ = os.RemoveAll(c.home)

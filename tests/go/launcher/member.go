@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"datum.dev/tests/slow"
 )
 
 const readyLine = "ready to serve client requests"
@@ -29,10 +31,14 @@ type Member struct {
 	Certificates *Certificates
 	// host:port for the HTTP of Nacos's clients. Empty without ServeNacos.
 	NacosAddress string
+	// nil without Options.SlowDisks.
+	Disk *slow.Disk
 
 	binary string
 	flags  []string
 	home   string
+	// Differs from PeerURL if a relay listens there.
+	listenPeerURL string
 	// nil for a Program.
 	cluster *Cluster
 
@@ -154,7 +160,11 @@ func (m *Member) Launch(extraFlags ...string) error {
 	command.Env = append(command.Env, m.Place.Environment...)
 	// The kernel kills the server when this process ends for any reason.
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	if err := startOnLastingThread(command); err != nil {
+	start := startOnLastingThread
+	if m.Disk != nil {
+		start = m.Disk.Start
+	}
+	if err := start(command); err != nil {
 		return err
 	}
 	m.process, m.ending = command.Process, 0

@@ -3,10 +3,8 @@
 package versions
 
 import (
-	"bytes"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -15,76 +13,30 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
+	"datum.dev/tests/slow"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Almost four of the default heartbeat intervals.
-const roundTrip = 190 * time.Millisecond
-
-// Of each connection.
-const bytesPerSecond = 4 << 20
-
-// copyLate copies one direction of a connection. Each byte arrives half a round trip later.
-func copyLate(to, from net.Conn) {
-	type piece struct {
-		due   time.Time
-		bytes []byte
-	}
-	pieces := make(chan piece, 1024)
-	go func() {
-		defer close(pieces)
-		for buffer := make([]byte, 64<<10); ; {
-			n, err := from.Read(buffer)
-			if err != nil {
-				return
-			}
-			pieces <- piece{time.Now().Add(roundTrip / 2), bytes.Clone(buffer[:n])}
-		}
-	}()
-	for next := range pieces {
-		time.Sleep(max(time.Until(next.due), time.Duration(len(next.bytes))*time.Second/bytesPerSecond))
-		if _, err := to.Write(next.bytes); err != nil {
-			from.Close()
-		}
-	}
-	to.Close()
-}
-
-// slowLinkTo returns an address that leads to `target`.
-func slowLinkTo(t *testing.T, target string) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must.Succeed(t, err)
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for {
-			near, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", target)
-			if err != nil {
-				near.Close()
-				continue
-			}
-			go copyLate(near, far)
-			go copyLate(far, near)
-		}
-	}()
-	return listener.Addr().String()
-}
+// The round trip is almost four of the default heartbeat intervals.
+var farLink = slow.Link{RoundTrip: 190 * time.Millisecond, BytesPerSecond: 4 << 20}
 
 // farMember returns a member that other members reach over a slow link. It does not run yet.
 func farMember(t *testing.T, name string) *launcher.Member {
-	ports, err := launcher.FreePorts(2)
+	ports, err := launcher.FreePorts(3)
 	must.Succeed(t, err)
 	client, peer := fmt.Sprint("http://127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
-	advertised := "http://" + slowLinkTo(t, peer)
+	relay := fmt.Sprint("127.0.0.1:", ports[2])
+	advertised := "http://" + relay
 	member := launcher.Program(name, os.Getenv(launcher.ServerVariable), t.TempDir(), []string{
 		"--name=" + name, "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
 		"--listen-peer-urls=http://" + peer, "--initial-advertise-peer-urls=" + advertised,
 		"--election-timeout=1900", "--strict-reconfig-check=false",
 	}, nil)
 	member.ClientURL, member.PeerURL = client, advertised
+	var links slow.Links
+	links.Set(farLink)
+	must.Succeed(t, links.Relay(relay, peer, member.Pid))
+	t.Cleanup(links.Close)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the end of the log of %s:\n%s", name, member.LogTail(30))
