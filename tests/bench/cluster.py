@@ -46,11 +46,16 @@ def scheme_of(tls):
 
 
 class Member:
-    def __init__(self, program, name, directory, client_port, peer_port, cluster, tls, flags):
+    def __init__(self, program, name, directory, client_port, peer_port, cluster, tls, flags,
+                 slow=(), inner_port=0):
         self.endpoint = f"127.0.0.1:{client_port}"
         self.url = client_url = f"{scheme_of(tls)}://{self.endpoint}"
         self.tls = None
         peer_url = f"{scheme_of(tls)}://127.0.0.1:{peer_port}"
+        listen_url = peer_url
+        if slow:
+            slow = [*slow, f"--advertised={peer_port}", f"--listening={inner_port}", "--"]
+            listen_url = f"{scheme_of(tls)}://127.0.0.1:{inner_port}"
         if tls:
             self.tls = ssl.create_default_context(cafile=f"{tls}/ca.pem")
             self.tls.load_cert_chain(f"{tls}/cert.pem", f"{tls}/key.pem")
@@ -60,24 +65,26 @@ class Member:
         self.log_path = os.path.join(directory, f"{name}.log")
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
-                [program, f"--name={name}", f"--data-dir={os.path.join(directory, name)}",
+                [*slow, program, f"--name={name}", f"--data-dir={os.path.join(directory, name)}",
                  f"--listen-client-urls={client_url}", f"--advertise-client-urls={client_url}",
-                 f"--listen-peer-urls={peer_url}", f"--initial-advertise-peer-urls={peer_url}",
+                 f"--listen-peer-urls={listen_url}", f"--initial-advertise-peer-urls={peer_url}",
                  f"--initial-cluster={cluster}", "--initial-cluster-state=new",
                  "--initial-cluster-token=bench", "--log-level=error",
                  f"--quota-backend-bytes={8 << 30}", *flags],
-                stdout=log, stderr=subprocess.STDOUT, start_new_session=True,
+                stdout=subprocess.PIPE if slow else log, stderr=log, start_new_session=True,
                 preexec_fn=die_with_parent)
+        # If no pid is printed, wait_ready shows the log.
+        self.pid = int(self.process.stdout.readline() or 0) if slow else self.process.pid
 
     def cpu_seconds(self):
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as file:
+        with open(f"/proc/{self.pid}/stat", encoding="ascii") as file:
             fields = file.read().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / TICKS
 
     def thread_cpu_us(self):
         """The CPU time so far of all threads with the same name, without their number."""
         times = collections.Counter()
-        tasks = f"/proc/{self.process.pid}/task"
+        tasks = f"/proc/{self.pid}/task"
         for task in os.listdir(tasks):
             try:
                 with open(f"{tasks}/{task}/comm", encoding="utf-8") as file:
@@ -89,14 +96,14 @@ class Member:
         return times
 
     def written_bytes(self):
-        with open(f"/proc/{self.process.pid}/io", encoding="ascii") as file:
+        with open(f"/proc/{self.pid}/io", encoding="ascii") as file:
             return next(int(line.split()[1]) for line in file if line.startswith("write_bytes:"))
 
     def peak_rss_bytes(self):
         return self.memory_bytes("VmHWM")
 
     def memory_bytes(self, kind):
-        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as file:
+        with open(f"/proc/{self.pid}/status", encoding="ascii") as file:
             for line in file:
                 if line.startswith(f"{kind}:"):
                     return int(line.split()[1]) * 1024
@@ -149,8 +156,11 @@ def post(member, path, token="", **request):
 class Cluster:
     """A cluster with new data directories. The end of a `with` stops and deletes it."""
 
-    def __init__(self, program, size, options, tls="", flags=()):
-        """`tls` is a directory with ca.pem, cert.pem and key.pem. `flags` are for the members."""
+    def __init__(self, program, size, options, tls="", flags=(), slow=()):
+        """`tls` is a directory with ca.pem, cert.pem and key.pem. `flags` are for the members.
+
+        `slow` is the program tests/go/cmd/slow with its delays. It then runs each member.
+        """
         self.options = options
         self.tls = tls
         self.directory = tempfile.mkdtemp(prefix="datum-bench.", dir=options.directory)
@@ -158,7 +168,7 @@ class Cluster:
         self.token = ""
         # With one seed, the gets would read exactly the keys that the puts have just written.
         self.seeds = itertools.count(1)
-        ports = free_ports(2 * size)
+        ports = free_ports(3 * size)
         names = [f"n{number + 1}" for number in range(size)]
         peers = ",".join(f"{name}={scheme_of(tls)}://127.0.0.1:{port}"
                          for name, port in zip(names, ports[size:]))
@@ -166,7 +176,8 @@ class Cluster:
         try:
             for number, name in enumerate(names):
                 self.members.append(Member(program, name, self.directory, ports[number],
-                                           ports[size + number], peers, tls, flags))
+                                           ports[size + number], peers, tls, flags, slow,
+                                           ports[2 * size + number]))
             self.wait_ready()
         except BaseException:
             self.end()

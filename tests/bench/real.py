@@ -37,6 +37,8 @@ class Load:
     tls: bool = False
     # Datum's --memory-bytes. A load with a limit does not run on etcd.
     memory_bytes: int = 0
+    # Flags of tests/go/cmd/slow.
+    delays: tuple[str, ...] = ()
 
 
 LOADS = {
@@ -45,6 +47,8 @@ LOADS = {
     "100KB": Load(100_000, 3_000, 30),
     "4KiB-tls": Load(4096, 200_000, 240, tls=True),
     "2GiB-in-256MiB": Load(8192, 262_144, 240, memory_bytes=256 << 20),
+    # As in one cloud region. It has fewer keys, because the fill waits for each sync.
+    "256B-cloud": Load(256, 30_000, 480, delays=("--fsync=5ms", "--round-trip=2ms")),
 }
 
 
@@ -61,7 +65,7 @@ def flags() -> argparse.Namespace:
     add("--svg", metavar="FILE", default="latency.svg",
         help="the plot of the longest call in each second (%(default)s)")
     add("--json", action="store_true", help="print the results as JSON in the last line")
-    for hidden in ("--datum", "--load"):
+    for hidden in ("--datum", "--load", "--slow"):
         add(hidden, help=argparse.SUPPRESS)
     add("--check-flags", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -103,7 +107,8 @@ def measure(program: str, load: Load, options: argparse.Namespace, tls: str) -> 
     settings = argparse.Namespace(**vars(options), keys=load.keys, key_size=KEY_BYTES,
                                   value_size=load.value_bytes, random_values=True)
     limit = [f"--memory-bytes={load.memory_bytes}"] if load.memory_bytes else []
-    with Cluster(program, MEMBERS, settings, tls if load.tls else "", limit) as cluster:
+    slow = [options.slow, *load.delays] if load.delays else []
+    with Cluster(program, MEMBERS, settings, tls if load.tls else "", limit, slow) as cluster:
         cluster.fill()
         cluster.make_first_leader()
         term = term_of(cluster)
