@@ -56,7 +56,8 @@ func FaultNames() []string {
 // Cause begins a fault, mends it after `shortest` plus a random time, and describes it.
 func (r *Rig) Cause(ctx context.Context, name string, shortest time.Duration,
 	random *rand.Rand) (string, error) {
-	fault := faults[slices.Index(FaultNames(), name)]
+	all := slices.Concat(faults, slowFaults)
+	fault := all[slices.IndexFunc(all, func(each fault) bool { return each.name == name })]
 	ctx, cancel := context.WithTimeout(ctx, launcher.Stretch(faultTakes))
 	defer cancel()
 	words, mend, err := fault.begin(ctx, r, random)

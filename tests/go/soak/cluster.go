@@ -71,6 +71,7 @@ func startCluster(options Options) (*cluster, error) {
 	pods := issuer.New()
 	prepare := func(c *launcher.Cluster, member *launcher.Member) error { return prepareMember(pods, c, member) }
 	rig, err := fault.NewRigWith(launcher.Options{Binary: options.Server, TLS: true,
+		SlowDisks: true, SlowLinks: options.Local,
 		Prepare: prepare, Flags: append(archiveFlags(a),
 			fmt.Sprint("--memory-bytes=", memoryBytes), "--client-threads=4", "--bcrypt-cost=4",
 			"--backup-dir="+backupDirectory, fmt.Sprint("--backup-keep=", backupsKept),

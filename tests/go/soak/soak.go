@@ -32,14 +32,16 @@ const (
 	archiveFault = "restore-from-archive"
 	quorumFault  = "no-quorum"
 	learnerFault = "learner"
+	disksFault   = "slow-disks"
+	linksFault   = "slow-links"
 )
 
 var (
 	// Even the shortest run has these.
-	firstFaults = []string{learnerFault, restoreFault, quorumFault, archiveFault}
+	firstFaults = []string{learnerFault, disksFault, linksFault, restoreFault, quorumFault, archiveFault}
 	endsAll     = []string{"kill-all", restoreFault, archiveFault}
 	endsOne     = []string{"kill", "restart", "wipe", learnerFault}
-	endsNone    = []string{"pause", "transfer", quorumFault}
+	endsNone    = []string{"pause", "transfer", quorumFault, disksFault, linksFault}
 	partitions  = []string{"isolate", "one-way", "deaf"}
 )
 
@@ -190,6 +192,9 @@ func (s *soak) causeUnderLoad(name string) error {
 	shortest := 200 * time.Millisecond
 	if s.options.Sanitized {
 		shortest = electionTimeout() / 2 // or few faults would cause an election
+	}
+	if name == disksFault || name == linksFault {
+		shortest = 2 * electionTimeout() // the members must have time to react
 	}
 	if name == quorumFault {
 		shortest = leaseTTL() + time.Second
