@@ -102,6 +102,10 @@ void Core::Receive(Envelope envelope) {
   if (envelope.to != options_.self || envelope.from == options_.self) return;
 
   if (envelope.term > current_term()) {
+    // The last messages of a dead leader may arrive after its first connection has broken.
+    if (leader_ != kNobody && leader_ == lost_leader_ &&
+        now_ < pre_vote_began_ + options_.heartbeat_interval + 2 * round_trip_)
+      OnPeerLost(leader_);
     // Thesis 4.2.3: a server that hears a live leader ignores vote requests of later terms. The
     // exception is a candidate that the leader asked to stand for election.
     const auto* vote = std::get_if<RequestVote>(&envelope.message);

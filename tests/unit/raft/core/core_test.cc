@@ -112,7 +112,8 @@ TEST_F(CoreTest, ALeaderWithMuchToWriteGivesItsDiskMoreTime) {
     const base::TimePoint began = now_;
     Step(&core, Publish{{{PublishId(1), std::string(bytes, 'c')}}});
     while (!core.transferring() && now_ < began + 10 * options_.election_timeout) {
-      Step(&core, From(kPeer, 2, AppendEntriesReply{true, core.log().last().index}));
+      for (const NodeId peer : {kPeer, kOther})
+        Step(&core, From(peer, 2, AppendEntriesReply{true, core.log().last().index}));
       PastLeaderDue(&core);
     }
     EXPECT_EQ((now_ - began) / options_.election_timeout, timeouts);
