@@ -131,6 +131,12 @@ class SnapshotTransferTest : public testing::Test {
   base::Format format_ = 1;
   base::Format announced_ = 0;
   // Like the release of format 1, the receiver knows only one method that begins a snapshot.
+  // Without a window, no piece follows the cut.
+  void CutAt(int piece) {
+    cut_at_piece_ = piece;
+    receiver_->set_window_bytes(0);
+  }
+
   bool receiver_is_old_ = false;
   std::vector<raft::SnapshotArrived> arrived_;
   rpc::Registry registry_;
@@ -209,7 +215,7 @@ TEST_F(SnapshotTransferTest, AReceiverGetsNoFileOfAFormatThatItDoesNotKnow) {
 }
 
 TEST_F(SnapshotTransferTest, ACutTransferGoesOnWithinItsFile) {
-  cut_at_piece_ = 3;
+  CutAt(3);
   ASSERT_FALSE(Send().ok());
   receiver_->Expire();
   ASSERT_TRUE(Send().ok());
@@ -217,8 +223,15 @@ TEST_F(SnapshotTransferTest, ACutTransferGoesOnWithinItsFile) {
   EXPECT_LT(missing_bytes_, 500'000u);
 }
 
+TEST_F(SnapshotTransferTest, ThePiecesBehindALostOneDoNoHarm) {
+  cut_at_piece_ = 2;
+  ASSERT_FALSE(Send().ok());
+  ASSERT_TRUE(Send().ok());
+  EXPECT_LT(missing_bytes_, 500'000u + (1 << 20));
+}
+
 TEST_F(SnapshotTransferTest, TheFilesOfACutTransferExpire) {
-  cut_at_piece_ = 3;
+  CutAt(3);
   ASSERT_FALSE(Send().ok());
   receivers_time_.now += std::chrono::minutes(15);
   receiver_->Expire();
