@@ -23,7 +23,13 @@ base::Duration Core::transfer_timeout() const {
   const auto successor =
       progress().find(leading_->transfer ? leading_->transfer->to : BestSuccessor(true));
   if (successor == progress().end()) return election_timeout();
-  return election_timeout() + 4 * std::min(successor->second.sync, kSyncMax);
+  // Publishes wait meanwhile, so a stalled successor gets no more time than a quorum would need.
+  base::Duration sync = std::min(successor->second.sync, kSyncMax);
+  const auto is_faster = [&](NodeId node) {
+    return 2 * (node == options_.self ? SyncTime() : progress().at(node).sync) < sync;
+  };
+  while (sync > options_.heartbeat_interval && configuration().IsQuorum(is_faster)) sync /= 2;
+  return election_timeout() + 4 * sync;
 }
 
 base::Duration Core::RandomElectionTimeout() {

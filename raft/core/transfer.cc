@@ -34,7 +34,9 @@ NodeId Core::BestSuccessor(bool heard) const {
     // A leader without a state needs a successor that is known to have one.
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
     if (!fits) continue;
-    const std::pair rank(IsWillingAndReady(progress, commit_index_), progress.match_index);
+    const bool stalls = progress.sync >= election_timeout() && progress.match_index < commit_index_;
+    const std::pair rank(!stalls && IsWillingAndReady(progress, commit_index_),
+                         progress.match_index);
     if (best != kNobody && rank <= best_rank) continue;
     best = peer;
     best_rank = rank;
@@ -130,7 +132,7 @@ void Core::HandOverIfAvoiding() {
   const Progress& progress = leading_->progress.at(successor);
   if (progress.has_state != true || !IsWillingAndReady(progress, commit_index_)) return;
   // That member would hand leadership back. Its next write may take twice as long.
-  if (IsMuchSlower(2 * progress.sync, SyncTime() / 4)) return;
+  if (IsMuchSlower(2 * progress.sync, SyncTime() / 2)) return;
   OnTransferLeadership(successor);
 }
 

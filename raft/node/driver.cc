@@ -294,7 +294,10 @@ void Driver::EndIfDiskIsDead() {
     end_due_ = base::kForever;
     return;
   }
-  if (others_commit) end_due_ = std::min(end_due_, now_ + limit / 2);
+  // Its reads wait for an entry that a quorum has. So only a minority can end in this way.
+  const bool is_stuck =
+      core_.cluster_commit() > std::max(core_.last_handed_out(), core_.persisted_index());
+  if (others_commit || is_stuck) end_due_ = std::min(end_due_, now_ + limit / 2);
   if (now_ < std::max(end_due_, *asked_at + limit)) return;
   const auto waited = std::chrono::duration_cast<std::chrono::seconds>(now_ - *asked_at);
   base::EndProcess("the disk below the data directory has not finished a write for " +
@@ -319,9 +322,8 @@ void Driver::Expire() {
            waited_for_log ? PublishOutcome::Kind::kTimedOut : PublishOutcome::Kind::kNoLeader);
   }
   held_publishes_.erase(expired, held_publishes_.end());
-  // Only the election timeout grows with the distance between members. A request that is repeated
-  // too early starts a round on the leader, for which the next read must wait.
-  reads_.AskStaleAgain(now_ - core_.election_timeout() / 2);
+  // A needless repetition does no harm: the late answer still counts.
+  reads_.AskStaleAgain(now_ - options_.election_timeout / 2);
   reads_.TakeExpired(expired_at, core_.leader() != kNobody, &answers_);
 }
 

@@ -198,6 +198,19 @@ func TestAllMembersOutliveAPauseOfAllDisks(t *testing.T) {
 	}
 }
 
+// After the hand-over, its reads would wait for the first entry of the new term.
+func TestAMemberWithADeadDiskEndsAlsoInAnIdleCluster(t *testing.T) {
+	ctx, cluster := start(t)
+	expectSteadyWrites(t, cluster)
+	leader := leaderOf(ctx, t, cluster)
+	leader.Disk.Pause()
+	defer leader.Disk.Resume()
+	stop := keepWriting(t, leader)
+	must.Happen(t, "another member leads", func() bool { return leaderOf(ctx, t, cluster) != leader })
+	stop()
+	must.Happen(t, "the member ends", func() bool { return strings.Contains(leader.Log(), "below the data directory has not finished a write") })
+}
+
 // The followers commit entries that the leader has not written yet. Their absence is no damage.
 func TestAKilledLeaderWithASlowDiskFindsNoDamage(t *testing.T) {
 	ctx, cluster := start(t)

@@ -120,6 +120,19 @@ TEST_F(CoreTest, ALeaderWithMuchToWriteGivesItsDiskMoreTime) {
   }
 }
 
+TEST_F(CoreTest, ATransferWaitsForASlowSuccessorOnlyIfTheQuorumIsSlow) {
+  constexpr base::Duration kSlow = std::chrono::seconds(3);
+  Core core = MakeCore({kSelf, kPeer, kOther});
+  Step(&core, From(kPeer, 1, Heartbeat{}));
+  Step(&core, Persisted{Step(&core, From(kPeer, 1, TimeoutNow{})).write});
+  Step(&core, From(kPeer, 2, RequestVoteReply{false, Term(2), true}));
+  Step(&core, From(kPeer, 2, HeartbeatReply{.sync = kSlow}));
+  Step(&core, TransferLeadership{kPeer});
+  EXPECT_LT(core.transfer_timeout(), 2 * options_.election_timeout);
+  Step(&core, From(kOther, 2, HeartbeatReply{.sync = kSlow}));
+  EXPECT_GT(core.transfer_timeout(), 4 * kSlow);
+}
+
 // A leader of two voters and 16 learners, which all have its first entry.
 class CoreWithLearnersTest : public CoreTest {
  protected:
