@@ -256,7 +256,14 @@ std::shared_ptr<PeerTransport::Peer> PeerTransport::Open(uint64_t id, const Peer
   peer->address = address;
   peer->traffic = TrafficWith(id);
   rpc::SendStreamOptions options = StreamOptionsOf(*peer);
-  peer->data = std::make_unique<rpc::SendStream>(dialer_, options, [](bool, const std::string&) {});
+  peer->data = std::make_unique<rpc::SendStream>(
+      dialer_, options,
+      [raw = peer.get(), failures = 0](bool connected, const std::string& why) mutable {
+        failures = connected || raw->connected_since == 0 ? 0 : failures + 1;
+        LOG_IF(WARNING, failures == 3)
+            << "peer takes no second connection member=" << base::Hex(raw->id)
+            << " error=" << base::Quoted(why);
+      });
   options.queue_bytes_max = 1 << 20;
   options.on_round_trip = [traffic = peer->traffic](base::Duration duration) {
     traffic->round_trip.Add(duration);
