@@ -48,6 +48,8 @@ STAGES = [
           ("tests/fuzz/", "tests/unit/")),
     Stage("starts", "100,000 sequences of a generated operator",
           "tools/dev sim --starts --seeds 100000", ("tests/simulation/starts/",)),
+    Stage("slow", "10,000 seeds of slow disks and links",
+          "tools/dev sim --slow --seeds 10000", ("tests/simulation/",)),
     Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
           'for release in tests/go/surface/testdata/*.txt; do\n'
