@@ -43,9 +43,9 @@ void Checker::OnStep(const raft::Core& core, const Disks& disks) {
   if (core.role() == raft::Role::kLeader) {
     CheckLeader(core);
     CheckMatches(core);
-    CheckConfigurations(core);
   }
   CheckCommitted(core, disks);
+  if (core.role() == raft::Role::kLeader) CheckConfigurations(core);
   CheckConfigurationInForce(core);
 }
 
@@ -184,7 +184,11 @@ void Checker::CheckCommitted(const raft::Core& core, const Disks& disks) {
                        "committed the entry before it"));
     }
     NoteCommitted(core, index, term);
-    const bool on_quorum = core.configuration().IsQuorum([&](NodeId node) {
+    // A commit makes room for waiting publishes. So the same step may then change the members.
+    const auto before = configuration_of_.find({core.self(), core.current_term()});
+    const raft::Configuration& counted =
+        before == configuration_of_.end() ? core.configuration() : before->second.second;
+    const bool on_quorum = counted.IsQuorum([&](NodeId node) {
       return Held(core, disks, node, {term, index});
     });
     if (!on_quorum) {
