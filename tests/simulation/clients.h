@@ -46,6 +46,8 @@ class Clients {
   // Reduces the load to what the slowest pipeline of a healed cluster can carry: one entry per
   // message, and one message in flight.
   void CalmDown() {
+    // On a long link, no probe could meet a hasty deadline.
+    settings_.hasty = false;
     pause_max_ =
         std::max<base::Duration>(pause_max_, std::chrono::milliseconds(100 * settings_.clients));
   }
@@ -81,7 +83,7 @@ class Clients {
   size_t Begin(Operation operation);
   std::string NewValue();
 
-  const ClientSettings settings_;
+  ClientSettings settings_;
   base::Duration pause_max_;
   World* const world_;
   Checker* const checker_;

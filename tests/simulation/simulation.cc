@@ -198,7 +198,8 @@ Simulation::Simulation(const RunOptions& options)
   faults_ = std::make_unique<FaultInjector>(&world_, &timeline_, network_.get(), operator_.get(),
                                             &nodes_);
   ClientSettings clients = DrawClients(random);
-  if (options.slow) clients = {.pause_max = 4 * conditions_.Step()};
+  // A step counts only the large values of ProgressChecker.
+  if (options.slow) clients = {.pause_max = 4 * conditions_.Step(), .large_bytes_max = 3000};
   clients_ = std::make_unique<Clients>(clients, &world_, &checker_, &nodes_);
   if (options.seed % 2 == 0 && !options.slow) {
     administrator_ = std::make_unique<Administrator>(&world_, clients_.get());
