@@ -17,7 +17,8 @@ base::Duration Core::election_timeout() const {
   return std::max(options_.election_timeout, 4 * round_trip_);
 }
 
-// The successor needs up to two syncs for the last entries, and two for its own vote.
+// The successor needs up to two syncs for the last entries, and then two for its own vote. It gets
+// twice that for each.
 base::Duration Core::transfer_timeout() const {
   if (!leading_) return election_timeout();
   const auto successor =

@@ -62,6 +62,8 @@ void Core::SendTimeoutNowIfCaughtUp() {
   const auto found = leading_->progress.find(leading_->transfer->to);
   if (found == leading_->progress.end() || found->second.match_index != log_.last().index) return;
   leading_->transfer->sent = true;
+  // An entry that this leader appends too soon would cost the successor its election.
+  leading_->transfer->deadline = now_ + transfer_timeout();
   Send(leading_->transfer->to, TimeoutNow{});
 }
 
