@@ -140,7 +140,8 @@ Found Find(const Canary& canary, const RunnerOptions& options) {
   some.seeds = kStep;
   some.verbose = false;
   some.leases = std::string(canary.name).starts_with("lease-");
-  some.slow = std::string(canary.name).starts_with("slow-");
+  some.slow = std::string(canary.name).starts_with("slow-") ||
+              std::string(canary.name) == "late-read-index-dropped";
   const uint64_t end = options.first_seed + options.seeds;
   while (some.first_seed < end && found.failure.seed == 0) {
     found.failure = RunSeeds(some, &totals);

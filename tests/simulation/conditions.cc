@@ -92,15 +92,18 @@ void ProgressChecker::Turn() {
   Check(term);
   const bool is_large = now >= large_due_;
   if (is_large) large_due_ = now + 8 * step_;
-  Write(is_large ? conditions_.large_bytes : 0);
+  ReadAndWrite(is_large ? conditions_.large_bytes : 0);
   if (now < end_) world_.After(step_ / 2, [this] { Turn(); });
 }
 
 // The key does not exist, so the history of the other clients stays complete.
-void ProgressChecker::Write(int64_t bytes) {
+void ProgressChecker::ReadAndWrite(int64_t bytes) {
   SimNode* node = nullptr;
   while (node == nullptr || !node->running())
     node = nodes_[world_.random()->Below(nodes_.size())].get();
+  node->Read(kStepsOfAWrite * step_, [this](raft::ReadOutcome outcome) {
+    if (outcome == raft::ReadOutcome::kReady) read_at_ = world_.now();
+  });
   etcdserverpb::InternalRaftRequest request;
   request.mutable_delete_range()->set_key(std::string(bytes + 1, '~'));
   node->Publish(request.SerializeAsString(), kStepsOfAWrite * step_,
@@ -117,6 +120,8 @@ void ProgressChecker::Check(raft::Term term) {
   // One hand-over to a much faster disk may come late.
   if (term > settled_term_ + 1) checker_.Fail("progress: the term keeps rising");
   const int steps = is_settled && term == settled_term_ ? kStepsOfAWrite : kStepsOfAnElection;
+  if (now > read_at_ + steps * step_)
+    checker_.Fail(absl::StrCat("progress: no read is served for ", steps, " steps"));
   if (now > acknowledged_at_ + steps * step_)
     checker_.Fail(absl::StrCat("progress: no write is acknowledged for ", steps, " steps"));
 }

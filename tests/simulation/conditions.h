@@ -38,7 +38,7 @@ struct Conditions {
   int64_t large_bytes = 0;
 };
 
-// Writes all the time, kills the leader in the middle of the run, and checks commits and terms.
+// Reads and writes, kills the leader in the middle of the run, and checks commits and terms.
 class ProgressChecker {
  public:
   // The arguments must outlive this object.
@@ -49,7 +49,7 @@ class ProgressChecker {
   void Turn();
 
  private:
-  void Write(int64_t bytes);
+  void ReadAndWrite(int64_t bytes);
   void Check(raft::Term term);
 
   const Conditions& conditions_;
@@ -62,6 +62,7 @@ class ProgressChecker {
   // The start of the run, and later the kill.
   base::TimePoint disturbed_at_;
   base::TimePoint acknowledged_at_;
+  base::TimePoint read_at_ = acknowledged_at_;
   base::TimePoint large_due_;
   raft::Term settled_term_;
 };
