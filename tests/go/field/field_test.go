@@ -208,7 +208,9 @@ func TestAMemberWithADeadDiskEndsAlsoInAnIdleCluster(t *testing.T) {
 	stop := keepWriting(t, leader)
 	must.Happen(t, "another member leads", func() bool { return leaderOf(ctx, t, cluster) != leader })
 	stop()
-	must.Happen(t, "the member ends", func() bool { return strings.Contains(leader.Log(), "below the data directory has not finished a write") })
+	must.Happen(t, "the member ends", func() bool {
+		return strings.Contains(leader.Log(), "below the data directory has not finished a write")
+	})
 }
 
 // The followers commit entries that the leader has not written yet. Their absence is no damage.
