@@ -175,7 +175,7 @@ class Core {
   base::Duration RoundTripSince(base::TimePoint asked_at) const;
   void AdoptRoundTrip(base::Duration measured);
   void MeasureQuorum(const std::map<NodeId, Progress>& peers);
-  base::Duration SyncTime() const;
+  base::Duration SyncTimeOf(NodeId node) const;
   bool IsMuchSlower(base::Duration sync, base::Duration other) const;
 
   // election.cc

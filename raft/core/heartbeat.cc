@@ -70,7 +70,7 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   const StateDigest digest = digests_.empty() ? StateDigest{} : digests_.back();
   Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_,
                                      options_.avoids_leadership || hard_state_.abstaining,
-                                     envelope.sent_at, SyncTime()});
+                                     envelope.sent_at, SyncTimeOf(options_.self)});
 }
 
 void Core::OnHeartbeatReply(const Envelope& envelope) {

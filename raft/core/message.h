@@ -64,7 +64,7 @@ struct RequestVoteReply {
   bool pre_vote = false;
   Term for_term;
   bool granted = false;
-  // Envelope::sent_at of a pre-vote.
+  // Envelope::sent_at of the request.
   base::TimePoint asked_at{};
 };
 

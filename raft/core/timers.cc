@@ -26,9 +26,7 @@ base::Duration Core::transfer_timeout() const {
   if (successor == progress().end()) return election_timeout();
   // Publishes wait meanwhile, so a stalled successor gets no more time than a quorum would need.
   base::Duration sync = std::min(successor->second.sync, kSyncMax);
-  const auto is_faster = [&](NodeId node) {
-    return 2 * (node == options_.self ? SyncTime() : progress().at(node).sync) < sync;
-  };
+  const auto is_faster = [&](NodeId node) { return 2 * SyncTimeOf(node) < sync; };
   while (sync > options_.heartbeat_interval && configuration().IsQuorum(is_faster)) sync /= 2;
   return election_timeout() + 4 * sync;
 }
@@ -75,7 +73,8 @@ void Core::MeasureQuorum(const std::map<NodeId, Progress>& peers) {
   if (trips.size() >= quorum) AdoptRoundTrip(trips[quorum - 1]);
 }
 
-base::Duration Core::SyncTime() const {
+base::Duration Core::SyncTimeOf(NodeId node) const {
+  if (node != options_.self) return progress().at(node).sync;
   return std::max(last_sync_, now_ - oldest_write_at().value_or(now_));
 }
 

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <tuple>
+
 #include "base/canary.h"
 #include "glog/logging.h"
 #include "raft/core/core.h"
@@ -27,7 +29,7 @@ bool IsWillingAndReady(const Progress& peer, Index commit_index) {
 // among the others (not `heard`). One that avoids leadership comes after the others that are ready.
 NodeId Core::BestSuccessor(bool heard) const {
   NodeId best = kNobody;
-  std::pair<bool, Index> best_rank;
+  std::tuple<bool, Index, base::Duration> best_rank;
   for (const auto& [peer, progress] : leading_->progress) {
     if (!configuration().IsVoter(peer)) continue;
     if ((progress.last_heard > now_ - election_timeout()) != heard) continue;
@@ -35,8 +37,8 @@ NodeId Core::BestSuccessor(bool heard) const {
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
     if (!fits) continue;
     const bool stalls = progress.sync >= election_timeout() && progress.match_index < commit_index_;
-    const std::pair rank(!stalls && IsWillingAndReady(progress, commit_index_),
-                         progress.match_index);
+    const std::tuple rank(!stalls && IsWillingAndReady(progress, commit_index_),
+                          progress.match_index, -progress.sync);
     if (best != kNobody && rank <= best_rank) continue;
     best = peer;
     best_rank = rank;
@@ -134,7 +136,10 @@ void Core::HandOverIfAvoiding() {
   const Progress& progress = leading_->progress.at(successor);
   if (progress.has_state != true || !IsWillingAndReady(progress, commit_index_)) return;
   // That member would hand leadership back. Its next write may take twice as long.
-  if (IsMuchSlower(2 * progress.sync, SyncTime() / 2)) return;
+  const auto is_much_faster = [&](NodeId node) {
+    return IsMuchSlower(2 * progress.sync, SyncTimeOf(node) / 2);
+  };
+  if (configuration().IsQuorum(is_much_faster)) return;
   OnTransferLeadership(successor);
 }
 

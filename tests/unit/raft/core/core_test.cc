@@ -133,6 +133,26 @@ TEST_F(CoreTest, ATransferWaitsForASlowSuccessorOnlyIfTheQuorumIsSlow) {
   EXPECT_GT(core.transfer_timeout(), 4 * kSlow);
 }
 
+TEST_F(CoreTest, AnAvoiderHandsOverUnlessItsSuccessorWouldHandBack) {
+  constexpr base::Duration kSlow = std::chrono::seconds(3);
+  options_.avoids_leadership = true;
+  for (const auto& [other, hands_over] :
+       {std::pair(HeartbeatReply{.sync = kSlow}, true), std::pair(HeartbeatReply{}, true),
+        std::pair(HeartbeatReply{.avoids_leadership = true}, false)}) {
+    Core core = MakeCore({kSelf, kPeer, kOther});
+    Step(&core, From(kPeer, 1, Heartbeat{}));
+    Step(&core, Persisted{Step(&core, From(kPeer, 1, TimeoutNow{})).write});
+    Step(&core,
+         Persisted{Step(&core, From(kPeer, 2, RequestVoteReply{false, Term(2), true})).write});
+    for (const NodeId peer : {kPeer, kOther})
+      Step(&core, From(peer, 2, AppendEntriesReply{true, core.log().last().index}));
+    Step(&core, From(kPeer, 2, HeartbeatReply{.sync = kSlow}));
+    Step(&core, From(kOther, 2, other));
+    PastLeaderDue(&core);
+    EXPECT_EQ(core.transferring(), hands_over);
+  }
+}
+
 // A leader of two voters and 16 learners, which all have its first entry.
 class CoreWithLearnersTest : public CoreTest {
  protected:
