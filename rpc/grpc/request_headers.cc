@@ -7,12 +7,12 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "rpc/content_type.h"
 #include "rpc/grpc/grpc_text.h"
 
 namespace rpc {
 namespace {
 
-constexpr std::string_view kGrpc = "application/grpc";
 // The headers of most requests fit into this size.
 constexpr size_t kUsualBytes = 256;
 // These headers are dropped, because no service needs them.
@@ -82,13 +82,7 @@ void RequestHeaders::AddMetadata(std::string_view name, std::string_view value) 
   }
 }
 
-bool RequestHeaders::is_grpc() const {
-  // "application/grpc", alone or followed by "+proto" or ";charset=utf-8".
-  const std::string_view type = At(content_type_);
-  if (!type.starts_with(kGrpc)) return false;
-  const std::string_view rest = type.substr(kGrpc.size());
-  return rest.empty() || rest.front() == '+' || rest.front() == ';';
-}
+bool RequestHeaders::is_grpc() const { return IsGrpcContentType(At(content_type_)); }
 
 HttpRequest RequestHeaders::ToHttpRequest() const {
   HttpRequest request;

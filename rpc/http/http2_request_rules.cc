@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "rpc/content_type.h"
 
 namespace rpc {
 namespace {
@@ -27,7 +28,6 @@ bool Http2RequestRules::IsFirst(Field field) {
 }
 
 bool Http2RequestRules::TakeAuthority(Field field, std::string_view value) {
-  has_authority_ = true;
   has_odd_authority_ |= value.empty() || !Passes(nghttp2_check_authority, value);
   return IsFirst(field);
 }
@@ -47,7 +47,7 @@ bool Http2RequestRules::TakeRegularField(std::string_view name, std::string_view
   if (name == "host") return TakeAuthority(kHost, value);
   if (name == "te") return absl::EqualsIgnoreCase({value.data(), value.size()}, "trailers");
   if (name == "content-type") {
-    is_grpc_ = value.substr(0, value.find_first_of("+;")) == "application/grpc";
+    is_grpc_ = IsGrpcContentType(value);
     return true;
   }
   if (name == "content-length") {
@@ -70,7 +70,8 @@ bool Http2RequestRules::EndFields(bool ended) {
   const bool are_trailers = std::exchange(has_head_, true);
   return Require((ended || !are_trailers) &&
                  (seen_ & all) == (is_connect_ ? unsigned{kMethod} : all) &&
-                 (is_grpc_ || (has_authority_ && !has_odd_authority_))) &&
+                 (is_grpc_ ||
+                  ((seen_ & (unsigned{kAuthority} | kHost)) != 0 && !has_odd_authority_))) &&
          AddData(0, ended);
 }
 

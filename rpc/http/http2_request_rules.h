@@ -44,7 +44,6 @@ class Http2RequestRules {
   bool has_head_ = false;
   bool is_grpc_ = false;
   bool is_connect_ = false;
-  bool has_authority_ = false;
   bool has_odd_authority_ = false;
 };
 
