@@ -24,8 +24,10 @@ namespace {
 namespace wire = ::datum::snapshot;
 
 constexpr size_t kPieceBytes = 1 << 20;
-// At 1 Mbit/s, a piece waits this long behind a full window. Pings find a dead peer sooner.
+// Pings find a dead peer sooner.
 constexpr base::Duration kPiecePatience = std::chrono::minutes(3);
+// For each piece that is under way before it. One takes 8.4 s at 1 Mbit/s.
+constexpr base::Duration kQueuePatience = std::chrono::seconds(10);
 constexpr base::Duration kSpacePatience = std::chrono::seconds(30);
 
 class Sending {
@@ -144,10 +146,11 @@ class Sending {
     if (sent_.valid()) sent_.get();
     const auto answered = std::make_shared<std::promise<Answer>>();
     const auto sent = std::make_shared<std::promise<void>>();
+    const base::Duration patience = kPiecePatience + std::ssize(answers_) * kQueuePatience;
     answers_.push_back(answered->get_future());
     sent_ = sent->get_future();
     snapshot_.client->Call(
-        "/datum.Peer/" + method, snapshot_.peer.metadata, std::move(bytes), kPiecePatience,
+        "/datum.Peer/" + method, snapshot_.peer.metadata, std::move(bytes), patience,
         [answered](Answer answer) { answered->set_value(std::move(answer)); },
         [sent] { sent->set_value(); });
     return absl::OkStatus();
