@@ -22,7 +22,7 @@ namespace {
 struct Report {
   uint64_t seed;
   char violation[1024];
-  uint64_t events, committed, acknowledged, reads, terms_led, trace_hash;
+  uint64_t events, committed, acknowledged, reads, terms_led, seconds, trace_hash;
 };
 
 Report ReportOf(const RunOptions& options) {
@@ -35,6 +35,7 @@ Report ReportOf(const RunOptions& options) {
   report.acknowledged = result.acknowledged;
   report.reads = result.reads;
   report.terms_led = result.terms_led;
+  report.seconds = result.seconds;
   report.trace_hash = result.trace_hash;
   return report;
 }
@@ -155,6 +156,7 @@ Failure RunSeeds(const RunnerOptions& options, Totals* totals) {
     totals->committed += report.committed;
     totals->acknowledged += report.acknowledged;
     totals->reads += report.reads;
+    totals->seconds += report.seconds;
     totals->terms_led += report.terms_led;
     totals->trace_hashes[report.seed] = report.trace_hash;
     child.next_seed = report.seed + options.jobs;

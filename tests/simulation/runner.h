@@ -21,6 +21,7 @@ struct Totals {
   uint64_t acknowledged = 0;
   uint64_t reads = 0;
   uint64_t terms_led = 0;
+  uint64_t seconds = 0;                       // simulated
   std::map<uint64_t, uint64_t> trace_hashes;  // by seed
 };
 

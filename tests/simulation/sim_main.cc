@@ -124,10 +124,11 @@ int ShowSeeds() {
       }
     }
     totals.seeds += again.seeds;
+    totals.seconds += again.seconds;
   }
   const double elapsed =
       std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
-  const double hours = static_cast<double>(totals.seeds * FLAGS_seconds) / 3600;
+  const double hours = static_cast<double>(totals.seconds) / 3600;
   rusage used{};
   getrusage(RUSAGE_CHILDREN, &used);
   const double cpu = static_cast<double>(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
@@ -135,8 +136,8 @@ int ShowSeeds() {
   std::printf(
       "%lu runs of %lu s in %.1f s (%.1f cluster-hours a minute of one core): %lu events, "
       "%lu entries committed, %lu writes acknowledged, %lu reads, %lu terms with a leader\n",
-      totals.seeds, FLAGS_seconds, elapsed, hours / cpu * 60, totals.events, totals.committed,
-      totals.acknowledged, totals.reads, totals.terms_led);
+      totals.seeds, totals.seconds / std::max<uint64_t>(totals.seeds, 1), elapsed, hours / cpu * 60,
+      totals.events, totals.committed, totals.acknowledged, totals.reads, totals.terms_led);
   if (failure.seed == 0) {
     std::printf("no violation\n");
     return 0;

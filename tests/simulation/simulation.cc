@@ -423,6 +423,7 @@ RunResult Simulation::Run() {
           checker_.acknowledged_operations(),
           checker_.reads(),
           checker_.terms_led(),
+          static_cast<uint64_t>((end_ - begin_) / std::chrono::seconds(1)),
           faults_->longest_election(),
           timeline_.hash()};
 }

@@ -49,6 +49,7 @@ struct RunResult {
   uint64_t acknowledged = 0;
   uint64_t reads = 0;
   uint64_t terms_led = 0;
+  uint64_t seconds = 0;  // simulated
   base::Duration longest_election{};
   // A hash of everything that was sent and done, in order. Equal seeds must give equal hashes.
   uint64_t trace_hash = 0;
