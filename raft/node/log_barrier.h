@@ -29,6 +29,11 @@ class LogBarrier {
     changed_.notify_all();
   }
 
+  bool is_open() const {
+    const std::lock_guard lock(mutex_);
+    return durable_ == queued_;
+  }
+
   // Returns when all entries that have been applied so far are durable in the log.
   void Await() const {
     std::unique_lock lock(mutex_);

@@ -13,12 +13,11 @@ void LogWriter::Write(Effects* effects) {
   if (effects->write == WriteNumber{} && !effects->release_log && !effects->log_settled) {
     if (effects->send_after_persist.empty()) return;
     // All earlier writes are durable, so the log thread need not wake up for these messages.
-    if (unfinished_ == 0 || base::Planted("reply-overtakes-write")) {
-      return sender_->Send(effects->send_after_persist);
+    if (barrier_.is_open() || base::Planted("reply-overtakes-write")) {
+      return sender_->Send(std::move(effects->send_after_persist));
     }
   }
-  ++unfinished_;
-  if (barrier_ != nullptr) barrier_->OnQueued();
+  barrier_.OnQueued();
   queue_.Push({effects->write, effects->hard_state, effects->restart_log, effects->log_settled,
                std::move(effects->append), std::move(effects->send_after_persist),
                effects->release_log});
@@ -63,9 +62,8 @@ bool LogWriter::RunOnce() {
   // LogSettled comes after the sync, because the snapshot's position may be among the new entries.
   // It comes before the promises are sent, so that a later loss of the log is recognised as a loss.
   if (log_settled) promises_->LogSettled(*log_settled);
-  for (const Job& job : jobs) sender_->Send(job.send_after_persist);
-  unfinished_ -= jobs.size();
-  if (barrier_ != nullptr) barrier_->OnDurable(jobs.size());
+  for (Job& job : jobs) sender_->Send(std::move(job.send_after_persist));
+  barrier_.OnDurable(jobs.size());
   if (last_write != WriteNumber{}) inbox_->PushReport(Persisted{last_write});
   if (release_log) inbox_->PushReport(LogReleased{log_->Release(*release_log)});
   return true;

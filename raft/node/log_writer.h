@@ -11,7 +11,6 @@
 
 #pragma once
 
-#include <atomic>
 #include <optional>
 #include <vector>
 
@@ -28,7 +27,11 @@ class LogWriter {
  public:
   LogWriter(LogStore* log, PromiseStore* promises, Sender* sender, Inbox* inbox,
             LogBarrier* barrier = nullptr)
-      : log_(log), promises_(promises), sender_(sender), inbox_(inbox), barrier_(barrier) {}
+      : log_(log),
+        promises_(promises),
+        sender_(sender),
+        inbox_(inbox),
+        barrier_(barrier != nullptr ? *barrier : own_barrier_) {}
 
   // Queues the hard state and entries of *effects, and the messages that must wait for their write.
   void Write(Effects* effects);
@@ -56,10 +59,10 @@ class LogWriter {
   PromiseStore* const promises_;
   Sender* const sender_;
   Inbox* const inbox_;
-  LogBarrier* const barrier_;
+  LogBarrier own_barrier_;
+  // Counts each job until its messages are sent.
+  LogBarrier& barrier_;
   base::BatchQueue<Job> queue_;
-  // The jobs that are queued, or whose messages have not been sent yet.
-  std::atomic<size_t> unfinished_ = 0;
 };
 
 }  // namespace raft

@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "base/time.h"
 #include "raft/core/configuration.h"
 #include "raft/core/types.h"
@@ -148,7 +149,7 @@ class Transport {
  public:
   virtual ~Transport() = default;
   // An urgent message may overtake others. Otherwise the order is usually kept.
-  virtual void Send(NodeId to, std::string bytes, bool urgent) = 0;
+  virtual void Send(NodeId to, absl::Cord bytes, bool urgent) = 0;
   // False if a message to that peer would certainly be lost, because there is no connection.
   virtual bool Reaches(NodeId) const { return true; }
 };

@@ -17,9 +17,11 @@ bool IsUrgent(const Message& message) {
 
 }  // namespace
 
-void Sender::Send(const std::vector<Envelope>& envelopes) {
-  for (const Envelope& envelope : envelopes) {
-    transport_->Send(envelope.to, EncodeEnvelope(envelope), IsUrgent(envelope.message));
+void Sender::Send(std::vector<Envelope> envelopes) {
+  for (Envelope& envelope : envelopes) {
+    const NodeId to = envelope.to;
+    const bool urgent = IsUrgent(envelope.message);
+    transport_->Send(to, EncodeEnvelope(std::move(envelope)), urgent);
   }
 }
 

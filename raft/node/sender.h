@@ -17,7 +17,7 @@ class Sender {
  public:
   explicit Sender(Transport* transport) : transport_(transport) {}
 
-  void Send(const std::vector<Envelope>& envelopes);
+  void Send(std::vector<Envelope> envelopes);
   bool Reaches(NodeId peer) const { return transport_->Reaches(peer); }
 
  private:

@@ -21,6 +21,8 @@ namespace {
 namespace wire = ::datum::raft;
 
 constexpr size_t kChecksumBytes = 4;
+// To copy a smaller command costs less than to share it.
+constexpr size_t kSharedBytesMin = 2 << 10;
 constexpr base::Duration kClockMax = std::chrono::hours(24 * 365 * 100);
 
 void Put(LogPosition position, wire::LogPosition* out) {
@@ -134,36 +136,51 @@ wire::Proposal HeadOf(const Proposal& proposal) {
 const std::string& CommandOf(const EntryRef& entry) { return entry->command; }
 const std::string& CommandOf(const Proposal& proposal) { return proposal.command; }
 
+absl::Cord TakeCommand(EntryRef* entry) {
+  return absl::MakeCordFromExternal((*entry)->command, [kept = *entry] {});
+}
+absl::Cord TakeCommand(Proposal* proposal) { return absl::Cord(std::move(proposal->command)); }
+
 uint8_t* WriteTag(int field, size_t length, uint8_t* out) {
   out = WireFormatLite::WriteTagToArray(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED, out);
   return CodedOutputStream::WriteVarint64ToArray(length, out);
 }
 
-// Adds the items to the message of an encoded Envelope, with one copy of each command. A parser
-// merges a message that occurs twice.
+// Adds the items to the message of an encoded Envelope. A parser merges a message that occurs
+// twice.
 template <typename Item>
-void AppendItems(int message_field, int item_field, const std::vector<Item>& items,
-                 std::string* bytes) {
+void AppendItems(int message_field, int item_field, std::vector<Item> items, absl::Cord* bytes) {
   if (items.empty()) return;
   size_t all_bytes = 0;
+  size_t shared_bytes = 0;
   for (const Item& item : items) {
-    all_bytes += Tagged(HeadOf(item).ByteSizeLong() + Tagged(CommandOf(item).size()));
+    const size_t size = CommandOf(item).size();
+    all_bytes += Tagged(HeadOf(item).ByteSizeLong() + Tagged(size));
+    if (size >= kSharedBytesMin) shared_bytes += size;
   }
-  bytes->reserve(bytes->size() + Tagged(all_bytes));
+  std::string copied;
+  copied.reserve(Tagged(all_bytes) - shared_bytes);
   // Six fields with at most 11 bytes each.
   uint8_t front[66];
   const auto append_front = [&](const uint8_t* end) {
-    bytes->append(reinterpret_cast<const char*>(front), static_cast<size_t>(end - front));
+    copied.append(reinterpret_cast<const char*>(front), static_cast<size_t>(end - front));
   };
   append_front(WriteTag(message_field, all_bytes, front));
-  for (const Item& item : items) {
+  for (Item& item : items) {
     const auto head = HeadOf(item);
     const std::string& command = CommandOf(item);
     uint8_t* at = WriteTag(item_field, head.ByteSizeLong() + Tagged(command.size()), front);
     at = head.SerializeWithCachedSizesToArray(at);
     append_front(WriteTag(decltype(head)::kCommandFieldNumber, command.size(), at));
-    bytes->append(command);
+    if (command.size() < kSharedBytesMin) {
+      copied += command;
+    } else {
+      bytes->Append(absl::Cord(copied));
+      bytes->Append(TakeCommand(&item));
+      copied.clear();
+    }
   }
+  bytes->Append(std::move(copied));
 }
 
 absl::Status Impossible(const char* what) {
@@ -286,7 +303,7 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
 
 }  // namespace
 
-std::string EncodeEnvelope(const Envelope& envelope) {
+absl::Cord EncodeEnvelope(Envelope envelope) {
   wire::Envelope out;
   out.set_from(envelope.from.value());
   out.set_to(envelope.to.value());
@@ -294,17 +311,17 @@ std::string EncodeEnvelope(const Envelope& envelope) {
   out.set_boot(envelope.boot.value());
   out.set_sent_at_ns(envelope.sent_at.time_since_epoch().count());
   std::visit(Encoder{&out}, envelope.message);
-  std::string bytes(kChecksumBytes, '\0');
-  out.AppendToString(&bytes);
-  if (const auto* append = std::get_if<AppendEntries>(&envelope.message)) {
+  absl::Cord bytes(out.SerializeAsString());
+  if (auto* append = std::get_if<AppendEntries>(&envelope.message)) {
     AppendItems(wire::Envelope::kAppendEntriesFieldNumber, wire::AppendEntries::kEntriesFieldNumber,
-                append->entries, &bytes);
-  } else if (const auto* forward = std::get_if<PublishForward>(&envelope.message)) {
+                std::move(append->entries), &bytes);
+  } else if (auto* forward = std::get_if<PublishForward>(&envelope.message)) {
     AppendItems(wire::Envelope::kPublishForwardFieldNumber,
-                wire::PublishForward::kProposalsFieldNumber, forward->proposals, &bytes);
+                wire::PublishForward::kProposalsFieldNumber, std::move(forward->proposals), &bytes);
   }
-  const uint32_t crc = base::Crc32c(std::string_view(bytes).substr(kChecksumBytes));
-  std::memcpy(bytes.data(), &crc, kChecksumBytes);
+  uint32_t crc = 0;
+  for (const auto chunk : bytes.Chunks()) crc = base::Crc32c({chunk.data(), chunk.size()}, crc);
+  bytes.Prepend(absl::string_view(reinterpret_cast<const char*>(&crc), kChecksumBytes));
   return bytes;
 }
 

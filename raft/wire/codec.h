@@ -11,11 +11,13 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "raft/core/message.h"
 
 namespace raft {
 
-std::string EncodeEnvelope(const Envelope& envelope);
+// Large commands are not copied: the result shares their buffers.
+absl::Cord EncodeEnvelope(Envelope envelope);
 absl::StatusOr<Envelope> DecodeEnvelope(std::string_view bytes);
 
 }  // namespace raft

@@ -11,7 +11,7 @@
 #include "glog/logging.h"
 #include "rpc/client/client_connection.h"
 #include "rpc/frames.h"
-#include "rpc/grpc/message_queue.h"
+#include "rpc/grpc/message_reader.h"
 
 namespace rpc {
 namespace {
@@ -39,7 +39,7 @@ class SendStream::Impl final : public Http2Stream,
     TryNextAddress();
   }
 
-  bool Send(std::string bytes) {
+  bool Send(absl::Cord bytes) {
     {
       std::lock_guard lock(mutex_);
       const size_t largest = std::max(queued_bytes_ == 0 ? 0 : largest_bytes_, bytes.size());
@@ -94,7 +94,7 @@ class SendStream::Impl final : public Http2Stream,
     if (stopped_) return;
     if (!socket.ok()) return Retry(socket.status());
     status_ = ResponseStatus();
-    sending_ = MessageQueue();
+    sending_.Clear();
     connection_ =
         connections_.Add(*std::move(socket), {options_.keepalive_time, options_.keepalive_timeout},
                          [](ClientConnection*) {});
@@ -157,28 +157,31 @@ class SendStream::Impl final : public Http2Stream,
     if (!stopped_) Retry(status_.Get(error_code, connection->why_closed()));
   }
   Body NextBody(size_t bytes_max) override {
-    if (sending_.bytes() == 0) JoinStrings();
-    return {sending_.Promise(bytes_max), /*last=*/false};
+    if (sending_.empty()) JoinStrings();
+    return {std::min(sending_.size(), bytes_max), /*last=*/false};
   }
-  void TakeBody(size_t, std::string* out) override { sending_.Take(out); }
+  void TakeBody(size_t bytes, std::string* out) override {
+    const size_t end = out->size() + bytes;
+    for (auto chunk = sending_.chunk_begin(); out->size() < end; ++chunk)
+      out->append(chunk->data(), std::min(chunk->size(), end - out->size()));
+    sending_.RemovePrefix(bytes);
+  }
   std::vector<Http2Field> Trailers() override { return {}; }
 
   // Makes one message of the strings that wait.
   void JoinStrings() {
-    std::vector<std::string> pieces;
-    size_t size = 0;
-    {
-      std::lock_guard lock(mutex_);
-      while (!queue_.empty() &&
-             (size == 0 || size + queue_.front().size() <= options_.message_bytes_max)) {
-        size += queue_.front().size() + kFrameHeaderBytes;
-        queued_bytes_ -= queue_.front().size();
-        pieces.push_back(FrameHeader(queue_.front().size()));
-        pieces.push_back(std::move(queue_.front()));
-        queue_.pop_front();
-      }
-    }
-    if (!pieces.empty()) sending_.Add(Answer(std::move(pieces), nullptr));
+    std::lock_guard lock(mutex_);
+    if (queue_.empty()) return;
+    do {
+      queued_bytes_ -= queue_.front().size();
+      sending_.Append(FrameHeader(queue_.front().size()));
+      sending_.Append(std::move(queue_.front()));
+      queue_.pop_front();
+    } while (!queue_.empty() &&
+             sending_.size() + queue_.front().size() <= options_.message_bytes_max);
+    std::string prefix;
+    AppendMessagePrefix(sending_.size(), &prefix);
+    sending_.Prepend(prefix);
   }
 
   Dialer& dialer_;
@@ -199,13 +202,13 @@ class SendStream::Impl final : public Http2Stream,
   int32_t id_ = -1;
   ResponseStatus status_;
   // At most one message, so that the limit of the queue holds.
-  MessageQueue sending_;
+  absl::Cord sending_;
 
   mutable std::mutex mutex_;
   // The fields below are guarded by mutex_.
   bool connected_ = false;
   bool arriving_ = false;
-  std::deque<std::string> queue_;
+  std::deque<absl::Cord> queue_;
   size_t queued_bytes_ = 0;
   // The largest string since the queue was empty.
   size_t largest_bytes_ = 0;
@@ -218,7 +221,7 @@ SendStream::SendStream(Dialer* dialer, SendStreamOptions options, OnChange on_ch
 
 SendStream::~SendStream() { impl_->Stop(); }
 
-bool SendStream::Send(std::string bytes) { return impl_->Send(std::move(bytes)); }
+bool SendStream::Send(absl::Cord bytes) { return impl_->Send(std::move(bytes)); }
 
 bool SendStream::connected() const { return impl_->connected(); }
 

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/cord.h"
 #include "base/time.h"
 #include "rpc/client/dialer.h"
 
@@ -59,7 +60,7 @@ class SendStream {
   SendStream& operator=(const SendStream&) = delete;
 
   // Queues the string. Returns false if it was dropped instead. A queued string may still be lost.
-  bool Send(std::string bytes);
+  bool Send(absl::Cord bytes);
 
   bool connected() const;
 

@@ -19,6 +19,8 @@ namespace {
 constexpr size_t kInflateStepBytes = 64 << 10;
 // Messages that grow less than this cost little more than their frames.
 constexpr size_t kGrowthMax = 32;
+// Each growth of the buffer copies the message. But a prefix alone must not take memory.
+constexpr size_t kReserveFactor = 8;
 
 // Decompresses a message. Stops at its end, at an error, or when `*message` is longer than
 // `bytes_max`.
@@ -96,7 +98,7 @@ void MessageReader::Reserve(size_t more) {
   if (needed <= pending_.capacity()) return;
   // A new string, because reserve always doubles an old one.
   std::string larger;
-  larger.reserve(std::min(length_, 2 * needed));
+  larger.reserve(std::min(length_, kReserveFactor * needed));
   larger += pending_;
   pending_.swap(larger);
 }

@@ -398,7 +398,7 @@ void PeerTransport::Disconnect() {
   for (auto& [id, peer] : gone) peer->Close();
 }
 
-void PeerTransport::Send(raft::NodeId to, std::string bytes, bool urgent) {
+void PeerTransport::Send(raft::NodeId to, absl::Cord bytes, bool urgent) {
   // Only messages that are not urgent carry entries. The peer may have been started with an older
   // release since its last stream ended.
   const bool may_send = urgent || KnowsFormat(to.value());

@@ -105,7 +105,7 @@ class PeerTransport final : public raft::Transport {
   void Disconnect();
 
   // Drops the message if the member is not one of the peers, or may be too old for it.
-  void Send(raft::NodeId to, std::string bytes, bool urgent) override;
+  void Send(raft::NodeId to, absl::Cord bytes, bool urgent) override;
   bool Reaches(raft::NodeId peer) const override;
 
   base::Format format() const { return hooks_.format ? hooks_.format() : base::kUnstatedFormat; }

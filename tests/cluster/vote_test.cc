@@ -24,7 +24,8 @@ using raft::Term;
 
 class Outbox final : public raft::Transport {
  public:
-  void Send(NodeId to, std::string bytes, bool) override {
+  void Send(NodeId to, absl::Cord message, bool) override {
+    std::string bytes(message);
     auto envelope = raft::DecodeEnvelope(bytes);
     ASSERT_TRUE(envelope.ok()) << envelope.status();
     sent.push_back(*std::move(envelope));

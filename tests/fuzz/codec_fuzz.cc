@@ -22,10 +22,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   if (!envelope.ok()) return 0;
 
   // A decoded message must be the same after it was encoded and decoded again.
-  const std::string again = raft::EncodeEnvelope(*envelope);
+  const std::string again(raft::EncodeEnvelope(*envelope));
   const auto decoded = raft::DecodeEnvelope(again);
   CHECK(decoded.ok()) << decoded.status();
-  CHECK_EQ(raft::EncodeEnvelope(*decoded), again);
+  CHECK_EQ(std::string(raft::EncodeEnvelope(*decoded)), again);
   CHECK_EQ(raft::Describe(decoded->message), raft::Describe(envelope->message));
   return 0;
 }

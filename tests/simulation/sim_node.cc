@@ -72,7 +72,8 @@ class SimNode::ObservedPromises final : public raft::PromiseStore {
 class SimNode::NetworkPort final : public raft::Transport {
  public:
   explicit NetworkPort(SimNode* node) : node_(node) {}
-  void Send(raft::NodeId to, std::string bytes, bool urgent) override {
+  void Send(raft::NodeId to, absl::Cord message, bool urgent) override {
+    std::string bytes(message);
     if (auto envelope = raft::DecodeEnvelope(bytes); envelope.ok()) {
       node_->around_.checker->OnSend(*envelope, node_->durable_);
       node_->around_.checker->OnMessage(*envelope, node_->running_->driver->core());
@@ -89,7 +90,7 @@ class SimNode::NetworkPort final : public raft::Transport {
 // Holds messages back until a write has ended.
 class SimNode::HeldPort final : public raft::Transport {
  public:
-  void Send(raft::NodeId to, std::string bytes, bool urgent) override {
+  void Send(raft::NodeId to, absl::Cord bytes, bool urgent) override {
     held_.push_back({to, std::move(bytes), urgent});
   }
   void SendAll(raft::Transport* transport) {
@@ -101,7 +102,7 @@ class SimNode::HeldPort final : public raft::Transport {
  private:
   struct Held {
     raft::NodeId to;
-    std::string bytes;
+    absl::Cord bytes;
     bool urgent;
   };
   std::vector<Held> held_;

@@ -185,7 +185,8 @@ class FakeTransport final : public Transport {
   explicit FakeTransport(Journal* journal, Deliver deliver = nullptr)
       : journal_(journal), deliver_(std::move(deliver)) {}
 
-  void Send(NodeId to, std::string bytes, bool) override {
+  void Send(NodeId to, absl::Cord message, bool) override {
+    std::string bytes(message);
     const absl::StatusOr<Envelope> envelope = DecodeEnvelope(bytes);
     journal_->Add(absl::StrCat("send ", envelope.ok() ? MessageName(envelope->message) : "garbage",
                                " to ", to.value()));

@@ -11,7 +11,7 @@ namespace {
 
 class UrgencyNoted final : public Transport {
  public:
-  void Send(NodeId, std::string, bool urgent) override { urgent_.push_back(urgent); }
+  void Send(NodeId, absl::Cord, bool urgent) override { urgent_.push_back(urgent); }
   std::vector<bool> urgent_;
 };
 

@@ -31,11 +31,40 @@ datum::raft::Envelope SomeEnvelope() {
   return envelope;
 }
 
+std::string Encoded(const Envelope& envelope) { return std::string(EncodeEnvelope(envelope)); }
+
+TEST(CodecTest, LargeCommandsAreSentFromTheirOwnBuffers) {
+  AppendEntries append;
+  PublishForward forward;
+  std::set<const char*> buffers;
+  for (const size_t size : {5000, 0, 700, 100'000, 3000, 9}) {
+    const std::string command(size, static_cast<char>(size));
+    append.entries.push_back(std::make_shared<Entry>(Entry{.term = Term(1), .command = command}));
+    forward.proposals.push_back({PublishId(size), command});
+    if (size >= 3000)
+      buffers.insert(
+          {append.entries.back()->command.data(), forward.proposals.back().command.data()});
+  }
+  const auto send = [&](Message message) {
+    const absl::Cord bytes =
+        EncodeEnvelope({NodeId(1), NodeId(2), Term(1), Boot(1), std::move(message)});
+    for (const auto chunk : bytes.Chunks()) buffers.erase(chunk.data());
+    return DecodeEnvelope(std::string(bytes)).value().message;
+  };
+  const auto entries = std::get<AppendEntries>(send(append)).entries;
+  const auto proposals = std::get<PublishForward>(send(std::move(forward))).proposals;
+  EXPECT_TRUE(buffers.empty());
+  for (size_t i = 0; i < append.entries.size(); ++i) {
+    EXPECT_EQ(entries.at(i)->command, append.entries[i]->command);
+    EXPECT_EQ(proposals.at(i).command, append.entries[i]->command);
+  }
+}
+
 TEST(Codec, EveryMessageSurvivesEncodingAndDecoding) {
   std::set<size_t> kinds;
   for (const Envelope& envelope : SampleMessages()) {
     kinds.insert(envelope.message.index());
-    const std::string bytes = EncodeEnvelope(envelope);
+    const std::string bytes = Encoded(envelope);
     const absl::StatusOr<Envelope> decoded = DecodeEnvelope(bytes);
     ASSERT_TRUE(decoded.ok()) << MessageName(envelope.message) << ": " << decoded.status();
     EXPECT_EQ(decoded->from, envelope.from);
@@ -44,14 +73,14 @@ TEST(Codec, EveryMessageSurvivesEncodingAndDecoding) {
     EXPECT_EQ(decoded->boot, envelope.boot);
     EXPECT_EQ(Describe(decoded->message), Describe(envelope.message));
     // Describe omits some fields. So the encoded bytes are compared too.
-    EXPECT_EQ(EncodeEnvelope(*decoded), bytes);
+    EXPECT_EQ(Encoded(*decoded), bytes);
   }
   EXPECT_EQ(kinds.size(), std::variant_size_v<Message>) << "a message without a sample";
 }
 
 TEST(Codec, EntriesKeepAllFields) {
   const Envelope envelope = SampleMessages()[4];
-  const Envelope decoded = DecodeEnvelope(EncodeEnvelope(envelope)).value();
+  const Envelope decoded = DecodeEnvelope(Encoded(envelope)).value();
   const auto& sent = std::get<AppendEntries>(envelope.message).entries;
   const auto& got = std::get<AppendEntries>(decoded.message).entries;
   ASSERT_EQ(got.size(), sent.size());
@@ -66,7 +95,7 @@ TEST(Codec, EntriesKeepAllFields) {
 
 TEST(Codec, DetectsEachFlippedBit) {
   for (const Envelope& envelope : SampleMessages()) {
-    const std::string bytes = EncodeEnvelope(envelope);
+    const std::string bytes = Encoded(envelope);
     for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
       std::string flipped = bytes;
       flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
@@ -77,7 +106,7 @@ TEST(Codec, DetectsEachFlippedBit) {
 
 TEST(Codec, DetectsEachTruncation) {
   for (const Envelope& envelope : SampleMessages()) {
-    const std::string bytes = EncodeEnvelope(envelope);
+    const std::string bytes = Encoded(envelope);
     for (size_t length = 0; length < bytes.size(); ++length) {
       EXPECT_FALSE(DecodeEnvelope(bytes.substr(0, length)).ok()) << length;
     }
@@ -90,7 +119,7 @@ TEST(Codec, SurvivesGarbage) {
   base::Random random(1);
   const std::vector<Envelope> samples = SampleMessages();
   for (int round = 0; round < 20'000; ++round) {
-    std::string body = EncodeEnvelope(samples[random.Below(samples.size())]).substr(4);
+    std::string body = Encoded(samples[random.Below(samples.size())]).substr(4);
     if (random.Chance(0.2)) {
       body.assign(random.Below(64), '\0');
       for (char& byte : body) byte = static_cast<char>(random.Below(256));
@@ -104,7 +133,7 @@ TEST(Codec, SurvivesGarbage) {
     std::memcpy(bytes.data(), &crc, sizeof crc);
     const absl::StatusOr<Envelope> decoded = DecodeEnvelope(bytes + body);
     if (decoded.ok()) {
-      EXPECT_TRUE(DecodeEnvelope(EncodeEnvelope(*decoded)).ok());
+      EXPECT_TRUE(DecodeEnvelope(Encoded(*decoded)).ok());
     } else {
       EXPECT_TRUE(absl::IsInvalidArgument(decoded.status())) << decoded.status();
     }

@@ -109,7 +109,7 @@ TEST_F(ClientTest, SendStreamKeepsTheOrderAndSendsItsMetadata) {
     if (connected) up.set_value();
   });
   up.get_future().wait();
-  for (size_t i = 0; i < kFrames; ++i) ASSERT_TRUE(sender.Send(std::to_string(i)));
+  for (size_t i = 0; i < kFrames; ++i) ASSERT_TRUE(sender.Send(absl::Cord(std::to_string(i))));
   all.get_future().wait();
   for (size_t i = 0; i < kFrames; ++i) EXPECT_EQ(frames[i], std::to_string(i));
 }
@@ -136,8 +136,8 @@ TEST_F(ClientTest, SendStreamAcceptsAStringThatIsLargerThanItsQueue) {
   std::vector<bool> accepted;
   // Nothing leaves the queue while its loop runs this.
   dialer_.loop().RunAndWait([&] {
-    accepted = {sender.Send("before"), sender.Send(large), sender.Send(large),
-                sender.Send("after")};
+    accepted = {sender.Send(absl::Cord("before")), sender.Send(absl::Cord(large)),
+                sender.Send(absl::Cord(large)), sender.Send(absl::Cord("after"))};
   });
   ASSERT_EQ(accepted, (std::vector<bool>{true, true, false, true}));
   all.get_future().wait();
@@ -213,7 +213,7 @@ TEST_F(ClientTest, SendStreamReportsARefusalAndDropsStringsMeanwhile) {
   });
   EXPECT_EQ(refused.get_future().get(), "another cluster");
   EXPECT_FALSE(sender.connected());
-  EXPECT_FALSE(sender.Send("lost"));
+  EXPECT_FALSE(sender.Send(absl::Cord("lost")));
 }
 
 // Otherwise the log of a member whose certificate is refused would not say why.

@@ -58,8 +58,8 @@ class PeerTransportTest : public testing::Test {
     // Messages are dropped until there is a connection. So the first one is repeated until it
     // arrives, as a Raft node would do.
     while (done.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
-      sender->Send(raft::NodeId(2), std::to_string(sent++), false);
-      sender->Send(raft::NodeId(2), sent == 20 ? "last" : "x", false);
+      sender->Send(raft::NodeId(2), absl::Cord(std::to_string(sent++)), false);
+      sender->Send(raft::NodeId(2), absl::Cord(sent == 20 ? "last" : "x"), false);
       if (sent >= 20) sent = 0;
     }
   }
@@ -81,7 +81,7 @@ class PeerTransportTest : public testing::Test {
 
 TEST_F(PeerTransportTest, SendsMessagesToAPeerThatStartedLater) {
   PeerTransport sender(PeerIdentity{9, 1, "uuid1", {"http://h:1"}}, &clock_, &dialer_, {});
-  sender.Send(raft::NodeId(2), "nobody is known yet", false);
+  sender.Send(raft::NodeId(2), absl::Cord("nobody is known yet"), false);
   EXPECT_FALSE(sender.ConnectedSince(2).has_value());
   EXPECT_FALSE(sender.Reaches(raft::NodeId(2)));
   sender.SetPeers({{2, {"b", {url_}}}});
@@ -95,7 +95,7 @@ TEST_F(PeerTransportTest, SendsMessagesToAPeerThatStartedLater) {
   EXPECT_GE(receiver_->traffic().at(1)->received_bytes.total(), std::string("last").size());
   sender.SetPeers({});
   EXPECT_TRUE(sender.traffic().empty()) << "a removed member must not cause alerts";
-  sender.Send(raft::NodeId(2), "gone", false);
+  sender.Send(raft::NodeId(2), absl::Cord("gone"), false);
   EXPECT_FALSE(sender.ConnectedSince(2).has_value());
   server_->Stop(base::Duration::zero());  // its thread uses received_
   EXPECT_EQ(std::count(received_.begin(), received_.end(), "gone"), 0);
@@ -137,12 +137,12 @@ TEST_F(PeerTransportTest, EntriesGoOnlyToAPeerThatHasReportedTheFormat) {
   auto done = done_.get_future();
   // Member 2 has no stream to the sender, so it has reported nothing.
   while (done.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
-    sender.Send(raft::NodeId(2), "entries", /*urgent=*/false);
-    sender.Send(raft::NodeId(2), "last", /*urgent=*/true);
+    sender.Send(raft::NodeId(2), absl::Cord("entries"), /*urgent=*/false);
+    sender.Send(raft::NodeId(2), absl::Cord("last"), /*urgent=*/true);
   }
   EXPECT_FALSE(sender.Reaches(raft::NodeId(2)));
   const uint64_t failures = sender.traffic().at(2)->sent_failures.total();
-  sender.Send(raft::NodeId(2), "entries", /*urgent=*/false);
+  sender.Send(raft::NodeId(2), absl::Cord("entries"), /*urgent=*/false);
   EXPECT_EQ(sender.traffic().at(2)->sent_failures.total(), failures + 1);
   EXPECT_EQ(receiver_->BuildOf(1)->newest_format, base::kNewestFormat);
   EXPECT_FALSE(receiver_->BuildOf(3).has_value());
