@@ -30,7 +30,7 @@ func farMember(t *testing.T, name string) *launcher.Member {
 	member := launcher.Program(name, os.Getenv(launcher.ServerVariable), t.TempDir(), []string{
 		"--name=" + name, "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
 		"--listen-peer-urls=http://" + peer, "--initial-advertise-peer-urls=" + advertised,
-		"--election-timeout=1900", "--strict-reconfig-check=false",
+		"--strict-reconfig-check=false",
 	}, nil)
 	member.ClientURL, member.PeerURL = client, advertised
 	var links slow.Links
