@@ -89,7 +89,8 @@ usage: tools/dev upgrade --from COMMIT [--tests PATTERN]
   rolled back, upgraded again, and raised to the newest format. Other tests start COMMIT in a
   raised cluster (tests/go/upgrade). The build of COMMIT is kept in ~/.cache/datum-tools/releases.
   If both builds have the same newest format, the tests of a raise are left out.
-  --tests PATTERN  only the tests whose names match
+  The linearizability, lease and lock checks run on mixed clusters whose leaders are killed.
+  --tests PATTERN  only the tests of tests/go/upgrade whose names match
 END
 }
 
@@ -112,8 +113,11 @@ run_upgrade() {
   built=$(bazel_bin)
   if [ "$(newest_format "$TOOLS_DIRECTORY/releases/$commit/server")" = \
     "$(newest_format "$built/server/server")" ]; then export DATUM_ALLOW_SKIPS=1; fi
-  DATUM_OLD_RELEASE=$TOOLS_DIRECTORY/releases/$commit DATUM_SERVER=$built/server/server \
-    DATUMCTL=$built/client/ctl/datumctl go_test upgrade --timeout=30m --run="$tests"
+  export DATUM_OLD_RELEASE=$TOOLS_DIRECTORY/releases/$commit DATUM_SERVER=$built/server/server
+  # go_test replaces its shell.
+  [ -n "$tests" ] ||
+    (DATUM_KILL_SECONDS=20 go_test lease checker_test.go concurrency_test.go lock_test.go)
+  DATUMCTL=$built/client/ctl/datumctl go_test upgrade --timeout=30m --run="$tests"
 }
 
 record-release_usage() {

@@ -53,8 +53,8 @@ STAGES = [
     Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
           'for release in tests/go/surface/testdata/*.txt; do\n'
-          'tools/dev upgrade --from "$(basename "$release" .txt)"; done', ("tests/go/upgrade/",),
-          uses_go=True),
+          'tools/dev upgrade --from "$(basename "$release" .txt)"; done',
+          ("tests/go/upgrade/", "tests/go/lease/"), uses_go=True),
     Stage("packages", "the packages, installed as the manual says", "tools/dev package --test",
           ("tests/packaging/", "tests/go/deployments/", "docs/operations/", "CHANGELOG.md")),
     Stage("kubernetes", "the chart's jobs under load, with Kubernetes's control plane",

@@ -183,7 +183,11 @@ func killTime() time.Duration {
 
 func TestNoKeyIsDeletedEarlyOrLate(t *testing.T) {
 	t.Parallel()
-	c := check(t, launcher.ForTest(t, 3), killTime())
+	onThree(t, noKeyIsDeletedEarlyOrLate)
+}
+
+func noKeyIsDeletedEarlyOrLate(t *testing.T, cluster *launcher.Cluster) {
+	c := check(t, cluster, killTime())
 	for _, offence := range c.offences {
 		t.Error(offence)
 	}

@@ -20,8 +20,9 @@ import (
 
 // Go's concurrency package manages its queues itself, with leases and watches. In each subtest, the
 // leader is killed and restarted.
-func TestConcurrencyPackage(t *testing.T) {
-	cluster := launcher.ForTest(t, 3)
+func TestConcurrencyPackage(t *testing.T) { onThree(t, concurrencyPackage) }
+
+func concurrencyPackage(t *testing.T, cluster *launcher.Cluster) {
 	ctx := deadline(t, 150*time.Second)
 	t.Run("mutex", func(t *testing.T) { mutexes(t, ctx, cluster) })
 	t.Run("election", func(t *testing.T) { elections(t, ctx, cluster) })

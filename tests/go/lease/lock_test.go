@@ -21,8 +21,9 @@ import (
 	"datum.dev/tests/must"
 )
 
-func TestLocksAndElections(t *testing.T) {
-	cluster := launcher.ForTest(t, 3)
+func TestLocksAndElections(t *testing.T) { onThree(t, locksAndElections) }
+
+func locksAndElections(t *testing.T, cluster *launcher.Cluster) {
 	onEachMember(t, cluster, aLockIsHeldByOneAndGoesInOrder)
 	onEachMember(t, cluster, whoGoesAwayLeavesTheQueue)
 	onEachMember(t, cluster, theLockOfADeadSessionIsFree)

@@ -28,13 +28,17 @@ type rolling struct {
 	format  int
 }
 
+func startRolling(m *mixed) *rolling {
+	_, err := m.old.Run("root", m.Member(0), "limit", "set", "load", "--prefix", loadPrefix, "--keys",
+		fmt.Sprint(loadKeysMax))
+	must.Succeed(m, err)
+	return &rolling{load: startLoad(m), tenants: &tenants{mixed: m}, format: m.oldFormat}
+}
+
 func TestUpgradeRollBackUpgradeAndRaise(t *testing.T) {
 	m := start(t, 3)
 	n1, n2, n3 := m.Member(0), m.Member(1), m.Member(2)
-	_, err := m.old.Run("root", n1, "limit", "set", "load", "--prefix", loadPrefix, "--keys",
-		fmt.Sprint(loadKeysMax))
-	must.Succeed(m, err)
-	r := &rolling{load: startLoad(m), tenants: &tenants{mixed: m}, format: m.oldFormat}
+	r := startRolling(m)
 	r.phase("the old release", n1)
 
 	r.replaceBySnapshot(n1, m.new, n2, n3)
@@ -68,7 +72,10 @@ func TestUpgradeRollBackUpgradeAndRaise(t *testing.T) {
 		r.replace(member, m.new)
 	}
 	r.phase("restart after the raise", n3)
+	r.finish()
+}
 
+func (r *rolling) finish() {
 	r.whileIdle(func() {
 		r.checkStates()
 		r.cancel()
