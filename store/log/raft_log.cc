@@ -32,20 +32,20 @@ constexpr char kSpareName[] = "spare";
 // Zeros double the bytes that the log writes. For large batches, that costs more
 // than it saves.
 constexpr uint64_t kLargeBatchBytes = 32 << 10;
+// A sync of the log waits only for this many zeros.
 constexpr size_t kZeroChunkBytes = 1 << 20;
 // Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
 // of a part of it.
 constexpr size_t kSmallZeroWriteBytes = 4 << 10;
 constexpr size_t kZeroWriteBytes = 32 << 10;
 
-// Syncs each chunk, so that a sync of the log at the same time waits only for one chunk.
-absl::Status FillWithZeros(base::File* file, uint64_t to, size_t write_bytes) {
+absl::Status FillWithZeros(base::File* file, uint64_t to, size_t write_bytes, uint64_t sync_bytes) {
   const std::string zeros(write_bytes, '\0');
   for (uint64_t at = 0; at < to; at += zeros.size()) {
     const uint64_t length = std::min<uint64_t>(zeros.size(), to - at);
     RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, length)));
     const uint64_t end = at + length;
-    if (end % kZeroChunkBytes == 0 || end == to) RETURN_IF_ERROR(file->Sync());
+    if (end % sync_bytes == 0 || end == to) RETURN_IF_ERROR(file->Sync());
   }
   return absl::OkStatus();
 }
@@ -217,9 +217,11 @@ absl::Status RaftLog::PrepareSegment() {
 absl::Status RaftLog::MakeSpare() {
   const std::string path = absl::StrCat(options_.directory, "/", kSpareName);
   ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
+  // The first start waits for these syncs, and no write does.
+  const uint64_t sync_bytes = last_path().empty() ? options_.segment_bytes : kZeroChunkBytes;
   const absl::Status status =
       FillWithZeros(file.get(), options_.segment_bytes,
-                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes);
+                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes, sync_bytes);
   // Delete the partial file, which only uses space on a disk that is probably full.
   if (!status.ok()) files_->Remove(path).IgnoreError();
   return status;
