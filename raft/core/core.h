@@ -109,6 +109,10 @@ class Core {
   // The time that this node needs to hear from a quorum, or from its leader. 0 if it is not known.
   base::Duration round_trip() const { return round_trip_; }
   base::Duration election_timeout() const;
+  // Until then, no quorum has missed this leader for an election timeout. This is only a hint.
+  base::TimePoint unrivalled_until() const {
+    return leading_ && !transferring() ? leading_->unrivalled_until : base::TimePoint::min();
+  }
   // The time after which a transfer of leadership is given up.
   base::Duration transfer_timeout() const;
 

@@ -42,6 +42,11 @@ void Core::CheckQuorum() {
     if (node == options_.self) return true;
     return leading_->progress.at(node).last_heard > now_ - election_timeout();
   });
+  // An answer may have waited in a socket while this process was paused.
+  const bool is_fresh = configuration().IsQuorum([this](NodeId node) {
+    return node == options_.self || progress().at(node).asked_at > now_ - election_timeout() / 2;
+  });
+  if (is_fresh) leading_->unrivalled_until = now_ + election_timeout() / 2;
   if (heard) {
     leading_->quorum_due = now_ + options_.heartbeat_interval;
     pause_ignored_ = false;
@@ -81,6 +86,7 @@ void Core::OnHeartbeatReply(const Envelope& envelope) {
   progress.confirmed_round = std::max(progress.confirmed_round, reply.round);
   const base::Duration trip = RoundTripSince(reply.asked_at);
   progress.round_trip = std::min(trip, std::exchange(progress.last_round_trip, trip));
+  if (reply.asked_at != base::TimePoint()) progress.asked_at = reply.asked_at;
   progress.sync = reply.sync;
   progress.has_state = !reply.needs_snapshot;
   progress.avoids_leadership = reply.avoids_leadership;

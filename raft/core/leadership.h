@@ -23,6 +23,8 @@ struct Leadership {
   base::TimePoint heartbeat_due;
   // The time at which the leader next checks that it hears a quorum.
   base::TimePoint quorum_due;
+  // See Core::unrivalled_until.
+  base::TimePoint unrivalled_until = base::TimePoint::min();
   // One for every other member.
   std::map<NodeId, Progress> progress;
   ReadQueue reads;

@@ -295,8 +295,10 @@ void Driver::EndIfDiskIsDead() {
     return;
   }
   // Its reads wait for an entry that a quorum has. So only a minority can end in this way.
+  // An entry that stays uncommitted shows that the other disks have stopped too.
   const bool is_stuck =
-      core_.cluster_commit() > std::max(core_.last_handed_out(), core_.persisted_index());
+      core_.cluster_commit() > std::max(core_.last_applied(), core_.persisted_index()) &&
+      core_.cluster_commit() >= core_.log().last().index;
   if (others_commit || is_stuck) end_due_ = std::min(end_due_, now_ + limit / 2);
   if (now_ < std::max(end_due_, *asked_at + limit)) return;
   const auto waited = std::chrono::duration_cast<std::chrono::seconds>(now_ - *asked_at);
@@ -362,6 +364,7 @@ void Driver::UpdateStatus() {
   next.transferring = core_.transferring();
   next.round_trip = core_.round_trip();
   next.election_timeout = core_.election_timeout();
+  next.unrivalled_until = core_.unrivalled_until();
   next.transfer_timeout = core_.transfer_timeout();
   const bool leader_changed = next.leader != status_.leader || next.term != status_.term;
   const bool changed =

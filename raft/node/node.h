@@ -86,6 +86,7 @@ struct NodeStatus {
   base::Duration round_trip{};
   base::Duration election_timeout{};
   base::Duration transfer_timeout{};
+  base::TimePoint unrivalled_until = base::TimePoint::min();
 };
 
 // The status, with what only a person who watches the node needs. All from the same moment.

@@ -74,9 +74,9 @@ void LockService::Confirm(const rpc::Call& call, SessionQueue::Place place,
   etcdserverpb::RangeRequest own;
   own.set_key(place.key);
   // The leader has just committed the release, so it needs no round to be current. A follower may
-  // be far behind.
+  // be far behind, and so may a leader that was paused. Like any grant, this one may arrive late.
   const raft::NodeStatus node = session_queue_->gate().replica().status();
-  own.set_serializable(node.role == raft::Role::kLeader &&
+  own.set_serializable(session_queue_->gate().Now() < node.unrivalled_until &&
                        node.commit_wait == raft::CommitWait::kNone);
   const store::Caller caller = place.caller;
   session_queue_->Read(

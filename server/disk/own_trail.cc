@@ -21,6 +21,7 @@ OwnTrail::OwnTrail(const Storage* storage)
   // The log may have been cut at damage, or copied before the file.
   if (!raft::Log(start.log_base, start.term_runs, start.last_index, {}).Matches(EndOf(trail_)))
     trail_.Clear();
+  has_seen_write_ = trail_.revision() > store::kEmptyStoreRevision;
   Follow(storage->machine->applied(), storage->machine->revision());
 }
 

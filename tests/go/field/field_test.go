@@ -178,7 +178,18 @@ func keepWriting(t *testing.T, member *launcher.Member) (stop func() []string) {
 
 func TestAllMembersOutliveAPauseOfAllDisks(t *testing.T) {
 	ctx, cluster := start(t)
+	expectAllToOutliveAPause(t, cluster, leaderOf(ctx, t, cluster))
+}
+
+func TestAllMembersOutliveAPauseThatReachesTheLeaderFirst(t *testing.T) {
+	ctx, cluster := start(t)
+	deposeByDisk(ctx, t, cluster)
 	leader := leaderOf(ctx, t, cluster)
+	must.Return[*clientv3.PutResponse](t)(clientOf(t, leader).Put(ctx, "key", "value"))
+	expectAllToOutliveAPause(t, cluster, leader)
+}
+
+func expectAllToOutliveAPause(t *testing.T, cluster *launcher.Cluster, leader *launcher.Member) {
 	for _, member := range cluster.Members {
 		member.Disk.Pause()
 	}
@@ -198,19 +209,42 @@ func TestAllMembersOutliveAPauseOfAllDisks(t *testing.T) {
 	}
 }
 
-// After the hand-over, its reads would wait for the first entry of the new term.
-func TestAMemberWithADeadDiskEndsAlsoInAnIdleCluster(t *testing.T) {
-	ctx, cluster := start(t)
+// deposeByDisk pauses the leader's disk, and returns that member when another one leads.
+func deposeByDisk(ctx context.Context, t *testing.T, cluster *launcher.Cluster) *launcher.Member {
 	expectSteadyWrites(t, cluster)
 	leader := leaderOf(ctx, t, cluster)
 	leader.Disk.Pause()
-	defer leader.Disk.Resume()
+	t.Cleanup(leader.Disk.Resume)
 	stop := keepWriting(t, leader)
 	must.Happen(t, "another member leads", func() bool { return leaderOf(ctx, t, cluster) != leader })
 	stop()
+	return leader
+}
+
+func expectEndByDisk(t *testing.T, member *launcher.Member) {
 	must.Happen(t, "the member ends", func() bool {
-		return strings.Contains(leader.Log(), "below the data directory has not finished a write")
+		return strings.Contains(member.Log(), "below the data directory has not finished a write")
 	})
+}
+
+// After the hand-over, its reads would wait for the first entry of the new term.
+func TestAMemberWithADeadDiskEndsAlsoInAnIdleCluster(t *testing.T) {
+	ctx, cluster := start(t)
+	expectEndByDisk(t, deposeByDisk(ctx, t, cluster))
+}
+
+// A member applies the first write of a cluster only after a sync.
+func TestAMemberEndsIfItsDiskDiesBeforeTheFirstWrite(t *testing.T) {
+	ctx, cluster := start(t)
+	follower := must.Return[*launcher.Member](t)(cluster.Follower(ctx))
+	// The member saves its blank trail meanwhile.
+	time.Sleep(3 * time.Second)
+	follower.Disk.Pause()
+	defer follower.Disk.Resume()
+	for range 2 {
+		must.Return[*clientv3.PutResponse](t)(clientOf(t, leaderOf(ctx, t, cluster)).Put(ctx, "key", "value"))
+	}
+	expectEndByDisk(t, follower)
 }
 
 // The followers commit entries that the leader has not written yet. Their absence is no damage.

@@ -153,6 +153,20 @@ TEST_F(CoreTest, AnAvoiderHandsOverUnlessItsSuccessorWouldHandBack) {
   }
 }
 
+TEST_F(CoreTest, AnAnswerThatHasWaitedOutAPauseExcludesNoRival) {
+  Core core = MakeCore({kSelf, kPeer, kOther});
+  Step(&core, From(kPeer, 1, Heartbeat{}));
+  Step(&core, Persisted{Step(&core, From(kPeer, 1, TimeoutNow{})).write});
+  Step(&core, From(kPeer, 2, RequestVoteReply{false, Term(2), true}));
+  for (const base::Duration pause : {base::Duration::zero(), options_.election_timeout}) {
+    now_ += 2 * options_.election_timeout;
+    Step(&core, From(kPeer, 2, HeartbeatReply{.asked_at = now_ - pause}));
+    Step(&core, Tick{});
+    ASSERT_EQ(core.role(), Role::kLeader);
+    EXPECT_EQ(now_ < core.unrivalled_until(), pause == base::Duration::zero());
+  }
+}
+
 // A leader of two voters and 16 learners, which all have its first entry.
 class CoreWithLearnersTest : public CoreTest {
  protected:
