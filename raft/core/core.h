@@ -142,6 +142,8 @@ class Core {
   // number. Then this data directory is an older copy.
   bool has_later_boot() const { return hard_state_.later_boot >= options_.boot; }
   CommitWait commit_wait() const;
+  // For a node whose disk stalls: true unless a leader has a working quorum without it.
+  bool is_needed() const;
   // The time at which the oldest write that is not durable yet was requested.
   std::optional<base::TimePoint> oldest_write_at() const;
   // The leader's record of each peer. Empty on other nodes.
@@ -288,6 +290,7 @@ class Core {
   void HandOverIfAvoiding();
   bool DiskStalls() const;
   bool DiskLagsBehindOthers() const;
+  bool NeedsStalled(NodeId stalled) const;
   void OnPeerLost(NodeId peer);
 
   // snapshot.cc
@@ -329,6 +332,8 @@ class Core {
   // The highest entry known to be durable on a quorum. Never falls.
   Index commit_index_;
   Index heard_commit_;
+  // Heartbeat::needs_receiver.
+  bool leader_needs_this_ = false;
   // See HasCommitted. A peer counts until it is lost.
   std::map<NodeId, LogPosition> committed_;
   // The highest entry that is durable here. Falls only when the log is truncated.

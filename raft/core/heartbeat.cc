@@ -27,7 +27,7 @@ void Core::BroadcastHeartbeat(Audience audience) {
     if (audience == Audience::kVoters && configuration().IsLearner(peer)) continue;
     Send(peer, Heartbeat{commit_index_, leading_->reads.round(), leading_->agreed_digest,
                          progress.boot, progress.acknowledged, progress.acknowledged_in,
-                         std::max(progress.round_trip, round_trip_)});
+                         std::max(progress.round_trip, round_trip_), NeedsStalled(peer)});
   }
 }
 
@@ -62,6 +62,7 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   const auto& heartbeat = std::get<Heartbeat>(envelope.message);
   AdoptRoundTrip(heartbeat.round_trip);
   HearLeader(envelope);
+  leader_needs_this_ = heartbeat.needs_receiver;
   heard_commit_ = std::max(heard_commit_, heartbeat.leader_commit);
   // The leader's commit index applies to this log only up to the index at which the two logs are
   // known to agree (scylladb/scylladb#9965).

@@ -105,6 +105,8 @@ struct Heartbeat {
   Boot acknowledged_in;
   // To the receiver or to a quorum, whichever is longer.
   base::Duration round_trip{};
+  // The disk of the receiver stalls, but the other voters are no working quorum.
+  bool needs_receiver = false;
 };
 
 struct HeartbeatReply {

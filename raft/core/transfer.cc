@@ -106,6 +106,18 @@ bool Core::DiskLagsBehindOthers() const {
   });
 }
 
+bool Core::NeedsStalled(NodeId stalled) const {
+  const auto works = [&](NodeId node) {
+    return node != stalled && SyncTimeOf(node) < 2 * kSyncMax &&
+           (node == options_.self || progress().at(node).last_heard > now_ - election_timeout());
+  };
+  return SyncTimeOf(stalled) >= options_.heartbeat_interval && !configuration().IsQuorum(works);
+}
+
+bool Core::is_needed() const {
+  return is_leader() ? NeedsStalled(options_.self) : leader_needs_this_ || !HasLiveLeader();
+}
+
 std::optional<base::TimePoint> Core::oldest_write_at() const {
   if (outstanding_writes_.empty()) return std::nullopt;
   return outstanding_writes_.front().asked_at;

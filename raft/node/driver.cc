@@ -290,15 +290,14 @@ void Driver::EndIfDiskIsDead() {
   const auto asked_at = core_.oldest_write_at();
   const bool others_commit =
       std::exchange(seen_commit_, core_.cluster_commit()) < core_.cluster_commit();
-  if (limit == base::Duration::zero() || !asked_at || now_ < *asked_at + limit / 4) {
+  if (limit == base::Duration::zero() || !asked_at || now_ < *asked_at + limit / 4 ||
+      core_.is_needed()) {
     end_due_ = base::kForever;
     return;
   }
   // Its reads wait for an entry that a quorum has. So only a minority can end in this way.
-  // An entry that stays uncommitted shows that the other disks have stopped too.
   const bool is_stuck =
-      core_.cluster_commit() > std::max(core_.last_applied(), core_.persisted_index()) &&
-      core_.cluster_commit() >= core_.log().last().index;
+      core_.cluster_commit() > std::max(core_.last_applied(), core_.persisted_index());
   if (others_commit || is_stuck) end_due_ = std::min(end_due_, now_ + limit / 2);
   if (now_ < std::max(end_due_, *asked_at + limit)) return;
   const auto waited = std::chrono::duration_cast<std::chrono::seconds>(now_ - *asked_at);

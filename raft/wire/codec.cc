@@ -81,6 +81,7 @@ struct Encoder {
     Put(m.acknowledged, to->mutable_acknowledged());
     to->set_acknowledged_in(m.acknowledged_in.value());
     to->set_round_trip_ns(m.round_trip.count());
+    to->set_needs_receiver(m.needs_receiver);
   }
   void operator()(const HeartbeatReply& m) {
     auto* to = out->mutable_heartbeat_reply();
@@ -270,10 +271,10 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
     }
     case wire::Envelope::kHeartbeat: {
       const auto& m = in->heartbeat();
-      return Heartbeat{Index(m.leader_commit()),   ReadRound(m.round()),
-                       Digest(m.agreed()),         Boot(m.heard_boot()),
-                       Position(m.acknowledged()), Boot(m.acknowledged_in()),
-                       Measured(m.round_trip_ns())};
+      return Heartbeat{Index(m.leader_commit()),    ReadRound(m.round()),
+                       Digest(m.agreed()),          Boot(m.heard_boot()),
+                       Position(m.acknowledged()),  Boot(m.acknowledged_in()),
+                       Measured(m.round_trip_ns()), m.needs_receiver()};
     }
     case wire::Envelope::kHeartbeatReply: {
       const auto& m = in->heartbeat_reply();

@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -231,6 +232,23 @@ func expectEndByDisk(t *testing.T, member *launcher.Member) {
 func TestAMemberWithADeadDiskEndsAlsoInAnIdleCluster(t *testing.T) {
 	ctx, cluster := start(t)
 	expectEndByDisk(t, deposeByDisk(ctx, t, cluster))
+}
+
+func TestAMemberWithAStalledDiskStaysIfTheQuorumNeedsIt(t *testing.T) {
+	ctx, cluster := start(t)
+	expectSteadyWrites(t, cluster)
+	leader := leaderOf(ctx, t, cluster)
+	followers := slices.DeleteFunc(slices.Clone(cluster.Members), func(m *launcher.Member) bool { return m == leader })
+	followers[0].Disk.Pause()
+	stop := keepWriting(t, leader)
+	time.Sleep(7 * time.Second)
+	must.Succeed(t, followers[1].Kill9())
+	time.Sleep(18 * time.Second)
+	stop()
+	followers[0].Disk.Resume()
+	time.Sleep(time.Second)
+	must.Succeed(t, followers[0].Crashes())
+	expectSteadyWrites(t, cluster)
 }
 
 // A member applies the first write of a cluster only after a sync.
