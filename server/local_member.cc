@@ -239,7 +239,11 @@ PeerTransport::Hooks LocalMember::TransportHooks() {
           .trail = [this] { return trail.Get(); },
           .may_have_forked = std::bind_front(&OwnTrail::MayHaveForkedFrom, &trail),
           .is_learner = [this] { return node.status().is_learner; },
-          .accepted = std::bind_front(&LocalMember::ReportCommitted, this)};
+          .accepted = std::bind_front(&LocalMember::ReportCommitted, this),
+          .clock_read =
+              [this](uint64_t from, int64_t time_ms) {
+                cluster_time.Note(from, absl::FromUnixMillis(time_ms));
+              }};
 }
 
 MemberKeeper::Parts LocalMember::KeeperParts() {

@@ -53,6 +53,11 @@ absl::StatusOr<std::string> SimpleTokens::Issue(const std::string& user,
 std::optional<Token> SimpleTokens::Read(std::string_view text, const TokenScope& scope) const {
   std::optional<Token> token = Verify(text, scope.users);
   if (token && token->expires_at <= scope.unix_seconds) return std::nullopt;
+  // A clock that is set back must not make expired tokens valid again.
+  constexpr base::Duration kSkewMax = std::chrono::minutes(1);
+  if (token &&
+      token->expires_at - scope.unix_seconds > (2 * ttl_ + kSkewMax) / std::chrono::seconds(1))
+    return std::nullopt;
   return token;
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/calendar.h"
 #include "base/hex.h"
 #include "base/status.h"
 #include "glog/logging.h"
@@ -30,6 +31,7 @@ constexpr char kUuidName[] = "datum-uuid";
 constexpr char kToUuidName[] = "datum-to-uuid";
 constexpr char kUrlsName[] = "datum-urls";
 constexpr char kTrailField[] = "datum-trail";
+constexpr char kTimeField[] = "datum-time";
 constexpr char kLearnerField[] = "datum-learner";
 constexpr char kForkText[] =
     " have committed different entries, as if disks had gone back to older copies. `datumctl "
@@ -223,6 +225,9 @@ void PeerTransport::Register(rpc::Registry* registry,
           stream->Finish(status);
           return std::make_unique<Refused>();
         }
+        if (int64_t time_ms = 0;
+            hooks_.clock_read && absl::SimpleAtoi(FieldOf(*stream, kTimeField), &time_ms))
+          hooks_.clock_read(from, time_ms);
         if (hooks_.accepted)
           hooks_.accepted(from, trail, stream->Metadata(kLearnerField).has_value());
         const std::string urls = FieldOf(*stream, kUrlsName);
@@ -302,6 +307,7 @@ rpc::SendStreamOptions PeerTransport::StreamOptionsOf(const Peer& peer) const {
   options.fresh_metadata = [this, id = peer.id] {
     std::map<std::string, std::string> metadata = MetadataFor(id);
     metadata[kTrailField] = absl::BytesToHexString(trail().SerializeAsString());
+    metadata[kTimeField] = absl::StrCat(base::CalendarMs());
     if (hooks_.is_learner && hooks_.is_learner()) metadata[kLearnerField] = "true";
     return metadata;
   };

@@ -87,6 +87,8 @@ class PeerTransport final : public raft::Transport {
     std::function<bool()> is_learner;
     // A stream from that member is accepted. No message of it has been received yet.
     std::function<void(uint64_t from, const store::Trail& trail, bool is_learner)> accepted;
+    // What that member's calendar shows. So a member knows the clocks before it serves a token.
+    std::function<void(uint64_t from, int64_t time_ms)> clock_read;
   };
 
   // `clock` and `dialer` must outlive this object.

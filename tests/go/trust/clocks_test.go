@@ -26,11 +26,10 @@ import (
 func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 	t.Parallel()
 	const ttl = 3 * time.Second
-	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "86400", "-86400", "0"),
+	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, 24*time.Hour, -24*time.Hour, 0),
 		Flags: []string{"--auth-token-ttl=3", "--bcrypt-cost=4"}})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	awaitRightTimes(t, cluster)
 	must.Succeed(t, cluster.TurnOnAuthentication(ctx))
 	var members []*grpc.ClientConn
 	for _, member := range cluster.Members {
@@ -83,33 +82,25 @@ func TestTokensBeginAndEndAlikeOnMembersWithWrongClocks(t *testing.T) {
 
 func TestChangesGetTheRightTimeOnMembersWithWrongClocks(t *testing.T) {
 	t.Parallel()
-	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, "0", "86400", "-86400")})
-	awaitRightTimes(t, cluster)
-}
-
-func awaitRightTimes(t *testing.T, cluster *launcher.Cluster) {
+	cluster := start(t, launcher.Options{Members: 3, Places: withWrongClocks(t, 0, 24*time.Hour, -24*time.Hour)})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, member := range cluster.Members {
 		client, err := launcher.Connect(member.Endpoint())
 		must.Succeed(t, err)
 		defer client.Close()
-		// A member needs a moment to read the other clocks.
-		for ; ; time.Sleep(100 * time.Millisecond) {
-			must.Succeed(t, ctx.Err())
-			_, err = client.Put(ctx, "k", "v")
-			must.Succeed(t, err)
-			response, err := http.Post(member.ClientURL+"/datum/v1/read", "", strings.NewReader(`{"key":"aw=="}`))
-			must.Succeed(t, err)
-			var read struct {
-				Datums []struct {
-					At int64 `json:"written_at_ms,string"`
-				}
+		_, err = client.Put(ctx, "k", "v")
+		must.Succeed(t, err)
+		response, err := http.Post(member.ClientURL+"/datum/v1/read", "", strings.NewReader(`{"key":"aw=="}`))
+		must.Succeed(t, err)
+		var read struct {
+			Datums []struct {
+				At int64 `json:"written_at_ms,string"`
 			}
-			must.Succeed(t, errors.Join(json.NewDecoder(response.Body).Decode(&read), response.Body.Close()))
-			if len(read.Datums) == 1 && time.Since(time.UnixMilli(read.Datums[0].At)).Abs() < time.Minute {
-				break
-			}
+		}
+		must.Succeed(t, errors.Join(json.NewDecoder(response.Body).Decode(&read), response.Body.Close()))
+		if len(read.Datums) != 1 || time.Since(time.UnixMilli(read.Datums[0].At)).Abs() > time.Minute {
+			t.Errorf("the first change on %s has the time %v", member.Name, read.Datums)
 		}
 	}
 }

@@ -5,19 +5,14 @@
 package trust
 
 import (
-	_ "embed"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
+	"time"
 
+	"datum.dev/tests/calendar"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
-
-//go:embed shim/wrong_clock.c
-var wrongClockSource string
 
 // start runs a cluster that ends with the test.
 func start(t *testing.T, options launcher.Options) *launcher.Cluster {
@@ -31,19 +26,12 @@ func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 	return cluster
 }
 
-// withWrongClocks returns a place for each offset of the calendar clock, in seconds.
-func withWrongClocks(t *testing.T, offsets ...string) []launcher.Place {
+// withWrongClocks returns a place for each offset of the calendar clock.
+func withWrongClocks(t *testing.T, offsets ...time.Duration) []launcher.Place {
 	t.Helper()
-	library := filepath.Join(t.TempDir(), "wrong_clock.so")
-	compile := exec.Command("cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-")
-	compile.Stdin = strings.NewReader(wrongClockSource)
-	if output, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("cc: %v\n%s", err, output)
-	}
 	var places []launcher.Place
 	for _, offset := range offsets {
-		places = append(places, launcher.Place{
-			Environment: []string{"LD_PRELOAD=" + library, "CLOCK_OFFSET_SECONDS=" + offset}})
+		places = append(places, launcher.Place{Environment: calendar.New(t, offset).Environment})
 	}
 	return places
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves the calendar clock of a process by CLOCK_OFFSET_SECONDS, through LD_PRELOAD.
+// Moves the calendar clock of a process through LD_PRELOAD. The link CLOCK_OFFSET_LINK points to
+// the number of seconds.
 
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -9,7 +10,11 @@
 
 int clock_gettime(clockid_t clock, struct timespec* now) {
   const int result = (int)syscall(SYS_clock_gettime, clock, now);
-  if (result == 0 && clock == CLOCK_REALTIME) now->tv_sec += atol(getenv("CLOCK_OFFSET_SECONDS"));
+  char seconds[24] = {0};
+  if (result == 0 && clock == CLOCK_REALTIME &&
+      readlink(getenv("CLOCK_OFFSET_LINK"), seconds, sizeof seconds - 1) > 0) {
+    now->tv_sec += atol(seconds);
+  }
   return result;
 }
 
