@@ -133,6 +133,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
       retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
       retention_keeper_(&calls->gate, &member->state, &member->quota),
+      time_keeper_(&calls->gate, &member->state),
       policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
                 &calls->answer_memory,
                 {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()}),
@@ -182,6 +183,7 @@ void Services::Start() {
   if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
   retention_worker_.Repeat("retention", [this] {
     retention_.EndWaits();
+    time_keeper_.Step();
     return retention_keeper_.Step();
   });
 }

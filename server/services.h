@@ -31,6 +31,7 @@
 #include "server/configuration/configuration_service.h"
 #include "server/configuration/retention_keeper.h"
 #include "server/configuration/retention_service.h"
+#include "server/configuration/time_keeper.h"
 #include "server/console/browse_service.h"
 #include "server/limits/limit_service.h"
 #include "server/local_member.h"
@@ -84,6 +85,7 @@ class Services {
   BrowseService browse_;
   RetentionService retention_;
   RetentionKeeper retention_keeper_;
+  TimeKeeper time_keeper_;
   policy::Policies policies_;
   ClusterFormat formats_;
   rpc::HealthService health_;

@@ -131,6 +131,7 @@ struct KvMachine::Workbench {
     requests.writer()->set_value_layout(ValueLayout::Of(to, options.apart_bytes_min));
     if (to >= kFormatOfHistory) requests.writer()->RecordOrigins();
     if (to >= kFormatOfCountedHistory) requests.retention()->CountHistory();
+    if (to >= kFormatOfClock) requests.retention()->RecordClock();
   }
 
   void RenewView() {

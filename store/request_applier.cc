@@ -212,7 +212,8 @@ absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& comman
   RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/command.has_set()));
   if (command.has_set()) return policies_.SetPolicy(command.set());
   return command.has_remove() ? policies_.RemovePolicy(command.remove())
-                              : policies_.Expire(time_ms_, cluster_->Raised(AlarmKind::kNoSpace));
+                              : policies_.Expire(retention_.clock(), time_ms_,
+                                                 cluster_->Raised(AlarmKind::kNoSpace));
 }
 
 absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequest& request) {

@@ -5,10 +5,12 @@
 #include <memory>
 #include <string>
 
+#include "base/status.h"
 #include "rpc/typed.h"
 #include "server/configuration/edits.h"
 #include "server/configuration/header.h"
 #include "server/replica/errors.h"
+#include "store/clock/steps.h"
 #include "store/history/reads.h"
 #include "store/kv/txn.h"
 
@@ -106,7 +108,12 @@ absl::Status ConfigurationService::Resolve(config::Moment* moment) const {
     return absl::InvalidArgumentError("datum: a moment must not be negative");
   }
   const int64_t now_ms = gate_->CalendarMs();
-  if (moment->has_ago_ms()) moment->set_time_ms(now_ms - moment->ago_ms());
+  if (moment->has_ago_ms()) {
+    RETURN_IF_ERROR(state_->WithView([&](const std::shared_ptr<const store::View>& view) {
+      return store::CheckAgo(view->clock().steps(), now_ms, moment->ago_ms());
+    }));
+    moment->set_time_ms(now_ms - moment->ago_ms());
+  }
   if (moment->time_ms() <= now_ms + kClockSkewMaxMs) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "datum: by the clocks of the cluster, this time is in the future");

@@ -23,8 +23,8 @@ void Expiry::Step() {
     for (const auto& [id, record] : view->policy->proposals) {
       const store::Proposal& proposal = record->proposal();
       const bool must_go = is_full && proposal.state() != store::Proposal::OPEN;
-      is_due |= (must_go ? proposal.closed_at_ms() + kKeptIfFullMs : store::DueTimeMs(proposal)) <=
-                time_ms;
+      is_due |= must_go ? std::abs(time_ms - proposal.closed_at_ms()) >= kKeptIfFullMs
+                        : store::IsDue(proposal, view->clock(), time_ms);
     }
     return absl::OkStatus();
   };

@@ -156,7 +156,7 @@ absl::Status EtcdSnapshot::AddOwnBuckets() {
       return Filled(FillPolicyBucket(*view_->reader, tree));
     });
   }
-  if (view_->retention->edition() == 0) return absl::OkStatus();
+  if (view_->retention->ByteSizeLong() == 0) return absl::OkStatus();
   file_.AddBucket(kRetentionBucket, FillWith(RetentionBucketOf(*view_)));
   file_.AddBucket(kRetainedBucket, [this](TreeWriter* tree, bool) {
     return Filled(FillRetainedBucket(*view_, tree));

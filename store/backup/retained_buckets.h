@@ -34,7 +34,7 @@ std::map<std::string, std::string> RetentionBucketOf(const View& view);
 absl::Status FillRetainedBucket(const View& view, bolt::TreeWriter* tree);
 
 struct SavedRetention {
-  // Edition 0 if the file has none.
+  // Empty if the file has none.
   RetentionState state;
   int64_t revision = 0;
 };

@@ -174,8 +174,9 @@ class Importer {
 
   absl::Status TakeRetained() {
     ASSIGN_OR_RETURN(SavedRetention found, ReadRetentionBucket(file_));
-    if (found.state.edition() == 0) return absl::OkStatus();
-    imported_.format = std::max(imported_.format, kFormatOfHistory);
+    if (found.state.ByteSizeLong() == 0) return absl::OkStatus();
+    imported_.format =
+        std::max(imported_.format, found.state.has_clock() ? kFormatOfClock : kFormatOfHistory);
     RetentionWriter retention(&pending_, &numbers_);
     if (IsAsSaved(found.revision)) {
       RETURN_IF_ERROR(ReadRetainedBucket(file_, [&](StoredRecord record) {

@@ -39,6 +39,8 @@ inline constexpr base::Format kFormatOfPolicies = 6;
 inline constexpr base::Format kFormatOfAncestry = 7;
 // From this format on, the state remembers root's former passwords.
 inline constexpr base::Format kFormatOfFormerPasswords = 7;
+// From this format on, the state records the steps of the calendar, and the elapsed time.
+inline constexpr base::Format kFormatOfClock = 7;
 
 std::string EncodeFormat(base::Format format);
 

@@ -7,7 +7,9 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "base/calendar.h"
 #include "base/status.h"
+#include "store/clock/steps.h"
 #include "store/format/errors.h"
 #include "store/retention/records.h"
 
@@ -38,42 +40,51 @@ absl::StatusOr<std::optional<Timed>> FirstTimed(int64_t from, int64_t to, Cursor
 }
 
 struct Found {
+  void Take(const Timed& older) {
+    match.revision = match.position = older.revision;
+    match.before_ms = older.time_ms;
+  }
+
   // The newest revision that is known to be that old. 0 if there is none.
-  int64_t revision = 0;
+  Match match;
   // A later revision without a time, which may be that old too. 0 if there is none.
   int64_t untimed = 0;
 };
 
-absl::StatusOr<Found> SearchUncompacted(const View& view, int64_t time_ms) {
-  const AppliedRecord& numbers = view.numbers;
+absl::StatusOr<Found> SearchUncompacted(const View& view, const Stretch& stretch, int64_t time_ms) {
+  const int64_t oldest = std::max(view.numbers.compact_revision, kEmptyStoreRevision);
+  const int64_t first = stretch.begin.position();
+  const int64_t last = std::min(view.numbers.revision, stretch.end.position());
   const std::unique_ptr<Cursor> changes =
-      view.reader->NewCursor(Family::kRevision, RevisionKey({numbers.revision + 1, 0}));
-  const int64_t oldest = std::max(numbers.compact_revision, kEmptyStoreRevision);
-  int64_t best = 0;
-  for (int64_t low = oldest, high = numbers.revision; low <= high;) {
+      view.reader->NewCursor(Family::kRevision, RevisionKey({last + 1, 0}));
+  Found best;
+  if (first >= oldest || oldest == kEmptyStoreRevision)
+    best.Take({std::max(first, oldest), INT64_MIN});
+  for (int64_t low = std::max(oldest, first + 1), high = last; low <= high;) {
     const int64_t middle = low + (high - low) / 2;
     ASSIGN_OR_RETURN(const std::optional<Timed> found, FirstTimed(middle, high, changes.get()));
     if (!found.has_value() || found->time_ms > time_ms) {
+      if (found.has_value()) best.match.after_ms = found->time_ms;
       high = middle - 1;
       continue;
     }
-    if (found->time_ms != 0) best = found->revision;
+    if (found->time_ms != 0) best.Take(*found);
     low = found->revision + 1;
   }
-  const int64_t after = std::max(best, oldest);
-  changes->Seek(RevisionKey({after + 1, 0}));
+  changes->Seek(RevisionKey({std::max(best.match.revision, oldest) + 1, 0}));
   RETURN_IF_ERROR(changes->status());
   if (changes->Valid()) {
     ASSIGN_OR_RETURN(const Change next, DecodeChange(changes->value()));
-    if (next.origin().time_ms == 0) return Found{best, DecodeRevision(changes->key().data()).main};
+    if (next.origin().time_ms == 0) best.untimed = DecodeRevision(changes->key().data()).main;
   }
-  return Found{after == kEmptyStoreRevision ? kEmptyStoreRevision : best};
+  return best;
 }
 
-absl::StatusOr<Found> SearchRetained(const View& view, int64_t time_ms) {
-  int64_t best = 0;
-  int64_t untimed = 0;
-  for (int64_t low = 1, high = view.numbers.revision; low <= high;) {
+absl::StatusOr<Found> SearchRetained(const View& view, const Stretch& stretch, int64_t time_ms) {
+  int64_t high = std::min(view.numbers.revision, stretch.end.position());
+  Found best;
+  best.Take({stretch.begin.position(), INT64_MIN});
+  for (int64_t low = stretch.begin.position() + 1; low <= high;) {
     const int64_t middle = low + (high - low) / 2;
     Timed found;
     RETURN_IF_ERROR(ScanRetained(*view.reader, {middle, 0}, [&](const StoredRecord& record) {
@@ -81,19 +92,43 @@ absl::StatusOr<Found> SearchRetained(const View& view, int64_t time_ms) {
       return false;
     }));
     if (found.revision >= low && found.time_ms > time_ms) {
+      best.match.after_ms = found.time_ms;
       high = found.revision - 1;
       continue;
     }
-    if (found.revision >= low) (found.time_ms != 0 ? best : untimed) = found.revision;
+    if (found.revision >= low && found.time_ms != 0) best.Take(found);
+    if (found.revision >= low && found.time_ms == 0) best.untimed = found.revision;
     low = middle + 1;
   }
   for (const RuleState& rule : view.retention->rules()) {
     for (const Mark* mark : {&rule.set_at(), &rule.complete_from()}) {
       const bool is_known = mark->time_ms() != 0 || mark->revision() == kEmptyStoreRevision;
-      if (is_known && mark->time_ms() <= time_ms) best = std::max(best, mark->revision());
+      // A rule may have been set by a wrong clock, at a revision with a right time.
+      if (!is_known || mark->time_ms() > time_ms || mark->revision() <= best.match.revision ||
+          mark->revision() > high)
+        continue;
+      best.Take({mark->revision(), std::max(mark->time_ms(), best.match.before_ms)});
     }
   }
-  return Found{best, untimed > best ? untimed : 0};
+  if (best.untimed <= best.match.revision) best.untimed = 0;
+  return best;
+}
+
+absl::StatusOr<Match> SearchStretch(const View& view, const KeyRange& range, const Stretch& stretch,
+                                    int64_t time_ms) {
+  if (const int64_t only = stretch.begin.position(); only == stretch.end.position())
+    return Match{only, only};
+  ASSIGN_OR_RETURN(Found found, SearchUncompacted(view, stretch, time_ms));
+  if (found.match.revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
+    ASSIGN_OR_RETURN(found, SearchRetained(view, stretch, time_ms));
+  }
+  if (found.untimed != 0) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "datum: revision ", found.untimed,
+        " has no time, because it was restored or is from an older release; give a revision"));
+  }
+  if (found.match.revision == 0) return NotRetained(view);
+  return found.match;
 }
 
 }  // namespace
@@ -111,17 +146,12 @@ absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range
     if (moment.revision() > view.numbers.revision) return ErrorStatus(Error::kFutureRevision);
     return moment.revision() > 0 ? moment.revision() : view.numbers.revision;
   }
-  ASSIGN_OR_RETURN(Found found, SearchUncompacted(view, moment.time_ms()));
-  if (found.revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
-    ASSIGN_OR_RETURN(found, SearchRetained(view, moment.time_ms()));
-  }
-  if (found.untimed != 0) {
-    return absl::OutOfRangeError(absl::StrCat(
-        "datum: revision ", found.untimed,
-        " has no time, because it was restored or is from an older release; give a revision"));
-  }
-  if (found.revision == 0) return NotRetained(view);
-  return found.revision;
+  const auto search = [&](const Stretch& stretch) {
+    return SearchStretch(view, range, stretch, moment.time_ms());
+  };
+  ASSIGN_OR_RETURN(const Match match, MomentOfTime(view.clock().steps(), moment.time_ms(),
+                                                   base::CalendarMs(), search));
+  return match.revision;
 }
 
 }  // namespace store

@@ -2,8 +2,7 @@
 //
 // moment.h: finds the revision of a moment.
 //
-// A lookup by time is a binary search over revisions. So a later time never gives an earlier
-// revision, whatever the clocks have done.
+// A lookup by time is a binary search in each stretch between two steps of the calendar.
 //
 // Threads: any.
 
@@ -19,7 +18,8 @@ namespace store {
 
 // The result may be compacted. For a time that only retained history knows, it may be too early,
 // but no retained version of a key of `range` lies between. Requires: `moment` has no `ago_ms`.
-// Errors: kFutureRevision; OutOfRange for a time without history; those of the engine's reads.
+// Errors: kFutureRevision; OutOfRange for a time without history, or with several moments; those of
+// the engine's reads.
 absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range,
                                          const datum::config::Moment& moment);
 

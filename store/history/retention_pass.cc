@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "store/clock/ages.h"
 #include "store/format/state_format.h"
 
 namespace store {
@@ -121,7 +122,8 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   };
   const auto is_past_age = [&] {
     const int64_t time_ms = records->time_ms() != 0 ? records->time_ms() : rule->set_at().time_ms();
-    return (now_ms_ - time_ms) / 1000 >= rule->rule().age_seconds();
+    return AgeOfRevision(view_->clock(), records->revision().main, time_ms, now_ms_) / 1000 >=
+           rule->rule().age_seconds();
   };
   const bool has_ended = rule == nullptr || (records->kind() == Kind::kDelete &&
                                              rule->rule().age_seconds() > 0 && is_past_age());

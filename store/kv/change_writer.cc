@@ -10,13 +10,6 @@
 #include "store/versions/values.h"
 
 namespace store {
-namespace {
-
-// A time that is further behind is taken as it is. Otherwise one clock that was a year ahead would
-// stop the time for a year.
-constexpr int64_t kClockSkewMaxMs = 3'600'000;
-
-}  // namespace
 
 absl::Status ChangeWriter::LoadTime() {
   absl::Status decoded;
@@ -34,9 +27,8 @@ void ChangeWriter::Begin(const Origin& origin, std::string_view message) {
   changes_ = 0;
   origin_ = {origin.time_ms, origin.user.substr(0, kUserBytesMax)};
   message_ = message.substr(0, kStoredMessageBytesMax);
-  if (records_origins_ && (origin.time_ms == 0 || time_ms_ - origin.time_ms <= kClockSkewMaxMs)) {
-    origin_.time_ms = std::max(origin.time_ms, time_ms_);
-  }
+  if (records_origins_ && retention_ != nullptr)
+    origin_.time_ms = retention_->NextTime(time_ms_, origin.time_ms);
 }
 
 absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prior* prior) const {
@@ -150,6 +142,7 @@ std::string_view ChangeWriter::Record(Revision revision, Change& change, const P
   if (revision.sub == 0) {
     if (records_origins_ && change.kind == ChangeKind::kDelete) change.delete_origin = origin_;
     change.message = message_;
+    if (retention_ != nullptr) retention_->OnRevision(time_ms_, origin_.time_ms);
     time_ms_ = change.origin().time_ms;
   }
   if (retention_ != nullptr) retention_->OnChange(revision, change, origin_, message_);

@@ -10,6 +10,7 @@
 #include "store/auth/auth_view.h"
 #include "store/engine/engine.h"
 #include "store/format/applied_record.h"
+#include "store/format/state_format.h"
 #include "store/retention/rules.h"
 #include "store/versions/backing.h"
 #include "store/versions/key_space.h"
@@ -32,6 +33,10 @@ struct View {
   std::shared_ptr<const void> pin;
   std::shared_ptr<const RetentionState> retention;
   std::shared_ptr<const PolicyState> policy;
+
+  const datum::clock::Record& clock() const {
+    return ClockOf(*retention, format >= kFormatOfClock);
+  }
 
   // Reads without the caches, so a long scan does not evict what others need.
   KeySpace keys() const {

@@ -2,6 +2,7 @@
 
 #include "store/policy/policy_state.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -43,9 +44,20 @@ const ProposalRecord* PolicyState::FindProposal(int64_t id) const {
   return found == proposals.end() ? nullptr : found->second.get();
 }
 
-int64_t DueTimeMs(const Proposal& proposal) {
-  return proposal.state() == Proposal::OPEN ? proposal.expires_at_ms()
-                                            : proposal.closed_at_ms() + kClosedIsKeptMs;
+int64_t DueAgeMs(const Proposal& proposal) {
+  const int64_t ttl_ms = proposal.expires_at_ms() - proposal.proposed_at_ms();
+  if (proposal.state() == Proposal::OPEN) return ttl_ms;
+  return std::clamp<int64_t>(proposal.closed_at_ms() - proposal.proposed_at_ms(), 0,
+                             std::max<int64_t>(ttl_ms, 0)) +
+         kClosedIsKeptMs;
+}
+
+bool IsDue(const Proposal& proposal, const ClockRecord& clock, int64_t time_ms) {
+  // Members of older releases must get the same result.
+  if (clock.samples().empty() && proposal.state() != Proposal::OPEN)
+    return time_ms >= proposal.closed_at_ms() + kClosedIsKeptMs;
+  return AgeOfProposal(clock, proposal.id(), proposal.proposed_at_ms(), time_ms) >=
+         DueAgeMs(proposal);
 }
 
 Proposal ProposalAt(int64_t time_ms, Proposal proposal) {

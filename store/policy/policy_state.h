@@ -26,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/policy_records.pb.h"
+#include "store/clock/ages.h"
 #include "store/engine/engine.h"
 #include "store/policy/policy_set.h"
 
@@ -54,8 +55,9 @@ struct PolicyState {
   std::map<int64_t, std::shared_ptr<const ProposalRecord>> proposals;
 };
 
-// When an open proposal expires, or a closed one is forgotten.
-int64_t DueTimeMs(const Proposal& proposal);
+// The age at which an open proposal expires, or a closed one is forgotten.
+int64_t DueAgeMs(const Proposal& proposal);
+bool IsDue(const Proposal& proposal, const ClockRecord& clock, int64_t time_ms);
 // A proposal is EXPIRED from its time on, also before the log says so.
 Proposal ProposalAt(int64_t time_ms, Proposal proposal);
 

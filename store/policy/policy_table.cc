@@ -187,18 +187,18 @@ absl::Status PolicyTable::Forget(int64_t id, PolicyState* state) {
   return Write(PolicyRecordName(kProposalRecords, id), nullptr).status();
 }
 
-absl::Status PolicyTable::Expire(int64_t time_ms, bool is_full) {
+absl::Status PolicyTable::Expire(const ClockRecord& clock, int64_t time_ms, bool is_full) {
   const std::shared_ptr<const PolicyState> before = state_;
   PolicyState* const state = Change();
   for (const auto& [id, record] : before->proposals) {
     const bool is_closed = record->proposal().state() != Proposal::OPEN;
-    if (time_ms < DueTimeMs(record->proposal()) && !(is_closed && is_full)) continue;
+    if (!IsDue(record->proposal(), clock, time_ms) && !(is_closed && is_full)) continue;
     if (is_closed) {
       RETURN_IF_ERROR(Forget(id, state));
       continue;
     }
     ProposalRecord expired = *record;
-    *expired.mutable_proposal() = ProposalAt(time_ms, record->proposal());
+    *expired.mutable_proposal() = ProposalAt(INT64_MAX, record->proposal());
     RETURN_IF_ERROR(Store(std::move(expired), state));
   }
   return absl::OkStatus();

@@ -50,7 +50,7 @@ class PolicyTable {
   // A proposal that is no longer open loses its values.
   absl::Status UpdateProposal(ProposalRecord record);
   // A full store forgets all closed proposals, because nothing else frees their space.
-  absl::Status Expire(int64_t time_ms, bool is_full);
+  absl::Status Expire(const ClockRecord& clock, int64_t time_ms, bool is_full);
 
  private:
   // Replaces the state by a copy, and returns that.

@@ -2,11 +2,14 @@
 
 #include "store/retention/retention_writer.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/canary.h"
 #include "base/status.h"
+#include "store/clock/ages.h"
+#include "store/clock/steps.h"
 #include "store/format/errors.h"
 
 namespace store {
@@ -95,6 +98,39 @@ void RetentionWriter::Store(RetentionState state) {
   state_ = std::make_shared<RetentionState>(std::move(state));
 }
 
+int64_t RetentionWriter::NewestTime(int64_t last_ms) const {
+  const ClockSteps& steps = clock().steps();
+  const bool ends_with_step =
+      !steps.empty() && steps.rbegin()->to().position() == numbers_->revision;
+  return ends_with_step ? steps.rbegin()->to().time_ms() : last_ms;
+}
+
+int64_t RetentionWriter::NextTime(int64_t last_ms, int64_t time_ms) const {
+  // Older formats cannot record a step, so they hide most of them.
+  constexpr int64_t kHiddenStepMsMax = 3'600'000;
+  last_ms = NewestTime(last_ms);
+  const bool steps_back =
+      time_ms != 0 && last_ms - time_ms > (records_clock_ ? kDisorderMsMax : kHiddenStepMsMax);
+  return steps_back ? time_ms : std::max(time_ms, last_ms);
+}
+
+void RetentionWriter::OnRevision(int64_t last_ms, int64_t time_ms) {
+  if (!records_clock_ || time_ms >= NewestTime(last_ms)) return;
+  RetentionState state = *state_;
+  AddStep(StampOf(numbers_->revision, NewestTime(last_ms)),
+          StampOf(numbers_->revision + 1, time_ms),
+          /*is_measured=*/false, state.mutable_clock()->mutable_steps());
+  Store(std::move(state));
+}
+
+void RetentionWriter::ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
+                                ClockRecord* clock) const {
+  if (tick.has_sample()) AddSample(tick.sample(), time_ms, clock);
+  if (tick.has_step_from())
+    AddStep(tick.step_from(), StampOf(numbers_->revision, time_ms), /*is_measured=*/true,
+            clock->mutable_steps());
+}
+
 absl::Status RetentionWriter::Apply(const datum::retention::Command& command, int64_t time_ms) {
   RetentionState state = *state_;
   Mark now;
@@ -103,6 +139,7 @@ absl::Status RetentionWriter::Apply(const datum::retention::Command& command, in
   if (command.has_set()) RETURN_IF_ERROR(SetRule(command.set().rule(), now, &state));
   if (command.has_remove()) RETURN_IF_ERROR(RemoveRule(command.remove().prefix(), &state));
   if (command.has_purge()) RETURN_IF_ERROR(AddPurge(command.purge(), &state));
+  if (command.has_tick()) ApplyTick(command.tick(), time_ms, state.mutable_clock());
   if (command.has_step()) RETURN_IF_ERROR(ApplyStep(command.step(), &state));
   Store(std::move(state));
   return absl::OkStatus();

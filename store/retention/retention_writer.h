@@ -31,6 +31,13 @@ class RetentionWriter {
 
   // From now on, the rules of kFormatOfCountedHistory hold.
   void CountHistory() { counts_history_ = true; }
+  // The same for kFormatOfClock.
+  void RecordClock() { records_clock_ = true; }
+  const datum::clock::Record& clock() const { return ClockOf(*state_, records_clock_); }
+  // The time that the next revision gets, if the newest one has `last_ms`.
+  int64_t NextTime(int64_t last_ms, int64_t time_ms) const;
+  // Records a step if the next revision's time has gone back.
+  void OnRevision(int64_t last_ms, int64_t time_ms);
   // True if the key's rule keeps one more old version after `change` has replaced `replaced`. That
   // version then counts towards limits, until the leader's pass counts exactly.
   bool KeepsOneMore(std::string_view key, const Datum& replaced, ChangeKind change) const;
@@ -56,6 +63,9 @@ class RetentionWriter {
   bool IsShared(std::string_view user, std::string_view message) const {
     return counts_history_ && user.size() + message.size() > kOwnNoteBytesMax;
   }
+  int64_t NewestTime(int64_t last_ms) const;
+  void ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
+                 datum::clock::Record* clock) const;
   absl::Status LoadNote(int64_t revision);
   // Requires: if the record shares a note, that is note_.
   void Put(StoredRecord record);
@@ -67,6 +77,7 @@ class RetentionWriter {
   AppliedRecord* const numbers_;
   std::shared_ptr<const RetentionState> state_ = std::make_shared<RetentionState>();
   bool counts_history_ = false;
+  bool records_clock_ = false;
   // That of the last revision which was looked at.
   SharedNote note_;
   // Without this, each part of a long drop would pass the deletes of all earlier parts.

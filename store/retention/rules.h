@@ -26,6 +26,11 @@ inline constexpr std::string_view kRetentionName = "retention";
 // Errors: those of the reader; DataLoss.
 absl::StatusOr<RetentionState> ReadRetentionState(const Reader& state);
 
+// An older release may have restored a backup with the record, which its format must then ignore.
+inline const datum::clock::Record& ClockOf(const RetentionState& state, bool format_has_clock) {
+  return (format_has_clock ? state : RetentionState::default_instance()).clock();
+}
+
 // The rule with the longest prefix of `key`. Null if there is none.
 const RuleState* RuleOf(const RetentionState& state, std::string_view key);
 

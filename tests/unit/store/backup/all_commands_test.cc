@@ -38,6 +38,7 @@ constexpr const char* kCommands[] = {
     "policy { withdraw { id: 1 } }",
     "compaction { revision: 4 }",
     "retention { purge { key: 'r' } }",
+    "retention { tick { sample { revision: 4 } step_from { position: 4 time_ms: 1 } } }",
     "alarm { action: ACTIVATE alarm: NOSPACE }",
 };
 

@@ -14,6 +14,8 @@
 #include "gtest/gtest.h"
 #include "store/backup/snapshot_import.h"
 #include "store/bolt/bolt_reader.h"
+#include "store/clock/ages.h"
+#include "store/clock/steps.h"
 #include "store/format/state_format.h"
 #include "store/history/retention_pass.h"
 #include "tests/unit/store/machine_driver.h"
@@ -166,6 +168,66 @@ TEST_F(HistoryReadsTest, ALaterTimeNeverGivesAnEarlierRevisionWhateverTheClocksD
     ASSERT_GE(revision, std::exchange(last, revision)) << minute;
   }
   EXPECT_EQ(last, driver_->revision());
+}
+
+// The clock is sometimes wrong by more than the whole run lasts.
+class WrongClockTest : public OlderFormatTest, public testing::WithParamInterface<uint64_t> {
+ protected:
+  void SetClock(int64_t true_ms) {
+    constexpr int64_t kMinutes[] = {-43'200, -30, 30, 525'600};
+    InternalRaftRequest tick;
+    *tick.mutable_retention()->mutable_tick()->mutable_step_from() =
+        StampOf(driver_->revision(), true_ms + error_ms_);
+    error_ms_ = error_ms_ != 0 ? 0 : kMinutes[random_.Below(4)] * kMinuteMs;
+    tick.set_time_ms(static_cast<uint64_t>(true_ms + error_ms_));
+    if (!measures_all_ && random_.Below(2) == 0) return;
+    ASSERT_TRUE(driver_.Apply(tick).status.ok());
+  }
+
+  base::Random random_{GetParam()};
+  const bool measures_all_ = GetParam() % 3 == 0;
+  int64_t error_ms_ = 0;
+};
+
+TEST_P(WrongClockTest, ATimeGivesItsMomentOrIsRefused) {
+  Raise(kFormatOfClock);
+  Retain("a", 1000);
+  std::vector<bool> was_right;
+  for (int64_t second = 0; second < 100; ++second) {
+    if (second > 0 && random_.Below(error_ms_ != 0 ? 3 : 25) == 0)
+      SetClock(kStartMs + second * 1000);
+    Write("a", "v", kStartMs + second * 1000 + error_ms_);
+    was_right.push_back(error_ms_ == 0);
+  }
+  ASSERT_TRUE(driver_.Compact(1 + static_cast<int64_t>(random_.Below(100))).ok());
+  if (random_.Below(2) == 0) MoveToBackup(0);
+  for (int64_t second = 0; second < 100; ++second) {
+    const absl::StatusOr<int64_t> found = RevisionAt(kStartMs + second * 1000 + 500);
+    // Nothing shows that the last clock is ahead, if nobody has seen it step.
+    if (!was_right[second] && error_ms_ > 0 && !measures_all_) continue;
+    if (absl::IsOutOfRange(found.status()) && !(measures_all_ && was_right[second])) continue;
+    ASSERT_EQ(found.value_or(0), second + 2) << found.status();
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, WrongClockTest, testing::Range<uint64_t>(1, 60));
+
+TEST(AgesTest, AnAgeIsNeverTooHighAndAtMostALittleTooLow) {
+  ClockRecord record;
+  constexpr int64_t kLast = 5000;
+  for (int64_t revision = 0; revision <= kLast; ++revision) {
+    datum::clock::Sample sample;
+    sample.set_revision(revision);
+    sample.set_elapsed_ms(revision * kMinuteMs);
+    AddSample(sample, kStartMs, &record);
+  }
+  EXPECT_LT(record.samples_size(), 400);
+  for (int64_t revision = 1; revision <= kLast; ++revision) {
+    const int64_t truth = (kLast - revision) * kMinuteMs;
+    const int64_t age = AgeOfRevision(record, revision, /*written_ms=*/1, /*now_ms=*/2 * kStartMs);
+    ASSERT_LE(age, truth);
+    ASSERT_GE(age, truth - truth / kSamplesPerAge);
+  }
 }
 
 TEST_F(HistoryReadsTest, AClockThatWasFarAheadDoesNotStopTheTime) {

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// time_keeper.h: lets the leader tell the log when the calendar was set, and how much time has
+// really passed (docs/design/clocks.md).
+//
+// Threads: one.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/time.h"
+#include "proto/clock.pb.h"
+#include "server/replica/gate.h"
+#include "server/replica/replica.h"
+
+namespace server {
+
+class TimeKeeper {
+ public:
+  // Both must outlive this object.
+  TimeKeeper(const Gate* gate, const State* state) : gate_(gate), state_(state) {}
+
+  // Must be called many times a second.
+  void Step();
+
+ private:
+  struct Reading {
+    base::TimePoint at;
+    int64_t time_ms = 0;
+    int64_t revision = 0;
+    uint64_t index = 0;
+  };
+
+  void AddStepIfSettled(const Reading& now, datum::clock::Tick* tick);
+  void AddSampleIfDue(const store::View& view, base::TimePoint now, datum::clock::Tick* tick);
+
+  const Gate* const gate_;
+  const State* const state_;
+  // Empty unless this member has led at the last call.
+  std::optional<Reading> last_;
+  // The last reading before a step that the log does not have yet.
+  std::optional<Reading> before_step_;
+  base::TimePoint stepped_at_;
+  // The elapsed time of the state, and when this member has first seen it.
+  int64_t elapsed_ms_ = -1;
+  base::TimePoint seen_at_;
+  base::TimePoint sample_due_ = base::TimePoint::min();
+};
+
+}  // namespace server

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// steps.h: finds the moment of a time, in a log whose calendar was set.
+//
+// The steps of the calendar cut the log into stretches. Times ascend within each stretch.
+//
+// Threads: any.
+
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "proto/clock.pb.h"
+
+namespace store {
+
+using datum::clock::Stamp;
+using ClockSteps = google::protobuf::RepeatedPtrField<datum::clock::Step>;
+
+// A write gets its time before it is committed, so times are out of order by up to this much.
+inline constexpr int64_t kDisorderMsMax = 10'000;
+
+inline bool GoesBack(int64_t from_ms, int64_t to_ms) { return to_ms + kDisorderMsMax < from_ms; }
+Stamp StampOf(int64_t position, int64_t time_ms, uint64_t link = 0);
+
+// A measured step replaces the others that lie within it. A full list forgets its oldest step.
+void AddStep(Stamp from, const Stamp& to, bool is_measured, ClockSteps* steps);
+
+// The states from one position to another, both included. The default is the whole log.
+struct Stretch {
+  Stamp begin = StampOf(0, INT64_MIN);
+  Stamp end = StampOf(INT64_MAX, INT64_MAX, UINT64_MAX);
+};
+
+// The state before the first later write of a stretch, and the nearest times on both its sides.
+struct Match {
+  int64_t revision = 0;
+  // Equal for equal states.
+  int64_t position = 0;
+  int64_t before_ms = INT64_MIN;
+  int64_t after_ms = INT64_MAX;
+};
+
+// Errors: NotFound if the caller rules this stretch out; OutOfRange if the state is not kept.
+using FindMatch = absl::FunctionRef<absl::StatusOr<Match>(const Stretch&)>;
+
+// The last call of `find` has returned the result. `now_ms` is the caller's own calendar.
+// Errors: those of `find`; OutOfRange, with the revisions to choose from, unless one moment fits.
+absl::StatusOr<Match> MomentOfTime(const ClockSteps& steps, int64_t time_ms, int64_t now_ms,
+                                   FindMatch find);
+
+// OutOfRange if `now_ms - ago_ms` is not that long ago, because the calendar was set since.
+absl::Status CheckAgo(const ClockSteps& steps, int64_t now_ms, int64_t ago_ms);
+
+}  // namespace store
