@@ -171,16 +171,41 @@ bool LacksWritesOf(const SnapshotStatus& newest, const SnapshotStatus& other) {
          !went_back_on_purpose;
 }
 
+// The time and the path of the last backup up to that time. The numbers of a directory's backups
+// give their order, because its clock may have been set.
+absl::StatusOr<std::pair<int64_t, std::string>> LastBackupUntil(int64_t seconds,
+                                                                const BackupTraces& traces) {
+  std::pair<int64_t, std::string> newest;
+  for (const auto& [owner, backups] : traces.in_order) {
+    std::pair<int64_t, std::string> last;
+    std::pair<int64_t, std::string> latest;
+    std::string rival;
+    for (const auto& [number, backup] : backups) {
+      if (backup.first >= latest.first) latest = backup;
+      if (backup.first > seconds) continue;
+      last = backup;
+      rival = latest == last ? "" : latest.second;
+    }
+    if (!rival.empty() && seconds != INT64_MAX / 1000) {
+      return Invalid("restore-to", absl::StrCat("the clock was set back between ", rival, " and ",
+                                                last.second, ". Name a file in --restore-from"));
+    }
+    newest = std::max(newest, last);
+  }
+  return newest;
+}
+
 absl::StatusOr<RestoreSource> NewestBackup(const Config& config, const std::string& work,
                                            const BackupTraces& traces,
                                            const archive::Target& target) {
   if (target.revision)
     return Invalid("restore-to", "a backup is chosen by a time, not by a revision");
   if (traces.backups.empty()) return RestoreSource{.text = "no backups"};
-  const auto later = traces.backups.upper_bound(target.time_ms.value_or(INT64_MAX) / 1000);
-  if (later == traces.backups.begin())
-    return RestoreSource{.text = "no backup before " + later->second};
-  const auto& [seconds, path] = *std::prev(later);
+  ASSIGN_OR_RETURN(const auto last,
+                   LastBackupUntil(target.time_ms.value_or(INT64_MAX) / 1000, traces));
+  const auto& [seconds, path] = last;
+  if (path.empty())
+    return RestoreSource{.text = "no backup before " + traces.backups.begin()->second};
   const absl::StatusOr<SnapshotStatus> newest = ReadBackup(config, work, path);
   if (absl::IsDataLoss(newest.status()))
     return RestoreSource{.text = absl::StrCat(newest.status().message(),
@@ -285,8 +310,15 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
   const std::string path = from.substr(0, from.find('?'));
   if (from == "backups") return NewestBackup(config, work, traces, target);
   if (from == "archive") return ArchiveSource(config, config.archive.url, target);
-  if (is_url && !path.ends_with(".db") && !path.ends_with(".age"))
-    return ArchiveSource(config, from, target);
+  if (is_url && !path.ends_with(".db") && !path.ends_with(".age")) {
+    absl::StatusOr<RestoreSource> found = ArchiveSource(config, from, target);
+    if (found.ok() || !from.starts_with("s3://") || !config.restore.to.empty() ||
+        absl::IsUnavailable(found.status()))
+      return found;
+    // Other tools give their backups no suffix.
+    absl::StatusOr<RestoreSource> backup = BucketSource(config, from, work);
+    return backup.ok() ? backup : found;
+  }
   if (!config.restore.to.empty())
     return Invalid("restore-to", "it is only for 'backups' and archives");
   if (from == kEmptySource) return EmptySource();

@@ -61,7 +61,10 @@ absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config) {
     const std::optional<BackupName> backup = BackupName::Parse(plain);
     if (!backup || backup->member != config.name || backup->is_unfinished) continue;
     const std::string path = absl::StrCat(directory, "/", name);
-    if (plain == name) traces.backups.emplace(backup->unix_seconds, path);
+    if (plain == name) {
+      traces.backups.emplace(backup->unix_seconds, path);
+      traces.in_order[backup->owner][backup->number] = {backup->unix_seconds, path};
+    }
     auto& known = last[plain == name ? backup->owner : name];
     known = std::max(known, {backup->number, path});
   }

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -21,6 +22,8 @@ namespace server {
 struct BackupTraces {
   // The paths of this member's backups from any data directory, by their time in Unix seconds.
   std::multimap<int64_t, std::string> backups;
+  // The same for each data directory, in the order in which it has written them.
+  std::map<std::string, std::map<uint64_t, std::pair<int64_t, std::string>>> in_order;
   // The last backup of each of these directories, and those with a second name.
   std::vector<std::string> last_of_each;
   // The restore of --restore-id was done before.
