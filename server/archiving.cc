@@ -86,11 +86,14 @@ std::unique_ptr<archive::Role> RoleOf(LocalMember* member, const Gate* gate,
                  .recipients = [&config] { return ArchiveRecipients(config); },
                  .mark_log = [gate] { return archive::MarkLog(*gate); }},
       .backups = {.interval = config.archive.backup_interval,
-                  .window = config.archive.window,
+                  .window = config.archive.window_is_given ? config.archive.window
+                                                           : base::Duration::zero(),
                   .work_directory = work_directory,
                   .is_short_of_space =
                       std::bind_front(IsShortOfSpace, config.data_dir, config.min_free_bytes),
                   .pace = member->metrics.node().pace()},
+      .verifier = {.interval = config.archive.verify_interval,
+                   .bytes_per_second = config.archive.verify_bytes_per_second},
       .gate = gate,
       .keep_log_after = std::bind_front(&Upkeep::KeepLogAfter, &member->upkeep),
       .set_superseded = std::bind_front(&NodeReplica::set_superseded, &member->node_replica)};

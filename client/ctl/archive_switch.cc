@@ -57,6 +57,18 @@ void PrintArchiveStatus(const ArchiveStatus& status) {
   if (status.gaps() > 0) std::cout << "Gaps: " << status.gaps() << "\n";
   if (!status.error().empty())
     std::cout << "Last error: " << base::Printable(status.error()) << "\n";
+  if (!status.damage().empty()) std::cout << "Damage: " << base::Printable(status.damage()) << "\n";
+}
+
+// Empty if there is none.
+std::string ProblemOf(const ArchiveStatus& status, absl::Duration max_lag) {
+  if (status.role() == ArchiveStatus::NONE) return "this member has no --archive-url";
+  if (!status.error().empty()) return "the last attempt has failed";
+  if (!status.damage().empty()) return "the archive is damaged";
+  if (absl::Milliseconds(status.lag_ms()) > max_lag) return "the lag is above --max-lag";
+  if (status.role() == ArchiveStatus::PRIMARY && status.recoverable_from_ms() == 0)
+    return "the newest log has no full backup";
+  return "";
 }
 
 // The server starts again as a member. A script may go on when that one has a leader.
@@ -114,7 +126,9 @@ int RunSwitch(Command* command) {
     if (!status.ok()) return Fail(status.status(), kFailed);
     if (as_json) std::cout << GoJson(*status) << "\n";
     if (!as_json) PrintArchiveStatus(*status);
-    return kDone;
+    const ArchiveArguments& wanted = command->arguments.archive;
+    const std::string problem = wanted.check ? ProblemOf(*status, wanted.max_lag) : "";
+    return problem.empty() ? kDone : Fail(absl::FailedPreconditionError(problem), kFailed);
   }
   if (verb == Verb::kArchiveBackUp) {
     const auto begun = command->client->ArchiveBackUp();

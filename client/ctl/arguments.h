@@ -248,6 +248,8 @@ struct ArchiveArguments {
   std::string to = "now";
   uint32_t timeline = 0;
   bool force = false;
+  bool check = false;
+  absl::Duration max_lag = absl::Minutes(2);
 };
 
 // For the user commands.

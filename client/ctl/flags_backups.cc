@@ -138,8 +138,13 @@ void AddArchiveVerbs(CLI::App* app, Arguments* arguments) {
                              Verb::kArchiveVerify, arguments);
   AddIdentityFile(WithArchiveUrl(verify, archive), &arguments->snapshot.identity_file);
   AddArchiveRestore(group, arguments);
-  AddVerb(group, "status", "Shows the lag of a member's archive, or of a standby",
-          Verb::kArchiveStatus, arguments);
+  CLI::App* status =
+      AddVerb(group, "status", "Shows the lag of a member's archive, or of a standby",
+              Verb::kArchiveStatus, arguments);
+  CLI::Option* check =
+      status->add_flag("--check", archive->check,
+                       "exit with 1 if the archive is missing, fails, is damaged or lags");
+  AddDuration(status, "--max-lag", &archive->max_lag, "the lag that --check allows")->needs(check);
   AddVerb(group, "back-up", "Begins a full backup into the archive now", Verb::kArchiveBackUp,
           arguments);
   AddCautiousVerb(group, "hand-over",

@@ -123,6 +123,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} cannot restore some recent moments."
+      - alert: DatumArchiveDamaged
+        expr: datum_archive_damaged{job="datum"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has a bad object. See `datumctl archive status`."
+      - alert: DatumArchiveNotVerified
+        expr: time() - datum_archive_verified_at_seconds{job="datum"} > 2 * datum_archive_verify_interval_seconds
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} has not passed its last verifications."
       - alert: DatumStandbyBehind
         expr: datum_standby_lag_seconds > 60
         for: 1m

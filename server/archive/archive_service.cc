@@ -89,6 +89,7 @@ StatusResponse ArchiveService::StatusFor(const rpc::Call& call) const {
   if (caller.ok() && state_->auth()->CheckAdmin(*caller).ok()) return status;
   status.clear_url();
   if (!status.error().empty()) status.set_error("an administrator can see the cause");
+  if (!status.damage().empty()) status.set_damage("an administrator can see the object");
   return status;
 }
 

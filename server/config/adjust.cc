@@ -126,6 +126,7 @@ class Adjuster {
   }
 
   void FollowOtherFlags() {
+    config_.archive.window_is_given = Has("archive-window");
     if (config_.data_dir.empty()) {
       config_.data_dir = config_.name + ".datum";
       config_.data_dir_is_default = true;

@@ -66,6 +66,10 @@ struct ArchiveConfig {
   base::Duration interval = std::chrono::milliseconds(500);
   base::Duration backup_interval = std::chrono::hours(6);
   base::Duration window = std::chrono::hours(168);
+  // Otherwise the archive keeps the window that it has.
+  bool window_is_given = false;
+  base::Duration verify_interval = std::chrono::hours(24);
+  uint64_t verify_bytes_per_second = 8 << 20;
   uint64_t backlog_bytes = 1 << 30;
   bool instance_credentials = false;
   // After a promotion, the start moves this to `url`.

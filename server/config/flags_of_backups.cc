@@ -33,8 +33,15 @@ std::vector<Flag> BackupFlags() {
        "The time from one full backup in the archive to the next, if there were writes.",
        SetDuration({&Config::archive, &ArchiveConfig::backup_interval})},
       {"archive-window", group, "duration", "168h",
-       "How far back the archive can restore. Objects that only older moments need are deleted.",
+       "How far back the archive can restore. Objects that only older moments need are deleted. "
+       "The archive remembers this, so the default holds only for a new one.",
        SetDuration({&Config::archive, &ArchiveConfig::window})},
+      {"archive-verify-interval", group, "duration", "24h",
+       "The time from one reading of the whole archive to the next. 0: never.",
+       SetDuration({&Config::archive, &ArchiveConfig::verify_interval})},
+      {"archive-verify-bytes-per-second", group, "bytes", "8388608",
+       "The speed of that reading. A log object counts as at least 64 KiB. 0: no limit.",
+       SetNumber({&Config::archive, &ArchiveConfig::verify_bytes_per_second})},
       {"archive-backlog-bytes", group, "bytes", "1073741824",
        "The log may grow to this size while the archive is behind. Beyond it, the archive gets a "
        "gap.",

@@ -25,6 +25,16 @@ void WriteArchiveMetrics(const datum::archive::StatusResponse& status, MetricsPa
                   "The newest moment in the archive, in Unix time."));
   add(archives && status.timeline() != 0, status.gaps(),
       page->Gauge("datum_archive_gaps", "Gaps in the log of this cluster's timeline."));
+  const bool verifies = archives && status.timeline() != 0 && status.verify_interval_ms() != 0;
+  add(verifies, seconds(status.verified_at_ms()),
+      page->Gauge("datum_archive_verified_at_seconds",
+                  "When the cluster has last read its whole archive without a fault, in Unix time. "
+                  "0: never."));
+  add(verifies, seconds(status.verify_interval_ms()),
+      page->Gauge("datum_archive_verify_interval_seconds", "--archive-verify-interval."));
+  add(verifies, !status.damage().empty(),
+      page->Gauge("datum_archive_damaged",
+                  "1 if the last reading of the whole archive has found a fault."));
   add(archives || follows, status.failures(),
       page->Counter("datum_archive_failures_total",
                     "Attempts to write or follow the archive that failed."));

@@ -201,3 +201,21 @@ tests:
             exp_annotations: {summary: "n2 has no recent backup. Look for `backup failed` in its log."}
           - exp_labels: {job: datum, instance: n3, severity: warning}
             exp_annotations: {summary: "n3 has no recent backup. Look for `backup failed` in its log."}
+
+  - name: an archive that has never passed a verification
+    interval: 1m
+    input_series:
+      - series: datum_archive_verified_at_seconds{job="datum", instance="n1"}
+        values: 0x600
+      - series: datum_archive_verified_at_seconds{job="datum", instance="n2"}
+        values: 0+60x600
+      - series: datum_archive_verify_interval_seconds{job="datum", instance="n1"}
+        values: 3600x600
+      - series: datum_archive_verify_interval_seconds{job="datum", instance="n2"}
+        values: 3600x600
+    alert_rule_test:
+      - eval_time: 9h
+        alertname: DatumArchiveNotVerified
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, severity: warning}
+            exp_annotations: {summary: "The archive of n1 has not passed its last verifications."}

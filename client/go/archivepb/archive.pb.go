@@ -133,7 +133,14 @@ type StatusResponse struct {
 	// In this timeline.
 	Gaps uint64 `protobuf:"varint,12,opt,name=gaps,proto3" json:"gaps,omitempty"`
 	// Since this server has started.
-	Failures      uint64 `protobuf:"varint,13,opt,name=failures,proto3" json:"failures,omitempty"`
+	Failures uint64 `protobuf:"varint,13,opt,name=failures,proto3" json:"failures,omitempty"`
+	// How far back the archive keeps moments.
+	WindowMs int64 `protobuf:"varint,14,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
+	// When the cluster has last read the whole archive without a fault, and how often it does.
+	VerifiedAtMs     int64 `protobuf:"varint,15,opt,name=verified_at_ms,json=verifiedAtMs,proto3" json:"verified_at_ms,omitempty"`
+	VerifyIntervalMs int64 `protobuf:"varint,16,opt,name=verify_interval_ms,json=verifyIntervalMs,proto3" json:"verify_interval_ms,omitempty"`
+	// What the last such reading has found. Only administrators get the details.
+	Damage        string `protobuf:"bytes,17,opt,name=damage,proto3" json:"damage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -257,6 +264,34 @@ func (x *StatusResponse) GetFailures() uint64 {
 		return x.Failures
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetVerifiedAtMs() int64 {
+	if x != nil {
+		return x.VerifiedAtMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetVerifyIntervalMs() int64 {
+	if x != nil {
+		return x.VerifyIntervalMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetDamage() string {
+	if x != nil {
+		return x.Damage
+	}
+	return ""
 }
 
 type BackUpRequest struct {
@@ -489,7 +524,7 @@ var File_proto_archive_proto protoreflect.FileDescriptor
 const file_proto_archive_proto_rawDesc = "" +
 	"\n" +
 	"\x13proto/archive.proto\x12\rdatum.archive\"\x0f\n" +
-	"\rStatusRequest\"\xd6\x03\n" +
+	"\rStatusRequest\"\xdf\x04\n" +
 	"\x0eStatusResponse\x126\n" +
 	"\x04role\x18\x01 \x01(\x0e2\".datum.archive.StatusResponse.RoleR\x04role\x12\x16\n" +
 	"\x06fenced\x18\x02 \x01(\bR\x06fenced\x12\x10\n" +
@@ -504,7 +539,11 @@ const file_proto_archive_proto_rawDesc = "" +
 	" \x01(\x03R\x17recoverableFromRevision\x12.\n" +
 	"\x13recoverable_from_ms\x18\v \x01(\x03R\x11recoverableFromMs\x12\x12\n" +
 	"\x04gaps\x18\f \x01(\x04R\x04gaps\x12\x1a\n" +
-	"\bfailures\x18\r \x01(\x04R\bfailures\"*\n" +
+	"\bfailures\x18\r \x01(\x04R\bfailures\x12\x1b\n" +
+	"\twindow_ms\x18\x0e \x01(\x03R\bwindowMs\x12$\n" +
+	"\x0everified_at_ms\x18\x0f \x01(\x03R\fverifiedAtMs\x12,\n" +
+	"\x12verify_interval_ms\x18\x10 \x01(\x03R\x10verifyIntervalMs\x12\x16\n" +
+	"\x06damage\x18\x11 \x01(\tR\x06damage\"*\n" +
 	"\x04Role\x12\b\n" +
 	"\x04NONE\x10\x00\x12\v\n" +
 	"\aPRIMARY\x10\x01\x12\v\n" +

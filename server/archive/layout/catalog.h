@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// catalog.h: the full backups of an archive, and the deletion of what no recovery needs.
+// catalog.h: the full backups of an archive, and the pins of their readers.
 //
 // Threads: one at a time for each object.
 // Errors:  those of the store.
@@ -13,10 +13,19 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/time.h"
 #include "server/archive/layout/sealed.h"
 
 namespace server::archive {
 
+inline constexpr char kBackupFolder[] = "backups/";
+// pins/FIRST_LINK-TIME-RANDOM. Only release 0.3 reads the time.
+inline constexpr char kPinFolder[] = "pins/";
+inline constexpr size_t kListedMax = 100'000;
+inline constexpr base::Duration kPinRenewal = std::chrono::minutes(1);
+
+bool IsManifestName(const std::string& name);
+bool IsDataName(const std::string& name);
 // For Manifest.name.
 std::string NewBackupName(uint64_t first_link);
 std::string DataName(const Manifest& backup);
@@ -45,12 +54,9 @@ class Catalog {
   // Requires: its data is complete.
   absl::Status Add(const Manifest& backup);
 
-  // Deletes all that precedes the newest backup of `keep_from_ms` or earlier, except what is
-  // pinned.
-  absl::Status Expire(int64_t keep_from_ms, int64_t now_ms);
-
  private:
-  absl::StatusOr<Manifest> ManifestOf(const std::string& name) const;
+  // An error of the store is also put into `unread`.
+  absl::StatusOr<Manifest> ManifestOf(const std::string& name, absl::Status* unread) const;
 
   ObjectStore* const store_;
   std::vector<Manifest> backups_;
@@ -75,7 +81,7 @@ class Pin {
   ObjectStore* const store_;
   std::string name_;
   uint64_t first_link_ = 0;
-  int64_t held_at_ms_ = 0;
+  base::TimePoint renewal_due_ = base::TimePoint::min();
 };
 
 }  // namespace server::archive

@@ -12,6 +12,7 @@
 #include "base/crc32c.h"
 #include "base/sha256.h"
 #include "base/status.h"
+#include "server/archive/layout/times.h"
 
 namespace server::archive {
 namespace {
@@ -20,8 +21,10 @@ constexpr uint64_t kLinksPerFolder = 1000;
 constexpr size_t kPageLinks = 1000;
 
 // A read of the next number is cheap. But it shows neither that this object has expired already,
-// nor that the archive has lost its end. So a list follows after this time.
-constexpr base::Duration kSearchInterval = std::chrono::seconds(10);
+// nor that the archive has lost its end. So known objects are read again after this time.
+constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
+// A list costs as much as twelve reads. It follows if two heartbeats are missing.
+constexpr base::Duration kSearchAfter = std::chrono::seconds(150);
 constexpr int kStepsBeforeSearch = 4;
 
 constexpr uint64_t kDamagedHeadsMax = 100;
@@ -86,12 +89,35 @@ absl::Status CheckLinksExist(ObjectStore* store, uint64_t first, uint64_t last) 
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> Chain::StillHas(const HashedLink& known) const {
+  const absl::StatusOr<HashedLink> found = ReadLink(store_, known.link.number());
+  if (!IsFaultOfObject(found.status())) RETURN_IF_ERROR(found.status());
+  return found.ok() && found->hash == known.hash;
+}
+
+void Chain::NoteCheck(base::TimePoint began) {
+  checked_ = head_;
+  check_due_ = began + std::max<base::Duration>(kCheckInterval,
+                                                3 * std::chrono::milliseconds(head().look_ms()));
+}
+
 absl::Status Chain::Refresh() {
   ASSIGN_OR_RETURN(const uint64_t place, store_->Place());
   // In another folder, the next number may be free although another cluster has the archive.
   if (std::exchange(place_, place) != place) search_due_ = base::TimePoint::min();
-  if (head().number() == 0) return Search();
-  for (int step = 0; step < kStepsBeforeSearch && clock_->Now() < search_due_; ++step) {
+  const base::TimePoint began = clock_->Now();
+  if (head().number() == 0 || began >= search_due_) return Search();
+  if (began >= check_due_) {
+    // A writer that has slept may have created its head among expired objects.
+    ASSIGN_OR_RETURN(bool is_whole, StillHas(checked_));
+    if (is_whole && head_.hash != checked_.hash) {
+      ASSIGN_OR_RETURN(is_whole, StillHas(head_));
+      search_due_ = began + kSearchAfter;
+    }
+    if (!is_whole) return Search();
+    NoteCheck(began);
+  }
+  for (int step = 0; step < kStepsBeforeSearch; ++step) {
     absl::StatusOr<HashedLink> next = ReadLink(store_, head().number() + 1);
     if (absl::IsNotFound(next.status())) return absl::OkStatus();
     if (absl::IsDataLoss(next.status())) break;
@@ -117,7 +143,8 @@ absl::Status Chain::Search() {
     }
   }
   ASSIGN_OR_RETURN(head_, std::move(found));
-  search_due_ = began + kSearchInterval;
+  search_due_ = began + kSearchAfter;
+  NoteCheck(began);
   return absl::OkStatus();
 }
 
@@ -134,12 +161,16 @@ Link NextOf(const HashedLink& head) {
   return next;
 }
 
-absl::Status Chain::Append(Link link, const AddBody& add_body) {
+absl::Status Chain::Append(Link link, std::span<const raft::EntryRef> entries,
+                           const std::vector<age::Recipient>& recipients) {
+  link.mutable_end()->set_time_ms(FindSteps(head(), entries, link, link.mutable_steps()));
+  if (link.steps_to() + 1 != link.number()) link.set_steps_from(link.number());
+  link.set_steps_to(link.number());
   // The checksum does not change the size of the header, so the body is never moved.
   link.set_body_crc(0);
   const size_t header_bytes = Seal(link).size();
   std::string object(header_bytes, '\0');
-  if (add_body) RETURN_IF_ERROR(add_body(&object));
+  if (!entries.empty()) RETURN_IF_ERROR(EncodeEntries(link, entries, recipients, &object));
   link.set_body_crc(base::Crc32c(std::string_view(object).substr(header_bytes)));
   object.replace(0, header_bytes, Seal(link));
   const std::string hash = object.substr(header_bytes - base::kSha256Bytes, base::kSha256Bytes);
@@ -147,6 +178,7 @@ absl::Status Chain::Append(Link link, const AddBody& add_body) {
   const std::string name = LinkName(number);
   absl::Status created = store_->Create(name, std::move(object));
   if (created.ok()) head_ = {std::move(link), hash};
+  if (checked_.hash.empty()) checked_ = head_;
   if (!absl::IsAlreadyExists(created)) return created;
   // It may be this object, from an attempt whose answer was lost.
   ASSIGN_OR_RETURN(head_, ReadLink(store_, number));

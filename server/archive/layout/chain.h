@@ -11,12 +11,14 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/archive/layout/entries.h"
 #include "server/archive/layout/sealed.h"
 
 namespace server::archive {
@@ -71,15 +73,22 @@ class Chain {
   Link Next() const { return NextOf(head_); }
 
   // `link` is made from Next. Errors: also Aborted if somebody else was first.
-  using AddBody = std::function<absl::Status(std::string* object)>;
-  absl::Status Append(Link link, const AddBody& add_body = nullptr);
+  absl::Status Append(Link link, std::span<const raft::EntryRef> entries = {},
+                      const std::vector<age::Recipient>& recipients = {});
 
  private:
+  // False if that object is gone, or has been replaced.
+  absl::StatusOr<bool> StillHas(const HashedLink& known) const;
+  void NoteCheck(base::TimePoint began);
+
   ObjectStore* const store_;
   const base::Clock* const clock_;
   HashedLink head_;
   uint64_t place_ = 0;
   base::TimePoint search_due_ = base::TimePoint::min();
+  // The head at the last check, and the time of the next one.
+  HashedLink checked_;
+  base::TimePoint check_due_;
 };
 
 }  // namespace server::archive

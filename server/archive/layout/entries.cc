@@ -11,7 +11,6 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "server/archive/layout/chain.h"
 #include "server/backups/age/stream.h"
-#include "store/format/command_decoder.h"
 #include "store/format/keys.h"
 #include "store/format/state_format.h"
 
@@ -107,13 +106,6 @@ absl::StatusOr<std::vector<raft::EntryRef>> DecodeEntries(
       link.encrypted() ? DecodeEncrypted(link, body, identities) : DecodePlain(link, body);
   RETURN_IF_ERROR(OfObject(LinkName(link.number()), entries.status()));
   return entries;
-}
-
-int64_t TimeOf(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::kCommand) return 0;
-  store::CommandDecoder decoder;
-  const etcdserverpb::InternalRaftRequest* const request = decoder.Decode(entry.command);
-  return request == nullptr ? 0 : static_cast<int64_t>(request->time_ms());
 }
 
 }  // namespace server::archive

@@ -38,7 +38,4 @@ absl::Status EncodeEntries(const Link& link, std::span<const raft::EntryRef> ent
 absl::StatusOr<std::vector<raft::EntryRef>> DecodeEntries(
     const Link& link, std::string_view body, const std::vector<age::Identity>& identities);
 
-// When a member took the request. 0 for most entries that the cluster makes itself.
-int64_t TimeOf(const raft::Entry& entry);
-
 }  // namespace server::archive

@@ -38,6 +38,13 @@ absl::Status Damaged(const std::string& name, const std::string& how);
 // Puts the object's name in front of an error of its decryption.
 absl::Status OfObject(const std::string& name, const absl::Status& status);
 
+// True if the error is that of one object, so that others may still be read. A store denies the
+// read of an object in cold storage.
+inline bool IsFaultOfObject(const absl::Status& status) {
+  return absl::IsDataLoss(status) || absl::IsUnauthenticated(status) ||
+         absl::IsPermissionDenied(status) || absl::IsNotFound(status);
+}
+
 // Errors: those of the store.
 absl::StatusOr<std::string> ReadObject(ObjectStore* store, const std::string& name,
                                        uint64_t bytes_max);

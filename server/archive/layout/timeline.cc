@@ -70,6 +70,7 @@ void NextTimeline(const Owner& owner, const Point& start, Link* link) {
   link->set_highest_revision(std::max(link->highest_revision(), link->end().revision()));
   link->clear_gaps();
   link->clear_upload_ms();
+  link->clear_look_ms();
   BeginRun(start, link);
 }
 

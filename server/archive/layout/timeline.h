@@ -21,9 +21,11 @@ using datum::archive::Owner;
 // Waits for that time. False if the caller must give up.
 using Wait = std::function<bool(base::Duration)>;
 
-// The owner looks for a question at least this often, and writes at least this often.
+// The owner looks this often while it has writes, and writes at least this often.
 inline constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
 inline constexpr base::Duration kHeartbeatInterval = std::chrono::minutes(1);
+// An idle member looks this often. Link.look_ms and Link.upload_ms must announce a longer time.
+inline constexpr base::Duration kIdleLookInterval = std::chrono::seconds(2);
 
 // The same history. Before format 7: the same cluster id, and a common directory.
 bool IsSameHistory(const Owner& a, const Owner& b);

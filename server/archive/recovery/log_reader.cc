@@ -2,6 +2,7 @@
 
 #include "server/archive/recovery/log_reader.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -16,20 +17,26 @@ namespace {
 
 constexpr uint64_t kObjectBytesMax = kRequestBytesMax + 2 * kBodyBytes;
 
-// Most objects are small, so a replay would mostly wait for round trips.
-constexpr size_t kReadsAhead = 4;
+// Limits on one read ahead, and on all together. A longer object is read again.
 constexpr uint64_t kAheadBytesMax = kBodyBytes + (2 << 20);
+constexpr uint64_t kAllAheadBytesMax = 4 * kAheadBytesMax;
 
 }  // namespace
 
 absl::StatusOr<std::string> LogReader::Fetch() {
-  while (ahead_.size() < kReadsAhead && next_ + ahead_.size() <= last_known_) {
-    ahead_.push_back(std::async(std::launch::async, ReadObject, store_,
-                                LinkName(next_ + ahead_.size()), kAheadBytesMax));
+  const uint64_t bytes_max =
+      std::clamp(2 * expected_bytes_, kAllAheadBytesMax / kReadsAheadMax, kAheadBytesMax);
+  uint64_t all_bytes = bytes_max;
+  for (const Read& read : ahead_) all_bytes += read.bytes_max;
+  for (; ahead_.size() < reads_max_ && all_bytes <= kAllAheadBytesMax &&
+         next_ + ahead_.size() <= last_known_;
+       all_bytes += bytes_max) {
+    ahead_.push_back({bytes_max, std::async(std::launch::async, ReadObject, store_,
+                                            LinkName(next_ + ahead_.size()), bytes_max)});
   }
-  if (!ahead_.empty() && ahead_.front().valid()) {
-    absl::StatusOr<std::string> object = ahead_.front().get();
-    if (object.ok() && object->size() < kAheadBytesMax) return object;
+  if (!ahead_.empty() && ahead_.front().object.valid()) {
+    absl::StatusOr<std::string> object = ahead_.front().object.get();
+    if (object.ok() && object->size() < ahead_.front().bytes_max) return object;
   }
   return ReadObject(store_, LinkName(next_), kObjectBytesMax);
 }
@@ -51,6 +58,7 @@ absl::Status LogReader::Advance() {
   object->erase(0, object->size() - body.size());
   body_ = *std::move(object);
   current_ = std::move(found);
+  expected_bytes_ = std::max<uint64_t>(body_.size(), expected_bytes_ / 8 * 7);
   ++next_;
   if (!ahead_.empty()) ahead_.pop_front();
   return absl::OkStatus();

@@ -7,35 +7,33 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/calendar.h"
 #include "base/status.h"
 #include "server/archive/layout/catalog.h"
 #include "server/archive/layout/entries.h"
 #include "server/archive/layout/full_backup.h"
 #include "server/archive/layout/timeline.h"
 #include "server/archive/recovery/log_reader.h"
+#include "server/archive/recovery/time_cut.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/data_dir.h"
 
 namespace server::archive {
 namespace {
 
-// A write gets its time before it is committed, so it can be in an object that is this much newer.
-constexpr int64_t kCommitMsMax = 10'000;
-
 bool Precedes(const Manifest& backup, const Target& target) {
   return (target.timeline == 0 || target.timeline == backup.timeline()) &&
-         backup.point().revision() <= target.revision.value_or(INT64_MAX) &&
-         backup.point().time_ms() <= target.time_ms.value_or(INT64_MAX);
+         backup.point().revision() <= target.revision.value_or(INT64_MAX);
 }
 
 // The backups that may lead to the target, the best one first.
-std::vector<Manifest> BackupsFor(const Target& target, const std::vector<Manifest>& all,
-                                 const Link& head) {
+std::vector<Manifest> BackupsFor(const Target& target, const TimeCut& cut,
+                                 const std::vector<Manifest>& all, const Link& head) {
   std::vector<Manifest> found;
   for (size_t i = all.size(); i-- > 0;) {
     if (target.timeline == 0 && std::ranges::count(head.abandoned(), all[i].timeline()) > 0)
       continue;
-    if (Precedes(all[i], target) &&
+    if (Precedes(all[i], target) && cut.MayBeginWith(all[i]) &&
         (found.empty() || all[i].timeline_id() == found[0].timeline_id()))
       found.push_back(all[i]);
   }
@@ -63,34 +61,17 @@ absl::Status NoBackup(const Target& target, const Catalog& catalog) {
                    " has no full backup. No moment can be reached"));
 }
 
-struct InTime {
-  size_t count = 0;
-  // If false, the other entries have no time, and the next object decides on them.
-  bool is_final = false;
-};
-
-// The entries up to that time. One without a time counts with the next that has one.
-InTime CountUntil(int64_t time_ms, const Link& link, std::span<const raft::EntryRef> entries) {
-  if (link.end().time_ms() + kCommitMsMax <= time_ms) return {entries.size()};
-  size_t count = 0;
-  for (size_t i = 0; i < entries.size(); ++i) {
-    const int64_t taken_at = TimeOf(*entries[i]);
-    if (taken_at > time_ms) return {count, true};
-    if (taken_at != 0) count = i + 1;
-  }
-  return {link.end().time_ms() <= time_ms ? entries.size() : count,
-          link.end().time_ms() - kCommitMsMax > time_ms};
-}
-
 // One attempt, from one backup.
 class Replay {
  public:
-  Replay(const RecoveryOptions& options, const Manifest& backup, uint64_t last_link, Pin* pin)
+  Replay(const RecoveryOptions& options, const Manifest& backup, uint64_t last_link, Pin* pin,
+         TimeCut* cut)
       : options_(options),
         target_(options.target),
         backup_(backup),
         last_link_(last_link),
         pin_(pin),
+        cut_(cut),
         reached_(backup.point()) {}
 
   absl::Status Load(const std::string& directory) {
@@ -107,10 +88,8 @@ class Replay {
 
   absl::Status Run() {
     const absl::Status ended = ApplyLog();
-    const bool is_end_of_log =
-        absl::IsOutOfRange(ended) || absl::IsDataLoss(ended) || absl::IsUnauthenticated(ended);
-    if (!is_end_of_log) RETURN_IF_ERROR(ended);
-    if (!ended.ok() && reached_.time_ms() < target_.time_ms.value_or(INT64_MAX)) {
+    if (!absl::IsOutOfRange(ended) && !IsFaultOfObject(ended)) RETURN_IF_ERROR(ended);
+    if (!ended.ok() && !cut_->is_reached()) {
       return {ended.code(),
               absl::StrCat(ended.message(), ". The last moment that can be reached is ",
                            MomentText(reached_), " of timeline ", backup_.timeline())};
@@ -161,7 +140,7 @@ class Replay {
         auto entries,
         reader.EntriesAfter(machine_->applied().index + undecided_.size(), options_.identities));
     entries.insert(entries.begin(), undecided_.begin(), undecided_.end());
-    const auto [in_time, is_final] = CountUntil(target_.time_ms.value_or(INT64_MAX), link, entries);
+    const size_t in_time = cut_->Count(link, entries);
     undecided_.assign(entries.begin() + static_cast<ptrdiff_t>(in_time), entries.end());
     const size_t applied = ApplyEntries(std::span(entries).first(in_time), machine_.get(),
                                         target_.revision.value_or(INT64_MAX));
@@ -171,9 +150,10 @@ class Replay {
     reached_.set_revision(machine_->revision());
     const int64_t written_at =
         machine_->revision() == target_.revision ? TimeOf(*entries[applied - 1]) : 0;
-    reached_.set_time_ms(written_at != 0 ? written_at
-                                         : std::max(reached_.time_ms(), link.end().time_ms()));
-    return is_final;
+    reached_.set_time_ms(written_at != 0                         ? written_at
+                         : link.number() == backup_.first_link() ? reached_.time_ms()
+                                                                 : link.end().time_ms());
+    return cut_->is_final();
   }
 
   const RecoveryOptions& options_;
@@ -181,11 +161,59 @@ class Replay {
   const Manifest& backup_;
   const uint64_t last_link_;
   Pin* const pin_;
+  TimeCut* const cut_;
   std::unique_ptr<store::KvMachine> machine_;
   Point reached_;
   // Entries without a time, at the end of the last object.
   std::vector<raft::EntryRef> undecided_;
 };
+
+absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& options,
+                                      const Catalog& catalog, const Link& head, Pin* pin,
+                                      const std::string& directory) {
+  const std::vector<Manifest> backups = BackupsFor(options.target, *cut, catalog.backups(), head);
+  if (backups.empty()) return NoBackup(options.target, catalog);
+  const TimeCut unused = *cut;
+  // The log has reached each backup, even if its end is missing now.
+  const uint64_t last_link = std::max(head.number(), catalog.backups().back().last_link());
+  std::vector<absl::Status> faults = catalog.faults();
+  // An older backup would meet the same fault in the log.
+  absl::Status log_fault;
+  for (const Manifest& backup : backups) {
+    if (!log_fault.ok() && backup.point().revision() != options.target.revision) continue;
+    *cut = unused;
+    if (!cut->Confirm(backup, options.store)) continue;
+    Replay replay(options, backup, last_link, pin, cut);
+    const absl::Status loaded = replay.Load(directory);
+    if (IsFaultOfObject(loaded)) {
+      faults.push_back(absl::IsNotFound(loaded) ? absl::DataLossError(loaded.message()) : loaded);
+      continue;
+    }
+    RETURN_IF_ERROR(loaded);
+    log_fault = replay.Run();
+    if (!log_fault.ok()) continue;
+    Recovered recovered = replay.TakeResult();
+    recovered.newest_timeline_id = head.timeline_id();
+    recovered.highest_revision = catalog.HighestRevision(head);
+    const uint32_t silent = head.unasked().silent_timeline();
+    if (IsProvisional(head) && backup.timeline() > silent) recovered.silent_timeline = silent;
+    recovered.faults = std::move(faults);
+    return recovered;
+  }
+  if (absl::IsOutOfRange(log_fault) && options.target.timeline == 0 &&
+      catalog.backups()[0].timeline() != backups[0].timeline()) {
+    log_fault = absl::OutOfRangeError(
+        absl::StrCat(log_fault.message(),
+                     ". --timeline of `datumctl archive restore` chooses an older timeline"));
+  }
+  if (faults.empty()) return log_fault.ok() ? NoBackup(options.target, catalog) : log_fault;
+  if (!log_fault.ok())
+    return absl::Status(log_fault.code(),
+                        absl::StrCat(faults[0].message(), "; ", log_fault.message()));
+  return absl::Status(faults[0].code(),
+                      absl::StrCat(faults[0].message(), ". No moment of timeline ",
+                                   backups[0].timeline(), " up to that one can be reached"));
+}
 
 }  // namespace
 
@@ -211,46 +239,27 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
   Chain chain(options.store, &clock);
   RETURN_IF_ERROR(chain.Refresh());
 
-  const std::vector<Manifest> backups = BackupsFor(options.target, catalog.backups(), chain.head());
-  if (backups.empty()) return NoBackup(options.target, catalog);
-  // The log has reached each backup, even if its end is missing now.
-  const uint64_t last_link = std::max(chain.head().number(), catalog.backups().back().last_link());
-  std::vector<absl::Status> faults = catalog.faults();
-  // An older backup would meet the same fault in the log.
-  absl::Status log_fault;
-  for (const Manifest& backup : backups) {
-    if (!log_fault.ok() && backup.point().revision() != options.target.revision) continue;
-    Replay replay(options, backup, last_link, &pin);
-    const absl::Status loaded = replay.Load(directory);
-    if (absl::IsDataLoss(loaded) || absl::IsUnauthenticated(loaded)) {
-      faults.push_back(loaded);
-      continue;
-    }
-    RETURN_IF_ERROR(loaded);
-    log_fault = replay.Run();
-    if (!log_fault.ok()) continue;
-    Recovered recovered = replay.TakeResult();
-    recovered.newest_timeline_id = chain.head().timeline_id();
-    recovered.highest_revision = catalog.HighestRevision(chain.head());
-    const uint32_t silent = chain.head().unasked().silent_timeline();
-    if (IsProvisional(chain.head()) && backup.timeline() > silent)
-      recovered.silent_timeline = silent;
-    recovered.faults = std::move(faults);
-    return recovered;
-  }
-  if (absl::IsOutOfRange(log_fault) && options.target.timeline == 0 &&
-      catalog.backups()[0].timeline() != backups[0].timeline()) {
-    log_fault = absl::OutOfRangeError(
-        absl::StrCat(log_fault.message(),
-                     ". --timeline of `datumctl archive restore` chooses an older timeline"));
-  }
-  if (faults.empty()) return log_fault;
-  if (!log_fault.ok())
-    return absl::Status(log_fault.code(),
-                        absl::StrCat(faults[0].message(), "; ", log_fault.message()));
-  return absl::Status(faults[0].code(),
-                      absl::StrCat(faults[0].message(), ". No moment of timeline ",
-                                   backups[0].timeline(), " up to that one can be reached"));
+  ASSIGN_OR_RETURN(const store::ClockSteps steps,
+                   StepsAround(options, catalog.backups(), chain.head()));
+  const int64_t time_ms = options.target.time_ms.value_or(INT64_MAX);
+  Recovered recovered;
+  const auto replay = [&](const store::Stretch& stretch) -> absl::StatusOr<store::Match> {
+    TimeCut cut(time_ms, stretch);
+    if (!steps.empty() && options.target.timeline != 0 && !cut.Overlaps(options.target.timeline))
+      return absl::NotFoundError("another timeline");
+    // The next replay needs its directory.
+    recovered.machine = nullptr;
+    ASSIGN_OR_RETURN(recovered, RecoverUpTo(&cut, options, catalog, chain.head(), &pin, directory));
+    store::Match match = cut.match();
+    match.revision = recovered.point.revision();
+    match.position = PositionOf(recovered.backup.timeline(), recovered.point.index());
+    return match;
+  };
+  RETURN_IF_ERROR(store::MomentOfTime(steps, time_ms,
+                                      std::max(base::CalendarMs(), chain.head().end().time_ms()),
+                                      replay)
+                      .status());
+  return recovered;
 }
 
 }  // namespace server::archive

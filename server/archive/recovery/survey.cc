@@ -17,10 +17,7 @@ namespace server::archive {
 namespace {
 
 constexpr size_t kListedFaultsMax = 10;
-
-bool IsFault(const absl::Status& status) {
-  return absl::IsDataLoss(status) || absl::IsUnauthenticated(status);
-}
+constexpr size_t kPacedReadsAhead = 4;
 
 absl::StatusOr<Survey> BeginSurvey(ObjectStore* store, const Catalog& catalog) {
   const base::SystemClock clock;
@@ -78,7 +75,7 @@ absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
   for (uint64_t number = survey.head.number();
        !windows.empty() && number >= windows[0].backups[0].first_link() && number > 0;) {
     const absl::StatusOr<HashedLink> last = ReadLink(store, number);
-    if (absl::IsNotFound(last.status()) || IsFault(last.status())) {
+    if (IsFaultOfObject(last.status())) {
       survey.faults.push_back(last.status());
       if (survey.faults.size() >= kListedFaultsMax) break;
       --number;
@@ -93,14 +90,14 @@ absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
   if (windows.empty()) return survey;
   const absl::Status whole =
       CheckLinksExist(store, catalog.backups().back().first_link(), survey.head.number());
-  if (!IsFault(whole)) RETURN_IF_ERROR(whole);
+  if (!IsFaultOfObject(whole)) RETURN_IF_ERROR(whole);
   if (!whole.ok()) survey.faults.push_back(whole);
   return survey;
 }
 
 absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
                                      const std::vector<age::Identity>& identities,
-                                     const base::OnProgress& on_progress) {
+                                     const base::OnProgress& on_progress, const Pace& pace) {
   Catalog catalog(store);
   Pin pin(store);
   RETURN_IF_ERROR(catalog.RefreshPinned(&pin));
@@ -110,6 +107,7 @@ absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
   const uint64_t last_link = std::max(survey.head.number(), catalog.backups().back().last_link());
   // The backups count as one half of the work, and the log as the other.
   double backups_done = 0;
+  bool log_has_fault = false;
   uint64_t next_link = first_link;
   const auto report = [&](double of_backup) {
     pin.Hold(0);
@@ -118,9 +116,16 @@ absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
                        2);
   };
   for (const Manifest& backup : catalog.backups()) {
-    const absl::Status read = DownloadBackup(store, backup, identities, "", report);
+    double paced = 0;
+    const absl::Status read = DownloadBackup(store, backup, identities, "", [&](double done) {
+      const double bytes =
+          (done - std::exchange(paced, done)) * static_cast<double>(backup.bytes());
+      if (pace) RETURN_IF_ERROR(pace(static_cast<uint64_t>(bytes), /*is_request=*/false));
+      return report(done);
+    });
+    survey.needs_backup = !read.ok() || log_has_fault;
     ++backups_done;
-    if (IsFault(read)) {
+    if (IsFaultOfObject(read)) {
       survey.faults.push_back(read);
       continue;
     }
@@ -132,13 +137,16 @@ absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
       continue;
     }
     Window& window = survey.windows.emplace_back(Window{{backup}, backup.point()});
-    LogReader reader(store, backup.first_link(), last_link);
+    LogReader reader(store, backup.first_link(), last_link,
+                     pace ? kPacedReadsAhead : kReadsAheadMax);
     const auto on_link = [&] {
+      if (pace) RETURN_IF_ERROR(pace(reader.body_bytes(), /*is_request=*/true));
       next_link = reader.next();
       return report(0);
     };
     const absl::Status log = VerifyLog(&reader, last_link, identities, on_link, &window);
-    if (!IsFault(log)) RETURN_IF_ERROR(log);
+    if (!IsFaultOfObject(log)) RETURN_IF_ERROR(log);
+    survey.needs_backup = log_has_fault = !log.ok();
     if (log.ok()) continue;
     survey.faults.emplace_back(
         log.code(),

@@ -7,6 +7,8 @@
 
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -29,14 +31,20 @@ struct Survey {
   // Missing and damaged objects, and a newest log without a full backup.
   std::vector<absl::Status> faults;
   Link head;
+  // VerifyArchive has found a fault in the newest full backup, or in the log after it.
+  bool needs_backup = false;
 };
 
 // Reads only the manifests, the header at the end of each run, and the names after the last backup.
 absl::StatusOr<Survey> ListArchive(ObjectStore* store);
 
+// Slows a reading down. It is called with each log object, and with each piece of a full backup.
+using Pace = std::function<absl::Status(uint64_t bytes, bool is_request)>;
+
 // Reads and checks every object. Without identities, encrypted ones are checked by their checksums.
 absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
                                      const std::vector<age::Identity>& identities,
-                                     const base::OnProgress& on_progress);
+                                     const base::OnProgress& on_progress,
+                                     const Pace& pace = nullptr);
 
 }  // namespace server::archive

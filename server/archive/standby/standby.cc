@@ -7,6 +7,7 @@
 #include <future>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/calendar.h"
 #include "base/status.h"
@@ -20,7 +21,11 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr base::Duration kPollPause = milliseconds(250);
-constexpr base::Duration kHeadInterval = std::chrono::seconds(2);
+// Without writes for this time, a standby looks as seldom as the members do.
+constexpr base::Duration kIdleAfter = std::chrono::seconds(10);
+constexpr int kPollsPerHead = 8;
+// A forced promotion waits this long for the next object.
+constexpr base::Duration kForcedPatience = std::chrono::seconds(8);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
 constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
 constexpr int kTakeTries = 20;
@@ -109,7 +114,13 @@ std::optional<base::Duration> Standby::Step() {
   }
   if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
   attempts_.Note(status);
-  return more.value_or(false) ? base::Duration::zero() : kPollPause;
+  return more.value_or(false) ? base::Duration::zero() : status.ok() ? PollPause() : kPollPause;
+}
+
+base::Duration Standby::PollPause() const {
+  const base::Duration of_members = milliseconds(follower_.last().look_ms());
+  if (of_members > kIdleLookInterval) return std::min(of_members, kHeartbeatInterval);
+  return parts_.clock->Now() < written_at_ + kIdleAfter ? kPollPause : kIdleLookInterval / 2;
 }
 
 // The follower alone cannot tell a missing object from one that is still to come.
@@ -127,7 +138,7 @@ absl::Status Standby::LookAtHead() {
   }
   RETURN_IF_ERROR(follower_.Realign(&chain_));
   follower_.Expect(head.number());
-  look_due_ = parts_.clock->Now() + kHeadInterval;
+  look_due_ = parts_.clock->Now() + std::min(kPollsPerHead * PollPause(), kHeartbeatInterval);
   return absl::OkStatus();
 }
 
@@ -146,6 +157,8 @@ absl::StatusOr<bool> Standby::Follow() {
   const int64_t began_ms = base::CalendarMs();
   ASSIGN_OR_RETURN(const bool more, follower_.Step());
   const std::lock_guard lock(mutex_);
+  if (last_.end().revision() != follower_.last().end().revision())
+    written_at_ = parts_.clock->Now();
   last_ = follower_.last();
   if (!more) caught_up_at_ms_ = began_ms;
   return more;
@@ -191,7 +204,8 @@ StatusResponse Standby::Status() const {
   // Silence means that the primary is idle, until its heartbeat is overdue.
   const int64_t now_ms = base::CalendarMs();
   const bool is_idle =
-      last_.end().has_live_bytes() && milliseconds(now_ms - time_ms) < kHeartbeatInterval * 5 / 4;
+      last_.end().has_live_bytes() &&
+      milliseconds(now_ms - time_ms) < kHeartbeatInterval * 5 / 4 + milliseconds(last_.look_ms());
   status.set_lag_ms(
       std::max<int64_t>(now_ms - (is_idle ? std::max(caught_up_at_ms_, time_ms) : time_ms), 0));
   return status;
@@ -278,7 +292,26 @@ absl::Status Standby::Commit(int64_t revision, bool has_archive) {
   return absl::OkStatus();
 }
 
+void Standby::GiveUpIfSilent(base::Worker* done) {
+  uint64_t taken = UINT64_MAX;
+  for (base::TimePoint due; !done->StopsWithin(kPollPause);) {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(taken, last_.number()) != last_.number())
+      due = parts_.clock->Now() + kForcedPatience +
+            2 * milliseconds(std::max<int64_t>(int64_t{last_.upload_ms()} - last_.look_ms(), 0));
+    if (parts_.clock->Now() < due) continue;
+    has_given_up_ = true;
+    return store_->Cancel();
+  }
+}
+
 absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
+  // A restart opens the store again.
+  const absl::Cleanup reopen = [this] {
+    if (has_given_up_) parts_.restart();
+  };
+  base::Worker watchdog;
+  if (force) watchdog.Start("promotion", [&] { GiveUpIfSilent(&watchdog); });
   promotion_waits_ = true;
   const std::lock_guard lock(work_mutex_);
   promotion_waits_ = false;
@@ -291,6 +324,9 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   for (int i = 1;
        (force || chain_.head().handed_over()) && i < kTakeTries && absl::IsAborted(taken); ++i)
     taken = TakeArchive(force, response.mutable_warning());
+  watchdog.Stop();
+  watchdog.Join();
+  if (!taken.ok() && has_given_up_) taken = absl::UnavailableError("the archive does not answer");
   if (!force || absl::IsCancelled(taken)) RETURN_IF_ERROR(taken);
   response.set_revision(parts_.storage->machine->revision());
   if (taken.ok()) {

@@ -50,7 +50,10 @@ class Standby final : public Role {
   // Returns the pause before the next step, or nothing before a restart.
   std::optional<base::Duration> Step();
 
+  // Closes the store if no object arrives for a while, until `done` is stopped.
+  void GiveUpIfSilent(base::Worker* done);
   // These require work_mutex_.
+  base::Duration PollPause() const;
   absl::StatusOr<bool> Follow();
   absl::Status LookAtHead();
   absl::Status NoteProgress();
@@ -71,9 +74,12 @@ class Standby final : public Role {
   // Held while a step waits for the archive.
   std::mutex work_mutex_;
   std::atomic<bool> promotion_waits_ = false;
+  std::atomic<bool> has_given_up_ = false;
   StandbyState state_;
   std::atomic<bool> may_serve_ = state_.has_caught_up();
   base::TimePoint followed_at_ = parts_.clock->Now();
+  // When the revision has last changed.
+  base::TimePoint written_at_ = base::TimePoint::min();
   Follower follower_;
   Chain chain_;
   Pin pin_;

@@ -53,7 +53,7 @@ absl::Status StageFirstBackup(const Config& config, ObjectStore* store,
                             : catalog.faults()[0];
   for (size_t i = catalog.backups().size(); i-- > 0;) {
     staged = StageBackup(config, store, catalog.backups()[i], must_stop, state);
-    if (!absl::IsDataLoss(staged)) break;
+    if (!absl::IsDataLoss(staged) && !absl::IsPermissionDenied(staged)) break;
     LOG(ERROR) << "standby passes over a backup error=" << base::Quoted(staged.message());
   }
   return staged;

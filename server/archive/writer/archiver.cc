@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "glog/logging.h"
 #include "server/archive/writer/fence.h"
 
@@ -48,8 +49,9 @@ absl::Status CheckConsent(const Link& head) {
 Archiver::Archiver(Parts parts, std::unique_ptr<ObjectStore> store)
     : parts_(Completed(std::move(parts))),
       store_(std::move(store)),
-      log_(parts_.source, parts_.records, store_.get(), parts_.interval),
-      backups_(parts_.backups, parts_.source, store_.get()) {
+      log_(parts_.source, parts_.records, store_.get(), parts_.interval, parts_.backups.window),
+      backups_(parts_.backups, parts_.source, store_.get()),
+      verifier_(parts_.verifier, parts_.source, store_.get()) {
   parts_.keep_log_after(raft::Index{});
 }
 
@@ -60,6 +62,11 @@ Archiver::Parts Archiver::Completed(Parts parts) {
     return head_;
   };
   parts.backups.end_run = [this](uint64_t run_id) { log_.EndRun(run_id); };
+  parts.verifier.head = parts.backups.head;
+  parts.verifier.report = [this](datum::archive::Verification result, bool needs_backup) {
+    log_.notes().Report(std::move(result));
+    if (needs_backup) backups_.Request();
+  };
   return parts;
 }
 
@@ -67,16 +74,24 @@ void Archiver::Start() {
   has_started_ = true;
   log_worker_.Start("archive log", [this] { ArchiveLog(); });
   backup_worker_.Repeat("archive backups", [this] { return ArchiveBackups(); });
+  verify_worker_.Repeat("archive verify", [this] {
+    const absl::Status read = verifier_.Step();
+    LOG_IF(WARNING, !read.ok() && !absl::IsCancelled(read))
+        << "archive not verified error=" << base::Quoted(read.message());
+    return kLookInterval;
+  });
   has_looked_.get_future().wait_for(kBriefly);
 }
 
 void Archiver::Stop() {
   log_worker_.Stop();
   backup_worker_.Stop();
+  verify_worker_.Stop();
   if (has_started_) has_drained_.get_future().wait_for(kBriefly);
   store_->Cancel();
   log_worker_.Join();
   backup_worker_.Join();
+  verify_worker_.Join();
 }
 
 void Archiver::ArchiveLog() {
@@ -85,7 +100,7 @@ void Archiver::ArchiveLog() {
   has_looked_.set_value();
   for (bool stops = false; !stops;) {
     const base::TimePoint due = parts_.gate->Now() + std::min(parts_.interval, kLookInterval);
-    const absl::StatusOr<bool> more = StepLog(Turn::kWait);
+    const absl::StatusOr<bool> more = log_.Rests() ? false : StepLog(Turn::kWait);
     log_attempts_.Note(more.status());
     const store::KvMachine& machine = *parts_.source.machine;
     if (absl::IsFailedPrecondition(more.status()) && log_.standing() == Standing::kFormerOwner &&
@@ -179,6 +194,10 @@ StatusResponse Archiver::Status() const {
   status.set_revision(head_.end().revision());
   status.set_time_ms(head_.end().time_ms());
   status.set_gaps(head_.gaps());
+  status.set_window_ms(head_.window_ms());
+  status.set_verified_at_ms(head_.verification().succeeded_at_ms());
+  status.set_verify_interval_ms(parts_.verifier.interval / std::chrono::milliseconds(1));
+  status.set_damage(base::AsUtf8(head_.verification().fault()));
   if (first_backup_.run_id() == head_.run_id()) {
     status.set_recoverable_from_revision(first_backup_.point().revision());
     status.set_recoverable_from_ms(first_backup_.point().time_ms());

@@ -2,7 +2,8 @@
 //
 // archiver.h: the role of a member with --archive-url.
 //
-// Threads: one of its own for the log, and one for full backups. No write waits for them.
+// Threads: one of its own each for the log, for full backups and for verifying. No write waits for
+// them.
 
 #pragma once
 
@@ -18,6 +19,7 @@
 #include "server/archive/writer/backup_archiver.h"
 #include "server/archive/writer/lag.h"
 #include "server/archive/writer/log_archiver.h"
+#include "server/archive/writer/verifier.h"
 #include "server/replica/gate.h"
 
 namespace server::archive {
@@ -27,9 +29,10 @@ class Archiver final : public Role {
   struct Parts {
     RecordsOptions records;
     base::Duration interval{};
-    // Without Source::wait and the last two of BackupArchiverOptions.
+    // Without Source::wait and the last two of both options.
     Source source;
     BackupArchiverOptions backups;
+    VerifierOptions verifier;
     const Gate* gate = nullptr;
     std::function<void(raft::Index)> keep_log_after;
     std::function<void(bool)> set_superseded;
@@ -76,6 +79,8 @@ class Archiver final : public Role {
   Attempts backup_attempts_{"archive backup"};
   base::Duration backup_pause_{};
 
+  Verifier verifier_;
+
   // Guards the next three.
   mutable std::mutex mutex_;
   // Empty unless this cluster owns the archive.
@@ -86,6 +91,7 @@ class Archiver final : public Role {
 
   base::Worker log_worker_;
   base::Worker backup_worker_;
+  base::Worker verify_worker_;
 };
 
 }  // namespace server::archive

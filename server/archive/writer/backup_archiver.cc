@@ -23,6 +23,8 @@ namespace server::archive {
 namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::minutes(5);
+// Lists are most of what an idle archive would cost.
+constexpr int kLooksPerIdleRound = 300;
 // Between two rounds, only the new log objects are listed. That finds an archive that was emptied.
 constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr base::Duration kLogPause = std::chrono::milliseconds(100);
@@ -31,7 +33,26 @@ constexpr base::Duration kUnfinishedAge = std::chrono::hours(24);
 }  // namespace
 
 BackupArchiver::BackupArchiver(BackupArchiverOptions options, Source source, ObjectStore* store)
-    : options_(std::move(options)), source_(std::move(source)), store_(store), catalog_(store) {}
+    : options_(std::move(options)),
+      source_(std::move(source)),
+      store_(store),
+      catalog_(store),
+      expiry_(store, source_.clock) {}
+
+base::Duration BackupArchiver::WindowOf(const Link& head) const {
+  return options_.window != base::Duration::zero() ? options_.window
+                                                   : std::chrono::milliseconds(head.window_ms());
+}
+
+bool BackupArchiver::IsRoundDue(const Link& head) const {
+  base::Duration pause = kRoundInterval;
+  if (head.end().revision() == round_revision_)
+    pause = std::max<base::Duration>(
+        pause, kLooksPerIdleRound * std::chrono::milliseconds(head.look_ms()));
+  if (const base::Duration window = WindowOf(head); window != base::Duration::zero())
+    pause = std::min(pause, window / 2);
+  return source_.clock->Now() >= round_at_ + std::min(pause, options_.interval / 2);
+}
 
 const Manifest* BackupArchiver::NewestOf(const Link& head) const {
   return backups().empty() || backups().back().run_id() != head.run_id() ? nullptr
@@ -47,7 +68,7 @@ bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& 
   const std::chrono::milliseconds age(std::abs(source_.calendar_ms() - newest->point().time_ms()));
   if (newest->point().index() < head.end().index()) return age >= options_.interval;
   // Without writes, a backup only lets the heartbeats expire, and the bytes of deleted data.
-  return newest->last_link() < head.number() && age >= std::max(options_.interval, options_.window);
+  return newest->last_link() < head.number() && age >= std::max(options_.interval, WindowOf(head));
 }
 
 absl::Status BackupArchiver::Step() {
@@ -59,8 +80,9 @@ absl::Status BackupArchiver::Step() {
   ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head));
   const base::TimePoint now = source_.clock->Now();
   const bool is_urgent = is_on_duty ? IsDue(head, recipients) : NewestOf(head) == nullptr;
-  if (now < round_due_ && !is_urgent) {
-    if (!is_on_duty || now < check_due_) return absl::OkStatus();
+  if (!IsRoundDue(head) && !is_urgent) {
+    if (!is_on_duty || now < check_due_ || head.end().revision() == checked_revision_)
+      return absl::OkStatus();
     absl::Status checked = CheckLog(head, std::max(checked_link_, NewestOf(head)->first_link()));
     // It may only have expired.
     if (!absl::IsDataLoss(checked)) return checked;
@@ -78,19 +100,22 @@ absl::Status BackupArchiver::Step() {
     RETURN_IF_ERROR(whole);
     absl::Status done = IsDue(head, recipients) ? BackUp(head, recipients) : absl::OkStatus();
     // Also after a failure, because the archive may be full.
-    const int64_t now_ms = source_.calendar_ms();
-    if (!IsProvisional(head))
-      done.Update(catalog_.Expire(now_ms - options_.window / std::chrono::milliseconds(1), now_ms));
+    if (!IsProvisional(head) && WindowOf(head) != base::Duration::zero())
+      done.Update(expiry_.Run(head, WindowOf(head), &catalog_));
     done.Update(store_->DeleteUnfinished(kUnfinishedAge));
     RETURN_IF_ERROR(done);
   }
-  round_due_ = now + std::min({kRoundInterval, options_.interval / 2, options_.window / 2});
+  round_at_ = now;
+  round_revision_ = head.end().revision();
+  // Until now, the round has covered the check.
+  if (is_on_duty) checked_revision_ = round_revision_;
   return absl::OkStatus();
 }
 
 absl::Status BackupArchiver::CheckLog(const Link& head, uint64_t first_link) {
   RETURN_IF_ERROR(CheckLinksExist(store_, first_link, head.number()));
   checked_link_ = head.number();
+  checked_revision_ = head.end().revision();
   check_due_ = source_.clock->Now() + kCheckInterval;
   return absl::OkStatus();
 }

@@ -18,12 +18,14 @@
 #include "absl/status/status.h"
 #include "base/job_pace.h"
 #include "server/archive/layout/catalog.h"
+#include "server/archive/writer/expiry.h"
 #include "server/archive/writer/source.h"
 
 namespace server::archive {
 
 struct BackupArchiverOptions {
   base::Duration interval{};
+  // 0: that of the archive.
   base::Duration window{};
   // For checkpoints. It must be on the disk of the state.
   std::string work_directory;
@@ -48,6 +50,9 @@ class BackupArchiver {
   const std::vector<Manifest>& backups() const { return catalog_.backups(); }
 
  private:
+  // 0 while the archive has none.
+  base::Duration WindowOf(const Link& head) const;
+  bool IsRoundDue(const Link& head) const;
   const Manifest* NewestOf(const Link& head) const;
   bool IsDue(const Link& head, const std::vector<age::Recipient>& recipients) const;
   absl::Status BackUp(const Link& head, const std::vector<age::Recipient>& recipients);
@@ -60,10 +65,14 @@ class BackupArchiver {
   const Source source_;
   ObjectStore* const store_;
   Catalog catalog_;
+  Expiry expiry_;
   std::atomic<bool> is_requested_ = false;
   uint64_t checked_link_ = 0;
+  int64_t checked_revision_ = 0;
   base::TimePoint check_due_;
-  base::TimePoint round_due_ = base::TimePoint::min();
+  // Of the last round.
+  base::TimePoint round_at_ = base::TimePoint::min();
+  int64_t round_revision_ = 0;
 };
 
 }  // namespace server::archive

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "base/log_values.h"
 #include "base/status.h"
@@ -17,6 +18,7 @@
 namespace server::archive {
 namespace {
 
+using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // How long other members leave the archive to the leader. The second is for slow work.
@@ -25,6 +27,8 @@ constexpr base::Duration kLongPatience = seconds(10);
 // Another member may still have the entries that this one lacks.
 constexpr base::Duration kGapPatience = seconds(3);
 constexpr uint64_t kSetUpObjects = 4;
+// A look that is almost due must not wait for one more turn.
+constexpr base::Duration kTickSlack = milliseconds(20);
 
 // The mark of an applied entry's term. 0 if the state has none.
 uint64_t MarkOf(const store::KvMachine& machine, uint64_t index) {
@@ -105,12 +109,51 @@ Facts LogArchiver::Gather(bool is_current) const {
   return facts;
 }
 
+absl::Status LogArchiver::Look() {
+  RETURN_IF_ERROR(chain_.Refresh());
+  // Without a window nothing expires, and the log must not wait for old manifests.
+  notes_.See(head()).IgnoreError();
+  return absl::OkStatus();
+}
+
+base::Duration LogArchiver::IdleLookInterval() const {
+  return std::max(kIdleLookInterval, interval_ / 3);
+}
+
+bool LogArchiver::Rests() {
+  const raft::NodeStatus node = source_.status();
+  // An asker waits only for as long as the head tells it.
+  base::Duration pause =
+      std::min(IdleLookInterval(), kIdleLookInterval + milliseconds(head().upload_ms()) * 3 / 2);
+  if (Leads(node) && pause <= kIdleLookInterval) pause /= 2;
+  const base::TimePoint now = source_.clock->Now();
+  const absl::StatusOr<Point> applied = source_.Applied();
+  // After a write, a cluster must learn at once that it is replaced.
+  const bool rests =
+      now < looked_at_ + (pause - kTickSlack) && node.leader == leader_ && !head().is_question() &&
+      !source_.machine->fenced() && damaged_run_ != head().run_id() && applied.ok() &&
+      applied->revision() == head().end().revision() && !IsObjectDue(node, *applied, Turn::kWait);
+  if (rests) due_since_ = now;
+  return rests;
+}
+
 absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
+  const base::TimePoint began = source_.clock->Now();
+  looked_at_ = base::TimePoint::min();
+  leader_ = source_.status().leader;
+  const uint64_t known = owned_.number();
   const raft::LogPosition applied = source_.machine->applied();
   RETURN_IF_ERROR(Look());
   if (std::exchange(seen_, head().number()) != head().number())
     seen_at_ = due_since_ = source_.clock->Now();
+  const uint64_t found = seen_;
   const absl::Status advanced = Advance(turn);
+  // The interval counts from the next turn, even if that has no look.
+  if (std::exchange(seen_, head().number()) != head().number()) {
+    seen_at_ = began + (interval_ > kLookInterval ? kLookInterval : base::Duration::zero());
+    due_since_ = source_.clock->Now();
+    notes_.See(head()).IgnoreError();
+  }
   const Facts facts = Gather();
   const bool owns = CheckOwnership(head(), facts).ok();
   if (head().number() != 0) owned_ = owns ? head() : Link();
@@ -126,7 +169,12 @@ absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
   // A drain must add no entries.
   if (owns && turn == Turn::kWait)
     RETURN_IF_ERROR(records_.Update(head(), facts, Leads(source_.status())));
-  return head().number() != seen_ && !head().end().has_live_bytes();
+  if (found != 0 && found < known) {
+    return absl::DataLossError(absl::StrCat("the archive has lost its newest objects, ",
+                                            LinkName(found + 1), " to ", LinkName(known)));
+  }
+  if (owns) looked_at_ = began;
+  return head().number() != found && !head().end().has_live_bytes();
 }
 
 absl::Status LogArchiver::Advance(Turn turn) {
@@ -220,7 +268,7 @@ absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
   return absl::OkStatus();
 }
 
-void LogArchiver::Sign(Link* link) const {
+void LogArchiver::Sign(Link* link) {
   Owner cluster = source_.ReadFacts().cluster;
   // A learner does not know the flags of the voter.
   if (cluster.seat().empty() && cluster.sole_voter() == link->owner().sole_voter())
@@ -228,6 +276,11 @@ void LogArchiver::Sign(Link* link) const {
   *link->mutable_owner() = std::move(cluster);
   link->set_writer(source_.member_id);
   link->set_place(chain_.place());
+  notes_.Fill(link);
+  link->set_look_ms(static_cast<uint32_t>(IdleLookInterval() / milliseconds(1)));
+  // Askers of all releases wait for twice this time.
+  link->set_upload_ms(static_cast<uint32_t>(
+      (upload_time_ + (IdleLookInterval() - kIdleLookInterval) * 2 / 3) / milliseconds(1)));
   if (link->run_start() != link->number()) return;
   link->mutable_end()->set_mark(MarkOf(*source_.machine, link->end().index()));
   if (const auto crc = OwnCrc(raft::Index(link->end().index()))) link->set_entry_crc(*crc);
@@ -249,6 +302,21 @@ absl::Status LogArchiver::AnswerQuestion(const raft::NodeStatus& node, const Poi
   return chain_.Append(std::move(answer));
 }
 
+bool LogArchiver::IsObjectDue(const raft::NodeStatus& node, const Point& applied, Turn turn) const {
+  const base::TimePoint now = source_.clock->Now();
+  const Point& end = head().end();
+  // The first full backup waits for the log, and a new owner writes records of its own.
+  const bool is_setting_up =
+      head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
+  const bool entries_are_due = applied.index() > end.index() &&
+                               (turn == Turn::kTake || !end.has_live_bytes() || is_setting_up ||
+                                seen_at_ + interval_ <= now + kLookInterval);
+  const bool sign_is_due =
+      node.leader != raft::kNobody &&
+      (chain_.is_broken() || notes_.has_news() || seen_at_ + kHeartbeatInterval <= now);
+  return entries_are_due || sign_is_due;
+}
+
 absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   const bool has_leader = node.leader != raft::kNobody;
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
@@ -266,20 +334,12 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
     return AppendGap(chain_.Next(), applied, absl::DataLossError("the archive has lost an object"));
   const base::TimePoint now = source_.clock->Now();
   const bool has_backlog = !end.has_live_bytes();
-  // The first full backup waits for the log, and a new owner writes records of its own.
-  const bool is_setting_up =
-      head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
-  const bool entries_are_due =
-      applied.index() > end.index() && (turn == Turn::kTake || has_backlog || is_setting_up ||
-                                        seen_at_ + interval_ <= now + kLookInterval);
-  const bool sign_is_due =
-      has_leader && (chain_.is_broken() || seen_at_ + kHeartbeatInterval <= now);
-  if (!entries_are_due && !sign_is_due) {
+  if (!IsObjectDue(node, applied, turn)) {
     due_since_ = now;
     return absl::OkStatus();
   }
-  const bool is_on_duty =
-      turn == Turn::kTake || Leads(node) || !has_leader || head().writer() == source_.member_id;
+  const bool is_on_duty = turn == Turn::kTake || Leads(node) || !has_leader ||
+                          head().writer() == source_.member_id || notes_.has_news();
   if (!is_on_duty && !HasWaited(has_backlog ? kLongPatience : kFollowerPatience))
     return absl::OkStatus();
 
@@ -334,14 +394,10 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
   end->set_mark(MarkOf(*source_.machine, end->index()));
   if (entries.empty()) return chain_.Append(std::move(link));
   // Only the leader knows that nothing else was committed until now.
-  if (!end->has_live_bytes() || !Leads(source_.status())) {
-    end->set_time_ms(std::max(TimeOf(*entries.back()), head().end().time_ms()));
-  }
-  link.set_upload_ms(static_cast<uint32_t>(upload_time_ / std::chrono::milliseconds(1)));
+  if (!end->has_live_bytes() || !Leads(source_.status())) end->clear_time_ms();
   link.set_entry_crc(CrcOf(*entries.back()));
   const base::TimePoint began = source_.clock->Now();
-  RETURN_IF_ERROR(chain_.Append(
-      link, [&](std::string* object) { return EncodeEntries(link, entries, recipients, object); }));
+  RETURN_IF_ERROR(chain_.Append(link, entries, recipients));
   upload_time_ = source_.clock->Now() - began;
   own_entry_ = {entries.back()->index, link.entry_crc()};
   return absl::OkStatus();

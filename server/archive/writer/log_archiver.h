@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "server/archive/writer/records.h"
 #include "server/archive/writer/source.h"
+#include "server/archive/writer/upkeep_notes.h"
 
 namespace server::archive {
 
@@ -28,21 +29,26 @@ class LogArchiver {
  public:
   enum class Turn { kWait, kTake };
 
-  LogArchiver(Source source, RecordsOptions records, ObjectStore* store, base::Duration interval)
+  LogArchiver(Source source, RecordsOptions records, ObjectStore* store, base::Duration interval,
+              base::Duration window)
       : source_(std::move(source)),
         interval_(interval),
         store_(store),
         chain_(store, source_.clock),
-        records_(std::move(records), source_.data_dir_uuid, store) {}
+        records_(std::move(records), source_.data_dir_uuid, store),
+        notes_(window, store, source_.clock) {}
 
   // Reads the head.
-  absl::Status Look() { return chain_.Refresh(); }
+  absl::Status Look();
   const Link& head() const { return chain_.head(); }
   Standing standing() const;
 
   // Looks, and appends one object if that is due. True if the next step must not wait.
   absl::StatusOr<bool> Step(Turn turn);
 
+  // True if a step can be left out, because the cluster is idle and the last look is recent.
+  bool Rests();
+  UpkeepNotes& notes() { return notes_; }
   // The archive has lost an object of that run, so the next step notes a gap. Threads: any.
   void EndRun(uint64_t run_id) { damaged_run_ = run_id; }
 
@@ -71,7 +77,9 @@ class LogArchiver {
   absl::Status Begin(Move move, const Facts& facts, Order order);
   absl::Status AnswerQuestion(const raft::NodeStatus& node, const Point& applied);
   // Names this member as the writer of the next object, which ends at an applied entry.
-  void Sign(Link* link) const;
+  void Sign(Link* link);
+  base::Duration IdleLookInterval() const;
+  bool IsObjectDue(const raft::NodeStatus& node, const Point& applied, Turn turn) const;
   absl::Status Continue(const raft::NodeStatus& node, Turn turn);
   absl::Status Append(const Point& applied, std::span<const raft::EntryRef> entries);
   absl::Status AppendGap(Link link, const Point& applied, const absl::Status& cause);
@@ -91,6 +99,7 @@ class LogArchiver {
   ObjectStore* const store_;
   Chain chain_;
   Records records_;
+  UpkeepNotes notes_;
   // The last head that this process has seen, if it was this cluster's.
   Link owned_;
   // The last timeline that this process has seen the cluster own, and the applied term of then.
@@ -103,6 +112,9 @@ class LogArchiver {
   uint64_t seen_ = UINT64_MAX;
   base::TimePoint seen_at_;
   base::TimePoint due_since_;
+  // The beginning of the last step, if that has found all in order, and the leader of then.
+  base::TimePoint looked_at_ = base::TimePoint::min();
+  raft::NodeId leader_;
 };
 
 }  // namespace server::archive

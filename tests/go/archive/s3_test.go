@@ -38,10 +38,12 @@ func TestAnArchiveInS3(t *testing.T) {
 	store := must.Return[*s3.Server](t)(s3.Start())
 	t.Cleanup(store.Close)
 	for name, test := range map[string]func(*testing.T, *bucketed){
-		"has_more_than_a_page":            testPages,
-		"is_whole_after_failed_requests":  testFailedRequests,
-		"goes_on_with_new_credentials":    testExpiredCredentials,
-		"hangs_and_does_not_stop_members": testHangingStore,
+		"has_more_than_a_page":                testPages,
+		"is_whole_after_failed_requests":      testFailedRequests,
+		"goes_on_with_new_credentials":        testExpiredCredentials,
+		"hangs_and_does_not_stop_members":     testHangingStore,
+		"hangs_and_does_not_stop_a_promotion": testForcedPromotion,
+		"gets_few_requests_while_idle":        testIdleRequests,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -13,6 +13,9 @@ import (
 // Status has fields of StatusResponse in proto/archive.proto.
 type Status struct {
 	Role, Error     string
+	Damage          string
+	WindowMs        int64 `json:"window_ms,string"`
+	VerifiedAtMs    int64 `json:"verified_at_ms,string"`
 	Encrypted       bool
 	Timeline        int
 	Revision        int64 `json:",string"`

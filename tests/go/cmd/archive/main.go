@@ -17,8 +17,11 @@ import (
 
 var (
 	server      = flag.String("server", "", "Datum's server")
-	only        = flag.String("only", "switch,delay,cpu,replay,large", "parts, separated by commas")
+	only        = flag.String("only", "switch,delay,cpu,replay,large", "parts, separated by commas; with --s3 also idle and day")
 	useS3       = flag.Bool("s3", false, "archive to a SeaweedFS on this machine, and not to a folder")
+	latency     = flag.Duration("latency", 0, "with --s3: added to each request")
+	idleTime    = flag.Duration("idle", 20*time.Minute, "the length of the part idle")
+	objects     = flag.Int64("objects", 86_400, "the log objects of the part day")
 	encrypt     = flag.Bool("encrypt", false, "encrypt the archive")
 	callers     = flag.Int("callers", 64, "how many puts are under way")
 	duration    = flag.Duration("duration", 10*time.Second, "of a load; one that ends with a kill has about half")
@@ -38,6 +41,8 @@ var parts = map[string]func(context.Context) error{
 	"cpu":    withEachSize(measureCPU),
 	"replay": withEachSize(measureReplay),
 	"large":  measureLarge,
+	"idle":   measureIdle,
+	"day":    measureDay,
 }
 
 func withEachSize(measure func(ctx context.Context, valueBytes int) error) func(context.Context) error {
@@ -60,6 +65,9 @@ func main() {
 	for _, name := range names {
 		if parts[name] == nil {
 			log.Fatalf("--only: there is no part %q", name)
+		}
+		if !*useS3 && (name == "idle" || name == "day" || *latency != 0) {
+			log.Fatal("--latency, idle and day need --s3")
 		}
 	}
 	if *callers < 1 || *rounds < 1 || *duration < time.Second {

@@ -19,9 +19,10 @@ import (
 // site is an archive as the flags describe it, and its servers.
 type site struct {
 	*archive.Archive
-	bucket  *s3.Server
-	cluster *launcher.Cluster
-	standby *launcher.Member
+	bucket   *s3.Server
+	distance *distance
+	cluster  *launcher.Cluster
+	standby  *launcher.Member
 	// Calls the first leader.
 	client *clientv3.Client
 }
@@ -31,7 +32,7 @@ func serverFlags() []string {
 }
 
 // withSite gives each measurement new servers, and frees their disk space afterwards.
-func withSite(ctx context.Context, members int, measure func(*site) error) (err error) {
+func withSite(ctx context.Context, members int, measure func(*site) error, flags ...string) (err error) {
 	s := &site{}
 	if s.Archive, err = archive.New(release.Build{Server: *server, Datumctl: os.Getenv("DATUMCTL")}); err != nil {
 		return err
@@ -43,7 +44,7 @@ func withSite(ctx context.Context, members int, measure func(*site) error) (err 
 	if err := errors.Join(err, s.useEmptyStore()); err != nil {
 		return err
 	}
-	if s.cluster, err = s.StartCluster(ctx, members, serverFlags()...); err != nil {
+	if s.cluster, err = s.StartCluster(ctx, members, append(serverFlags(), flags...)...); err != nil {
 		return err
 	}
 	defer s.cluster.Close()
@@ -59,23 +60,31 @@ func (s *site) useEmptyStore() (err error) {
 	if !*useS3 {
 		return os.RemoveAll(s.Folder())
 	}
-	if s.bucket != nil {
-		s.bucket.Close()
-	}
+	s.closeBucket()
 	if s.bucket, err = s3.Start(); err != nil {
 		return err
 	}
-	s.URL = s.bucket.URL("bench")
+	if s.distance, err = newDistance(s.bucket.Endpoint); err != nil {
+		return err
+	}
+	s.URL = s3.Endpoint(s.distance.URL).URL("bench")
 	return s.SetCredentials(s3.User.Profile("default"))
+}
+
+func (s *site) closeBucket() {
+	if s.bucket != nil {
+		s.bucket.Close()
+	}
+	if s.distance != nil {
+		s.distance.Close()
+	}
 }
 
 func (s *site) end() {
 	if s.standby != nil {
 		_ = s.standby.Kill9()
 	}
-	if s.bucket != nil {
-		s.bucket.Close()
-	}
+	s.closeBucket()
 	s.Close()
 }
 

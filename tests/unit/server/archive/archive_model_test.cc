@@ -2,6 +2,7 @@
 //
 // A restore to any moment in the window equals the cluster at that moment. Meanwhile members lag,
 // restart and wrongly believe that they lead, and the store loses writes and answers.
+// Where the clock is set, a time may be refused, but never gives another moment.
 
 #include <chrono>
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
@@ -32,6 +34,18 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
  protected:
   using Command = etcdserverpb::InternalRaftRequest;
 
+  int64_t TrueMs() const { return world_.CalendarMs() - world_.clock_error_ms; }
+  static bool SetsClock() { return GetParam() > 2; }
+
+  // Each error is larger than the whole run, so that no wrong clock shows a time that is asked for.
+  void SetClock() {
+    constexpr int64_t kHours[] = {-24 * 30, -1, 1, 24 * 365};
+    const bool is_wrong = world_.clock_error_ms != 0;
+    if (random_.Below(is_wrong ? 6 : 70) != 0) return;
+    cluster_.SetClock(is_wrong ? 0 : kHours[random_.Below(4)] * 3'600'000,
+                      GetParam() % 3 == 0 || random_.Below(2) == 0);
+  }
+
   void Write(const Command& command) {
     cluster_.Commit(command);
     const int64_t before = truth_->revision();
@@ -40,10 +54,8 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
     // The model only steers the next requests.
     std::string refusal;
     if (!command.has_retention() && !command.has_limit_set()) guards_.Apply(command, &refusal);
-    const std::string& records = by_time_[world_.CalendarMs()] =
-        store::RecordsToRestore(*truth_).value();
-    if (truth_->revision() > before)
-      by_revision_[truth_->revision()] = {records, world_.CalendarMs()};
+    const std::string& records = by_time_[TrueMs()] = store::RecordsToRestore(*truth_).value();
+    if (truth_->revision() > before) by_revision_[truth_->revision()] = {records, TrueMs()};
   }
 
   void ChangeCluster() {
@@ -110,6 +122,7 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
   }
 
   void CheckRestores() {
+    if (world_.clock_error_ms != 0) cluster_.SetClock(0, /*is_measured=*/true);
     cluster_[0].leader = raft::NodeId(1);
     Write(store::ParseCommand("by_server: true put { key: 'a' }"));
     ASSERT_EQ(cluster_[0].Tick(), absl::OkStatus());
@@ -118,15 +131,19 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
     ASSERT_EQ(survey.faults, std::vector<absl::Status>());
     ASSERT_EQ(survey.windows.size(), 1U);
     ASSERT_EQ(world_.Restore({}).value(), by_time_.rbegin()->second);
-    const int64_t oldest_ms = world_.CalendarMs() - kTestWindow / std::chrono::milliseconds(1);
+    const int64_t oldest_ms = TrueMs() - kTestWindow / std::chrono::milliseconds(1);
     for (const auto& [revision, then] : by_revision_) {
       if (then.second <= oldest_ms || random_.Below(40) != 0) continue;
       ASSERT_EQ(world_.Restore({.revision = revision}).value(), then.first) << revision;
       ++restores_;
     }
     for (const auto& [time_ms, records] : by_time_) {
-      if (time_ms < oldest_ms || random_.Below(80) != 0) continue;
-      ASSERT_EQ(world_.Restore({.time_ms = time_ms}).value(), records) << time_ms - world_.began_ms;
+      if (time_ms < oldest_ms || random_.Below(SetsClock() ? 25 : 80) != 0) continue;
+      const absl::StatusOr<std::string> restored = world_.Restore({.time_ms = time_ms});
+      if (SetsClock() && absl::StrContains(restored.status().message(), "can mean several moments"))
+        continue;
+      ASSERT_EQ(restored.status(), absl::OkStatus()) << time_ms - world_.began_ms;
+      ASSERT_TRUE(*restored == records) << time_ms - world_.began_ms;
       ++restores_;
     }
   }
@@ -151,6 +168,7 @@ TEST_P(ArchiveModelTest, ARestoreEqualsTheClusterAtThatMoment) {
   for (const Command& command : guards_.FirstCommands()) Write(command);
   for (int round = 1; round <= 450; ++round) {
     if (round % 60 == 0 && format_ < base::kNewestFormat) RaiseFormat();
+    if (SetsClock()) SetClock();
     if (random_.Below(10) == 0) ChangeCluster();
     Write(guards_.FromClient(requests_.Next(), format_ >= store::kFormatOfHistory));
     Archive();
@@ -163,7 +181,7 @@ TEST_P(ArchiveModelTest, ARestoreEqualsTheClusterAtThatMoment) {
   EXPECT_FALSE(world_.store.objects.contains(LinkName(1))) << "nothing has expired";
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveModelTest, testing::Range<uint64_t>(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveModelTest, testing::Range<uint64_t>(1, 7));
 
 }  // namespace
 }  // namespace server::archive

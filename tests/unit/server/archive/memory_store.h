@@ -41,6 +41,7 @@ class MemoryStore final : public ObjectStore {
                     const base::BytesSink& sink) override {
     const auto found = objects.find(name);
     if (found == objects.end()) return absl::NotFoundError(name);
+    if (unreadable.contains(name)) return unreadable.at(name);
     const std::string bytes = found->second.substr(0, bytes_max);
     for (size_t at = 0, piece = 1; at < bytes.size(); at += piece, piece *= 2)
       RETURN_IF_ERROR(sink(bytes.substr(at, piece)));
@@ -69,6 +70,7 @@ class MemoryStore final : public ObjectStore {
   void Cancel() override {}
 
   std::map<std::string, std::string> objects;
+  std::map<std::string, absl::Status> unreadable;
   uint64_t place = 1;
   size_t listed = 0;
   std::function<absl::Status()> before_write = absl::OkStatus;

@@ -101,13 +101,13 @@ void TestMember::Reboot() {
       .url = cluster_->archive_url,
       .data_dir = data_dir_,
       .change_ancestry = std::bind_front(&TestMember::ChangeAncestry, this)};
-  log.emplace(source, records, &world->store, kLookInterval);
+  log.emplace(source, records, &world->store, kLookInterval, cluster_->window);
   source.wait = [this, world](base::Duration pause) {
     world->now += pause;
     return Step().ok() && leader != raft::kNobody;
   };
   backups.emplace(BackupArchiverOptions{
-                      kTestBackupInterval, kTestWindow, world->NewPath(), [] { return false; },
+                      kTestBackupInterval, cluster_->window, world->NewPath(), [] { return false; },
                       &pace_, [this] { return log->CheckOwner().ok() ? log->head() : Link(); },
                       [this](uint64_t run_id) { log->EndRun(run_id); }},
                   source, &world->store);
@@ -176,6 +176,14 @@ TestCluster::TestCluster(TestCluster* original, const std::string& url)
   members.emplace_back(this, first.id(), state).leader = first.leader;
   members[0].released_ = first.released_;
   Commit(raft::EntryKind::kLeaderStart, "");
+}
+
+void TestCluster::SetClock(int64_t error_ms, bool is_measured) {
+  const std::string tick =
+      absl::StrCat("retention { tick { step_from { time_ms: ", world->CalendarMs(),
+                   " } step_from_index: ", entries.size(), " } }");
+  world->clock_error_ms = error_ms;
+  if (is_measured) Commit(tick);
 }
 
 void TestCluster::Elect() {

@@ -33,7 +33,7 @@ struct World final : base::Clock {
 
   base::TimePoint Now() const override { return now; }
   int64_t CalendarMs() const {
-    return began_ms + now.time_since_epoch() / std::chrono::milliseconds(1);
+    return began_ms + clock_error_ms + now.time_since_epoch() / std::chrono::milliseconds(1);
   }
   std::string NewPath();
 
@@ -42,6 +42,7 @@ struct World final : base::Clock {
 
   base::TimePoint now;
   const int64_t began_ms;
+  int64_t clock_error_ms = 0;
   const std::string directory;
   int paths = 0;
   uint64_t ids = 0;
@@ -102,6 +103,8 @@ class TestCluster {
   // One member, on a copy of the disk of the first member of `original`.
   TestCluster(TestCluster* original, const std::string& url);
 
+  // `is_measured`: the leader commits its tick, as in format 7.
+  void SetClock(int64_t error_ms, bool is_measured);
   // Begins the next term.
   void Elect();
 
@@ -119,6 +122,7 @@ class TestCluster {
   // What the members advertise after their next Reboot.
   std::vector<std::string> own_urls;
   std::string archive_url = "memory";
+  base::Duration window = kTestWindow;
   // As in format 7. That adds entries to the log.
   bool names_history = false;
   raft::Term term{1};

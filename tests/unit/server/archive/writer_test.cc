@@ -61,7 +61,7 @@ TEST_F(WriterTest, AnIdleClusterWritesOneSmallObjectAMinute) {
     for (TestMember& member : cluster_.members) Tick(member, 1);
   }
   EXPECT_EQ(objects_.size(), before + 1);
-  EXPECT_LT(objects_.at(LinkName(2)).size(), 300U);
+  EXPECT_LT(objects_.at(LinkName(2)).size(), 330U);
 }
 
 TEST_F(WriterTest, AFollowerStepsInAfterASecondOrWhenTheLeaderIsGone) {
@@ -258,8 +258,10 @@ TEST_F(WriterTest, AReleasedStandbySeesAProvisionalTimelineOnlyAfterAClaim) {
   ASSERT_EQ(staging[0].log->Claim(/*force=*/false), absl::OkStatus());
   Tick(staging[0], 2);
   EXPECT_EQ(TimelineOfReleasedStandby(), 2U);
-  world_.now += 2 * kTestWindow;
-  Tick(staging[0], 1);
+  for (int i = 0; i < 2; ++i) {
+    world_.now += 2 * kTestWindow;
+    Tick(staging[0], 1);
+  }
   for (const auto& [name, bytes] : objects_) EXPECT_FALSE(name.ends_with(".provisional"));
 }
 

@@ -187,6 +187,8 @@ void AddLimitRows(std::map<std::string, Row>* rows) {
       {"archive-interval", Time(FIELD(archive.interval), kRefused, kRefused)},
       {"archive-backup-interval", Time(FIELD(archive.backup_interval), kRefused)},
       {"archive-window", Time(FIELD(archive.window), kRefused)},
+      {"archive-verify-interval", Time(FIELD(archive.verify_interval), "0")},
+      {"archive-verify-bytes-per-second", Number(FIELD(archive.verify_bytes_per_second), "0")},
       {"archive-backlog-bytes", Number(FIELD(archive.backlog_bytes), "0")},
       {"archive-instance-credentials", Switch(FIELD(archive.instance_credentials))},
       {"standby-of", Text(FIELD(archive.standby_of))},
