@@ -19,6 +19,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "server/archive/objects/object_name.h"
+#include "server/archive/objects/owned_files.h"
 #include "server/backups/disk_reserve.h"
 
 namespace server::archive {
@@ -67,7 +68,15 @@ absl::Status ObjectFiles::MakeRoot() const {
   RETURN_IF_ERROR(CheckParent());
   RETURN_IF_ERROR(files.MakeDirectory(root_));
   RETURN_IF_ERROR(files.SyncDirectory(fs::path(root_).parent_path()));
-  return files.MakeDirectory(PathOf(kDrafts));
+  return MakeOwnedFolder(PathOf(kDrafts), FolderOfWriter());
+}
+
+// The root may belong to an administrator, and a reader may have made the folder of drafts.
+std::string ObjectFiles::FolderOfWriter() const {
+  for (const std::string& name : NamesAfter("", "").value_or(std::vector<std::string>())) {
+    if (name.ends_with('/')) return PathOf(name);
+  }
+  return "";
 }
 
 absl::StatusOr<uint64_t> ObjectFiles::Place() const {
@@ -86,7 +95,8 @@ absl::Status ObjectFiles::Write(const std::string& draft, uint64_t offset, std::
                                 uint64_t left) const {
   RETURN_IF_ERROR(MakeRoot());
   RETURN_IF_ERROR(CheckReserve(root_, bytes.size() + left, min_free_bytes_));
-  ASSIGN_OR_RETURN(const auto file, base::PosixFileSystem().Open(draft, /*create=*/offset == 0));
+  if (offset == 0) RETURN_IF_ERROR(MakeOwnedFile(draft, FolderOfWriter()));
+  ASSIGN_OR_RETURN(const auto file, base::PosixFileSystem().Open(draft, /*create=*/false));
   RETURN_IF_ERROR(file->WriteAt(offset, bytes));
   return file->Sync();
 }
@@ -98,7 +108,9 @@ absl::Status ObjectFiles::Publish(const std::string& draft, const std::string& n
   // Delete may remove a new folder while it is still empty.
   for (int attempt = 0; attempt < 8 && absl::IsNotFound(renamed); ++attempt) {
     renamed = absl::OkStatus();
-    for (const std::string& folder : folders) renamed.Update(files.MakeDirectory(PathOf(folder)));
+    for (const std::string& folder : folders) {
+      renamed.Update(MakeOwnedFolder(PathOf(folder), FolderOfWriter()));
+    }
     if (renamed.ok()) renamed = RenameUnlessTaken(draft, PathOf(name));
   }
   if (!renamed.ok() && !absl::IsAlreadyExists(renamed)) return renamed;

@@ -52,8 +52,12 @@ type store struct {
 
 // open passes on none of the developer's own settings for AWS.
 func open(t *testing.T, url string, environment []string, flags ...string) *store {
+	return start(t, url, environment,
+		exec.Command(os.Getenv("DATUM_STORE_SHELL"), append([]string{url}, flags...)...))
+}
+
+func start(t *testing.T, url string, environment []string, command *exec.Cmd) *store {
 	home := t.TempDir()
-	command := exec.Command(os.Getenv("DATUM_STORE_SHELL"), append([]string{url}, flags...)...)
 	// ASan's usual quarantine would count as the memory of an upload.
 	command.Env = append([]string{"HOME=" + home, "ASAN_OPTIONS=quarantine_size_mb=1"}, environment...)
 	command.Stderr = os.Stderr
