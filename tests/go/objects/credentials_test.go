@@ -125,3 +125,34 @@ func TestTheMetadataServiceIsAskedOnlyIfAllowed(t *testing.T) {
 	proxy.Expire()
 	s.ok("delete", "a")
 }
+
+// containerAgent takes the token "good".
+func containerAgent(t *testing.T, proxy *s3.Proxy) (variable string, requests *atomic.Int64) {
+	url, requests := mock(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/keys" || r.Header.Get("Authorization") != "good" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		keys := proxy.Issue()
+		fmt.Fprintf(w, `{"AccessKeyId":%q, "SecretAccessKey":%q, "Token":%q, "Expiration":%q}`,
+			keys.ID, keys.Secret, keys.Token, inAnHour())
+	})
+	return "AWS_CONTAINER_CREDENTIALS_FULL_URI=" + url + "/keys", requests
+}
+
+func TestAContainerReadsItsTokenAgain(t *testing.T) {
+	proxy, path := server.Proxy(t), t.TempDir()+"/token"
+	agent, _ := containerAgent(t, proxy)
+	s := open(t, proxy.URL(t.Name()), []string{agent, "AWS_CONTAINER_AUTHORIZATION_TOKEN=weaker",
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=" + path})
+	s.isDenied(path)
+	write(t, path, "good\n")
+	s.ok("create", "a", os.DevNull)
+	proxy.Expire()
+	s.lists("", "", 10, "a:0")
+	proxy.Expire()
+	write(t, path, "revoked")
+	s.isDenied("HTTP 401")
+	write(t, path, "good\r\nOther: header")
+	s.isDenied("control character")
+}

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -34,6 +35,8 @@ class CredentialCache {
   std::mutex mutex_;
   std::optional<Credentials> kept_;
   base::TimePoint renew_at_;
+  // Valid while a thread asks the source.
+  std::shared_future<absl::StatusOr<Credentials>> search_;
 };
 
 }  // namespace server::aws

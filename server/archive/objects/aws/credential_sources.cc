@@ -13,6 +13,7 @@
 #include "base/text_file.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/aws/answer.h"
+#include "server/archive/objects/aws/container_endpoint.h"
 #include "server/archive/objects/aws/settings.h"
 #include "server/http_client/url_text.h"
 
@@ -87,6 +88,16 @@ absl::StatusOr<std::string> GetMetadata(http_client::Client* http, const char* m
   return std::string(absl::StripAsciiWhitespace(response.body));
 }
 
+Credentials CredentialsInJson(const std::string& text) {
+  const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto field = [&](const char* name) {
+    const auto found = json.find(name);
+    return found != json.end() && found->is_string() ? found->get<std::string>() : "";
+  };
+  return Credentials{field("AccessKeyId"), field("SecretAccessKey"), field("Token"),
+                     UnixMsOf(field("Expiration"))};
+}
+
 // IMDSv2.
 absl::StatusOr<Credentials> AskInstance(http_client::Client* http) {
   if (absl::EqualsIgnoreCase(Variable({"AWS_EC2_METADATA_DISABLED"}), "true")) {
@@ -98,13 +109,26 @@ absl::StatusOr<Credentials> AskInstance(http_client::Client* http) {
   const std::string roles = "meta-data/iam/security-credentials/";
   ASSIGN_OR_RETURN(const auto role, GetMetadata(http, "GET", roles, header));
   ASSIGN_OR_RETURN(const auto text, GetMetadata(http, "GET", roles + role, header));
-  const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  const auto field = [&](const char* name) {
-    const auto found = json.find(name);
-    return found != json.end() && found->is_string() ? found->get<std::string>() : "";
-  };
-  return Credentials{field("AccessKeyId"), field("SecretAccessKey"), field("Token"),
-                     UnixMsOf(field("Expiration"))};
+  return CredentialsInJson(text);
+}
+
+absl::StatusOr<Credentials> AskContainerAgent(http_client::Client* http,
+                                              const std::string& relative_uri,
+                                              const std::string& full_uri) {
+  http_client::Request request = {.patience = kServicePatience,
+                                  .response_bytes_max = kTokenBytesMax};
+  ASSIGN_OR_RETURN(request.url, ContainerEndpoint(relative_uri, full_uri));
+  request.may_use_proxy = request.url.starts_with("https:");
+  std::string token = Variable({"AWS_CONTAINER_AUTHORIZATION_TOKEN"});
+  // Kubernetes replaces the file before its token expires.
+  if (const auto file = Variable({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"}); !file.empty()) {
+    ASSIGN_OR_RETURN(token, base::ReadTextFile(file, kTokenBytesMax));
+    absl::StripAsciiWhitespace(&token);
+  }
+  if (!token.empty()) request.headers = {"Authorization: " + token};
+  ASSIGN_OR_RETURN(const auto response, http->Send(request));
+  if (!response.ok()) return ErrorOf(response.status, {}, "");
+  return CredentialsInJson(response.body);
 }
 
 // Passing over a source would sign as somebody whom the operator has not meant.
@@ -137,9 +161,10 @@ absl::StatusOr<Credentials> FindCredentials(http_client::Client* http, const std
   for (const char* setting : {"credential_process", "sso_session", "sso_start_url"}) {
     if (profile.contains(setting)) return Unsupported(setting);
   }
-  for (const char* name :
-       {"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"}) {
-    if (!Variable({name}).empty()) return Unsupported(name);
+  const std::string relative_uri = Variable({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"});
+  const std::string full_uri = Variable({"AWS_CONTAINER_CREDENTIALS_FULL_URI"});
+  if (!relative_uri.empty() || !full_uri.empty()) {
+    return Checked("the container's agent", AskContainerAgent(http, relative_uri, full_uri));
   }
   if (may_ask_instance) return Checked("the metadata service", AskInstance(http));
   return absl::PermissionDeniedError(

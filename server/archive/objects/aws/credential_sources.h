@@ -26,8 +26,8 @@ struct Credentials {
   std::optional<int64_t> expiry;
 };
 
-// Takes the first that is set of: keys in variables, a web identity in variables, the profile, and
-// the metadata service. If that one fails, no other takes its place.
+// Takes the first that is set of: keys in variables, a web identity in variables, the profile, the
+// container's agent, and the metadata service. If that one fails, no other takes its place.
 absl::StatusOr<Credentials> FindCredentials(http_client::Client* http, const std::string& region,
                                             bool may_ask_instance);
 
