@@ -34,6 +34,22 @@ class Client::Line {
   }
 
   absl::StatusOr<Response> Send(const Request& request) {
+    for (;;) {
+      absl::StatusOr<Response> response = SendOnce(request);
+      // Nothing was sent to a server that is not trusted.
+      if (!call_.is_untrusted || !client_->ca_file_.empty() || trust_ == Trust::kBoth)
+        return response;
+      trust_ = trust_ == Trust::kFolder ? Trust::kBundle : Trust::kBoth;
+    }
+  }
+
+ private:
+  // Where to look for the system's authorities, cheapest first. libcurl reads one file of the
+  // folder, or parses the bundle once. With both, it parses the bundle for each connection.
+  enum class Trust { kFolder, kBundle, kBoth };
+
+  absl::StatusOr<Response> SendOnce(const Request& request) {
+    call_ = {.request = &request, .deadline = clock_.Now() + request.patience};
     curl_slist* headers = nullptr;
     const absl::Cleanup end = [&] {
       curl_multi_remove_handle(multi_, easy_);
@@ -46,7 +62,6 @@ class Client::Line {
       }
       headers = curl_slist_append(headers, header.c_str());
     }
-    call_ = {.request = &request, .deadline = clock_.Now() + request.patience};
     SetCommonOptions();
     SetOptionsOf(request);
     Set(CURLOPT_HTTPHEADER, headers);
@@ -58,13 +73,13 @@ class Client::Line {
     return Response{HttpStatus(), has_etag ? etag->value : "", std::move(call_.body)};
   }
 
- private:
   struct Call {
     const Request* request = nullptr;
     base::TimePoint deadline;
     size_t header_bytes = 0;
     std::string body;
     absl::Status failure;
+    bool is_untrusted = false;
     char error[CURL_ERROR_SIZE] = {};
   };
 
@@ -98,9 +113,12 @@ class Client::Line {
     Set(CURLOPT_HEADERDATA, this);
     Set(CURLOPT_WRITEFUNCTION, &OnBody);
     Set(CURLOPT_WRITEDATA, this);
-    if (client_->ca_file_.empty()) return;
-    Set(CURLOPT_CAINFO, client_->ca_file_.c_str());
-    Set<const char*>(CURLOPT_CAPATH, nullptr);
+    if (!client_->ca_file_.empty()) {
+      Set(CURLOPT_CAINFO, client_->ca_file_.c_str());
+      Set<const char*>(CURLOPT_CAPATH, nullptr);
+    } else if (trust_ != Trust::kBoth) {
+      Set<const char*>(trust_ == Trust::kFolder ? CURLOPT_CAINFO : CURLOPT_CAPATH, nullptr);
+    }
   }
 
   void SetOptionsOf(const Request& request) {
@@ -113,8 +131,10 @@ class Client::Line {
       Set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     }
     if (const auto& signature = request.signature) {
+      // Only Google has a service of this name.
+      const char* provider = signature->service == "storage" ? "goog:goog:" : "aws:amz:";
       Set(CURLOPT_AWS_SIGV4,
-          absl::StrCat("aws:amz:", signature->region, ":", signature->service).c_str());
+          absl::StrCat(provider, signature->region, ":", signature->service).c_str());
       Set(CURLOPT_USERNAME, signature->key_id.c_str());
       Set(CURLOPT_PASSWORD, signature->secret.c_str());
     }
@@ -169,10 +189,11 @@ class Client::Line {
     }
   }
 
-  absl::Status Result(CURLcode code) const {
+  absl::Status Result(CURLcode code) {
     if (code == CURLE_OK) return absl::OkStatus();
-    const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
-                       code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
+    call_.is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
+    const bool lasts =
+        call_.is_untrusted || code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
     // The details would quote the URL of the proxy, with its password.
     const bool has_details = call_.error[0] != '\0' && code != CURLE_COULDNT_RESOLVE_PROXY &&
                              std::string_view(call_.error).find('@') == std::string_view::npos;
@@ -185,6 +206,7 @@ class Client::Line {
   CURL* const easy_ = curl_easy_init();
   // curl_easy_perform would notice Cancel only once in a second.
   CURLM* const multi_ = curl_multi_init();
+  Trust trust_ = Trust::kFolder;
   Call call_;
 };
 

@@ -3,6 +3,7 @@
 // store_shell URL [instance]: lets tests/go/objects call an ObjectStore. It reads one call from
 // each line, and answers with one line: "OK" and the result, or the error.
 
+#include <cstdint>
 #include <fstream>
 #include <future>
 #include <iostream>
@@ -35,6 +36,7 @@ class Shell {
     if (verb == "create") return store_->Create(words[1], ContentOf(words[2]));
     if (verb == "race") return Race(std::span(words).subspan(1), result);
     if (verb == "read") return Read(words[1], number(2), words[3]);
+    if (verb == "read-at-once") return ReadAtOnce(words[1], number(2));
     if (verb == "add") return upload_->Add(ContentOf(words[1]));
     if (verb == "complete") return upload_->Complete();
     if (verb == "delete") return store_->Delete(std::span(words).subspan(1));
@@ -63,6 +65,16 @@ class Shell {
     return store_->Read(name, bytes_max, [&](std::string_view bytes) {
       return file << bytes << std::flush ? absl::OkStatus() : absl::UnavailableError("the sink");
     });
+  }
+
+  absl::Status ReadAtOnce(const std::string& name, size_t threads) {
+    const auto read = [&] {
+      return store_->Read(name, UINT64_MAX, [](std::string_view) { return absl::OkStatus(); });
+    };
+    std::vector<std::future<absl::Status>> calls(threads);
+    for (auto& call : calls) call = std::async(std::launch::async, read);
+    for (auto& call : calls) RETURN_IF_ERROR(call.get());
+    return absl::OkStatus();
   }
 
   // Three threads create each object, with their numbers. The result has those that succeeded.
