@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/status.h"
+#include "server/archive/objects/deletion.h"
 #include "server/archive/objects/disk_pool.h"
 #include "server/archive/objects/object_files.h"
 #include "server/archive/objects/object_name.h"
@@ -96,11 +97,10 @@ class FolderStore final : public ObjectStore {
   }
 
   absl::Status Delete(std::span<const std::string> names) override {
-    for (const std::string& name : names) {
-      RETURN_IF_ERROR(CheckObjectName(name));
-      RETURN_IF_ERROR(Run([name](auto& files) { return files.Delete(name); }));
-    }
-    return absl::OkStatus();
+    for (const std::string& name : names) RETURN_IF_ERROR(CheckObjectName(name));
+    return DeleteInBatches(names, 1, [this](std::span<const std::string> one) {
+      return Run([name = one[0]](auto& files) { return files.Delete(name); });
+    });
   }
 
   absl::Status DeleteUnfinished(base::Duration idle) override {

@@ -3,16 +3,15 @@
 #include "server/archive/objects/s3_store.h"
 
 #include <algorithm>
-#include <atomic>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
-#include "base/hex.h"
-#include "base/md5.h"
 #include "base/status.h"
+#include "server/archive/objects/aws/answer.h"
 #include "server/archive/objects/aws/bucket.h"
+#include "server/archive/objects/deletion.h"
 #include "server/archive/objects/object_name.h"
+#include "server/archive/objects/s3_creator.h"
 #include "server/archive/objects/s3_upload.h"
 
 namespace server::archive {
@@ -20,8 +19,6 @@ namespace {
 
 // S3's limit for a page, and for one deletion.
 constexpr size_t kKeysPerRequest = 1000;
-// No object can have this name. It stays, so that processes do not disturb each other's checks.
-constexpr char kProbeName[] = "_conditional-write-check";
 // A read gives up after this many cuts in a row with less progress than that.
 constexpr int kEarlyCutsMax = 16;
 constexpr uint64_t kGoodProgressBytes = 1 << 20;
@@ -29,14 +26,13 @@ constexpr uint64_t kGoodProgressBytes = 1 << 20;
 class S3Store final : public ObjectStore {
  public:
   S3Store(const aws::Location& location, bool may_ask_instance)
-      : place_(base::Crc32c(location.bucket_url + "/" + location.prefix)),
-        bucket_(location, may_ask_instance) {}
+      : place_(base::Crc32c(location.identity + "/" + location.prefix)),
+        bucket_(location, may_ask_instance),
+        creator_(&bucket_, location.provider) {}
 
   absl::Status Create(const std::string& name, std::string bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    if (!keeps_objects_) RETURN_IF_ERROR(CheckKeepsObjects());
-    keeps_objects_ = true;
-    return PutIfAbsent(name, bytes);
+    return creator_.Create(name, bytes);
   }
 
   absl::StatusOr<std::unique_ptr<Upload>> BeginUpload(const std::string& name,
@@ -76,14 +72,15 @@ class S3Store final : public ObjectStore {
   }
 
   absl::Status Delete(std::span<const std::string> names) override {
-    for (size_t at = 0; at < names.size(); at += kKeysPerRequest) {
-      RETURN_IF_ERROR(DeleteBatch(names.subspan(at, std::min(kKeysPerRequest, names.size() - at))));
-    }
-    return absl::OkStatus();
+    for (const std::string& name : names) RETURN_IF_ERROR(CheckObjectName(name));
+    return DeleteInBatches(names, kKeysPerRequest,
+                           [this](auto batch) { return DeleteBatch(batch); });
   }
 
   absl::Status DeleteUnfinished(base::Duration idle) override {
-    return AbortIdleUploads(&bucket_, idle);
+    const absl::Status aborted = AbortIdleUploads(&bucket_, idle);
+    // OSS does not promise the list of uploads. Without it, a lifecycle rule must do this job.
+    return aws::HasErrorCode(aborted, "NotImplemented") ? absl::OkStatus() : aborted;
   }
 
   absl::StatusOr<uint64_t> Place() override { return place_; }
@@ -91,24 +88,6 @@ class S3Store final : public ObjectStore {
   void Cancel() override { bucket_.Cancel(); }
 
  private:
-  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) {
-    const http_client::Request put = {
-        .method = "PUT", .headers = {"If-None-Match: *"}, .body = bytes};
-    return bucket_.Send({name, {}, put}).status();
-  }
-
-  // Some servers ignore the condition. There, a deposed leader could overwrite the archive.
-  absl::Status CheckKeepsObjects() {
-    for (int write = 0; write < 2; ++write) {
-      const absl::Status put = PutIfAbsent(kProbeName, "Datum checks that this is not replaced.\n");
-      if (absl::IsAlreadyExists(put)) return absl::OkStatus();
-      RETURN_IF_ERROR(put);
-    }
-    return absl::FailedPreconditionError(
-        bucket_.Describe("") +
-        ": the server ignores If-None-Match, and an archive needs conditional writes");
-  }
-
   // The objects and folders of a page, sorted. The names of folders end with '/'.
   std::vector<ListedObject> EntriesOf(const pugi::xml_node& page) const {
     std::vector<ListedObject> entries;
@@ -182,22 +161,32 @@ class S3Store final : public ObjectStore {
     return bucket_.Send(call).status();
   }
 
+  absl::Status DeleteSingly(std::span<const std::string> names) {
+    return DeleteInBatches(names, 1, [this](std::span<const std::string> one) {
+      const absl::Status status = bucket_.Send({one[0], {}, {.method = "DELETE"}}).status();
+      return absl::IsNotFound(status) ? absl::OkStatus() : status;
+    });
+  }
+
   absl::Status DeleteBatch(std::span<const std::string> names) {
-    std::string body = "<Delete><Quiet>true</Quiet>";
+    // In quiet mode OSS sends no body, which could also be the answer of some proxy.
+    std::string body = "<Delete><Quiet>false</Quiet>";
     for (const std::string& name : names) {
-      RETURN_IF_ERROR(CheckObjectName(name));
       absl::StrAppend(&body, "<Object><Key>", bucket_.prefix(), name, "</Key></Object>");
     }
     body += "</Delete>";
-    const std::string md5 = absl::Base64Escape(base::BytesOfHex(base::Md5Hex(body)));
-    aws::BucketCall call = {
-        .query = {{"delete", ""}},
-        .request = {.method = "POST", .headers = {"Content-MD5: " + md5}, .body = body}};
+    aws::BucketCall call = {.query = {{"delete", ""}}, .request = {.method = "POST", .body = body}};
     // Many keys take the server a while.
     if (names.size() > 1) call.effort.patience = aws::kPatient.patience;
     pugi::xml_document answer;
-    ASSIGN_OR_RETURN(const auto result, bucket_.Ask(call, "DeleteResult", &answer));
-    for (const pugi::xml_node& error : result.children("Error")) {
+    const auto result = bucket_.Ask(call, "DeleteResult", &answer);
+    // Google may lack this call, and says so with various codes.
+    if (absl::IsFailedPrecondition(result.status()) &&
+        !aws::HasErrorCode(result.status(), "NoSuchBucket")) {
+      return DeleteSingly(names);
+    }
+    RETURN_IF_ERROR(result.status());
+    for (const pugi::xml_node& error : result->children("Error")) {
       const absl::Status status = aws::ErrorOf(200, error, "");
       if (absl::IsNotFound(status)) continue;
       const auto name = NameBelow(bucket_.prefix(), error.child_value("Key"));
@@ -208,7 +197,7 @@ class S3Store final : public ObjectStore {
 
   const uint64_t place_;
   aws::Bucket bucket_;
-  std::atomic<bool> keeps_objects_ = false;
+  S3Creator creator_;
 };
 
 }  // namespace

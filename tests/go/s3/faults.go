@@ -60,7 +60,9 @@ func CutResponse(w http.ResponseWriter, r *http.Request, server http.HandlerFunc
 func Ignore(header string) Fault {
 	return func(w http.ResponseWriter, r *http.Request, server http.HandlerFunc) {
 		r.Header.Del(header)
-		sign(r, User)
+		if r.Header.Get(payloadHeader) != "" {
+			sign(r, User)
+		}
 		server(w, r)
 	}
 }

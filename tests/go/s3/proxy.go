@@ -109,7 +109,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 			WriteError(w, http.StatusBadRequest, "ExpiredToken", token+" has expired")
 			return
 		}
-		if !isSignedWithToken(r, issued.(Credentials)) {
+		if !isSigned(r, issued.(Credentials), tokenHeader) {
 			WriteError(w, http.StatusForbidden, "SignatureDoesNotMatch", "says the proxy")
 			return
 		}

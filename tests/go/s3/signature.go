@@ -17,15 +17,21 @@ const (
 	payloadHeader = "x-amz-content-sha256"
 	dateHeader    = "x-amz-date"
 	tokenHeader   = "x-amz-security-token"
+
+	googlePayloadHeader = "x-goog-content-sha256"
 )
 
 var authorization = regexp.MustCompile(
-	`^AWS4-HMAC-SHA256 Credential=([^/]+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)$`)
+	`^(?:AWS4|GOOG4)-HMAC-SHA256 Credential=([^/]+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)$`)
 
 func hashOf(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
-// signatureOf computes AWS's Signature Version 4.
+// signatureOf computes AWS's Signature Version 4, or Google's form of it if the scope says so.
 func signatureOf(r *http.Request, secret, scope, signed string) string {
+	family, payload, date := "AWS4", payloadHeader, dateHeader
+	if strings.HasSuffix(scope, "/storage/goog4_request") {
+		family, payload, date = "GOOG4", googlePayloadHeader, "x-goog-date"
+	}
 	query := strings.ReplaceAll(r.URL.Query().Encode(), "+", "%20")
 	lines := []string{r.Method, r.URL.EscapedPath(), query}
 	headers := r.Header.Clone()
@@ -33,9 +39,9 @@ func signatureOf(r *http.Request, secret, scope, signed string) string {
 	for _, name := range slices.Sorted(strings.SplitSeq(signed, ";")) {
 		lines = append(lines, name+":"+headers.Get(name))
 	}
-	canonical := strings.Join(append(lines, "", signed, headers.Get(payloadHeader)), "\n")
-	text := "AWS4-HMAC-SHA256\n" + headers.Get(dateHeader) + "\n" + scope + "\n" + hashOf(canonical)
-	key := []byte("AWS4" + secret)
+	canonical := strings.Join(append(lines, "", signed, headers.Get(payload)), "\n")
+	text := family + "-HMAC-SHA256\n" + headers.Get(date) + "\n" + scope + "\n" + hashOf(canonical)
+	key := []byte(family + secret)
 	for _, step := range append(strings.Split(scope, "/"), text) {
 		mac := hmac.New(sha256.New, key)
 		mac.Write([]byte(step))
@@ -53,8 +59,8 @@ func sign(r *http.Request, as Credentials) {
 		as.ID, scope, signed, signatureOf(r, as.Secret, scope, signed)))
 }
 
-func isSignedWithToken(r *http.Request, by Credentials) bool {
+func isSigned(r *http.Request, by Credentials, header string) bool {
 	parts := authorization.FindStringSubmatch(r.Header.Get("Authorization"))
-	return parts != nil && parts[1] == by.ID && strings.Contains(parts[3], tokenHeader) &&
+	return parts != nil && parts[1] == by.ID && strings.Contains(parts[3], header) &&
 		parts[4] == signatureOf(r, by.Secret, parts[2], parts[3])
 }

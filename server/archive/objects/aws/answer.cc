@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
@@ -22,11 +23,13 @@ absl::StatusCode CodeOf(int http_status, std::string_view name) {
   constexpr std::pair<std::string_view, absl::StatusCode> kByName[] = {
       {"NoSuchKey", kNotFound},
       {"NoSuchUpload", kNotFound},
+      {"FileAlreadyExists", kAlreadyExists},
       {"AccessDenied", kPermissionDenied},
       {"ExpiredToken", kPermissionDenied},
       {"InvalidToken", kPermissionDenied},
       {"TokenRefreshRequired", kPermissionDenied},
       {"QuotaExceeded", kResourceExhausted},
+      {"BadDigest", kUnavailable},
       {"IncompleteBody", kUnavailable},
       {"RequestTimeout", kUnavailable},
       {"XAmzContentSHA256Mismatch", kUnavailable},
@@ -83,6 +86,10 @@ absl::Status ErrorOf(int http_status, const pugi::xml_node& error, const std::st
   return {CodeOf(http_status, name),
           absl::CHexEscape(text.substr(0, kQuotedBytesMax)) +
               (http_status / 100 == 3 ? " (check the region and the endpoint)" : "")};
+}
+
+bool HasErrorCode(const absl::Status& status, const char* code) {
+  return absl::StrContains(status.message(), absl::StrCat(" ", code, ": "));
 }
 
 std::optional<int64_t> UnixMsOf(const std::string& time) {

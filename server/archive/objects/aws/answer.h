@@ -26,6 +26,9 @@ absl::Status StatusOf(const http_client::Response& response, const std::string& 
 // The same for an element with a Code and a Message.
 absl::Status ErrorOf(int http_status, const pugi::xml_node& error, const std::string& secret);
 
+// Whether `status` is from an error with this Code.
+bool HasErrorCode(const absl::Status& status, const char* code);
+
 // Of a time in RFC 3339.
 std::optional<int64_t> UnixMsOf(const std::string& time);
 

@@ -5,8 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "base/hex.h"
+#include "base/md5.h"
 #include "base/random.h"
 #include "base/sha256.h"
 #include "base/status.h"
@@ -26,6 +31,24 @@ std::string PayloadHash(const http_client::Request& request) {
   base::Sha256 hash;
   hash.Add(request.body);
   return absl::BytesToHexString(hash.Finish());
+}
+
+// The form that the server signs. For S3, libcurl 7.88 and 8.14 sign a path as it is.
+std::string EncodePath(const std::string& path) {
+  std::string encoded;
+  for (const char letter : path) {
+    if (absl::ascii_isalnum(letter) || absl::StrContains("/-._~", letter)) {
+      encoded += letter;
+    } else {
+      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(letter));
+    }
+  }
+  return encoded;
+}
+
+// No credentials can read an object in cold storage.
+bool MayBlameCredentials(const absl::Status& status) {
+  return absl::IsPermissionDenied(status) && !HasErrorCode(status, "InvalidObjectState");
 }
 
 base::Duration Jittered(base::Duration pause) {
@@ -49,10 +72,17 @@ std::string Bucket::Describe(const std::string& name) const {
 http_client::Request Bucket::RequestOf(const BucketCall& call) const {
   http_client::Request request = call.request;
   request.url = location_.bucket_url;
-  if (!call.name.empty()) absl::StrAppend(&request.url, "/", location_.prefix, call.name);
+  if (!call.name.empty())
+    absl::StrAppend(&request.url, "/", location_.prefix, EncodePath(call.name));
   if (!call.query.empty()) absl::StrAppend(&request.url, "?", http_client::EncodeQuery(call.query));
   // S3 demands this header. libcurl 7.88 signs its value, but does not add it.
-  request.headers.push_back("x-amz-content-sha256: " + PayloadHash(request));
+  request.headers.push_back(absl::StrCat(call.signs_for_google ? "x-goog" : "x-amz",
+                                         "-content-sha256: ", PayloadHash(request)));
+  // Object Lock and batch deletions demand a checksum. This is the one that all servers know.
+  if (request.method == "PUT" || call.query.contains("delete")) {
+    request.headers.push_back("Content-MD5: " +
+                              absl::Base64Escape(base::BytesOfHex(base::Md5Hex(request.body))));
+  }
   // libcurl would call the body a form.
   if (request.method == "PUT" || request.method == "POST") {
     const bool is_xml = request.method == "POST" && !request.body.empty();
@@ -64,13 +94,18 @@ http_client::Request Bucket::RequestOf(const BucketCall& call) const {
   return request;
 }
 
-absl::StatusOr<http_client::Response> Bucket::SendOnce(http_client::Request request) {
+absl::StatusOr<http_client::Response> Bucket::SendOnce(http_client::Request request,
+                                                       bool signs_for_google) {
   ASSIGN_OR_RETURN(const Credentials keys, credentials_.Get());
-  request.signature = {location_.region, "s3", keys.key_id, keys.secret};
-  if (!keys.token.empty()) request.headers.push_back("x-amz-security-token: " + keys.token);
+  if (signs_for_google) {
+    request.signature = {"auto", "storage", keys.key_id, keys.secret};
+  } else {
+    request.signature = {location_.region, "s3", keys.key_id, keys.secret};
+    if (!keys.token.empty()) request.headers.push_back("x-amz-security-token: " + keys.token);
+  }
   ASSIGN_OR_RETURN(http_client::Response response, http_.Send(request));
   const absl::Status status = StatusOf(response, keys.token);
-  if (absl::IsPermissionDenied(status)) credentials_.Refused(keys);
+  if (MayBlameCredentials(status)) credentials_.Refused(keys);
   RETURN_IF_ERROR(status);
   return response;
 }
@@ -88,7 +123,7 @@ absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
   base::Duration pause = kFirstPause;
   bool was_denied = false;
   for (int attempt = 1;; ++attempt) {
-    absl::StatusOr<http_client::Response> response = SendOnce(request);
+    absl::StatusOr<http_client::Response> response = SendOnce(request, call.signs_for_google);
     if (response.ok()) return response;
     if (call.name.empty() && absl::IsNotFound(response.status())) {
       response = absl::FailedPreconditionError(
@@ -97,7 +132,7 @@ absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
     // After a refusal, the next attempt has fresh credentials.
     const bool may_work =
         absl::IsUnavailable(response.status()) ||
-        (absl::IsPermissionDenied(response.status()) && !std::exchange(was_denied, true));
+        (MayBlameCredentials(response.status()) && !std::exchange(was_denied, true));
     if (!may_work || has_taken || attempt == call.effort.attempts || clock_.Now() > end) {
       return Named(absl::StrCat(request.method, " ", Describe(call.name)), response.status());
     }

@@ -41,6 +41,8 @@ struct BucketCall {
   // The bucket sets its URL, its signature and its limits.
   http_client::Request request;
   Effort effort = kBrief;
+  // Google refuses its own headers beside those of AWS's signature.
+  bool signs_for_google = false;
 };
 
 class Bucket {
@@ -67,7 +69,8 @@ class Bucket {
 
  private:
   http_client::Request RequestOf(const BucketCall& call) const;
-  absl::StatusOr<http_client::Response> SendOnce(http_client::Request request);
+  absl::StatusOr<http_client::Response> SendOnce(http_client::Request request,
+                                                 bool signs_for_google);
 
   const Location location_;
   const base::SystemClock clock_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -51,16 +52,18 @@ absl::StatusOr<http_client::Query> ParseParameters(const std::string& text) {
   for (const absl::string_view part : absl::StrSplit(text, '&', absl::SkipEmpty())) {
     const Halves halves = absl::StrSplit(part, absl::MaxSplits('=', 1));
     const std::string value = http_client::DecodePercent(halves.second).value_or("");
-    if ((halves.first != "endpoint" && halves.first != "region") || value.empty() ||
-        !parameters.emplace(halves.first, value).second) {
+    if ((halves.first != "endpoint" && halves.first != "region" &&
+         halves.first != "addressing_style") ||
+        value.empty() || !parameters.emplace(halves.first, value).second) {
       return absl::InvalidArgumentError(
-          "an s3:// URL takes only the parameters endpoint and region, each with one value");
+          "an s3:// URL takes only the parameters endpoint, region and addressing_style, each with "
+          "one value");
     }
   }
   return parameters;
 }
 
-absl::StatusOr<std::string> BucketUrl(const Location& location, const std::string& endpoint) {
+absl::StatusOr<std::string> UsualUrl(const Location& location, const std::string& endpoint) {
   if (endpoint.empty()) {
     const std::string host = HostOf("s3", location.region);
     // AWS's certificate does not cover a name with more dots.
@@ -74,6 +77,50 @@ absl::StatusOr<std::string> BucketUrl(const Location& location, const std::strin
         "the endpoint of S3 must be https://HOST[:PORT] or http://HOST[:PORT]");
   }
   return absl::StrCat(server, "/", location.bucket);
+}
+
+Provider ProviderOf(const std::string& host) {
+  if (host.ends_with(".googleapis.com")) return Provider::kGoogle;
+  const std::vector<std::string> labels = absl::StrSplit(absl::StripPrefix(host, "s3."), '.');
+  // A name with more labels may have the bucket already.
+  if (labels.size() == 3 && host.ends_with(".aliyuncs.com")) return Provider::kAlibaba;
+  if (labels.size() == 4 && host.ends_with(".myqcloud.com")) return Provider::kTencent;
+  return Provider::kOther;
+}
+
+// Puts the bucket into the host name or into the path. A profile serves many buckets, so its style
+// holds only where it can work.
+absl::Status Address(const std::string& endpoint, const std::string& url_style,
+                     const std::string& profile_style, Location* location) {
+  if (!url_style.empty() && url_style != "auto" && url_style != "path" && url_style != "virtual") {
+    return absl::InvalidArgumentError("addressing_style must be auto, path or virtual");
+  }
+  const std::string server = endpoint.empty() ? "https://" + HostOf("s3", location->region)
+                                              : std::string(absl::StripSuffix(endpoint, "/"));
+  const Halves halves = absl::StrSplit(server, absl::MaxSplits("://", 1));
+  const auto& [scheme, rest] = halves;
+  const std::string host = absl::AsciiStrToLower(rest.substr(0, rest.find_first_of(":/")));
+  const bool is_address =
+      host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string::npos;
+  if (is_address && url_style == "virtual") {
+    return absl::InvalidArgumentError(
+        "addressing_style=virtual needs an endpoint with a host name");
+  }
+  location->provider = ProviderOf(host);
+  const std::string& bucket = location->bucket;
+  const std::string& style = url_style.empty() ? profile_style : url_style;
+  const bool wants_host = style == "virtual" || location->provider == Provider::kAlibaba ||
+                          location->provider == Provider::kTencent;
+  const bool fits_host = !is_address && IsWord(bucket, scheme == "https" ? "-" : "-.") &&
+                         std::ranges::none_of(bucket, absl::ascii_isupper);
+  if (style == "path") {
+    location->bucket_url = absl::StrCat(server, "/", bucket);
+  } else if (url_style == "virtual" || (wants_host && fits_host)) {
+    location->bucket_url = absl::StrCat(scheme, "://", bucket, ".", rest);
+  } else {
+    location->bucket_url = location->identity;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -101,7 +148,9 @@ absl::StatusOr<Location> Locate(const std::string& url) {
   if (!IsWord(location.region, "-_") || location.region.size() > kRegionBytesMax) {
     return absl::InvalidArgumentError("the region must be a name like eu-west-1");
   }
-  ASSIGN_OR_RETURN(location.bucket_url, BucketUrl(location, given["endpoint"]));
+  ASSIGN_OR_RETURN(location.identity, UsualUrl(location, given["endpoint"]));
+  RETURN_IF_ERROR(Address(given["endpoint"], given["addressing_style"], profile["addressing_style"],
+                          &location));
   location.ca_file = Variable({"AWS_CA_BUNDLE"}, profile["ca_bundle"]);
   if (location.ca_file.empty()) location.ca_file = Variable({"SSL_CERT_FILE"});
   return location;

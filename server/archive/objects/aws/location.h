@@ -12,6 +12,9 @@
 
 namespace server::aws {
 
+// Who runs the endpoint, if its name tells.
+enum class Provider { kOther, kAlibaba, kGoogle, kTencent };
+
 struct Location {
   std::string bucket;
   // Empty, or ends with '/'. It needs no escaping in a URL or in XML.
@@ -19,6 +22,9 @@ struct Location {
   std::string region;
   // Without '/' at its end.
   std::string bucket_url;
+  // The same for all addressing styles. Archives record its hash, so its form must stay.
+  std::string identity;
+  Provider provider = Provider::kOther;
   // Empty: the system's authorities.
   std::string ca_file;
 };

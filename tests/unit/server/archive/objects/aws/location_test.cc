@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <fstream>
+#include <string>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -51,6 +52,30 @@ TEST_F(LocationTest, PrefersTheUrlToVariablesAndThoseToTheProfile) {
   setenv("AWS_ENDPOINT_URL_S3", "http://s3", 1);
   EXPECT_EQ(UrlOf("b"), "http://s3/b");
   EXPECT_EQ(UrlOf("b?endpoint=https%3A%2F%2F[::1]:9000"), "https://[::1]:9000/b");
+}
+
+TEST_F(LocationTest, PutsTheBucketIntoTheHostWhereThatIsNeeded) {
+  for (const std::string host : {"oss-cn-beijing.aliyuncs.com", "s3.oss-cn-beijing.aliyuncs.com",
+                                 "cos.ap-beijing.myqcloud.com"}) {
+    EXPECT_EQ(UrlOf("b?endpoint=https://" + host), "https://b." + host);
+    EXPECT_EQ(UrlOf("b?endpoint=https://a." + host), "https://a." + host + "/b");
+  }
+  EXPECT_EQ(Locate("b?endpoint=https://storage.googleapis.com").value().provider,
+            Provider::kGoogle);
+}
+
+TEST_F(LocationTest, TakesTheStyleOfTheProfileWhereItCanWork) {
+  const std::string path = ::testing::TempDir() + "/config";
+  std::ofstream(path) << "[default]\ns3 =\n  addressing_style = virtual\n";
+  setenv("AWS_CONFIG_FILE", path.c_str(), 1);
+  EXPECT_EQ(UrlOf("b?endpoint=http://localhost:1"), "http://b.localhost:1");
+  EXPECT_EQ(Locate("b?endpoint=http://localhost:1").value().identity, "http://localhost:1/b");
+  EXPECT_EQ(UrlOf("b?endpoint=http://localhost&addressing_style=path"), "http://localhost/b");
+  EXPECT_EQ(UrlOf("a.b?endpoint=https://localhost"), "https://localhost/a.b");
+  EXPECT_EQ(UrlOf("b?endpoint=http://127.0.0.1:1"), "http://127.0.0.1:1/b");
+  EXPECT_EQ(UrlOf("b?endpoint=http://[::1]"), "http://[::1]/b");
+  EXPECT_FALSE(Locate("b?endpoint=http://[::1]&addressing_style=virtual").ok());
+  EXPECT_FALSE(Locate("b?addressing_style=host").ok());
 }
 
 TEST_F(LocationTest, RefusesBadUrlsWithoutQuotingThem) {
