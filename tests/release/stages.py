@@ -55,6 +55,10 @@ STAGES = [
           'for release in tests/go/surface/testdata/*.txt; do\n'
           'tools/dev upgrade --from "$(basename "$release" .txt)"; done',
           ("tests/go/upgrade/", "tests/go/lease/"), uses_go=True),
+    Stage("minio", "the manual's drill on MinIO, also with Object Lock",
+          'tests/release/minio.sh "$WORK/minio"',
+          ("tests/release/minio.sh", "tests/go/drill/", "docs/operations/standby.md"),
+          uses_go=True),
     Stage("packages", "the packages, installed as the manual says", "tools/dev package --test",
           ("tests/packaging/", "tests/go/deployments/", "docs/operations/", "CHANGELOG.md")),
     Stage("kubernetes", "the chart's jobs under load, with Kubernetes's control plane",

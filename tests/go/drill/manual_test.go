@@ -17,9 +17,11 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
+	"datum.dev/tests/s3"
 )
 
-// A manual types the blocks of the section "Drill" into one shell. It changes only their ports.
+// A manual types the blocks of the section "Drill" into one shell. It changes only their ports,
+// and the archive if DATUM_MINIO names that program. DATUM_OBJECT_LOCK=1 locks its bucket.
 type manual struct {
 	*testing.T
 	home  string
@@ -38,8 +40,20 @@ func openManual(t *testing.T) *manual {
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		m.blocks = append(m.blocks, m.ports.Replace(block[1]))
 	}
+	if program := os.Getenv("DATUM_MINIO"); program != "" {
+		m.useBucket(s3.StartMinIO(t, program, os.Getenv("DATUM_OBJECT_LOCK") == "1"))
+	}
 	m.startShell()
 	return m
+}
+
+func (m *manual) useBucket(server *s3.Server) {
+	before, after, found := strings.Cut(m.blocks[0], "URL=file://$PWD/archive")
+	if !found {
+		m.Fatal("the first block of the drill names no archive")
+	}
+	m.blocks[0] = fmt.Sprintf("export %s no_proxy='*'\n%sURL='%s'%s",
+		strings.Join(s3.User.Environment(), " "), before, server.URL("drill"), after)
 }
 
 func (m *manual) startShell() {

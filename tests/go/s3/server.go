@@ -48,11 +48,12 @@ func (e Endpoint) URL(prefix string) string {
 	return fmt.Sprintf("s3://%s/%s?endpoint=%s", Bucket, prefix, e)
 }
 
-// A Server is SeaweedFS, which checks all signatures. It takes seconds to start, so share it.
+// A Server is SeaweedFS or MinIO. It checks all signatures, and takes seconds to start, so share it.
 type Server struct {
 	Endpoint
 	process *launcher.Member
 	home    string
+	admin   Credentials
 	// SeaweedFS puts these into /tmp, whatever its flags say.
 	sockets []string
 }
@@ -83,7 +84,7 @@ func Start() (*Server, error) {
 		sockets = append(sockets, fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, ports[2*i+1]))
 	}
 	s := &Server{Endpoint: Endpoint(fmt.Sprint("http://127.0.0.1:", ports[0])), home: home,
-		sockets: sockets,
+		sockets: sockets, admin: admin,
 		process: launcher.Program("weed", "weed", home, flags, []string{"HOME=" + home})}
 	if err := s.launch(); err != nil {
 		defer s.Close()
@@ -118,13 +119,18 @@ func (s *Server) launch() error {
 
 // Do sends an administrator's request for the path in Bucket, and returns the response's body.
 func (s *Server) Do(ctx context.Context, method, path, body string) (string, error) {
+	return s.do(ctx, method, path, body, http.Header{})
+}
+
+func (s *Server) do(ctx context.Context, method, path, body string, header http.Header) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, method, string(s.Endpoint)+"/"+Bucket+path,
 		strings.NewReader(body))
 	if err != nil {
 		return "", err
 	}
+	request.Header = header
 	request.Header.Set(payloadHeader, hashOf(body))
-	sign(request, admin)
+	sign(request, s.admin)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return "", err
