@@ -83,13 +83,17 @@ class Lookup {
     int64_t after_ms = has_match ? candidates_[0].after_ms : INT64_MAX;
     const Stretch* before = nullptr;
     const Stretch* after = nullptr;
+    const int64_t matched = has_match ? candidates_[0].stretch.begin.position() : 0;
     for (const Stretch& stretch : stretches_) {
-      if (const int64_t end_ms = stretch.end.time_ms(); before_ms < end_ms && end_ms < time_ms_) {
+      const bool is_earlier = !has_match || stretch.end.position() <= matched;
+      const bool is_later = !has_match || !is_earlier;
+      if (const int64_t end_ms = stretch.end.time_ms();
+          is_earlier && before_ms < end_ms && end_ms < time_ms_) {
         before = &stretch;
         before_ms = end_ms;
       }
       if (const int64_t begin_ms = stretch.begin.time_ms();
-          time_ms_ < begin_ms && begin_ms < after_ms) {
+          is_later && time_ms_ < begin_ms && begin_ms < after_ms) {
         after = &stretch;
         after_ms = begin_ms;
       }

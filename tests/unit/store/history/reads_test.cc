@@ -205,7 +205,9 @@ TEST_P(WrongClockTest, ATimeGivesItsMomentOrIsRefused) {
     const absl::StatusOr<int64_t> found = RevisionAt(kStartMs + second * 1000 + 500);
     // Nothing shows that the last clock is ahead, if nobody has seen it step.
     if (!was_right[second] && error_ms_ > 0 && !measures_all_) continue;
-    if (absl::IsOutOfRange(found.status()) && !(measures_all_ && was_right[second])) continue;
+    // A clock that is still behind will show the time again.
+    const bool is_clear = measures_all_ && was_right[second] && error_ms_ >= 0;
+    if (absl::IsOutOfRange(found.status()) && !is_clear) continue;
     ASSERT_EQ(found.value_or(0), second + 2) << found.status();
   }
 }
