@@ -307,7 +307,7 @@ void Standby::GiveUpIfSilent(base::Worker* done) {
 
 absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   // A restart opens the store again.
-  const absl::Cleanup reopen = [this] {
+  absl::Cleanup reopen = [this] {
     if (has_given_up_) parts_.restart();
   };
   base::Worker watchdog;
@@ -340,6 +340,7 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
                      taken.message()));
   }
   RETURN_IF_ERROR(Commit(response.new_revision(), taken.ok()));
+  std::move(reopen).Cancel();
   return response;
 }
 
