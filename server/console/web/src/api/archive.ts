@@ -24,6 +24,7 @@ export interface ArchiveStatus {
   recoverable_from_revision?: string;
   recoverable_from_ms?: string;
   gaps?: string;
+  damage?: string;
 }
 
 export type Mode = "inCharge" | "standby" | "fenced";

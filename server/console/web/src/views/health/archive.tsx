@@ -71,7 +71,7 @@ function Facts(status: ArchiveStatus): ReactNode {
       <Fact name={t("Gaps")}>
         <Badge tone={status.gaps ? "warn" : "plain"}>{count(status.gaps)}</Badge>
       </Fact>
-      <Fact name={t("Last error")}>{visible(status.error ?? "–")}</Fact>
+      <Fact name={t("Last error")}>{visible(status.error ?? status.damage ?? "–")}</Fact>
     </dl>
   );
 }
