@@ -16,7 +16,8 @@
 namespace server::archive {
 
 struct StoreOptions {
-  // file:///PATH, or s3://BUCKET/PREFIX with the optional parameters `endpoint` and `region`.
+  // file:///PATH, or s3://BUCKET/PREFIX with the optional parameters `endpoint`, `region` and
+  // `addressing_style`.
   std::string url;
   // Credentials may come from the metadata service of the instance.
   bool instance_credentials = false;

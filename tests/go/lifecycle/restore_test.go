@@ -5,6 +5,7 @@ package lifecycle
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"datum.dev/tests/must"
@@ -130,8 +131,8 @@ func TestAnEncryptedBackupIsRestoredFromABucket(t *testing.T) {
 	s.run("age-keygen", "-y", "-o", "public", "key")
 	s.ctl("snapshot", "save", "saved.db.age", "--recipients-file=public")
 	content := must.Return[[]byte](t)(os.ReadFile(filepath.Join(s.home, "saved.db.age")))
-	const name = "copies/My_20260301T120000Z.db.age"
-	must.Return[string](t)(server.Do(t.Context(), "PUT", "/"+name, string(content)))
+	const name = "copies/My_2026-03-01T12:00:00Z"
+	must.Return[string](t)(server.Do(t.Context(), "PUT", "/"+strings.ReplaceAll(name, ":", "%3A"), string(content)))
 	s.lose(0)
 	s.restore("a", server.URL(name), "--restore-identity-file=key")
 	s.has("saved")

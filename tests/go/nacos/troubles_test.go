@@ -7,14 +7,10 @@ package nacos
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,12 +18,10 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/calendar"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
-
-//go:embed shim/jumping_clock.c
-var jumpingClockSource string
 
 func killAll(t *testing.T, cluster *launcher.Cluster) {
 	var killers sync.WaitGroup
@@ -157,16 +151,9 @@ func TestAMemberThatIsCutOffSendsItsClientsAwayAndCatchesUp(t *testing.T) {
 
 func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	t.Parallel()
-	home := t.TempDir()
-	library, ahead := filepath.Join(home, "clock.so"), filepath.Join(home, "ahead")
-	compile := exec.Command("cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-")
-	compile.Stdin = strings.NewReader(jumpingClockSource)
-	if output, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("cc: %v\n%s", err, output)
-	}
-	must.Succeed(t, os.WriteFile(ahead, nil, 0o600))
+	clock := calendar.New(t, time.Hour)
 	cluster := StartWith(t, launcher.Options{Members: 3, Flags: []string{noElections}, Places: []launcher.Place{
-		{Environment: []string{"LD_PRELOAD=" + library, "CLOCK_AHEAD_FILE=" + ahead}}}})
+		{Environment: clock.Environment}}})
 	callers, config := callersOf(t, cluster), Named("app")
 	listeners := listenOnEach(t, cluster, config)
 	change := func(member int, content string) {
@@ -180,7 +167,7 @@ func TestChangesArriveWhenClocksDifferAndJumpBack(t *testing.T) {
 	}
 	change(1, "from the present")
 	change(0, "from the future again")
-	must.Succeed(t, os.Remove(ahead))
+	clock.Set(0)
 	change(0, "after the jump")
 }
 

@@ -174,6 +174,10 @@ TEST_P(ArchiveModelTest, ARestoreEqualsTheClusterAtThatMoment) {
     Archive();
     if (round % 150 == 0) {
       ASSERT_NO_FATAL_FAILURE(CheckRestores());
+      // Each change of the writer loses some elapsed time, so one writer stays for a while.
+      world_.now += kTestWindow / 2;
+      Write(store::ParseCommand("by_server: true put { key: 'a' }"));
+      ASSERT_EQ(cluster_[0].Tick(), absl::OkStatus());
     }
   }
   EXPECT_GT(restores_, 5);
