@@ -71,13 +71,9 @@ absl::Status ObjectFiles::MakeRoot() const {
   return MakeOwnedFolder(PathOf(kDrafts), FolderOfWriter());
 }
 
-// The root may belong to an administrator, and a reader may have made the folder of drafts.
-std::string ObjectFiles::FolderOfWriter() const {
-  for (const std::string& name : NamesAfter("", "").value_or(std::vector<std::string>())) {
-    if (name.ends_with('/')) return PathOf(name);
-  }
-  return "";
-}
+// The root may belong to an administrator, and other folders to anybody. Only a writer makes this
+// one.
+std::string ObjectFiles::FolderOfWriter() const { return PathOf("log"); }
 
 absl::StatusOr<uint64_t> ObjectFiles::Place() const {
   struct stat root = {};

@@ -46,6 +46,9 @@ func TestTheBucketMayBeInTheHostName(t *testing.T) {
 	write(t, config, "[default]\ns3 =\n  addressing_style = virtual\n")
 	open(t, named.URL(t.Name()), append(s3.User.Environment(), "AWS_CONFIG_FILE="+config)).doesAllJobs()
 	open(t, named.URL(t.Name())+"&addressing_style=virtual", s3.User.Environment()).lists("", "", 10, "a/small:3")
+	// The server itself knows only paths.
+	direct := s3.Endpoint(strings.Replace(string(server.Endpoint), "127.0.0.1", "localhost", 1))
+	open(t, direct.URL(t.Name()), append(s3.User.Environment(), "AWS_CONFIG_FILE="+config)).lists("", "", 10, "a/small:3")
 }
 
 func TestOSSWithVersioningIsRefused(t *testing.T) {

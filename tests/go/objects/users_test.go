@@ -34,6 +34,7 @@ func TestAReaderLeavesNothingThatStopsTheWriter(t *testing.T) {
 				return start(t, "file://"+root+"/", nil, command)
 			}
 			must.Succeed(t, exec.Command("install", "-d", "-m777", root).Run())
+			must.Succeed(t, exec.Command("install", "-d", "-o61003", root+"/a-stranger").Run())
 			writer := openAs(writerID, 0o77)
 			writer.ok("create", "log/1", os.DevNull)
 			if reader.findsACopy {

@@ -69,9 +69,9 @@ std::string Bucket::Describe(const std::string& name) const {
   return absl::StrCat("s3://", location_.bucket, "/", location_.prefix, name);
 }
 
-http_client::Request Bucket::RequestOf(const BucketCall& call) const {
+http_client::Request Bucket::RequestOf(const std::string& url, const BucketCall& call) const {
   http_client::Request request = call.request;
-  request.url = location_.bucket_url;
+  request.url = url;
   if (!call.name.empty())
     absl::StrAppend(&request.url, "/", location_.prefix, EncodePath(call.name));
   if (!call.query.empty()) absl::StrAppend(&request.url, "?", http_client::EncodeQuery(call.query));
@@ -111,11 +111,26 @@ absl::StatusOr<http_client::Response> Bucket::SendOnce(http_client::Request requ
 }
 
 absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
-  http_client::Request request = RequestOf(call);
   bool has_taken = false;
+  if (const std::string* const url = url_) return SendTo(*url, call, &has_taken);
+  absl::StatusOr<http_client::Response> response;
+  // The path goes first, because release 0.3 has used it.
+  for (const std::string* const url : {&location_.identity, &location_.bucket_url}) {
+    response = SendTo(*url, call, &has_taken);
+    const absl::Status& status = response.status();
+    // Any server answers some call without a name.
+    if (!call.name.empty() && (status.ok() || absl::IsNotFound(status))) url_ = url;
+    if (has_taken || !(MayBlameCredentials(status) || absl::IsFailedPrecondition(status))) break;
+  }
+  return response;
+}
+
+absl::StatusOr<http_client::Response> Bucket::SendTo(const std::string& url, const BucketCall& call,
+                                                     bool* has_taken) {
+  http_client::Request request = RequestOf(url, call);
   if (request.take != nullptr) {
     request.take = [&](int status, std::string_view bytes) {
-      has_taken = true;
+      *has_taken = true;
       return call.request.take(status, bytes);
     };
   }
@@ -133,7 +148,7 @@ absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
     const bool may_work =
         absl::IsUnavailable(response.status()) ||
         (MayBlameCredentials(response.status()) && !std::exchange(was_denied, true));
-    if (!may_work || has_taken || attempt == call.effort.attempts || clock_.Now() > end) {
+    if (!may_work || *has_taken || attempt == call.effort.attempts || clock_.Now() > end) {
       return Named(absl::StrCat(request.method, " ", Describe(call.name)), response.status());
     }
     RETURN_IF_ERROR(http_.Pause(Jittered(pause)));

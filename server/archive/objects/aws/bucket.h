@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 
@@ -68,11 +69,15 @@ class Bucket {
   std::string Describe(const std::string& name) const;
 
  private:
-  http_client::Request RequestOf(const BucketCall& call) const;
+  http_client::Request RequestOf(const std::string& url, const BucketCall& call) const;
+  absl::StatusOr<http_client::Response> SendTo(const std::string& url, const BucketCall& call,
+                                               bool* has_taken);
   absl::StatusOr<http_client::Response> SendOnce(http_client::Request request,
                                                  bool signs_for_google);
 
   const Location location_;
+  // Null until one of the two URLs of the bucket has worked.
+  std::atomic<const std::string*> url_ = location_.may_need_path ? nullptr : &location_.bucket_url;
   const base::SystemClock clock_;
   http_client::Client http_;
   CredentialCache credentials_;

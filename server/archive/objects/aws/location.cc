@@ -117,6 +117,7 @@ absl::Status Address(const std::string& endpoint, const std::string& url_style,
     location->bucket_url = absl::StrCat(server, "/", bucket);
   } else if (url_style == "virtual" || (wants_host && fits_host)) {
     location->bucket_url = absl::StrCat(scheme, "://", bucket, ".", rest);
+    location->may_need_path = url_style.empty() && style == "virtual" && !endpoint.empty();
   } else {
     location->bucket_url = location->identity;
   }

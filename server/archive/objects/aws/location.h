@@ -24,6 +24,9 @@ struct Location {
   std::string bucket_url;
   // The same for all addressing styles. Archives record its hash, so its form must stay.
   std::string identity;
+  // Only the profile has put the bucket into the host name, so `identity` may be the URL that
+  // works.
+  bool may_need_path = false;
   Provider provider = Provider::kOther;
   // Empty: the system's authorities.
   std::string ca_file;
