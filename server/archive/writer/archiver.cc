@@ -197,7 +197,9 @@ StatusResponse Archiver::Status() const {
   status.set_window_ms(head_.window_ms());
   status.set_verified_at_ms(head_.verification().succeeded_at_ms());
   status.set_verify_interval_ms(parts_.verifier.interval / std::chrono::milliseconds(1));
-  status.set_damage(base::AsUtf8(head_.verification().fault()));
+  // Otherwise nothing would ever clear it.
+  if (status.verify_interval_ms() != 0)
+    status.set_damage(base::AsUtf8(head_.verification().fault()));
   if (first_backup_.run_id() == head_.run_id()) {
     status.set_recoverable_from_revision(first_backup_.point().revision());
     status.set_recoverable_from_ms(first_backup_.point().time_ms());

@@ -35,14 +35,16 @@ uint64_t FirstLinkOf(const std::string& name) {
 uint64_t Expiry::NewestOlderThan(base::Duration age, const Link& head, const Catalog& catalog,
                                  uint64_t pinned) const {
   uint64_t newest = 0;
+  uint64_t before = 0;
   for (const Manifest& backup : catalog.backups()) {
     if (backup.first_link() > pinned || backup.last_link() >= head.number()) break;
     const absl::StatusOr<HashedLink> after = ReadLink(store_, backup.last_link() + 1);
     if (!after.ok()) continue;
     if (std::chrono::milliseconds(head.elapsed_ms() - after->link.elapsed_ms()) < age) break;
-    newest = backup.first_link();
+    before = std::exchange(newest, backup.first_link());
   }
-  return newest;
+  // The newest one may be the damaged object.
+  return head.verification().fault().empty() ? newest : before;
 }
 
 absl::StatusOr<uint64_t> Expiry::FirstPinned() {

@@ -9,6 +9,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/archive/layout/chain.h"
 #include "server/archive/recovery/survey.h"
 
 namespace server::archive {
@@ -54,6 +55,9 @@ absl::Status Verifier::Step() {
   absl::StatusOr<Survey> survey = VerifyArchive(store_, {}, base::IgnoreProgress, pay);
   rested_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
   RETURN_IF_ERROR(survey.status());
+  // Refused credentials are no damage.
+  if (std::ranges::any_of(survey->faults, absl::IsPermissionDenied))
+    RETURN_IF_ERROR(ReadLink(store_, head.number()).status());
   // A full backup is due already, and another alert says so.
   if (std::ranges::any_of(survey->faults, absl::IsFailedPrecondition) && survey->faults.size() == 1)
     return absl::OkStatus();
