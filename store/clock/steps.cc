@@ -30,6 +30,17 @@ std::vector<Stretch> StretchesOf(const ClockSteps& steps) {
   return stretches;
 }
 
+void Append(Stamp from, Stamp to, bool is_measured, ClockSteps* steps) {
+  if (!steps->empty())
+    from.set_position(std::max(from.position(), steps->rbegin()->to().position()));
+  to.set_position(std::max(from.position(), to.position()));
+  datum::clock::Step* const step = steps->Add();
+  *step->mutable_from() = std::move(from);
+  *step->mutable_to() = std::move(to);
+  step->set_is_measured(is_measured);
+  if (steps->size() > kStepsMax) steps->DeleteSubrange(0, 1);
+}
+
 class Lookup {
  public:
   Lookup(const ClockSteps& steps, int64_t time_ms, FindMatch find)
@@ -144,20 +155,25 @@ Stamp StampOf(int64_t position, int64_t time_ms, uint64_t link) {
   return stamp;
 }
 
-void AddStep(Stamp from, const Stamp& to, bool is_measured, ClockSteps* steps) {
+void AddStepBack(Stamp from, const Stamp& to, ClockSteps* steps) {
+  Append(std::move(from), to, /*is_measured=*/false, steps);
+}
+
+void AddMeasuredStep(int64_t written_ms, Stamp from, const Stamp& to, ClockSteps* steps) {
   // A list that was full stays full, because that shows that steps are forgotten.
-  while (is_measured && !steps->empty() && steps->size() < kStepsMax &&
-         !steps->rbegin()->is_measured() && steps->rbegin()->from().position() >= from.position()) {
-    from.set_link(steps->rbegin()->from().link());
+  while (!steps->empty() && steps->size() < kStepsMax && !steps->rbegin()->is_measured() &&
+         steps->rbegin()->from().position() >= from.position()) {
+    const Stamp& replaced = steps->rbegin()->from();
+    if (replaced.position() == from.position()) written_ms = replaced.time_ms();
+    from.set_link(replaced.link());
     steps->RemoveLast();
   }
-  if (!steps->empty())
-    from.set_position(std::max(from.position(), steps->rbegin()->to().position()));
-  datum::clock::Step* const step = steps->Add();
-  *step->mutable_from() = std::move(from);
-  *step->mutable_to() = to;
-  step->set_is_measured(is_measured);
-  if (steps->size() > kStepsMax) steps->DeleteSubrange(0, 1);
+  if (!steps->empty() && steps->rbegin()->to().position() >= from.position())
+    written_ms = steps->rbegin()->to().time_ms();
+  // The clock was set back while nobody led. A stretch must not end before its newest write.
+  if (GoesBack(written_ms, from.time_ms()))
+    AddStepBack(StampOf(from.position(), written_ms, from.link()), from, steps);
+  Append(std::move(from), to, /*is_measured=*/true, steps);
 }
 
 absl::StatusOr<Match> MomentOfTime(const ClockSteps& steps, int64_t time_ms, int64_t now_ms,

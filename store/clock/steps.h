@@ -25,8 +25,10 @@ inline constexpr int64_t kDisorderMsMax = 10'000;
 inline bool GoesBack(int64_t from_ms, int64_t to_ms) { return to_ms + kDisorderMsMax < from_ms; }
 Stamp StampOf(int64_t position, int64_t time_ms, uint64_t link = 0);
 
-// A measured step replaces the others that lie within it. A full list forgets its oldest step.
-void AddStep(Stamp from, const Stamp& to, bool is_measured, ClockSteps* steps);
+// For times of entries that go back. A full list forgets its oldest step.
+void AddStepBack(Stamp from, const Stamp& to, ClockSteps* steps);
+// Replaces the other steps that lie within it. `written_ms` is the newest time up to `from`, or 0.
+void AddMeasuredStep(int64_t written_ms, Stamp from, const Stamp& to, ClockSteps* steps);
 
 // The states from one position to another, both included. The default is the whole log.
 struct Stretch {

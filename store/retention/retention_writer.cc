@@ -117,18 +117,23 @@ int64_t RetentionWriter::NextTime(int64_t last_ms, int64_t time_ms) const {
 void RetentionWriter::OnRevision(int64_t last_ms, int64_t time_ms) {
   if (!records_clock_ || time_ms >= NewestTime(last_ms)) return;
   RetentionState state = *state_;
-  AddStep(StampOf(numbers_->revision, NewestTime(last_ms)),
-          StampOf(numbers_->revision + 1, time_ms),
-          /*is_measured=*/false, state.mutable_clock()->mutable_steps());
+  AddStepBack(StampOf(numbers_->revision, NewestTime(last_ms)),
+              StampOf(numbers_->revision + 1, time_ms), state.mutable_clock()->mutable_steps());
   Store(std::move(state));
 }
 
-void RetentionWriter::ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
-                                ClockRecord* clock) const {
+absl::Status RetentionWriter::ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
+                                        ClockRecord* clock) const {
   if (tick.has_sample()) AddSample(tick.sample(), time_ms, clock);
-  if (tick.has_step_from())
-    AddStep(tick.step_from(), StampOf(numbers_->revision, time_ms), /*is_measured=*/true,
-            clock->mutable_steps());
+  if (!tick.has_step_from()) return absl::OkStatus();
+  absl::StatusOr<Change> change = Change();
+  const int64_t revision = std::max(tick.step_from().position(), numbers_->compact_revision);
+  const auto take = [&](std::string_view bytes) { change = DecodeChange(bytes); };
+  RETURN_IF_ERROR(pending_->Get(Family::kRevision, RevisionKey({revision, 0}), take).status());
+  RETURN_IF_ERROR(change.status());
+  AddMeasuredStep(change->origin().time_ms, tick.step_from(), StampOf(numbers_->revision, time_ms),
+                  clock->mutable_steps());
+  return absl::OkStatus();
 }
 
 absl::Status RetentionWriter::Apply(const datum::retention::Command& command, int64_t time_ms) {
@@ -139,7 +144,8 @@ absl::Status RetentionWriter::Apply(const datum::retention::Command& command, in
   if (command.has_set()) RETURN_IF_ERROR(SetRule(command.set().rule(), now, &state));
   if (command.has_remove()) RETURN_IF_ERROR(RemoveRule(command.remove().prefix(), &state));
   if (command.has_purge()) RETURN_IF_ERROR(AddPurge(command.purge(), &state));
-  if (command.has_tick()) ApplyTick(command.tick(), time_ms, state.mutable_clock());
+  if (command.has_tick())
+    RETURN_IF_ERROR(ApplyTick(command.tick(), time_ms, state.mutable_clock()));
   if (command.has_step()) RETURN_IF_ERROR(ApplyStep(command.step(), &state));
   Store(std::move(state));
   return absl::OkStatus();

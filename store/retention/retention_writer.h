@@ -64,8 +64,8 @@ class RetentionWriter {
     return counts_history_ && user.size() + message.size() > kOwnNoteBytesMax;
   }
   int64_t NewestTime(int64_t last_ms) const;
-  void ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
-                 datum::clock::Record* clock) const;
+  absl::Status ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
+                         datum::clock::Record* clock) const;
   absl::Status LoadNote(int64_t revision);
   // Requires: if the record shares a note, that is note_.
   void Put(StoredRecord record);

@@ -3,6 +3,8 @@
 #include "server/archive/layout/times.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
@@ -45,26 +47,34 @@ int64_t TimeOf(const raft::Entry& entry) { return TimingOf(entry).time_ms; }
 
 int64_t FindSteps(const Link& previous, std::span<const raft::EntryRef> entries, const Link& link,
                   store::ClockSteps* steps) {
-  store::Stamp last = store::StampOf(PositionOf(previous), previous.end().time_ms(), link.number());
-  const auto go_to = [&](uint64_t index, int64_t time_ms, bool is_measured) {
+  // Each position, with the newest time up to it.
+  std::vector<std::pair<int64_t, int64_t>> times = {
+      {PositionOf(previous), previous.end().time_ms()}};
+  const auto stamp = [&](int64_t position, int64_t time_ms) {
+    return store::StampOf(position, time_ms, link.number());
+  };
+  const auto go_to = [&](uint64_t index, int64_t time_ms, const datum::clock::Tick& tick) {
     const int64_t position = PositionOf(link.timeline(), index);
-    const bool is_step = is_measured || (time_ms != 0 && store::GoesBack(last.time_ms(), time_ms));
-    if (is_step)
-      store::AddStep(last, store::StampOf(position, time_ms, link.number()), is_measured, steps);
-    last.set_position(position);
-    last.set_time_ms(is_step ? time_ms : std::max(time_ms, last.time_ms()));
+    const auto [last, last_ms] = times.back();
+    if (tick.has_step_from()) {
+      const int64_t from = PositionOf(link.timeline(), tick.step_from_index());
+      const auto after = std::ranges::upper_bound(times, std::pair(from, INT64_MAX));
+      store::AddMeasuredStep(after == times.begin() ? 0 : after[-1].second,
+                             stamp(from, tick.step_from().time_ms()), stamp(position, time_ms),
+                             steps);
+    } else if (time_ms != 0 && store::GoesBack(last_ms, time_ms)) {
+      store::AddStepBack(stamp(last, last_ms), stamp(position, time_ms), steps);
+    } else {
+      time_ms = std::max(time_ms, last_ms);
+    }
+    times.emplace_back(position, time_ms);
   };
   for (const raft::EntryRef& entry : entries) {
     const Timing timing = TimingOf(*entry);
-    const datum::clock::Tick& tick = timing.retention.tick();
-    if (tick.has_step_from()) {
-      last.set_position(PositionOf(link.timeline(), tick.step_from_index()));
-      last.set_time_ms(tick.step_from().time_ms());
-    }
-    go_to(entry->index.value(), timing.time_ms, tick.has_step_from());
+    go_to(entry->index.value(), timing.time_ms, timing.retention.tick());
   }
-  go_to(link.end().index(), link.end().time_ms(), /*is_measured=*/false);
-  return last.time_ms();
+  go_to(link.end().index(), link.end().time_ms(), {});
+  return times.back().second;
 }
 
 }  // namespace server::archive

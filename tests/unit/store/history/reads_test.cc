@@ -196,6 +196,9 @@ TEST_P(WrongClockTest, ATimeGivesItsMomentOrIsRefused) {
   for (int64_t second = 0; second < 100; ++second) {
     if (second > 0 && random_.Below(error_ms_ != 0 ? 3 : 25) == 0)
       SetClock(kStartMs + second * 1000);
+    // A wrong clock that no write gets.
+    for (int i = second > 0 && error_ms_ == 0 && random_.Below(40) == 0 ? 2 : 0; i > 0; --i)
+      SetClock(kStartMs + second * 1000);
     Write("a", "v", kStartMs + second * 1000 + error_ms_);
     was_right.push_back(error_ms_ == 0);
   }
