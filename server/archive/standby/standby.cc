@@ -24,7 +24,7 @@ constexpr base::Duration kPollPause = milliseconds(250);
 // Without writes for this time, a standby looks as seldom as the members do.
 constexpr base::Duration kIdleAfter = std::chrono::seconds(10);
 constexpr int kPollsPerHead = 8;
-// A forced promotion waits this long for the next object.
+// A forced promotion waits this long for the next byte.
 constexpr base::Duration kForcedPatience = std::chrono::seconds(8);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
 constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
@@ -65,7 +65,7 @@ absl::Status NotACluster() {
 
 Standby::Standby(Parts parts, std::unique_ptr<ObjectStore> store, StandbyState state)
     : parts_(std::move(parts)),
-      store_(std::move(store)),
+      store_(std::make_unique<WatchedStore>(std::move(store))),
       state_(std::move(state)),
       follower_(parts_.config, parts_.storage, store_.get(), state_),
       chain_(store_.get(), parts_.clock),
@@ -293,10 +293,11 @@ absl::Status Standby::Commit(int64_t revision, bool has_archive) {
 }
 
 void Standby::GiveUpIfSilent(base::Worker* done) {
-  uint64_t taken = UINT64_MAX;
+  uint64_t seen = UINT64_MAX;
   for (base::TimePoint due; !done->StopsWithin(kPollPause);) {
     const std::lock_guard lock(mutex_);
-    if (std::exchange(taken, last_.number()) != last_.number())
+    if (const uint64_t progress = store_->signs() + last_.number();
+        std::exchange(seen, progress) != progress)
       due = parts_.clock->Now() + kForcedPatience +
             2 * milliseconds(std::max<int64_t>(int64_t{last_.upload_ms()} - last_.look_ms(), 0));
     if (parts_.clock->Now() < due) continue;
@@ -338,6 +339,9 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
     response.set_warning(
         absl::StrCat("the old primary is not fenced until this cluster archives to the same URL: ",
                      taken.message()));
+    if (const int64_t known = chain_.head().end().revision(); known > response.revision())
+      absl::StrAppend(response.mutable_warning(), "; it has writes up to revision ", known,
+                      " that this server lacks");
   }
   RETURN_IF_ERROR(Commit(response.new_revision(), taken.ok()));
   std::move(reopen).Cancel();

@@ -21,6 +21,7 @@
 #include "server/archive/layout/timeline.h"
 #include "server/archive/role.h"
 #include "server/archive/standby/follower.h"
+#include "server/archive/standby/watched_store.h"
 
 namespace server::archive {
 
@@ -50,7 +51,7 @@ class Standby final : public Role {
   // Returns the pause before the next step, or nothing before a restart.
   std::optional<base::Duration> Step();
 
-  // Closes the store if no object arrives for a while, until `done` is stopped.
+  // Closes the store if nothing arrives for a while, until `done` is stopped.
   void GiveUpIfSilent(base::Worker* done);
   // These require work_mutex_.
   base::Duration PollPause() const;
@@ -68,7 +69,7 @@ class Standby final : public Role {
   bool OwnsArchive() const { return IsSameCluster(chain_.head().owner(), self_); }
 
   const Parts parts_;
-  const std::unique_ptr<ObjectStore> store_;
+  const std::unique_ptr<WatchedStore> store_;
   Owner self_;
 
   // Held while a step waits for the archive.

@@ -104,6 +104,25 @@ func TestAWrongClockChangesNoMomentAndDeletesNothing(t *testing.T) {
 	}
 }
 
+func TestStartsWithALateClockHideNoEarlierTime(t *testing.T) {
+	l := startLone(t)
+	good := l.put("good")
+	before := time.Now().Format(time.RFC3339Nano)
+	time.Sleep(time.Second)
+	l.put("bad")
+	for range 2 {
+		must.Succeed(t, l.member.Stop())
+		l.clock.Set(-time.Hour)
+		must.Succeed(t, l.member.Restart())
+		// The leader reads the late clock, but no write gets its time.
+		time.Sleep(3 * time.Second)
+		l.setClock(0)
+	}
+	l.put("later")
+	l.expect("good", "get", "/key", "--at="+before)
+	l.expect(fmt.Sprint(": revision ", good, " "), l.Command("restore", "--output="+l.Path("moment.db"), "--to="+before)...)
+}
+
 func TestAVersionWithATimeInTheFutureStillExpires(t *testing.T) {
 	l := startLone(t)
 	l.try("retention", "set", "/", "--age=2s")
@@ -188,6 +207,23 @@ func testForcedPromotion(t *testing.T, b *bucketed) {
 	must.Recover(t, "a write", func(ctx context.Context) error {
 		return standby.Call(ctx, "/v3/kv/put", object{"key": []byte("key")}, nil)
 	})
+}
+
+func testSlowPromotion(t *testing.T, b *bucketed) {
+	const valueBytes, seconds = 900_000, 14
+	b.start(1)
+	standby := b.startStandby()
+	b.proxy.Set(s3.Trickle(valueBytes / seconds))
+	b.put("/large", valueBytes)
+	want := revisionOf(t, b.server)
+	waitFor(t, b.server, want)
+	must.Succeed(t, b.cluster.Member(0).Kill9())
+	promoted := call[struct {
+		Revision int64 `json:",string"`
+	}](t, standby, "/datum/v1/archive/promote", object{"force": true})
+	if promoted.Revision != want {
+		t.Errorf("promoted at revision %d of %d", promoted.Revision, want)
+	}
 }
 
 // A busy machine can only make the requests fewer.

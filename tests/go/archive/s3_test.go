@@ -43,6 +43,7 @@ func TestAnArchiveInS3(t *testing.T) {
 		"goes_on_with_new_credentials":        testExpiredCredentials,
 		"hangs_and_does_not_stop_members":     testHangingStore,
 		"hangs_and_does_not_stop_a_promotion": testForcedPromotion,
+		"is_slow_and_a_promotion_waits":       testSlowPromotion,
 		"gets_few_requests_while_idle":        testIdleRequests,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
+	"time"
 )
 
 // A Fault handles a request in a proxy. It may pass the request on to the server.
@@ -54,6 +55,21 @@ func CutResponse(w http.ResponseWriter, r *http.Request, server http.HandlerFunc
 		w.(http.Flusher).Flush()
 	}
 	panic(http.ErrAbortHandler)
+}
+
+// Trickle sends each response at that rate.
+func Trickle(bytesPerSecond int) Fault {
+	return func(w http.ResponseWriter, r *http.Request, server http.HandlerFunc) {
+		response := httptest.NewRecorder()
+		server(response, r)
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		for ; response.Body.Len() > bytesPerSecond && r.Context().Err() == nil; time.Sleep(time.Second) {
+			_, _ = w.Write(response.Body.Next(bytesPerSecond))
+			w.(http.Flusher).Flush()
+		}
+		_, _ = response.Body.WriteTo(w)
+	}
 }
 
 // Ignore acts like a server that does not know the header. It checks no signature.
