@@ -16,6 +16,7 @@
 #include "glog/logging.h"
 #include "server/archive/layout/entries.h"
 #include "server/archive/layout/sealed.h"
+#include "server/archive/layout/times.h"
 #include "server/archive/objects/aws/answer.h"
 #include "server/backups/age/stream.h"
 
