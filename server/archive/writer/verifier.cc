@@ -58,9 +58,9 @@ absl::Status Verifier::Step() {
   // Refused credentials are no damage.
   if (std::ranges::any_of(survey->faults, absl::IsPermissionDenied))
     RETURN_IF_ERROR(ReadLink(store_, head.number()).status());
-  // A full backup is due already, and another alert says so.
-  if (std::ranges::any_of(survey->faults, absl::IsFailedPrecondition) && survey->faults.size() == 1)
-    return absl::OkStatus();
+  const bool lacks_backup = std::ranges::any_of(survey->faults, absl::IsFailedPrecondition);
+  // Without damage, a full backup is due already, and another alert says so.
+  if (lacks_backup && survey->faults.size() == 1) return absl::OkStatus();
   datum::archive::Verification result = head.verification();
   if (survey->faults.empty()) {
     result.clear_fault();
@@ -71,7 +71,7 @@ absl::Status Verifier::Step() {
   }
   for (const absl::Status& fault : survey->faults)
     LOG(ERROR) << "archive damaged error=" << base::Quoted(fault.message());
-  options_.report(std::move(result), survey->needs_backup);
+  options_.report(std::move(result), survey->needs_backup || lacks_backup);
   return absl::OkStatus();
 }
 
