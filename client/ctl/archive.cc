@@ -136,10 +136,10 @@ int VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& op
 }
 
 absl::StatusOr<archive::Target> TargetOf(const ArchiveArguments& wanted) {
-  const auto moment = server::ParseMoment(wanted.to, absl::LocalTimeZone());
+  const auto moment = server::ParseLocalMoment(wanted.to);
   if (!moment.ok())
     return absl::InvalidArgumentError(absl::StrCat("--to: ", moment.status().message()));
-  archive::Target target = {.timeline = wanted.timeline};
+  archive::Target target = {.timeline = wanted.timeline, .ago_ms = moment->ago_ms()};
   if (moment->has_revision()) target.revision = moment->revision();
   if (moment->has_time_ms()) target.time_ms = moment->time_ms();
   if (moment->ago_ms() > 0) target.time_ms = base::CalendarMs() - moment->ago_ms();

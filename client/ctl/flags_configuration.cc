@@ -27,7 +27,7 @@ Value OrThrow(const std::string& flag, absl::StatusOr<Value> parsed) {
 CLI::Option* AddWhen(CLI::App* app, const std::string& names, std::optional<Moment>* when,
                      const std::string& help) {
   const auto parse = [names, when](const std::string& text) {
-    *when = OrThrow(names, server::ParseMoment(text, absl::LocalTimeZone()));
+    *when = OrThrow(names, server::ParseLocalMoment(text));
   };
   return app->add_option_function<std::string>(names, parse, help)->type_name("WHEN");
 }
@@ -311,7 +311,7 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
   const auto parse = [revision, at](const std::string& text) {
     if (CLI::detail::lexical_cast(text, *revision)) return;
     *revision = 0;
-    *at = OrThrow("--rev", server::ParseMoment(text, absl::LocalTimeZone()));
+    *at = OrThrow("--rev", server::ParseLocalMoment(text));
   };
   CLI::Option* const rev = app->add_option_function<std::string>(
                                   "--rev", parse, verb + " at this revision; 0: the latest")

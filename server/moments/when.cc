@@ -3,6 +3,8 @@
 #include "server/moments/when.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <ctime>
 #include <map>
 #include <optional>
 
@@ -80,6 +82,18 @@ absl::StatusOr<absl::Time> ParseDateAndTime(const std::string& given, const std:
   return local.pre + written.subsecond;
 }
 
+// Abseil takes UTC for a misspelt name, for a missing file, and for a rule like KST-9.
+bool MeansUtc(absl::string_view tz, int64_t time_ms) {
+  const auto seconds = static_cast<std::time_t>(time_ms / 1000);
+  std::tm local = {};
+  tzset();
+  if (localtime_r(&seconds, &local) == nullptr || local.tm_gmtoff != 0) return false;
+  const bool is_rule = absl::StrContains(tz.substr(0, tz.find('/')), '0');
+  const std::string name = absl::AsciiStrToLower(absl::StripPrefix(tz, ":"));
+  return is_rule || name.empty() || name.ends_with("utc") || name.ends_with("gmt") ||
+         name.ends_with("localtime");
+}
+
 }  // namespace
 
 absl::StatusOr<absl::Duration> ParseAge(const std::string& text) {
@@ -143,6 +157,16 @@ absl::StatusOr<Moment> ParseMoment(const std::string& given, absl::TimeZone zone
   ASSIGN_OR_RETURN(const absl::Time time, ParseDateAndTime(given, joined, zone));
   moment.set_time_ms(std::max<int64_t>(absl::ToUnixMillis(time), 1));
   return moment;
+}
+
+absl::StatusOr<Moment> ParseLocalMoment(const std::string& text) {
+  const absl::TimeZone zone = absl::LocalTimeZone();
+  ASSIGN_OR_RETURN(Moment moment, ParseMoment(text, zone));
+  const char* const tz = std::getenv("TZ");
+  if (tz == nullptr || zone != absl::UTCTimeZone() || MeansUtc(tz, moment.time_ms())) return moment;
+  ASSIGN_OR_RETURN(const Moment elsewhere, ParseMoment(text, absl::FixedTimeZone(3600)));
+  if (elsewhere.time_ms() == moment.time_ms()) return moment;
+  return Bad(text, "needs a zone, but TZ=", tz, " cannot be loaded. Add an offset like +01:00");
 }
 
 }  // namespace server

@@ -242,6 +242,8 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
   ASSIGN_OR_RETURN(const store::ClockSteps steps,
                    StepsAround(options, catalog.backups(), chain.head()));
   const int64_t time_ms = options.target.time_ms.value_or(INT64_MAX);
+  if (const int64_t ago_ms = options.target.ago_ms; ago_ms != 0)
+    RETURN_IF_ERROR(store::CheckAgo(steps, time_ms + ago_ms, ago_ms));
   Recovered recovered;
   const auto replay = [&](const store::Stretch& stretch) -> absl::StatusOr<store::Match> {
     TimeCut cut(time_ms, stretch);

@@ -32,6 +32,8 @@ struct Target {
   std::optional<int64_t> time_ms;
   // 0: the newest one that has begun by that moment, and is not abandoned.
   uint32_t timeline = 0;
+  // Not 0 if `time_ms` stands for this long ago.
+  int64_t ago_ms = 0;
 };
 
 struct RecoveryOptions {

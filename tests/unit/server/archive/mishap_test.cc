@@ -59,6 +59,17 @@ TEST_F(MishapTest, MeasuredStepsLeaveTheOtherTimesExact) {
   EXPECT_EQ(RevisionAt(world_.CalendarMs()).value(), 8);
 }
 
+TEST_F(MishapTest, ADurationAcrossAStepIsRefused) {
+  Put(2);
+  const int64_t good_ms = world_.CalendarMs();
+  Put(1);
+  cluster_.SetClock(15'000, /*is_measured=*/true);
+  Put(1);
+  const int64_t ago_ms = world_.CalendarMs() - 15'000 - good_ms;
+  const Target target = {.time_ms = world_.CalendarMs() - ago_ms, .ago_ms = ago_ms};
+  EXPECT_THAT(world_.Restore(target).status(), Says("was set by 15 s"));
+}
+
 TEST_F(MishapTest, ATimeWithTwoMomentsNamesBothAlsoInAReleasedArchive) {
   const int64_t good_ms = WriteAcross(-30 * kDayMs, /*is_measured=*/false);
   EXPECT_THAT(RevisionAt(good_ms).status(), Says("revision 3, or revision 6."));

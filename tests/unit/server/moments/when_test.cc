@@ -49,5 +49,18 @@ TEST(WhenTest, SaysWhyItRefuses) {
   }
 }
 
+TEST(LocalMomentTest, AZoneThatCannotBeLoadedIsNotUtc) {
+  for (const char* tz : {"KST-9", "Asia/Seol"}) {
+    setenv("TZ", tz, 1);
+    EXPECT_FALSE(ParseLocalMoment("2026-01-01 12:00").ok()) << tz;
+    EXPECT_TRUE(ParseLocalMoment("2026-01-01 12:00Z").ok()) << tz;
+    EXPECT_TRUE(ParseLocalMoment("5m ago").ok()) << tz;
+  }
+  for (const char* tz : {"", "GMT0BST,M3.5.0/1,M10.5.0", "UTC0", "UTC"}) {
+    setenv("TZ", tz, 1);
+    EXPECT_EQ(ParseLocalMoment("2026-01-01 12:00").value().time_ms(), 1'767'268'800'000) << tz;
+  }
+}
+
 }  // namespace
 }  // namespace server
