@@ -42,6 +42,7 @@ std::vector<int64_t> AwaitedAgesMs(const store::View& view) {
 }  // namespace
 
 void TimeKeeper::Step() {
+  const raft::NodeStatus status = gate_->replica().status();
   std::shared_ptr<const store::View> view;
   const auto take = [&](const std::shared_ptr<const store::View>& current) {
     view = current;
@@ -49,20 +50,22 @@ void TimeKeeper::Step() {
   };
   if (!state_->WithView(take).ok()) return;
   const Reading now = {gate_->Now(), gate_->CalendarMs(), view->numbers.revision,
-                       view->numbers.applied.index.value()};
+                       view->numbers.applied.index.value(), status.leader == status.self};
   const store::ClockRecord& clock = view->clock();
   if (std::exchange(elapsed_ms_, clock.elapsed_ms()) != clock.elapsed_ms() ||
       clock.samples().empty())
     seen_at_ = now.at;
-  const raft::NodeStatus status = gate_->replica().status();
-  if (status.leader != status.self || view->numbers.applied.term != status.term ||
-      view->format < store::kFormatOfClock || !gate_->CheckInCharge().ok()) {
+  if (view->format < store::kFormatOfClock || !gate_->CheckInCharge().ok()) {
     last_ = before_step_ = std::nullopt;
     return;
   }
+  // An old state must not get the present time.
+  if (status.leader == raft::kNobody || view->numbers.applied.term != status.term ||
+      (!now.leads && view->numbers.applied.index < status.commit_index))
+    return;
   datum::clock::Tick tick;
-  AddStepIfSettled(now, &tick);
-  AddSampleIfDue(*view, now.at, &tick);
+  AddStepIfSettled(clock, now, &tick);
+  if (now.leads) AddSampleIfDue(*view, now.at, &tick);
   if (!tick.has_sample() && !tick.has_step_from()) return;
   etcdserverpb::InternalRaftRequest command;
   command.set_in_term(status.term.value());
@@ -73,20 +76,30 @@ void TimeKeeper::Step() {
                            [](const raft::PublishOutcome&) {});
 }
 
-void TimeKeeper::AddStepIfSettled(const Reading& now, datum::clock::Tick* tick) {
+void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading& now,
+                                  datum::clock::Tick* tick) {
   const Reading last = std::exchange(last_, now).value_or(now);
   const int64_t step_ms = now.time_ms - last.time_ms - (now.at - last.at) / milliseconds(1);
-  if (std::abs(step_ms) > store::kDisorderMsMax) {
+  // A follower that was suspended sees a step forward that the cluster has not made.
+  if ((last.leads && now.leads ? std::abs(step_ms) : -step_ms) > store::kDisorderMsMax) {
     LOG(WARNING) << "clock of the cluster set by_seconds=" << step_ms / 1000
                  << " revision=" << last.revision;
     if (!before_step_) before_step_ = last;
     stepped_at_ = now.at;
   }
-  if (!before_step_ || (now.index != before_step_->index && now.at < stepped_at_ + kSettleTime))
-    return;
-  *tick->mutable_step_from() = store::StampOf(before_step_->revision, before_step_->time_ms);
-  tick->set_step_from_index(before_step_->index);
-  before_step_.reset();
+  if (!before_step_) return;
+  // A leader that has started with the wrong clock has seen no step. Any other leader goes first.
+  const bool goes_first = before_step_->leads && now.leads;
+  const int waits = !goes_first ? 2 : now.index != before_step_->index ? 1 : 0;
+  if (now.at < stepped_at_ + waits * kSettleTime) return;
+  const Reading before = *std::exchange(before_step_, std::nullopt);
+  const auto is_same = [&](const datum::clock::Step& step) {
+    return step.is_measured() && step.to().position() >= before.revision &&
+           std::abs(step.from().time_ms() - before.time_ms) <= store::kDisorderMsMax;
+  };
+  if (!goes_first && std::ranges::any_of(clock.steps(), is_same)) return;
+  *tick->mutable_step_from() = store::StampOf(before.revision, before.time_ms);
+  tick->set_step_from_index(before.index);
 }
 
 void TimeKeeper::AddSampleIfDue(const store::View& view, base::TimePoint now,

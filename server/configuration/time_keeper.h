@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// time_keeper.h: lets the leader tell the log when the calendar was set, and how much time has
+// time_keeper.h: tells the log when the calendar was set, and how much time has
 // really passed (docs/design/clocks.md).
 //
 // Threads: one.
@@ -31,14 +31,16 @@ class TimeKeeper {
     int64_t time_ms = 0;
     int64_t revision = 0;
     uint64_t index = 0;
+    bool leads = false;
   };
 
-  void AddStepIfSettled(const Reading& now, datum::clock::Tick* tick);
+  void AddStepIfSettled(const datum::clock::Record& clock, const Reading& now,
+                        datum::clock::Tick* tick);
   void AddSampleIfDue(const store::View& view, base::TimePoint now, datum::clock::Tick* tick);
 
   const Gate* const gate_;
   const State* const state_;
-  // Empty unless this member has led at the last call.
+  // Also from before an election.
   std::optional<Reading> last_;
   // The last reading before a step that the log does not have yet.
   std::optional<Reading> before_step_;

@@ -134,7 +134,8 @@ class Lookup {
     return absl::OutOfRangeError(absl::StrCat(
         "datum: the clock of the cluster was set, so that time can mean several moments: revision ",
         absl::StrJoin(revisions, ", or revision "), was_skipped ? ", or an earlier one" : "",
-        missing.ok() ? "" : ", or one that was not found", ". Give a revision"));
+        missing.ok() ? "" : ", or one that was not found",
+        ". Give a revision; the right one may lie between"));
   }
 
   const std::vector<Stretch> stretches_;
@@ -160,9 +161,12 @@ void AddStepBack(Stamp from, const Stamp& to, ClockSteps* steps) {
 }
 
 void AddMeasuredStep(int64_t written_ms, Stamp from, const Stamp& to, ClockSteps* steps) {
+  const auto lies_within = [&](const datum::clock::Step& step) {
+    return step.from().position() >= from.position() &&
+           (!step.is_measured() || step.to().position() > from.position());
+  };
   // A list that was full stays full, because that shows that steps are forgotten.
-  while (!steps->empty() && steps->size() < kStepsMax && !steps->rbegin()->is_measured() &&
-         steps->rbegin()->from().position() >= from.position()) {
+  while (!steps->empty() && steps->size() < kStepsMax && lies_within(*steps->rbegin())) {
     const Stamp& replaced = steps->rbegin()->from();
     if (replaced.position() == from.position()) written_ms = replaced.time_ms();
     from.set_link(replaced.link());
@@ -187,10 +191,9 @@ absl::Status CheckAgo(const ClockSteps& steps, int64_t now_ms, int64_t ago_ms) {
        step != steps.rend() && now_ms - shift_ms - step->to().time_ms() < ago_ms; ++step)
     shift_ms += step->to().time_ms() - step->from().time_ms();
   if (std::abs(shift_ms) <= std::max(kDisorderMsMax, ago_ms / 100)) return absl::OkStatus();
-  return absl::OutOfRangeError(absl::StrCat("datum: the clock of the cluster was set by ",
-                                            shift_ms / 1000, " s since then, last after revision ",
-                                            steps.rbegin()->from().position(),
-                                            ". Give a revision, or a time that the history shows"));
+  return absl::OutOfRangeError(
+      absl::StrCat("datum: the clock of the cluster was set by ", shift_ms / 1000,
+                   " s since then. Give a revision, or a time that the history shows"));
 }
 
 }  // namespace store

@@ -123,6 +123,25 @@ func TestStartsWithALateClockHideNoEarlierTime(t *testing.T) {
 	l.expect(fmt.Sprint(": revision ", good, " "), l.Command("restore", "--output="+l.Path("moment.db"), "--to="+before)...)
 }
 
+func TestAStepBackDuringAnElectionIsRecorded(t *testing.T) {
+	t.Parallel()
+	l := &lone{Archive: newArchive(t), t: t, clock: calendar.New(t, 0)}
+	cluster := must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{
+		Members: 2, Places: []launcher.Place{{Environment: l.clock.Environment}}}))
+	t.Cleanup(cluster.Close)
+	l.member = cluster.Member(1)
+	l.expect("OK", "put", "/key", "value")
+	// Until the newest format is in use, and both members have read the calendar.
+	time.Sleep(3 * time.Second)
+	must.Succeed(t, cluster.Member(0).Kill9())
+	time.Sleep(3 * time.Second)
+	l.clock.Set(-time.Minute)
+	must.Succeed(t, cluster.Member(0).Restart())
+	must.Happen(t, "the step is in the state", func() bool {
+		return strings.Contains(l.try("get", "/key", "--at=5m ago"), "clock of the cluster was set")
+	})
+}
+
 func TestAVersionWithATimeInTheFutureStillExpires(t *testing.T) {
 	l := startLone(t)
 	l.try("retention", "set", "/", "--age=2s")
@@ -152,6 +171,12 @@ func TestAPromotedStandbyKeepsTheWindowAndLogsEachExpiry(t *testing.T) {
 }
 
 func TestTheClusterFindsAChangedByteAndADeletedEnd(t *testing.T) {
+	for _, kind := range []string{"data", "manifest"} {
+		t.Run(kind, func(t *testing.T) { testChangedByte(t, kind) })
+	}
+}
+
+func testChangedByte(t *testing.T, kind string) {
 	l := startLone(t, "--archive-verify-interval=2s")
 	l.put("value")
 	must.Happen(t, "a verification", func() bool { return l.status().VerifiedAtMs > 0 })
@@ -159,7 +184,7 @@ func TestTheClusterFindsAChangedByteAndADeletedEnd(t *testing.T) {
 	objects := func(pattern string) []string {
 		return must.Return[[]string](t)(filepath.Glob(filepath.Join(l.Folder(), pattern)))
 	}
-	path := objects("backups/*.data")[0]
+	path := objects("backups/*." + kind)[0]
 	bytes := must.Return[[]byte](t)(os.ReadFile(path))
 	bytes[len(bytes)/2] ^= 1
 	must.Succeed(t, os.WriteFile(path, bytes, 0o600))
