@@ -71,7 +71,7 @@ constexpr Canary kCanaries[] = {
      "the result of an entry depends on this member's background compaction"},
     {"replaced-version-not-kept", "G1",
      "a version that is still needed after a compaction is lost"},
-    {"txn-not-checked", "G2", "a Txn that fails midway keeps the changes that it has made"},
+    {"txn-not-checked", "G2", "a Txn succeeds although one of its operations must fail"},
     {"forward-taken-twice", "J1", "a forwarded write that arrives twice is appended twice"},
     {"timeout-before-deadline", "J1", "the server reports a timeout before the client's deadline"},
     {"late-publish-appended", "J1", "the leader appends a write after the client's deadline"},
@@ -121,7 +121,7 @@ constexpr const char* kQuick[] = {
     "read-before-applied",     "forward-taken-twice",  "idle-digests-not-compared",
     "late-read-index-dropped", "lease-ages-in-outage", "lease-gets-no-grace",
     "lease-renewed-by-outage", "lease-graces-add-up",  "slow-hand-over-to-any-disk",
-    "slow-votes-time-out",     "slow-timers-fixed"};
+    "slow-votes-time-out",     "slow-timers-fixed",    "txn-not-checked"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;

@@ -250,6 +250,7 @@ void Clients::Compact(SimNode* node, Operation operation, Done done) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_compaction()->set_revision(revision_seen_ -
                                              static_cast<int64_t>(world_->random()->Below(30)));
+  operation.past_revision = request.compaction().revision();
   Publish(node, Begin(std::move(operation)), request, std::move(done));
 }
 

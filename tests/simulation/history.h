@@ -38,6 +38,7 @@ struct Operation {
   std::string value;
   std::string expected;
   // The Txn also reads at this revision, which may be compacted. 0: there is no such read.
+  // kCompact: the oldest revision that stays.
   int64_t past_revision = 0;
   Outcome outcome = Outcome::kUnknown;
   // The operation succeeded and created a revision.

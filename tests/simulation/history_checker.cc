@@ -209,6 +209,12 @@ class HistoryChecker {
       return Fail("it deleted a key that was not there", operation);
     }
     if (operation.kind != Kind::kTxn) return;
+    const auto has_compacted = [&](const Operation& other) {
+      return other.kind == Kind::kCompact && other.outcome == Outcome::kOk &&
+             other.end < operation.call && other.past_revision > operation.past_revision;
+    };
+    if (operation.past_revision > 0 && std::ranges::any_of(history_, has_compacted))
+      return Fail("it has read a compacted revision", operation);
     if (present && last->operation->value == operation.expected) return;
     const auto expected = written_.find(operation.expected);
     const bool may_be = gaps > 0 && expected != written_.end() &&
