@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,4 +24,12 @@ time_t time(time_t* seconds) {
   clock_gettime(CLOCK_REALTIME, &now);
   if (seconds != NULL) *seconds = now.tv_sec;
   return now.tv_sec;
+}
+
+// The log takes its times from here, and so shows that the clock is wrong.
+int gettimeofday(struct timeval* restrict result, void* restrict zone) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  *result = (struct timeval){.tv_sec = now.tv_sec, .tv_usec = now.tv_nsec / 1000};
+  return 0;
 }
