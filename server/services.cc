@@ -133,7 +133,7 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
       retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
       retention_keeper_(&calls->gate, &member->state, &member->quota),
-      time_keeper_(&calls->gate, &member->state),
+      time_keeper_(&calls->gate, &member->state, member->config.data_dir + "/log/calendar"),
       policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
                 &calls->answer_memory,
                 {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()}),

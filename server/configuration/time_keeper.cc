@@ -9,6 +9,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/crc32c.h"
+#include "base/file.h"
 #include "glog/logging.h"
 #include "store/clock/ages.h"
 #include "store/clock/steps.h"
@@ -26,6 +31,13 @@ constexpr base::Duration kSettleTime = milliseconds(2500);
 constexpr int64_t kSampleMsMin = 500;
 // A restart of all members loses up to this much elapsed time.
 constexpr int64_t kSampleMsMax = 600'000;
+
+constexpr base::Duration kSaveInterval = milliseconds(store::kDisorderMsMax / 2);
+
+std::string LineOf(int64_t time_ms, int64_t revision, uint64_t index) {
+  const std::string numbers = absl::StrCat(time_ms, " ", revision, " ", index, " ");
+  return absl::StrCat(numbers, base::Crc32c(numbers), "\n");
+}
 
 // The ages at which something expires.
 std::vector<int64_t> AwaitedAgesMs(const store::View& view) {
@@ -65,6 +77,7 @@ void TimeKeeper::Step() {
     return;
   datum::clock::Tick tick;
   AddStepIfSettled(clock, now, &tick);
+  if (!before_step_) SaveIfDue(now);
   if (now.leads) AddSampleIfDue(*view, now.at, &tick);
   if (!tick.has_sample() && !tick.has_step_from()) return;
   etcdserverpb::InternalRaftRequest command;
@@ -76,9 +89,30 @@ void TimeKeeper::Step() {
                            [](const raft::PublishOutcome&) {});
 }
 
+TimeKeeper::Reading TimeKeeper::Load(const Reading& now) const {
+  const auto file = base::PosixFileSystem().Open(path_, /*create=*/false);
+  const std::string line = file.ok() ? (*file)->ReadAt(0, 100).value_or("") : "";
+  const std::vector<std::string> words = absl::StrSplit(line, ' ');
+  Reading saved = {.at = now.at};
+  const bool is_whole = words.size() > 3 && absl::SimpleAtoi(words[0], &saved.time_ms) &&
+                        absl::SimpleAtoi(words[1], &saved.revision) &&
+                        absl::SimpleAtoi(words[2], &saved.index) &&
+                        line.starts_with(LineOf(saved.time_ms, saved.revision, saved.index));
+  return is_whole && saved.revision <= now.revision && saved.index <= now.index ? saved : now;
+}
+
+// An older reading is also true, so the file needs no sync.
+void TimeKeeper::SaveIfDue(const Reading& now) {
+  if (now.at < save_due_) return;
+  save_due_ = now.at + kSaveInterval;
+  if (const auto file = base::PosixFileSystem().Open(path_, /*create=*/true); file.ok())
+    (*file)->WriteAt(0, LineOf(now.time_ms, now.revision, now.index)).IgnoreError();
+}
+
 void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading& now,
                                   datum::clock::Tick* tick) {
-  const Reading last = std::exchange(last_, now).value_or(now);
+  const Reading last = last_ ? *last_ : Load(now);
+  last_ = now;
   const int64_t step_ms = now.time_ms - last.time_ms - (now.at - last.at) / milliseconds(1);
   // A follower that was suspended sees a step forward that the cluster has not made.
   if ((last.leads && now.leads ? std::abs(step_ms) : -step_ms) > store::kDisorderMsMax) {
@@ -93,9 +127,16 @@ void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading
   const int waits = !goes_first ? 2 : now.index != before_step_->index ? 1 : 0;
   if (now.at < stepped_at_ + waits * kSettleTime) return;
   const Reading before = *std::exchange(before_step_, std::nullopt);
+  // A follower can have a wrong calendar until it has heard all clocks.
+  if (!now.leads &&
+      !store::GoesBack(before.time_ms + (now.at - before.at) / milliseconds(1), now.time_ms))
+    return;
   const auto is_same = [&](const datum::clock::Step& step) {
-    return step.is_measured() && step.to().position() >= before.revision &&
-           std::abs(step.from().time_ms() - before.time_ms) <= store::kDisorderMsMax;
+    const int64_t later_ms = step.from().time_ms() - before.time_ms;
+    // A member that was away has an old reading.
+    const int64_t newer = later_ms > store::kDisorderMsMax ? 1 : 0;
+    return step.is_measured() && later_ms >= -store::kDisorderMsMax &&
+           step.to().position() >= before.revision + newer;
   };
   if (!goes_first && std::ranges::any_of(clock.steps(), is_same)) return;
   *tick->mutable_step_from() = store::StampOf(before.revision, before.time_ms);

@@ -9,6 +9,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "base/time.h"
 #include "proto/clock.pb.h"
@@ -19,8 +21,9 @@ namespace server {
 
 class TimeKeeper {
  public:
-  // Both must outlive this object.
-  TimeKeeper(const Gate* gate, const State* state) : gate_(gate), state_(state) {}
+  // Both pointers must outlive this object. The file at `path` keeps a reading across restarts.
+  TimeKeeper(const Gate* gate, const State* state, std::string path)
+      : gate_(gate), state_(state), path_(std::move(path)) {}
 
   // Must be called many times a second.
   void Step();
@@ -34,12 +37,17 @@ class TimeKeeper {
     bool leads = false;
   };
 
+  // The saved reading, as if no time had passed since. `now` if there is none.
+  Reading Load(const Reading& now) const;
+  void SaveIfDue(const Reading& now);
   void AddStepIfSettled(const datum::clock::Record& clock, const Reading& now,
                         datum::clock::Tick* tick);
   void AddSampleIfDue(const store::View& view, base::TimePoint now, datum::clock::Tick* tick);
 
   const Gate* const gate_;
   const State* const state_;
+  const std::string path_;
+  base::TimePoint save_due_ = base::TimePoint::min();
   // Also from before an election.
   std::optional<Reading> last_;
   // The last reading before a step that the log does not have yet.

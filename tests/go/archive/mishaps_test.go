@@ -127,7 +127,7 @@ func TestAStepBackDuringAnElectionIsRecorded(t *testing.T) {
 	t.Parallel()
 	l := &lone{Archive: newArchive(t), t: t, clock: calendar.New(t, 0)}
 	cluster := must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{
-		Members: 2, Places: []launcher.Place{{Environment: l.clock.Environment}}}))
+		Members: 2, Binary: l.build.Server, Places: []launcher.Place{{Environment: l.clock.Environment}}}))
 	t.Cleanup(cluster.Close)
 	l.member = cluster.Member(1)
 	l.expect("OK", "put", "/key", "value")
@@ -139,6 +139,21 @@ func TestAStepBackDuringAnElectionIsRecorded(t *testing.T) {
 	must.Succeed(t, cluster.Member(0).Restart())
 	must.Happen(t, "the step is in the state", func() bool {
 		return strings.Contains(l.try("get", "/key", "--at=5m ago"), "clock of the cluster was set")
+	})
+}
+
+func TestAStepBackWhileAllAreDownIsRecorded(t *testing.T) {
+	l := startLone(t)
+	l.put("first")
+	// The step is shorter than this quiet time, so the times of the writes still ascend.
+	time.Sleep(30 * time.Second)
+	must.Succeed(t, l.member.Kill9())
+	l.clock.Set(-30 * time.Second)
+	must.Succeed(t, l.member.Restart())
+	l.put("second")
+	twice := time.Now().Add(-20 * time.Second).Format(time.RFC3339Nano)
+	must.Happen(t, "a refusal", func() bool {
+		return strings.Contains(l.try("get", "/key", "--at="+twice), "several moments")
 	})
 }
 
@@ -198,8 +213,9 @@ func testChangedByte(t *testing.T, kind string) {
 	log := objects("log/*/*")
 	must.Succeed(t, os.Remove(log[len(log)-1]))
 	must.Happen(t, "the loss is logged", func() bool { return strings.Contains(l.member.Log(), "has lost") })
+	restore := l.Command("restore", "--output="+l.Path("moment.db"), fmt.Sprint("--to=", last))
 	must.Happen(t, "the end is back", func() bool {
-		return strings.Contains(l.try("archive", "list", l.URL), fmt.Sprint(" to revision ", last, " "))
+		return strings.Contains(l.try(restore...), fmt.Sprint(": revision ", last, " "))
 	})
 }
 

@@ -217,6 +217,18 @@ TEST_P(WrongClockTest, ATimeGivesItsMomentOrIsRefused) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WrongClockTest, testing::Range<uint64_t>(1, 60));
 
+TEST_F(OlderFormatTest, AStepFromALaggingFollowerHidesNoWrite) {
+  Raise(kFormatOfClock);
+  for (int64_t minute = 0; minute < 3; ++minute) Write("a", "v", kStartMs + minute * kMinuteMs);
+  InternalRaftRequest tick;
+  *tick.mutable_retention()->mutable_tick()->mutable_step_from() =
+      StampOf(2, kStartMs + 5 * kMinuteMs);
+  tick.set_time_ms(kStartMs + 4 * kMinuteMs);
+  ASSERT_TRUE(driver_.Apply(tick).status.ok());
+  EXPECT_EQ(RevisionAt(kStartMs + 1).value_or(0), 2);
+  EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs + kMinuteMs + 1).status()));
+}
+
 TEST(AgesTest, AnAgeIsNeverTooHighAndAtMostALittleTooLow) {
   ClockRecord record;
   constexpr int64_t kLast = 5000;
