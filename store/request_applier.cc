@@ -220,7 +220,8 @@ absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequ
   const datum::policy::Command& command = request.policy();
   // A full store must still take the proposal to delete keys.
   RETURN_IF_ERROR(CheckAlarms(HasPut(request.txn())));
-  Review review({&policies_, pending_, &keys_, &auth_->current(), &caller_, time_ms_});
+  Review review({&policies_, pending_, &keys_, &auth_->current(), &caller_, time_ms_,
+                 !retention_.clock().samples().empty()});
   absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
   if (command.has_propose()) {
     // Nobody should review what a limit refuses already.

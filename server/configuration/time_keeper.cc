@@ -32,8 +32,6 @@ constexpr int64_t kSampleMsMin = 500;
 // A restart of all members loses up to this much elapsed time.
 constexpr int64_t kSampleMsMax = 600'000;
 
-constexpr base::Duration kSaveInterval = milliseconds(store::kDisorderMsMax / 2);
-
 std::string LineOf(int64_t time_ms, int64_t revision, uint64_t index) {
   const std::string numbers = absl::StrCat(time_ms, " ", revision, " ", index, " ");
   return absl::StrCat(numbers, base::Crc32c(numbers), "\n");
@@ -77,7 +75,7 @@ void TimeKeeper::Step() {
     return;
   datum::clock::Tick tick;
   AddStepIfSettled(clock, now, &tick);
-  if (!before_step_) SaveIfDue(now);
+  if (!before_step_) Save(now);
   if (now.leads) AddSampleIfDue(*view, now.at, &tick);
   if (!tick.has_sample() && !tick.has_step_from()) return;
   etcdserverpb::InternalRaftRequest command;
@@ -102,9 +100,7 @@ TimeKeeper::Reading TimeKeeper::Load(const Reading& now) const {
 }
 
 // An older reading is also true, so the file needs no sync.
-void TimeKeeper::SaveIfDue(const Reading& now) {
-  if (now.at < save_due_) return;
-  save_due_ = now.at + kSaveInterval;
+void TimeKeeper::Save(const Reading& now) const {
   if (const auto file = base::PosixFileSystem().Open(path_, /*create=*/true); file.ok())
     (*file)->WriteAt(0, LineOf(now.time_ms, now.revision, now.index)).IgnoreError();
 }
@@ -123,8 +119,7 @@ void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading
   }
   if (!before_step_) return;
   // A leader that has started with the wrong clock has seen no step. Any other leader goes first.
-  const bool goes_first = before_step_->leads && now.leads;
-  const int waits = !goes_first ? 2 : now.index != before_step_->index ? 1 : 0;
+  const int waits = !now.leads ? 2 : now.index != before_step_->index ? 1 : 0;
   if (now.at < stepped_at_ + waits * kSettleTime) return;
   const Reading before = *std::exchange(before_step_, std::nullopt);
   // A follower can have a wrong calendar until it has heard all clocks.
@@ -138,7 +133,7 @@ void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading
     return step.is_measured() && later_ms >= -store::kDisorderMsMax &&
            step.to().position() >= before.revision + newer;
   };
-  if (!goes_first && std::ranges::any_of(clock.steps(), is_same)) return;
+  if (!(before.leads && now.leads) && std::ranges::any_of(clock.steps(), is_same)) return;
   *tick->mutable_step_from() = store::StampOf(before.revision, before.time_ms);
   tick->set_step_from_index(before.index);
 }
@@ -153,18 +148,19 @@ void TimeKeeper::AddSampleIfDue(const store::View& view, base::TimePoint now,
   sample.set_elapsed_ms(elapsed_ms_ + passed_ms);
   sample.set_revision(view.numbers.revision);
   sample.set_proposal(view.policy->counters.proposal_id());
+  int64_t pause_ms = kSampleMsMin;
   if (const auto& samples = view.clock().samples(); !samples.empty()) {
     const datum::clock::Sample& newest = *samples.rbegin();
     const auto [shortest, longest] = std::ranges::minmax(ages);
     const bool all_is_old = newest.revision() == sample.revision() &&
                             newest.proposal() == sample.proposal() &&
                             elapsed_ms_ - newest.elapsed_ms() >= longest;
-    if (all_is_old ||
-        passed_ms < std::clamp(shortest / store::kSamplesPerAge, kSampleMsMin, kSampleMsMax))
-      return;
+    pause_ms = std::clamp(shortest / store::kSamplesPerAge, kSampleMsMin, kSampleMsMax);
+    if (all_is_old || passed_ms < pause_ms) return;
   }
   *tick->mutable_sample() = std::move(sample);
-  sample_due_ = now + milliseconds(kSampleMsMin);
+  // An alarm may refuse the tick. But a new rule with a shorter age must not wait long.
+  sample_due_ = now + milliseconds(std::min(pause_ms, 20 * kSampleMsMin));
 }
 
 }  // namespace server

@@ -39,7 +39,7 @@ class TimeKeeper {
 
   // The saved reading, as if no time had passed since. `now` if there is none.
   Reading Load(const Reading& now) const;
-  void SaveIfDue(const Reading& now);
+  void Save(const Reading& now) const;
   void AddStepIfSettled(const datum::clock::Record& clock, const Reading& now,
                         datum::clock::Tick* tick);
   void AddSampleIfDue(const store::View& view, base::TimePoint now, datum::clock::Tick* tick);
@@ -47,7 +47,6 @@ class TimeKeeper {
   const Gate* const gate_;
   const State* const state_;
   const std::string path_;
-  base::TimePoint save_due_ = base::TimePoint::min();
   // Also from before an election.
   std::optional<Reading> last_;
   // The last reading before a step that the log does not have yet.

@@ -83,11 +83,11 @@ start::Traces TracesInBackups(const Config& config) {
 
 start::Traces TracesInArchive(const Config& config, archive::ObjectStore* archive) {
   if (archive == nullptr) return {};
-  const auto log = archive->List(archive::kLogFolder, "", 1);
+  const auto log = archive::LastLinkNumber(archive, 0);
   archive::Catalog catalog(archive);
-  start::Traces traces = {log.ok() && log->empty() ? catalog.Refresh() : log.status()};
+  start::Traces traces = {log.ok() && *log == 0 ? catalog.Refresh() : log.status()};
   if (!traces.read.ok()) return traces;
-  if (!log->empty() || !catalog.backups().empty()) traces.data = "earlier data in the archive";
+  if (*log != 0 || !catalog.backups().empty()) traces.data = "earlier data in the archive";
   if (config.restore.id.empty()) return traces;
   const absl::Status read = archive->Read(archive::RestoreName(config.restore.id), 1,
                                           [](std::string_view) { return absl::OkStatus(); });

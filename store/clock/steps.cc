@@ -51,8 +51,7 @@ class Lookup {
 
   absl::StatusOr<Match> Run(int64_t now_ms) {
     for (const Stretch& stretch : stretches_) {
-      if (time_ms_ < stretch.begin.time_ms() || stretch.end.time_ms() < time_ms_) continue;
-      if (Try(stretch) && &stretch != &stretches_.back()) TryIntoStep((&stretch + 1)->begin);
+      if (stretch.begin.time_ms() <= time_ms_ && time_ms_ <= stretch.end.time_ms()) Try(stretch);
     }
     // A clock that was a year ahead at one start must not make a year of times ambiguous.
     const auto leaps_ahead = [&](const Candidate& one) {
@@ -73,32 +72,17 @@ class Lookup {
     int call = 0;
   };
 
-  // True if the stretch has become a candidate.
-  bool Try(const Stretch& stretch) {
+  void Try(const Stretch& stretch) {
     absl::StatusOr<Match> match = absl::OutOfRangeError(
         "datum: the clock was set too often since that time; give a revision");
     if ((has_all_steps_ || &stretch != &stretches_.front()) && candidates_.size() < kCandidatesMax)
       match = find_(stretch);
     ++calls_;
-    if (absl::IsNotFound(match.status())) return false;
+    if (absl::IsNotFound(match.status())) return;
     const Match known = match.value_or(Match());
     candidates_.push_back({stretch, std::move(match),
                            std::max(known.before_ms, stretch.begin.time_ms()),
                            std::min(known.after_ms, stretch.end.time_ms()), calls_});
-    return true;
-  }
-
-  // A member that lags reports a step back at too old a position. So the writes within the step
-  // after the last candidate may still have the earlier clock's times.
-  void TryIntoStep(const Stamp& to) {
-    const Candidate last = candidates_.back();
-    const Stamp& from = last.stretch.end;
-    if (!last.match.ok() || last.match->after_ms != INT64_MAX || from.position() == to.position() ||
-        !GoesBack(from.time_ms(), to.time_ms()) || to.time_ms() <= time_ms_)
-      return;
-    if (Try({last.stretch.begin, to}) &&
-        candidates_.back().match.value_or(*last.match).revision == last.match->revision)
-      candidates_.pop_back();
   }
 
   // Writes with a wrong time may lie between the match and a stretch that comes nearer to the time.
@@ -131,14 +115,14 @@ class Lookup {
   }
 
   absl::StatusOr<Match> Decide(bool was_skipped) {
-    std::set<int64_t> revisions;
+    std::set<std::pair<uint32_t, int64_t>> revisions;
     std::set<int64_t> positions;
     absl::Status missing;
     for (const Candidate& one : candidates_) {
       if (!one.match.ok() && !absl::IsOutOfRange(one.match.status())) return one.match;
       missing.Update(one.match.status());
       if (!one.match.ok()) continue;
-      revisions.insert(one.match->revision);
+      revisions.emplace(one.match->timeline, one.match->revision);
       positions.insert(one.match->position);
     }
     if (revisions.empty())
@@ -147,9 +131,13 @@ class Lookup {
       const Candidate& last = candidates_.back();
       return last.call == calls_ ? last.match : find_(last.stretch);
     }
+    const auto name = [](std::string* text, const std::pair<uint32_t, int64_t>& moment) {
+      absl::StrAppend(text, moment.second);
+      if (moment.first != 0) absl::StrAppend(text, " with --timeline=", moment.first);
+    };
     return absl::OutOfRangeError(absl::StrCat(
         "datum: the clock of the cluster was set, so that time can mean several moments: revision ",
-        absl::StrJoin(revisions, ", or revision "), was_skipped ? ", or an earlier one" : "",
+        absl::StrJoin(revisions, ", or revision ", name), was_skipped ? ", or an earlier one" : "",
         missing.ok() ? "" : ", or one that was not found",
         ". Give a revision; the right one may lie between"));
   }

@@ -43,6 +43,8 @@ struct Match {
   int64_t position = 0;
   int64_t before_ms = INT64_MIN;
   int64_t after_ms = INT64_MAX;
+  // Set in an archive with several, which can use the same revisions.
+  uint32_t timeline = 0;
 };
 
 // Errors: NotFound if the caller rules this stretch out; OutOfRange if the state is not kept.

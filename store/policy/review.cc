@@ -186,6 +186,7 @@ absl::StatusOr<Proposal> Review::Close(const datum::policy::CloseRequest& reques
     RETURN_IF_ERROR(parts_.auth->CheckAdmin(*parts_.caller));
   }
   if (proposal().state() == state && proposal().closed_by() == user()) return proposal();
+  if (parts_.has_elapsed_time) record_ = *parts_.table->state()->FindProposal(request.id());
   if (proposal().state() != Proposal::OPEN) return ClosedError(proposal());
   proposal().set_reason(request.reason());
   return Save(state);

@@ -33,6 +33,8 @@ class Review {
     const AuthView* auth;
     const Caller* caller;
     int64_t time_ms;
+    // Only elapsed time frees the room of a proposal that the calendar calls expired.
+    bool has_elapsed_time = false;
   };
   // Writes the plan as one revision, and returns that. After a refusal, nothing was written.
   using WritePlan = absl::FunctionRef<absl::StatusOr<int64_t>(

@@ -46,7 +46,6 @@ class ObjectFiles {
   std::string PathOf(const std::string& name) const { return root_ + "/" + name; }
   absl::Status CheckParent() const;
   absl::Status MakeRoot() const;
-  // The path of the first folder of objects. Empty in a new archive.
   std::string FolderOfWriter() const;
   // The full names in `folder` that are or may have objects after `after`, sorted. Those of folders
   // end with '/'.

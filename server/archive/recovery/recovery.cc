@@ -26,24 +26,27 @@ bool Precedes(const Manifest& backup, const Target& target) {
          backup.point().revision() <= target.revision.value_or(INT64_MAX);
 }
 
+// A backup at the revision itself may have later changes of users or leases.
+bool IsLastChoice(const Manifest& backup, const Target& target, const TimeCut& cut) {
+  return backup.point().revision() == target.revision || cut.IsNear(backup);
+}
+
 // The backups that may lead to the target, the best one first.
-std::vector<Manifest> BackupsFor(const Target& target, const TimeCut& cut,
+std::vector<Manifest> BackupsFor(const RecoveryOptions& options, const TimeCut& cut,
                                  const std::vector<Manifest>& all, const Link& head) {
+  const Target& target = options.target;
   std::vector<Manifest> found;
   for (size_t i = all.size(); i-- > 0;) {
     if (target.timeline == 0 && std::ranges::count(head.abandoned(), all[i].timeline()) > 0)
       continue;
-    if (Precedes(all[i], target) && cut.MayBeginWith(all[i]) &&
+    if (Precedes(all[i], target) && cut.MayBeginWith(all[i], options.store) &&
         (found.empty() || all[i].timeline_id() == found[0].timeline_id()))
       found.push_back(all[i]);
   }
-  // A backup at the revision itself may have later changes of users or leases. It is the last
-  // choice.
   const auto run_end = std::ranges::find_if(
       found, [&](const Manifest& backup) { return backup.run_id() != found[0].run_id(); });
-  std::stable_partition(found.begin(), run_end, [&](const Manifest& backup) {
-    return backup.point().revision() != target.revision;
-  });
+  std::stable_partition(found.begin(), run_end,
+                        [&](const Manifest& backup) { return !IsLastChoice(backup, target, cut); });
   return found;
 }
 
@@ -171,7 +174,7 @@ class Replay {
 absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& options,
                                       const Catalog& catalog, const Link& head, Pin* pin,
                                       const std::string& directory) {
-  const std::vector<Manifest> backups = BackupsFor(options.target, *cut, catalog.backups(), head);
+  const std::vector<Manifest> backups = BackupsFor(options, *cut, catalog.backups(), head);
   if (backups.empty()) return NoBackup(options.target, catalog);
   const TimeCut unused = *cut;
   // The log has reached each backup, even if its end is missing now.
@@ -180,7 +183,7 @@ absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& optio
   // An older backup would meet the same fault in the log.
   absl::Status log_fault;
   for (const Manifest& backup : backups) {
-    if (!log_fault.ok() && backup.point().revision() != options.target.revision) continue;
+    if (!log_fault.ok() && !IsLastChoice(backup, options.target, unused)) continue;
     *cut = unused;
     if (!cut->Confirm(backup, options.store)) continue;
     Replay replay(options, backup, last_link, pin, cut);
@@ -255,6 +258,7 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
     store::Match match = cut.match();
     match.revision = recovered.point.revision();
     match.position = PositionOf(recovered.backup.timeline(), recovered.point.index());
+    if (chain.head().timeline() > 1) match.timeline = recovered.backup.timeline();
     return match;
   };
   RETURN_IF_ERROR(store::MomentOfTime(steps, time_ms,

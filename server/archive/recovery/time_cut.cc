@@ -78,10 +78,19 @@ bool TimeCut::Precedes(const Manifest& backup) const {
   return PositionOf(backup.timeline(), backup.point().index()) <= stretch_.begin.position();
 }
 
-bool TimeCut::MayBeginWith(const Manifest& backup) const {
-  return Precedes(backup) ||
-         (backup.point().time_ms() <= time_ms_ && backup.first_link() < stretch_.end.link() &&
-          PositionOf(backup.timeline(), backup.point().index()) <= stretch_.end.position());
+bool TimeCut::IsNear(const Manifest& backup) const {
+  return !Precedes(backup) && !store::GoesBack(time_ms_, backup.point().time_ms());
+}
+
+bool TimeCut::MayBeginWith(const Manifest& backup, ObjectStore* store) const {
+  if (Precedes(backup)) return true;
+  if (backup.point().time_ms() > time_ms_ || backup.first_link() >= stretch_.end.link() ||
+      PositionOf(backup.timeline(), backup.point().index()) > stretch_.end.position())
+    return false;
+  if (!IsNear(backup)) return true;
+  // The replay reports an object that it cannot read.
+  const absl::StatusOr<HashedLink> before = ReadLink(store, backup.first_link());
+  return !before.ok() || before->link.end().time_ms() <= time_ms_;
 }
 
 bool TimeCut::Confirm(const Manifest& backup, ObjectStore* store) {

@@ -30,7 +30,9 @@ class TimeCut {
       : time_ms_(time_ms), stretch_(std::move(stretch)) {}
 
   bool Overlaps(uint32_t timeline) const;
-  bool MayBeginWith(const Manifest& backup) const;
+  bool MayBeginWith(const Manifest& backup, ObjectStore* store) const;
+  // After a small step back, a backup so near the time may have later writes.
+  bool IsNear(const Manifest& backup) const;
   // False if the backup seems old enough only because the clock of its member was behind.
   bool Confirm(const Manifest& backup, ObjectStore* store);
 

@@ -66,7 +66,13 @@ bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& 
     return true;
   // A backup from the future shows that a clock was wrong. It must not delay the next one.
   const std::chrono::milliseconds age(std::abs(source_.calendar_ms() - newest->point().time_ms()));
-  if (newest->point().index() < head.end().index()) return age >= options_.interval;
+  // Ticks alone are no reason, but a long log of leases or users is.
+  constexpr uint64_t kShortLog = 10'000;
+  const Point& saved = newest->point();
+  const Point& end = head.end();
+  const bool has_writes =
+      saved.revision() != end.revision() || saved.live_bytes() != end.live_bytes();
+  if (saved.index() + (has_writes ? 0 : kShortLog) < end.index()) return age >= options_.interval;
   // Without writes, a backup only lets the heartbeats expire, and the bytes of deleted data.
   return newest->last_link() < head.number() && age >= std::max(options_.interval, WindowOf(head));
 }

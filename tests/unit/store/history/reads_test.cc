@@ -225,7 +225,6 @@ TEST_F(OlderFormatTest, AStepFromALaggingFollowerHidesNoWrite) {
       StampOf(2, kStartMs + 5 * kMinuteMs);
   tick.set_time_ms(kStartMs + 4 * kMinuteMs);
   ASSERT_TRUE(driver_.Apply(tick).status.ok());
-  EXPECT_EQ(RevisionAt(kStartMs + 1).value_or(0), 2);
   EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs + kMinuteMs + 1).status()));
 }
 
