@@ -75,7 +75,7 @@ void TimeKeeper::Step() {
     return;
   datum::clock::Tick tick;
   AddStepIfSettled(clock, now, &tick);
-  if (!before_step_) Save(now);
+  if (!before_step_) SaveIfDue(now);
   if (now.leads) AddSampleIfDue(*view, now.at, &tick);
   if (!tick.has_sample() && !tick.has_step_from()) return;
   etcdserverpb::InternalRaftRequest command;
@@ -100,7 +100,9 @@ TimeKeeper::Reading TimeKeeper::Load(const Reading& now) const {
 }
 
 // An older reading is also true, so the file needs no sync.
-void TimeKeeper::Save(const Reading& now) const {
+void TimeKeeper::SaveIfDue(const Reading& now) {
+  if (now.index == saved_.index && now.at < saved_.at + milliseconds(1000)) return;
+  saved_ = now;
   if (const auto file = base::PosixFileSystem().Open(path_, /*create=*/true); file.ok())
     (*file)->WriteAt(0, LineOf(now.time_ms, now.revision, now.index)).IgnoreError();
 }

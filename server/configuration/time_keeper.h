@@ -39,7 +39,7 @@ class TimeKeeper {
 
   // The saved reading, as if no time had passed since. `now` if there is none.
   Reading Load(const Reading& now) const;
-  void Save(const Reading& now) const;
+  void SaveIfDue(const Reading& now);
   void AddStepIfSettled(const datum::clock::Record& clock, const Reading& now,
                         datum::clock::Tick* tick);
   void AddSampleIfDue(const store::View& view, base::TimePoint now, datum::clock::Tick* tick);
@@ -47,6 +47,7 @@ class TimeKeeper {
   const Gate* const gate_;
   const State* const state_;
   const std::string path_;
+  Reading saved_;
   // Also from before an election.
   std::optional<Reading> last_;
   // The last reading before a step that the log does not have yet.

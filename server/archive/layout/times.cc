@@ -59,7 +59,11 @@ int64_t FindSteps(const Link& previous, std::span<const raft::EntryRef> entries,
     if (tick.has_step_from()) {
       const int64_t from = PositionOf(link.timeline(), tick.step_from_index());
       const auto after = std::ranges::upper_bound(times, std::pair(from, INT64_MAX));
-      store::AddMeasuredStep(after == times.begin() ? 0 : after[-1].second,
+      // The last object may have been dated between the step and its tick.
+      const bool is_dated_before =
+          after - times.begin() >
+          (std::abs(time_ms - times[0].second) > store::kDisorderMsMax ? 0 : 1);
+      store::AddMeasuredStep(is_dated_before ? after[-1].second : 0,
                              stamp(from, tick.step_from().time_ms()), stamp(position, time_ms),
                              steps);
     } else if (time_ms != 0 && store::GoesBack(last_ms, time_ms)) {

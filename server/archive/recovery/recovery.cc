@@ -17,6 +17,8 @@
 #include "server/archive/recovery/time_cut.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/data_dir.h"
+#include "store/format/datum.h"
+#include "store/format/keys.h"
 
 namespace server::archive {
 namespace {
@@ -86,7 +88,8 @@ class Replay {
               static_cast<uint64_t>(done * static_cast<double>(backup_.bytes())), backup_.bytes());
         }));
     ASSIGN_OR_RETURN(machine_, OpenOfflineState(directory));
-    return absl::OkStatus();
+    if (!cut_->IsNear(backup_)) return absl::OkStatus();
+    return machine_->WithView([this](const auto& view) { return CheckHasNoLaterWrite(*view); });
   }
 
   absl::Status Run() {
@@ -107,6 +110,17 @@ class Replay {
   }
 
  private:
+  absl::Status CheckHasNoLaterWrite(const store::View& view) const {
+    absl::StatusOr<store::Change> newest = store::Change();
+    const auto take = [&](std::string_view bytes) { newest = store::DecodeChange(bytes); };
+    const auto key = store::RevisionKey({view.numbers.revision, 0});
+    RETURN_IF_ERROR(view.reader->Get(store::Family::kRevision, key, take).status());
+    RETURN_IF_ERROR(newest.status());
+    if (newest->origin().time_ms <= target_.time_ms) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(backup_.name(), " has a later write, of ",
+                                                      TimeText(newest->origin().time_ms)));
+  }
+
   // OK at the target.
   absl::Status ApplyLog() {
     const bool wants_end = !target_.revision.has_value() && !target_.time_ms.has_value();
@@ -188,7 +202,7 @@ absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& optio
     if (!cut->Confirm(backup, options.store)) continue;
     Replay replay(options, backup, last_link, pin, cut);
     const absl::Status loaded = replay.Load(directory);
-    if (IsFaultOfObject(loaded)) {
+    if (IsFaultOfObject(loaded) || absl::IsFailedPrecondition(loaded)) {
       faults.push_back(absl::IsNotFound(loaded) ? absl::DataLossError(loaded.message()) : loaded);
       continue;
     }

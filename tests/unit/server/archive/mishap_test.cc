@@ -59,6 +59,34 @@ TEST_F(MishapTest, MeasuredStepsLeaveTheOtherTimesExact) {
   EXPECT_EQ(RevisionAt(world_.CalendarMs()).value(), 8);
 }
 
+TEST_F(MishapTest, AnObjectBetweenAStepAndItsTickLeavesTheOtherTimesExact) {
+  Put(2);
+  const int64_t good_ms = world_.CalendarMs();
+  Put(1);
+  cluster_.SetClock(-kDayMs, /*is_measured=*/true);
+  Put(1);
+  cluster_.Commit("put { key: 'key' }");
+  world_.clock_error_ms = 0;
+  ASSERT_EQ(cluster_[0].Tick(), absl::OkStatus());
+  world_.clock_error_ms = -kDayMs;
+  cluster_.SetClock(0, /*is_measured=*/true);
+  Put(1);
+  EXPECT_EQ(RevisionAt(good_ms).value_or(0), 3);
+}
+
+TEST_F(MishapTest, ABackupWithALaterWriteDoesNotReplaceALostOne) {
+  Put(1);
+  const int64_t good_ms = world_.CalendarMs();
+  objects_.lower_bound(kBackupFolder)->second.back() ^= 1;
+  world_.now += std::chrono::seconds(1);
+  cluster_.Commit("put { key: 'late' }");
+  cluster_.SetClock(-8000, /*is_measured=*/false);
+  cluster_[0].Apply();
+  cluster_[0].backups->Request();
+  ASSERT_EQ(cluster_[0].backups->Step(), absl::OkStatus());
+  EXPECT_THAT(RevisionAt(good_ms).status(), Says("No moment"));
+}
+
 TEST_F(MishapTest, ADurationAcrossAStepIsRefused) {
   Put(2);
   const int64_t good_ms = world_.CalendarMs();
