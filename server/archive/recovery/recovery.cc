@@ -206,8 +206,8 @@ absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& optio
       faults.push_back(absl::IsNotFound(loaded) ? absl::DataLossError(loaded.message()) : loaded);
       continue;
     }
-    RETURN_IF_ERROR(loaded);
-    log_fault = replay.Run();
+    if (absl::IsCancelled(loaded)) return loaded;
+    log_fault = loaded.ok() ? replay.Run() : loaded;
     if (!log_fault.ok()) continue;
     Recovered recovered = replay.TakeResult();
     recovered.newest_timeline_id = head.timeline_id();
