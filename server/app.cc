@@ -22,7 +22,7 @@
 #include "server/joining_port.h"
 #include "server/member_health.h"
 #include "server/metrics/debug_vars.h"
-#include "server/metrics_parts.h"
+#include "server/parts/metrics_parts.h"
 #include "server/start/host/start.h"
 #include "server/takeover/preparation.h"
 #include "server/takeover/standings.h"

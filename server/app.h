@@ -12,20 +12,20 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/announcer.h"
-#include "server/archiving.h"
-#include "server/auto_membership.h"
-#include "server/client_calls.h"
 #include "server/config/config.h"
-#include "server/console_reports.h"
-#include "server/history_watch.h"
 #include "server/http/gateway.h"
 #include "server/http/health.h"
 #include "server/http/router.h"
-#include "server/listeners.h"
-#include "server/local_member.h"
 #include "server/nacos/face.h"
-#include "server/services.h"
+#include "server/parts/announcer.h"
+#include "server/parts/archiving.h"
+#include "server/parts/auto_membership.h"
+#include "server/parts/client_calls.h"
+#include "server/parts/console_reports.h"
+#include "server/parts/history_watch.h"
+#include "server/parts/listeners.h"
+#include "server/parts/local_member.h"
+#include "server/parts/services.h"
 
 namespace server {
 

@@ -15,8 +15,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
-#include "client/ctl/completion.h"
-#include "client/ctl/flag_values.h"
+#include "client/ctl/command_line/completion.h"
+#include "client/ctl/command_line/flag_values.h"
 #include "client/ctl/flags.h"
 
 namespace client {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/ctl/caution.h"
 #include "client/ctl/command.h"
+#include "client/ctl/command_line/caution.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"

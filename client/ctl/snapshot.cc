@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/keys.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "base/version.h"
@@ -16,7 +17,6 @@
 #include "client/ctl/progress.h"
 #include "client/ctl/snapshot.h"
 #include "client/ctl/text.h"
-#include "server/backups/age/keys.h"
 #include "server/backups/backup_output.h"
 #include "server/backups/restore.h"
 #include "server/backups/stopped_member.h"
@@ -49,7 +49,7 @@ int SaveDirectory(const std::string& data_dir, const server::BackupTarget& targe
 
 int Save(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
-  const auto recipients = server::age::ReadRecipients(wanted.recipients_file);
+  const auto recipients = age::ReadRecipients(wanted.recipients_file);
   if (!recipients.ok()) return Fail(recipients.status(), kFailed);
   const server::BackupTarget target = {wanted.file, *recipients};
   if (!wanted.data_dir.empty()) return SaveDirectory(wanted.data_dir, target);
@@ -87,7 +87,7 @@ int Save(Command* command) {
 
 int ShowStatus(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
-  const auto identities = server::age::ReadIdentities(wanted.identity_file);
+  const auto identities = age::ReadIdentities(wanted.identity_file);
   if (!identities.ok()) return Fail(identities.status(), kFailed);
   const auto status = server::ReadSnapshotStatus(wanted.file, *identities);
   if (!status.ok()) return Fail(status.status(), kFailed);
@@ -105,7 +105,7 @@ int Restore(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
   auto checked = RestoreOptionsOf(wanted);
   if (!checked.ok()) return Fail(checked.status(), kBadUsage);
-  const auto identities = server::age::ReadIdentities(wanted.identity_file);
+  const auto identities = age::ReadIdentities(wanted.identity_file);
   if (!identities.ok()) return Fail(identities.status(), kFailed);
   server::RestoreOptions& options = *checked;
   options.identities = *identities;

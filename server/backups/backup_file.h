@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/age/stream.h"
 #include "base/file.h"
-#include "server/backups/age/stream.h"
 #include "server/backups/backup_output.h"
 
 namespace server {

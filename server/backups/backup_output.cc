@@ -7,8 +7,8 @@
 #include <cerrno>
 #include <csignal>
 
+#include "base/age/stream.h"
 #include "base/status.h"
-#include "server/backups/age/stream.h"
 #include "server/backups/backup_file.h"
 #include "server/backups/file_stream.h"
 #include "server/backups/hash_check.h"

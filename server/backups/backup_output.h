@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/backups/age/keys.h"
+#include "base/age/keys.h"
 
 namespace server {
 

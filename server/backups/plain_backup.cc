@@ -14,7 +14,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "server/backups/age/stream.h"
+#include "base/age/stream.h"
 #include "server/backups/file_stream.h"
 
 namespace server {

@@ -16,7 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/backups/age/keys.h"
+#include "base/age/keys.h"
 
 namespace server {
 

@@ -19,8 +19,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "base/age/keys.h"
 #include "base/progress.h"
-#include "server/backups/age/keys.h"
 #include "store/backup/snapshot_import.h"
 
 namespace server {

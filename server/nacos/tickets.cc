@@ -11,7 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "server/backups/age/primitives.h"
+#include "base/age/primitives.h"
 
 namespace server::nacos {
 namespace {

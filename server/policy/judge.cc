@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "base/values/check.h"
 #include "server/nacos/layout.h"
-#include "server/policy/values/check.h"
 
 namespace server::policy {
 namespace {
@@ -20,14 +20,14 @@ constexpr int kApprovalsMax = 10;
 constexpr size_t kExplanationBytesMax = 400;
 constexpr size_t kCompiledBytesMax = 32 << 20;
 
-Language LanguageOf(const Policy& policy, Language of_key) {
+values::Language LanguageOf(const Policy& policy, values::Language of_key) {
   switch (policy.language()) {
     case Policy::JSON:
-      return Language::kJson;
+      return values::Language::kJson;
     case Policy::YAML:
-      return Language::kYaml;
+      return values::Language::kYaml;
     case Policy::PROPERTIES:
-      return Language::kProperties;
+      return values::Language::kProperties;
     default:
       return of_key;
   }
@@ -46,7 +46,7 @@ std::unique_lock<std::mutex> TurnToCheck(std::string_view value) {
   return value.size() < kLargeBytes ? std::unique_lock<std::mutex>() : std::unique_lock(large);
 }
 
-Violation ViolationOf(std::string_view key, const Mistake& mistake) {
+Violation ViolationOf(std::string_view key, const values::Mistake& mistake) {
   Violation violation;
   violation.set_key(std::string(key));
   violation.set_line(static_cast<int32_t>(mistake.line));
@@ -66,7 +66,8 @@ Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
   if (policy.schema().empty()) return nullptr;
   const std::lock_guard lock(mutex_);
   if (const auto known = schemas_.find(&policy); known != schemas_.end()) return known->second;
-  ASSIGN_OR_RETURN(std::shared_ptr<const Schema> schema, Schema::Compile(policy.schema()));
+  ASSIGN_OR_RETURN(std::shared_ptr<const values::Schema> schema,
+                   values::Schema::Compile(policy.schema()));
   schema_bytes_ += schema->memory_bytes();
   // Those that are still in use are compiled again.
   if (schema_bytes_ > kCompiledBytesMax) {
@@ -93,23 +94,23 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
   } else {
     name = key;
   }
-  Language of_key = LanguageOfName(name);
+  values::Language of_key = values::LanguageOfName(name);
   if (IsEncryptedByNacos(name)) {
-    of_key = Language::kNone;
-  } else if (of_key == Language::kNone) {
+    of_key = values::Language::kNone;
+  } else if (of_key == values::Language::kNone) {
     ASSIGN_OR_RETURN(of_key, types.Of(name));
   }
   const std::unique_lock turn = TurnToCheck(value);
   policies_->Find(key, [&](const Policy& policy) {
     if (!store::ChecksValues(policy)) return false;
-    const Language language = LanguageOf(policy, of_key);
-    verdict.is_unchecked |= language == Language::kNone && policy.schema().empty();
+    const values::Language language = LanguageOf(policy, of_key);
+    verdict.is_unchecked |= language == values::Language::kNone && policy.schema().empty();
     const Compiled schema = SchemaOf(policy);
     // A member of another version has accepted it.
-    const std::optional<Mistake> mistake =
-        schema.ok() ? CheckValue(value, language, schema->get())
-                    : Mistake{.reason = absl::StrCat("this member cannot use the schema: ",
-                                                     schema.status().message())};
+    const std::optional<values::Mistake> mistake =
+        schema.ok() ? values::CheckValue(value, language, schema->get())
+                    : values::Mistake{.reason = absl::StrCat("this member cannot use the schema: ",
+                                                             schema.status().message())};
     if (mistake.has_value()) verdict.violation = ViolationOf(key, *mistake);
     return mistake.has_value();
   });
@@ -140,7 +141,8 @@ absl::Status CheckPolicy(const Policy& policy) {
     return InvalidPolicy("the pattern is for the rest of a key, so it must not repeat the prefix");
   }
   absl::Status checked = store::KeyPattern::Check(policy.match());
-  if (checked.ok() && !policy.schema().empty()) checked = Schema::Compile(policy.schema()).status();
+  if (checked.ok() && !policy.schema().empty())
+    checked = values::Schema::Compile(policy.schema()).status();
   return checked.ok() ? checked : InvalidPolicy(checked.message());
 }
 

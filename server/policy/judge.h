@@ -15,8 +15,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/values/schema.h"
 #include "server/policy/nacos_types.h"
-#include "server/policy/values/schema.h"
 #include "store/policy/policy_set.h"
 
 namespace server::policy {
@@ -41,7 +41,7 @@ class Judge {
                                 const NacosTypes& types) const;
 
  private:
-  using Compiled = absl::StatusOr<std::shared_ptr<const Schema>>;
+  using Compiled = absl::StatusOr<std::shared_ptr<const values::Schema>>;
 
   // Null if the policy has none.
   Compiled SchemaOf(const store::Policy& policy) const;
@@ -49,7 +49,7 @@ class Judge {
   const std::shared_ptr<const store::PolicySet> policies_;
   mutable std::mutex mutex_;
   // Compiled at their first use. Guarded by mutex_.
-  mutable std::map<const store::Policy*, std::shared_ptr<const Schema>> schemas_;
+  mutable std::map<const store::Policy*, std::shared_ptr<const values::Schema>> schemas_;
   mutable size_t schema_bytes_ = 0;
 };
 

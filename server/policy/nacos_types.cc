@@ -28,11 +28,11 @@ NacosTypes::NacosTypes(const store::View* view, const etcdserverpb::TxnRequest& 
   if (!txn.failure().empty()) named_.clear();
 }
 
-absl::StatusOr<Language> NacosTypes::Of(std::string_view content_key) const {
-  Language language = Language::kNone;
+absl::StatusOr<values::Language> NacosTypes::Of(std::string_view content_key) const {
+  values::Language language = values::Language::kNone;
   if (!content_key.starts_with(nacos::kConfigPrefix)) return language;
   const auto take = [&](std::string_view meta) {
-    language = LanguageOfName("type." + nacos::Meta::Decode(meta).Type());
+    language = values::LanguageOfName("type." + nacos::Meta::Decode(meta).Type());
   };
   const std::string key = std::string(content_key) + nacos::kMetaSuffix;
   if (const auto named = named_.find(key); named != named_.end()) {

@@ -12,8 +12,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "base/values/language.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/policy/values/language.h"
 #include "store/kv/view.h"
 
 namespace server::policy {
@@ -24,7 +24,7 @@ class NacosTypes {
   NacosTypes(const store::View* view, const etcdserverpb::TxnRequest& txn);
 
   // kNone for other keys.
-  absl::StatusOr<Language> Of(std::string_view content_key) const;
+  absl::StatusOr<values::Language> Of(std::string_view content_key) const;
 
  private:
   const store::View* const view_;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/file.h"
+#include "base/http_client/url_text.h"
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
@@ -28,7 +29,6 @@
 #include "server/disk/etcd_directory.h"
 #include "server/disk/member_folder.h"
 #include "server/disk/noted_revision.h"
-#include "server/http_client/url_text.h"
 #include "server/moments/when.h"
 #include "store/kv_machine.h"
 

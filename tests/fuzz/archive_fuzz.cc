@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "base/age/stream.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "glog/logging.h"
@@ -18,7 +19,6 @@
 #include "server/archive/layout/sealed.h"
 #include "server/archive/layout/times.h"
 #include "server/archive/objects/aws/answer.h"
-#include "server/backups/age/stream.h"
 
 namespace server::archive {
 namespace {

@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "base/utf8.h"
+#include "base/values/check.h"
 #include "glog/logging.h"
-#include "server/policy/values/check.h"
 
-namespace server::policy {
+namespace values {
 namespace {
 
 void CheckMessage(const std::string& message) {
@@ -29,11 +29,11 @@ void CheckInEachLanguage(std::string_view schema_text, std::string_view value) {
 }
 
 }  // namespace
-}  // namespace server::policy
+}  // namespace values
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(bytes), size);
   const size_t divider = input.find('\1');
-  server::policy::CheckInEachLanguage(input.substr(0, divider), input.substr(divider + 1));
+  values::CheckInEachLanguage(input.substr(0, divider), input.substr(divider + 1));
   return 0;
 }

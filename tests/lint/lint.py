@@ -33,12 +33,12 @@ HOMES_OF_LIBRARIES = [
      "grpc++ headers stand in client/; use rpc/handler.h"),
     ("nghttp2", ("nghttp2/", "openssl/"),
      r"^(rpc/|tests/bench/|tests/unit/rpc/|base/(md5|sha1|sha256)\.cc|"
-     r"server/backups/age/primitives\.cc|"
+     r"base/age/primitives\.cc|"
      r"server/auth/oidc/web_keys\.cc|tests/unit/server/auth/oidc/web_token_test\.cc|"
      r"server/auth/jwt_keys\.cc|tests/unit/server/auth/jwt_tokens_test\.cc)",
      "nghttp2 and OpenSSL headers stand in rpc/, base/sha*.cc, server/auth/**/*_keys.cc and "
-     "server/backups/age/primitives.cc; use rpc/handler.h"),
-    ("curl", ("curl/",), r"^server/http_client/.*\.cc$", "use server/http_client/client.h"),
+     "base/age/primitives.cc; use rpc/handler.h"),
+    ("curl", ("curl/",), r"^base/http_client/.*\.cc$", "use base/http_client/client.h"),
     ("gflags", ("gflags/",),
      r"^(server/config/flags\.|client/.*main\.cc$|tests/.*(main|_bench)\.cc$)",
      "gflags stand in server/config/flags.* and in mains; pass an options struct"),
@@ -74,7 +74,7 @@ HOMES_OF_CALLS = [
      r"\b(?:[A-Za-z0-9]+_)*(idx|cfg|msg|ctx|mgr|util|utils|helper|manager)(?:_[A-Za-z0-9]+)*_?\b"
      r"(?!\s*::)",
      # RocksDB and some C libraries use these names.
-     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/|client/ctl/yaml_syntax\.cc)",
+     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/|client/ctl/files/yaml_syntax\.cc)",
      "say index, options, message, ... in full"),
     ("core purity",
      r"\bstd::(mutex|shared_mutex|thread|condition_variable|atomic|async|future|ofstream|ifstream)"

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/age/stream.h"
 #include "base/status.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "server/archive/layout/chain.h"
-#include "server/backups/age/stream.h"
 #include "store/format/keys.h"
 #include "store/format/state_format.h"
 

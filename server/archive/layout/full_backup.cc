@@ -9,12 +9,12 @@
 #include <string_view>
 #include <utility>
 
+#include "base/age/stream.h"
 #include "base/file.h"
 #include "base/sha256.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "server/archive/layout/catalog.h"
-#include "server/backups/age/stream.h"
 #include "store/engine/snapshot_files.h"
 #include "store/format/keys.h"
 

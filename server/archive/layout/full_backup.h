@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/age/keys.h"
 #include "base/progress.h"
 #include "server/archive/layout/sealed.h"
-#include "server/backups/age/keys.h"
 
 namespace server::archive {
 

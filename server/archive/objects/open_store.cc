@@ -6,10 +6,10 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "base/http_client/url_text.h"
 #include "base/status.h"
 #include "server/archive/objects/folder_store.h"
 #include "server/archive/objects/s3_store.h"
-#include "server/http_client/url_text.h"
 
 namespace server::archive {
 

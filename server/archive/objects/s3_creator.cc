@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/http_client/client.h"
+#include "base/http_client/client.h"
 
 namespace server::archive {
 

@@ -15,9 +15,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/age/keys.h"
 #include "raft/core/types.h"
 #include "server/archive/layout/chain.h"
-#include "server/backups/age/keys.h"
 
 namespace server::archive {
 

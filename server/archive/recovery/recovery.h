@@ -18,8 +18,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/age/keys.h"
 #include "server/archive/layout/sealed.h"
-#include "server/backups/age/keys.h"
 #include "store/kv_machine.h"
 
 namespace server::archive {

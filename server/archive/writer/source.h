@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/age/keys.h"
 #include "raft/node/node.h"
 #include "server/archive/writer/ownership.h"
-#include "server/backups/age/keys.h"
 #include "store/kv_machine.h"
 
 namespace server::archive {

@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/http_client/client.h"
 #include "base/named_thread.h"
 #include "server/auth/oidc/discovery.h"
 #include "server/auth/oidc/settings.h"
 #include "server/auth/oidc/web_keys.h"
-#include "server/http_client/client.h"
 
 namespace server::oidc {
 

@@ -12,9 +12,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/http_client/url_text.h"
 #include "proto/sign_on.pb.h"
 #include "server/auth/oidc/verifier.h"
-#include "server/http_client/url_text.h"
 
 namespace server::oidc {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "server/nacos/admin/handlers.h"
-#include "server/nacos/archive/archive.h"
+#include "server/nacos/exports/archive.h"
 
 namespace server::nacos::admin {
 namespace {

@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "absl/strings/substitute.h"
+#include "base/values/check.h"
 #include "glog/logging.h"
-#include "server/policy/values/check.h"
 
 namespace {
 
-using server::policy::Language;
-using server::policy::Schema;
+using values::Language;
+using values::Schema;
 
 constexpr char kSchema[] = R"(
 required: [routes]

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/http_client/client.h"
 #include "pugixml.hpp"
-#include "server/http_client/client.h"
 
 namespace server::aws {
 

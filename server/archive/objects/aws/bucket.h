@@ -13,12 +13,12 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "base/http_client/client.h"
+#include "base/http_client/url_text.h"
 #include "base/time.h"
 #include "server/archive/objects/aws/answer.h"
 #include "server/archive/objects/aws/credential_cache.h"
 #include "server/archive/objects/aws/location.h"
-#include "server/http_client/client.h"
-#include "server/http_client/url_text.h"
 
 namespace server::aws {
 

@@ -9,13 +9,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/http_client/url_text.h"
 #include "base/status.h"
 #include "base/text_file.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/aws/answer.h"
 #include "server/archive/objects/aws/container_endpoint.h"
 #include "server/archive/objects/aws/settings.h"
-#include "server/http_client/url_text.h"
 
 namespace server::aws {
 namespace {

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/http_client/client.h"
+#include "base/http_client/client.h"
 
 namespace server::aws {
 

@@ -12,9 +12,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/http_client/url_text.h"
 #include "base/status.h"
 #include "server/archive/objects/aws/settings.h"
-#include "server/http_client/url_text.h"
 
 namespace server::aws {
 namespace {

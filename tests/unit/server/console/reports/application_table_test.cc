@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/console/reports/application_table.h"
+#include "server/applications/application_table.h"
 
 #include <map>
 #include <set>

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "base/values/json_reader.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/values/bounds.h"
+#include "base/values/json_error.h"
+#include "nlohmann/json.hpp"
+
+namespace values {
+namespace {
+
+// The parser tells its position only at an error. This iterator tells it all the time.
+struct TellingIterator : std::iterator_traits<std::istreambuf_iterator<char>> {
+  char operator*() const { return *at; }
+  TellingIterator& operator++() {
+    *last_read = at++;
+    return *this;
+  }
+  bool operator==(const TellingIterator& other) const { return at == other.at; }
+
+  const char* at;
+  const char** last_read;
+};
+
+class JsonTreeReader final : public nlohmann::json::json_sax_t {
+ public:
+  JsonTreeReader(std::string_view text, ValueTree* tree) : text_(text), tree_(tree) {}
+
+  std::optional<Mistake> Read() {
+    const TellingIterator begin = {{}, text_.data(), &last_read_};
+    const TellingIterator end = {{}, text_.data() + text_.size(), &last_read_};
+    return nlohmann::json::sax_parse(begin, end, this) ? FindZeroByteInJson(text_) : mistake_;
+  }
+
+  bool null() override { return Add({}); }
+  bool boolean(bool truth) override { return Add({.kind = TreeNode::kBoolean, .truth = truth}); }
+  bool number_integer(int64_t number) override {
+    return Add(
+        {.kind = TreeNode::kNumber, .number = static_cast<double>(number), .integer = number});
+  }
+  bool number_unsigned(uint64_t number) override {
+    return number <= INT64_MAX ? number_integer(static_cast<int64_t>(number))
+                               : number_float(static_cast<double>(number), "");
+  }
+  bool number_float(double number, const std::string& /*text*/) override {
+    return Add({.kind = TreeNode::kNumber, .number = number});
+  }
+  bool string(std::string& text) override { return Add({.kind = TreeNode::kString, .text = text}); }
+  bool binary(binary_t& /*bytes*/) override { return true; }
+  bool key(std::string& name) override {
+    name_ = tree_->Keep(name);
+    return true;
+  }
+  bool start_object(size_t /*size*/) override { return Add({.kind = TreeNode::kObject}); }
+  bool start_array(size_t /*size*/) override { return Add({.kind = TreeNode::kArray}); }
+  bool end_object() override {
+    mistake_ = SortProperties(open_.back());
+    open_.pop_back();
+    return !mistake_.has_value();
+  }
+  bool end_array() override {
+    open_.pop_back();
+    return true;
+  }
+  bool parse_error(size_t read, const std::string& /*token*/,
+                   const nlohmann::json::exception& error) override {
+    mistake_ = MistakeOfJsonError(text_, read, error.what());
+    // This one message quotes the value.
+    constexpr int kNumberOverflow = 406;
+    if (error.id == kNumberOverflow) mistake_->reason = "has a number that is too large";
+    return false;
+  }
+
+ private:
+  bool Add(TreeNode&& value) {
+    line_ += static_cast<size_t>(std::count(counted_, last_read_, '\n'));
+    counted_ = last_read_;
+    TreeNode* const node = tree_->Add(std::move(value));
+    if (open_.empty()) {
+      tree_->documents.push_back({node, line_});
+    } else {
+      open_.back()->children.push_back({std::exchange(name_, {}), line_, node});
+    }
+    if (node->Is(TreeNode::kArray) || node->Is(TreeNode::kObject)) open_.push_back(node);
+    if (open_.size() > kTreeDepthMax) mistake_ = NestedTooDeeply(line_);
+    if (tree_->nodes.size() > kTreeNodesMax) mistake_ = TooManyNodes(line_);
+    return !mistake_.has_value();
+  }
+
+  const std::string_view text_;
+  ValueTree* const tree_;
+  const char* last_read_ = text_.data();
+  // `line_` is the line of this byte.
+  const char* counted_ = text_.data();
+  size_t line_ = 1;
+  std::string_view name_;
+  std::vector<TreeNode*> open_;
+  std::optional<Mistake> mistake_;
+};
+
+}  // namespace
+
+std::optional<Mistake> ReadJsonTree(std::string_view text, ValueTree* tree) {
+  return JsonTreeReader(text, tree).Read();
+}
+
+}  // namespace values

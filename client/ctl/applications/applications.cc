@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/applications.h"
+
+#include <iostream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/ctl/applications/verdicts.h"
+#include "client/ctl/command.h"
+#include "client/ctl/command_line/caution.h"
+#include "client/ctl/json.h"
+#include "client/ctl/table.h"
+#include "client/ctl/text.h"
+
+namespace client {
+
+absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
+                                                                   const std::string& prefix,
+                                                                   int64_t revision) {
+  const etcdserverpb::RangeRequest range = PrefixOf(prefix);
+  datum::applications::ListRequest request;
+  request.set_key(range.key());
+  request.set_range_end(range.range_end());
+  request.set_revision(revision);
+  auto listing = client.Applications(request);
+  if (!absl::IsUnimplemented(listing.status())) return listing;
+  return absl::FailedPreconditionError(
+      "the member that answered takes no reports of applications. It needs Datum 0.3");
+}
+
+int RunApplications(Command* command) {
+  const Arguments& arguments = command->arguments;
+  const std::string prefix = arguments.keys.prefix.value_or("");
+  const auto listing = ListApplications(*command->client, prefix);
+  if (!listing.ok()) return Fail(listing.status(), kFailed);
+  const auto cell = [](int64_t revision) { return revision == 0 ? "-" : absl::StrCat(revision); };
+  Rows rows;
+  Surprises surprises;
+  for (const auto& member : listing->members()) {
+    if (member.outcome() != datum::applications::MemberApplications::ANSWERED ||
+        member.left_out() > 0) {
+      surprises.push_back("the list may lack applications of the member " +
+                          GoQuoted(member.name()));
+    }
+    for (const auto& application : member.applications()) {
+      const auto& report = application.report();
+      rows.push_back({Who(application), member.name(), absl::StrJoin(report.prefixes(), " "),
+                      cell(report.accepted_revision()), cell(report.refused_revision()),
+                      report.refused_revision() == 0 ? "-" : RefusalOf(application)});
+    }
+  }
+  if (rows.empty() && surprises.empty()) surprises = IfUnused(*command->client, prefix);
+  if (arguments.format == OutputFormat::kJson) {
+    std::cout << GoJson(*listing) << "\n";
+  } else if (arguments.format == OutputFormat::kTable) {
+    PrintTable({"APPLICATION", "MEMBER", "PREFIXES", "ACCEPTED", "REFUSED", "REASON"}, rows,
+               &std::cout);
+  } else {
+    PrintLines(rows, &std::cout);
+  }
+  const absl::Status confirmed = Confirm(arguments, surprises, Asks::kNever);
+  return confirmed.ok() ? kDone : Fail(confirmed, kFailed);
+}
+
+}  // namespace client

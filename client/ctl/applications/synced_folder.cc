@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/synced_folder.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/random.h"
+#include "base/status.h"
+
+namespace client {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kGoodLink[] = "good";
+
+absl::Status StatusAt(const fs::path& path, const std::error_code& error) {
+  return error ? absl::ErrnoToStatus(error.value(), path.string()) : absl::OkStatus();
+}
+
+absl::Status SyncToDisk(const fs::path& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const int error = file < 0 || fsync(file) != 0 ? errno : 0;
+  if (file >= 0) close(file);
+  return absl::ErrnoToStatus(error, path.string());
+}
+
+template <typename Iterator>
+absl::StatusOr<std::vector<fs::path>> PathsIn(const fs::path& folder) {
+  std::vector<fs::path> paths;
+  std::error_code error;
+  for (Iterator entry(folder, error); !error && entry != Iterator(); entry.increment(error)) {
+    paths.push_back(entry->path());
+  }
+  RETURN_IF_ERROR(StatusAt(folder, error));
+  return paths;
+}
+
+absl::Status MakeRoomForLink(const fs::path& link, const fs::path& versions) {
+  std::error_code error;
+  const fs::file_status found = fs::symlink_status(link, error);
+  if (!fs::exists(found) || fs::read_symlink(link, error).parent_path() == versions.filename()) {
+    return absl::OkStatus();
+  }
+  std::string cause = "it exists, and is no empty folder";
+  if (fs::equivalent(link, ".", error)) {
+    cause = "it is the working directory";
+  } else if (fs::is_directory(found) && fs::is_empty(link, error)) {
+    if (fs::exists(versions, error)) {
+      fs::remove(link, error);
+    } else {
+      fs::rename(link, versions, error);
+    }
+    if (!error) return absl::OkStatus();
+    cause = error.message();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(link.string(), " cannot become a link: ", cause,
+                                                    ". Give a new name, such as ",
+                                                    (link / "current").string()));
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<SyncedFolder>> SyncedFolder::Open(const std::string& path) {
+  if (path.empty()) return absl::InvalidArgumentError("the name of the folder is empty");
+  std::error_code error;
+  Path link = fs::absolute(path, error).lexically_normal();
+  RETURN_IF_ERROR(StatusAt(path, error));
+  if (!link.has_filename()) link = link.parent_path();
+  const Path versions = link.parent_path() / ("." + link.filename().string() + ".datum");
+  RETURN_IF_ERROR(MakeRoomForLink(link, versions));
+  fs::create_directories(versions, error);
+  RETURN_IF_ERROR(StatusAt(versions, error));
+  const int lock = open(versions.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+  if (lock < 0) return absl::ErrnoToStatus(errno, versions.string());
+  std::unique_ptr<SyncedFolder> folder(new SyncedFolder(link, versions, lock));
+  if (flock(lock, LOCK_EX | LOCK_NB) == 0) return folder;
+  if (errno != EWOULDBLOCK) return absl::ErrnoToStatus(errno, "cannot lock " + versions.string());
+  return absl::FailedPreconditionError("another `datumctl sync` keeps " + link.string());
+}
+
+SyncedFolder::SyncedFolder(Path link, Path versions, int lock)
+    : link_(std::move(link)), versions_(std::move(versions)), lock_(lock) {}
+
+SyncedFolder::~SyncedFolder() { close(lock_); }
+
+fs::path SyncedFolder::Current() const { return VersionBehind(link_); }
+
+fs::path SyncedFolder::Good() const { return VersionBehind(versions_ / kGoodLink); }
+
+fs::path SyncedFolder::VersionBehind(const Path& link) const {
+  std::error_code error;
+  const Path name = fs::read_symlink(link, error).filename();
+  return !name.empty() && fs::is_directory(link, error) ? versions_ / name : Path();
+}
+
+bool SyncedFolder::Has(const Files& files) const {
+  const Path version = Current();
+  const auto paths = PathsIn<fs::recursive_directory_iterator>(version);
+  const auto is_file = [](const Path& path) {
+    std::error_code error;
+    return !fs::is_directory(path, error);
+  };
+  return paths.ok() && std::ranges::count_if(*paths, is_file) == std::ssize(files) &&
+         std::ranges::all_of(
+             files, [&](const auto& file) { return FileHas(version / file.first, file.second); });
+}
+
+absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision) const {
+  std::error_code error;
+  ASSIGN_OR_RETURN(const auto others, PathsIn<fs::directory_iterator>(versions_));
+  for (const Path& other : others) {
+    if (other == Current() || other == Good() || other.filename() == kGoodLink) continue;
+    fs::remove_all(other, error);
+    RETURN_IF_ERROR(StatusAt(other, error));
+  }
+  // After a restore, a revision can come again with other files.
+  Path version = versions_ / absl::StrCat(revision, "-", absl::Hex(base::EntropySeed() >> 32));
+  ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(version));
+  for (const auto& [name, content] : files) {
+    const absl::Status written = writer->Write(name, content);
+    if (written.ok()) continue;
+    return absl::UnknownError(absl::StrCat("cannot write ", name, ": ", written.message()));
+  }
+  ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(version));
+  paths.insert(paths.end(), {version, versions_});
+  for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
+  return version;
+}
+
+std::string SyncedFolder::RevisionOf(const Path& version) {
+  const std::string name = version.filename();
+  return name.substr(0, name.find('-'));
+}
+
+// Both links are relative, because another container may mount the volume elsewhere.
+absl::Status SyncedFolder::SwitchTo(const Path& version) const {
+  return SetLink(link_, versions_.filename() / version.filename());
+}
+
+absl::Status SyncedFolder::MarkGood(const Path& version) const {
+  return SetLink(versions_ / kGoodLink, version.filename());
+}
+
+absl::Status SyncedFolder::SetLink(const Path& link, const Path& target) const {
+  const Path next = versions_ / "next";
+  std::error_code error;
+  fs::remove(next, error);
+  fs::create_directory_symlink(target, next, error);
+  if (!error) fs::rename(next, link, error);
+  RETURN_IF_ERROR(StatusAt(link, error));
+  return SyncToDisk(link.parent_path());
+}
+
+}  // namespace client

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// synced_folder.h: a folder whose files all change at once.
+//
+// The folder NAME is a link into .NAME.datum beside it, which has one folder for each version. A
+// version is on the disk before the link leads to it, so a crash leaves the old or the new one.
+//
+// Threads: one.
+// Errors:  the text names the path and the cause.
+
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/ctl/files/folder.h"
+
+namespace client {
+
+class SyncedFolder {
+ public:
+  using Path = std::filesystem::path;
+
+  // Refuses a path that has other files, or that another process keeps. An empty folder passes its
+  // owner and permissions on.
+  static absl::StatusOr<std::unique_ptr<SyncedFolder>> Open(const std::string& path);
+  ~SyncedFolder();
+  SyncedFolder(const SyncedFolder&) = delete;
+  SyncedFolder& operator=(const SyncedFolder&) = delete;
+
+  // The version to which the link leads. Empty if there is none.
+  Path Current() const;
+  // The last version that the program has loaded. Empty if there is none.
+  Path Good() const;
+  // True if the current version has exactly these files.
+  bool Has(const Files& files) const;
+
+  // Writes a new version, and deletes all others but the current and the good one. So a reader of
+  // the old files has time until the next change.
+  absl::StatusOr<Path> Prepare(const Files& files, int64_t revision) const;
+  absl::Status SwitchTo(const Path& version) const;
+  absl::Status MarkGood(const Path& version) const;
+
+  static std::string RevisionOf(const Path& version);
+
+ private:
+  SyncedFolder(Path link, Path versions, int lock);
+  absl::Status SetLink(const Path& link, const Path& target) const;
+  Path VersionBehind(const Path& link) const;
+
+  const Path link_;
+  const Path versions_;
+  const int lock_;
+};
+
+}  // namespace client

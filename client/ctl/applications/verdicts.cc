@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/verdicts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+
+namespace client {
+
+using datum::applications::Application;
+using datum::applications::MemberApplications;
+
+std::string Who(const Application& application) {
+  const std::string& user = application.user();
+  return base::Printable(absl::StrCat(application.report().name(), " (", user,
+                                      user.empty() ? "" : " at ", application.client(), ")"));
+}
+
+std::string RefusalOf(const Application& application) {
+  return application.is_partial() ? "you may not read all of its keys, so its reason is hidden"
+                                  : base::Printable(application.report().refusal());
+}
+
+Verdicts::Verdicts(std::map<std::string, int64_t> keys, int64_t revision)
+    : keys_(std::move(keys)), revision_(revision) {}
+
+bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
+  const auto lose = [&](uint64_t id) {
+    if (lost_.insert(id).second) settled_at_ = now + kTimeToMove;
+  };
+  for (auto& [id, verdict] : by_id_) {
+    if (verdict.state == kPending) verdict.state = kGone;
+  }
+  silent_members_.clear();
+  bool is_cut = false;
+  for (const MemberApplications& member : listing.members()) {
+    if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
+    if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
+    is_cut = is_cut || member.left_out() > 0;
+    for (const Application& application : member.applications()) Judge(application);
+    for (const uint64_t id : member.accepted_ids()) by_id_[id].state = kAccepted;
+  }
+  for (const auto& [id, verdict] : by_id_) {
+    if (verdict.state == kGone) lose(id);
+  }
+  const bool is_open = is_cut || Has(kPending);
+  if (Has(kRefused)) {
+    refused_at_ = std::min(refused_at_, now);
+    return !is_open || now - refused_at_ >= kTimeForReasons;
+  }
+  return !is_open && (now >= settled_at_ || (silent_members_.empty() && !Has(kGone)));
+}
+
+void Verdicts::Judge(const Application& application) {
+  const datum::applications::ReportRequest& report = application.report();
+  const int64_t needed = NeededBy(report);
+  if (needed == 0) return;
+  Verdict& verdict = by_id_[report.id()];
+  const bool has_accepted = report.accepted_revision() >= needed;
+  // A refusal that follows both the acceptance and our revision is about another change.
+  if (report.refused_revision() >= needed &&
+      (!has_accepted || report.refused_revision() <= revision_)) {
+    verdict = {kRefused, absl::StrCat(Who(application), ": ", RefusalOf(application))};
+  } else if (has_accepted) {
+    verdict.state = kAccepted;
+  } else if (verdict.state == kPending || verdict.state == kGone) {
+    // The member that an application has left may still list its older report.
+    verdict = {kPending, Who(application)};
+  }
+}
+
+int64_t Verdicts::NeededBy(const datum::applications::ReportRequest& report) {
+  int64_t needed = 0;
+  for (const std::string& prefix : report.prefixes()) {
+    const auto [known, is_new] = needed_by_prefix_.emplace(prefix, 0);
+    for (auto key = keys_.lower_bound(prefix);
+         is_new && key != keys_.end() && key->first.starts_with(prefix); ++key) {
+      known->second = std::max(known->second, key->second);
+    }
+    needed = std::max(needed, known->second);
+  }
+  return needed;
+}
+
+bool Verdicts::Has(State state) const {
+  return std::ranges::any_of(by_id_, [&](const auto& each) { return each.second.state == state; });
+}
+
+std::vector<std::string> Verdicts::Lines(State state) const {
+  std::vector<std::string> lines;
+  for (const auto& [id, verdict] : by_id_) {
+    if (verdict.state == state) lines.push_back(verdict.line);
+  }
+  std::ranges::sort(lines);
+  return lines;
+}
+
+}  // namespace client

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/command_line/completion.h"
+
+#include <set>
+
+#include "CLI/CLI.hpp"
+
+namespace client {
+namespace {
+
+constexpr std::string_view kBash = R"script(_datumctl() {
+  mapfile -t COMPREPLY < <("$1" __complete "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+}
+complete -o default -F _datumctl datumctl
+)script";
+
+constexpr std::string_view kZsh = R"script(_datumctl() {
+  local -a found
+  found=(${(f)"$(${words[1]} __complete "${(@)words[2,CURRENT]}" 2>/dev/null)"})
+  if (( ${#found} )); then compadd -a found; else _files; fi
+}
+compdef _datumctl datumctl
+)script";
+
+constexpr std::string_view kFish = R"script(function __datumctl
+  set -l words (commandline -opc)
+  set -l current (commandline -ct)
+  $words[1] __complete $words[2..] "$current" 2>/dev/null
+end
+complete -c datumctl -n '__datumctl | string length -q' -f -a '(__datumctl)'
+)script";
+
+std::vector<const CLI::App*> CommandsOf(const CLI::App& app) {
+  return app.get_subcommands([](const CLI::App* /*command*/) { return true; });
+}
+
+}  // namespace
+
+std::string Complete(const CLI::App& app, const std::vector<std::string>& words) {
+  const CLI::App* command = &app;
+  for (size_t i = 0; i + 1 < words.size(); ++i) {
+    for (const CLI::App* inner : CommandsOf(*command)) {
+      if (inner->check_name(words[i])) command = inner;
+    }
+  }
+  const std::string begun = words.empty() ? "" : words.back();
+  std::set<std::string> names;
+  for (const CLI::App* inner : CommandsOf(*command)) names.insert(inner->get_name());
+  for (; command != nullptr && begun.starts_with('-'); command = command->get_parent()) {
+    for (const CLI::Option* option : command->get_options()) {
+      for (const std::string& name : option->get_lnames()) names.insert("--" + name);
+    }
+  }
+  std::string lines;
+  for (const std::string& name : names) {
+    if (name.starts_with(begun)) lines.append(name).append("\n");
+  }
+  return lines;
+}
+
+std::string_view CompletionScript(std::string_view shell) {
+  return shell == "bash" ? kBash : shell == "zsh" ? kZsh : kFish;
+}
+
+}  // namespace client

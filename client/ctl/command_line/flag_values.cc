@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/command_line/flag_values.h"
+
+#include <map>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+
+namespace client {
+namespace {
+
+// Null unless the word is a flag of the command, or of one above it.
+const CLI::Option* FindFlag(const CLI::App* command, const std::string& word) {
+  for (; command != nullptr && word.starts_with('-'); command = command->get_parent()) {
+    const CLI::Option* const flag = command->get_option_no_throw(word.substr(0, word.find('=')));
+    if (flag != nullptr) return flag;
+  }
+  return nullptr;
+}
+
+// In "-ym", only the last flag can take the next word.
+const CLI::Option* FindLastFlag(const CLI::App* command, std::string word) {
+  while (word.size() > 2 && word[1] != '-') {
+    const CLI::Option* const first = FindFlag(command, word.substr(0, 2));
+    if (first == nullptr || first->get_items_expected_min() > 0) break;
+    word.erase(1, 1);
+  }
+  return FindFlag(command, word);
+}
+
+const CLI::App* CommandAfter(const CLI::App* command, const std::string& word) {
+  const auto named =
+      command->get_subcommands([&](const CLI::App* each) { return each->check_name(word); });
+  return named.empty() ? command : named.front();
+}
+
+bool IsPlainWord(const CLI::App* command, const std::string& word) {
+  return word != "--" && FindLastFlag(command, word) == nullptr &&
+         CommandAfter(command, word) == command;
+}
+
+std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::string>& global) {
+  std::vector<std::string> flags;
+  for (const auto& [name, value] : global) {
+    if (name == "--user" && !value.empty()) {
+      flags.push_back("--user=" + value.substr(0, value.find(':')));
+    } else if (name == "--endpoints" || name == "--cacert" || name == "--cert" || name == "--key" ||
+               name == "--password-file" || name == "--token-file" ||
+               name.starts_with("--insecure-")) {
+      if (!value.empty()) flags.push_back(absl::StrCat(name, "=", value));
+    }
+  }
+  return flags;
+}
+
+}  // namespace
+
+absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
+                                               const std::vector<std::string>& line,
+                                               bool allows_space) {
+  PairedLine paired;
+  std::multimap<std::string, std::string> global;
+  absl::Status slip;
+  // put and del are etcdctl's commands, unless they write a plan.
+  bool has_plan = false;
+  const CLI::App* command = &app;
+  auto word = line.begin();
+  for (; word != line.end() && *word != "--"; ++word) {
+    paired.words.push_back(*word);
+    const CLI::Option* const flag = FindLastFlag(command, *word);
+    if (flag == nullptr) {
+      command = CommandAfter(command, *word);
+      continue;
+    }
+    const std::string name = flag->get_name();
+    has_plan |= name == "--message" || name == "--propose" || name == "--bypass";
+    const size_t equals = word->find('=');
+    std::string value = equals == std::string::npos ? "true" : word->substr(equals + 1);
+    const bool takes_value = flag->get_items_expected_min() > 0;
+    if (takes_value && value.empty()) {
+      if (allows_space && word + 1 != line.end() && IsPlainWord(command, word[1])) {
+        paired.spaced_flag = name;
+        value = *++word;
+      }
+      paired.words.back() = name;
+      paired.words.push_back(value);
+    } else if (takes_value && equals == std::string::npos && word + 1 != line.end()) {
+      value = paired.words.emplace_back(*++word);
+      // A misspelled flag is no message either. But a password may look like one.
+      const bool looks_like_flag = name == "--message" && value.size() > 2 &&
+                                   value.starts_with("--") && value.find(' ') == std::string::npos;
+      if (looks_like_flag || FindFlag(command, value) != nullptr) {
+        slip.Update(absl::InvalidArgumentError(
+            absl::StrCat(name, " has no value: a flag follows it. If that is the value, write ",
+                         name, "=VALUE")));
+      }
+    }
+    if (flag == FindFlag(&app, name)) global.emplace(name, value);
+  }
+  paired.words.insert(paired.words.end(), word, line.end());
+  for (const auto& [name, value] : global) paired.global_flags.insert(name);
+  // Only Datum's own commands have this flag.
+  if (FindFlag(command, "--yes") == nullptr && !has_plan) return paired;
+  if (!paired.spaced_flag.empty()) return PairFlagsWithValues(app, line, /*allows_space=*/false);
+  if (!slip.ok()) return slip;
+  paired.connection_flags = ConnectionFlags(global);
+  return paired;
+}
+
+}  // namespace client

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <algorithm>
+#include <filesystem>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "client/ctl/applications/rollout.h"
+#include "client/ctl/command.h"
+#include "client/ctl/configuration/plan.h"
+#include "client/ctl/files/folder.h"
+#include "client/ctl/files/git_ignored.h"
+#include "client/ctl/files/syntax.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+// Names all invalid files, so that one run is enough to mend them.
+absl::Status CheckFiles(const std::string& folder, const Files& files, const Patterns& unchecked) {
+  std::string problems;
+  for (const auto& [name, content] : files) {
+    if (unchecked.Match(name)) continue;
+    const absl::Status checked = CheckSyntax(std::filesystem::path(folder) / name, content);
+    if (!checked.ok()) absl::StrAppend(&problems, checked.message(), "\n");
+  }
+  if (problems.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(problems +
+                                    "Nothing was written. --no-check skips this check, and "
+                                    "--no-check-for skips it for some files");
+}
+
+// A pattern may fit nothing, as ".env" does in a clean checkout. But these were meant otherwise.
+void WarnOfPatterns(const std::string& folder, const std::vector<std::string>& patterns,
+                    const Files& files, Plan* plan) {
+  const auto normal = [](const std::filesystem::path& path) {
+    return path.lexically_normal().string();
+  };
+  const std::string start = normal(folder + "/");
+  for (const std::string& pattern : patterns) {
+    const std::string path = normal(pattern);
+    const std::vector<std::string> parts =
+        absl::StrSplit(path.substr(path.starts_with(start) ? start.size() : 0), ',');
+    const Patterns meant(parts);
+    const bool is_odd = path.starts_with(start) || path.find(',') != std::string::npos;
+    const auto is_meant = [&](const auto& file) { return meant.Match(file.first); };
+    if (pattern.empty() || (is_odd && std::ranges::any_of(files, is_meant))) {
+      plan->Warn("--exclude " + GoQuoted(pattern) +
+                 " misses its files. Give one path within the folder");
+    }
+  }
+}
+
+void PlanFiles(const std::string& folder, Files files, const std::string& prefix,
+               const KeysAtMoment& present, Plan* plan) {
+  const auto is_blank = [](const std::string& text) {
+    return absl::StripAsciiWhitespace(text).empty();
+  };
+  std::vector<std::string> written;
+  std::vector<std::string> emptied;
+  for (auto& [name, content] : files) {
+    const datum::config::Change* const now = present.Find(prefix + name);
+    if (now == nullptr || now->value() != content) written.push_back(name);
+    if (now != nullptr && !is_blank(now->value()) && is_blank(content)) {
+      emptied.push_back(now->key());
+    }
+    const int64_t lease = now == nullptr ? 0 : now->lease();
+    plan->Put(prefix + name, std::move(content), lease,
+              lease == 0 ? "" : absl::StrCat("it keeps lease ", absl::Hex(lease)));
+  }
+  if (!emptied.empty()) plan->Warn("this empties " + Examples(emptied));
+  if (const auto ignored = IgnoredByGit(folder, std::move(written)); !ignored.empty()) {
+    plan->Warn("this uploads " + Examples(ignored, "file") +
+               " that git ignores. --exclude or a file .datumignore leaves them out");
+  }
+}
+
+}  // namespace
+
+int RunApply(Command* command) {
+  const PrefixArguments& wanted = command->arguments.keys;
+  const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
+  const std::string folder = wanted.folder.value_or("");
+  if (prefix.empty() && wanted.prune) return RefuseEmptyPrefix();
+  absl::StatusOr<Folder> read = ReadFolder(folder, wanted.excluded);
+  if (!read.ok()) return Fail(read.status(), kFailed);
+  Files* const files = &read->files;
+  // A checkout that has failed must not empty the prefix.
+  if (files->empty() && wanted.prune) {
+    return Fail(absl::InvalidArgumentError(absl::StrCat(
+                    folder, " has no files. To delete all keys, use `datumctl del --prefix`")),
+                kFailed);
+  }
+  const absl::Status checked =
+      wanted.no_check ? absl::OkStatus() : CheckFiles(folder, *files, Patterns(wanted.unchecked));
+  if (!checked.ok()) return Fail(checked, kFailed);
+  const absl::Status in_charge = FindClusterInCharge(*command->client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
+  const auto present = ReadPrefix(*command->client, prefix, std::nullopt, [&](const auto& datum) {
+    return wanted.prune || files->contains(datum.key().substr(prefix.size()));
+  });
+  if (!present.ok()) return Fail(present.status(), kFailed);
+  Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
+  for (const auto& [key, datum] : present->datums) {
+    if (files->contains(key.substr(prefix.size()))) continue;
+    if (read->Excludes(key.substr(prefix.size()))) {
+      plan.Skip(key, "it is excluded");
+      continue;
+    }
+    // An export has left out such a key, so its missing file means nothing.
+    const std::string_view why = WhyNoFile(key, prefix, [&](const std::string& other) {
+      return present->datums.contains(other) && files->contains(other.substr(prefix.size()));
+    });
+    why.empty() ? plan.Delete(key) : plan.Skip(key, "it cannot be a file: " + std::string(why));
+  }
+  if (files->empty()) plan.Warn(GoQuoted(folder) + " has no files");
+  WarnOfPatterns(folder, wanted.excluded, *files, &plan);
+  plan.WarnOfDeletions();
+  if (present->datums.empty()) {
+    for (std::string& slip : IfMistyped(*command->client, prefix)) plan.Warn(std::move(slip));
+  }
+  // What an unset variable leaves of "/$APP".
+  if (prefix.size() <= 1 && (present->datums.empty() || !plan.Keys(Plan::kDeleted).empty())) {
+    plan.Warn("the prefix " + GoQuoted(prefix) + " is the top of the store");
+  }
+  PlanFiles(folder, std::move(*files), prefix, *present, &plan);
+  return RollOut(*command, &plan, wanted.message, Asks::kIfSurprised);
+}
+
+}  // namespace client

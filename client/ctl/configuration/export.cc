@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <filesystem>
+#include <iostream>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+#include "client/ctl/command.h"
+#include "client/ctl/command_line/caution.h"
+#include "client/ctl/configuration/past.h"
+#include "client/ctl/files/folder.h"
+#include "client/ctl/progress.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+absl::Status ConfirmExport(const Command& command, const std::string& prefix,
+                           const KeysAtMoment& keys) {
+  if (keys.datums.empty()) {
+    Surprises surprises = IfUnused(*command.client, prefix);
+    if (surprises.empty()) {
+      surprises = {absl::StrCat(GoQuoted(prefix), " has no keys at revision ", keys.revision)};
+    }
+    return Confirm(command.arguments, surprises, Asks::kNever);
+  }
+  std::vector<std::string> replaced;
+  for (const auto& [key, datum] : keys.datums) {
+    const std::string name = key.substr(prefix.size());
+    const std::string path = command.arguments.keys.folder.value_or("") + "/" + name;
+    std::error_code error;
+    if (WhyNoFileName(name).empty() && std::filesystem::is_regular_file(path, error) &&
+        !FileHas(path, datum.value())) {
+      replaced.push_back(name);
+    }
+  }
+  if (replaced.empty()) return absl::OkStatus();
+  return Confirm(command.arguments,
+                 {"this replaces the content of " + Examples(replaced, "file") + " for good"},
+                 Asks::kIfSurprised);
+}
+
+}  // namespace
+
+int RunExport(Command* command) {
+  const PrefixArguments& wanted = command->arguments.keys;
+  const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
+  // All is read first, so that a failed read leaves no folder with half of a revision.
+  const absl::Status in_charge = PreferClusterInCharge(*command->client, prefix);
+  if (!in_charge.ok()) return Fail(in_charge, kFailed);
+  const auto keys = ReadPrefix(*command->client, prefix, wanted.from);
+  if (!keys.ok()) return Fail(keys.status(), kFailed);
+  if (const absl::Status confirmed = ConfirmExport(*command, prefix, *keys); !confirmed.ok()) {
+    return Fail(confirmed, kFailed);
+  }
+  const auto folder = FolderWriter::Open(wanted.folder.value_or(""));
+  if (!folder.ok()) return Fail(folder.status(), kFailed);
+  std::vector<std::string> skipped;
+  {
+    LateProgress progress("Wrote", keys->datums.size(), "files");
+    for (const auto& [key, datum] : keys->datums) {
+      const absl::Status written = (*folder)->Write(key.substr(prefix.size()), datum.value());
+      progress.Add(1);
+      if (written.ok()) continue;
+      const std::string reason(written.message());
+      std::cerr << "Not exported: " << GoQuoted(key) << ": " << base::Printable(reason) << "\n";
+      skipped.push_back(absl::StrCat(R"({"key":")", absl::Base64Escape(key), R"(","reason":)",
+                                     GoJsonString(reason), "}"));
+    }
+  }
+  const size_t files = keys->datums.size() - skipped.size();
+  if (command->arguments.format == OutputFormat::kJson) {
+    std::cout << R"({"revision":)" << keys->revision << R"(,"files":)" << files << R"(,"skipped":[)"
+              << absl::StrJoin(skipped, ",") << "]}\n";
+  } else {
+    std::cout << "Exported " << files << (files == 1 ? " file" : " files") << " at revision "
+              << keys->revision << "\n";
+  }
+  if (const absl::Status complete = keys->CheckComplete(); !complete.ok()) {
+    return Fail(complete, kFailed);
+  }
+  return skipped.empty() ? kDone : kFailed;
+}
+
+}  // namespace client

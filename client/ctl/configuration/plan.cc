@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/configuration/plan.h"
+
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "client/ctl/json.h"
+#include "client/ctl/review/policies.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+using datum::config::ApplyRequest;
+using datum::config::Change;
+using datum::config::Edit;
+
+constexpr int kTries = 3;
+
+// After "leader changed", the request has certainly not been applied.
+absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
+                                                  const ApplyRequest& request) {
+  auto response = client.Apply(request);
+  for (int tries = 1; tries < kTries && response.status().message() == "etcdserver: leader changed";
+       ++tries) {
+    response = client.Apply(request);
+  }
+  if (!absl::IsUnavailable(response.status()) && !absl::IsDeadlineExceeded(response.status())) {
+    return response;
+  }
+  return absl::UnavailableError(absl::StrCat(
+      response.status().message(), ". Either all or nothing was written; run the command again"));
+}
+
+// The longest folder that has all the keys. Requires: there is a key.
+std::string CommonFolder(const std::vector<std::string>& keys) {
+  std::string common = keys.front();
+  for (const std::string& key : keys) {
+    while (!key.starts_with(common)) common.pop_back();
+  }
+  return common.substr(0, common.rfind('/') + 1);
+}
+
+}  // namespace
+
+Plan::Plan(std::string prefix, const KeysAtMoment* present, bool owns_prefix) : present_(*present) {
+  request_.set_prefix(std::move(prefix));
+  if (owns_prefix) request_.set_unchanged_since(present->revision);
+}
+
+Edit* Plan::AddEdit(const std::string& key, Edit::Action action) {
+  const Change* const now = present_.Find(key);
+  Edit* const edit = request_.add_edits();
+  edit->set_key(key);
+  edit->set_action(action);
+  edit->set_mod_revision(now == nullptr ? 0 : now->mod_revision());
+  writes_ += action == Edit::CHECK ? 0 : 1;
+  return edit;
+}
+
+void Plan::Put(const std::string& key, std::string value, int64_t lease, std::string note) {
+  const Change* const now = present_.Find(key);
+  if (now != nullptr && now->value() == value && now->lease() == lease) {
+    AddEdit(key, Edit::CHECK);
+    ++unchanged_;
+    return;
+  }
+  lines_[key] = {now == nullptr ? "create" : "update", std::move(note)};
+  Edit* const edit = AddEdit(key, Edit::PUT);
+  edit->set_value(std::move(value));
+  edit->set_lease(lease);
+}
+
+void Plan::Delete(const std::string& key) {
+  const int64_t lease = present_.Find(key)->lease();
+  lines_[key] = {"delete", lease == 0 ? "" : absl::StrCat("it has lease ", absl::Hex(lease))};
+  AddEdit(key, Edit::DELETE);
+}
+
+void Plan::Skip(const std::string& key, std::string reason) {
+  lines_[key] = {"skip", std::move(reason)};
+}
+
+std::vector<std::string> Plan::Keys(Which which) const {
+  std::vector<std::string> keys;
+  for (const Edit& edit : request_.edits()) {
+    if (which == kAll || edit.action() == Edit::DELETE ||
+        (which == kChanged && edit.action() == Edit::PUT)) {
+      keys.push_back(edit.key());
+    }
+  }
+  return keys;
+}
+
+void Plan::WarnOfDeletions() {
+  std::vector<std::string> keys = Keys(kDeleted);
+  if (2 * keys.size() > present_.datums.size()) {
+    Warn(absl::StrCat("this deletes ", Examples(keys), " of the ", present_.datums.size(), " in ",
+                      GoQuoted(prefix())));
+  }
+  std::erase_if(keys, [&](const std::string& key) { return present_.Find(key)->lease() == 0; });
+  if (!keys.empty()) Warn("this deletes " + Examples(keys) + " that a program holds by a lease");
+}
+
+// The server checks this too, but a dry run must refuse what a real one would.
+absl::Status Plan::CheckLimits(bool proposes) const {
+  constexpr size_t kProposedBytesMax = datum::policy::ProposeRequest::PLAN_BYTES_MAX;
+  if (proposes && writes_ > 0 && request_.ByteSizeLong() > kProposedBytesMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("nothing was proposed: the plan has ", request_.ByteSizeLong(),
+                     " bytes, and the limit is ", kProposedBytesMax, ". Split it by prefix"));
+  }
+  size_t bytes = request_.prefix().size();
+  for (const Edit& edit : request_.edits()) bytes += edit.key().size() + edit.value().size();
+  if (writes_ == 0 ||
+      (request_.edits_size() <= ApplyRequest::EDITS_MAX && bytes <= ApplyRequest::BYTES_MAX)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "nothing was written: the change compares ", request_.edits_size(), " keys and has ", bytes,
+      " bytes, but one revision takes at most ", int{ApplyRequest::EDITS_MAX}, " keys and ",
+      int{ApplyRequest::BYTES_MAX}, " bytes. Split it by prefix"));
+}
+
+std::string Plan::Summary() const {
+  std::map<std::string_view, int> counts;
+  for (const auto& [key, line] : lines_) ++counts[line.action];
+  return absl::StrCat("Plan: ", counts["create"], " to create, ", counts["update"], " to update, ",
+                      counts["delete"], " to delete, ", unchanged_, " unchanged",
+                      counts["skip"] == 0 ? "" : absl::StrCat(", ", counts["skip"], " skipped"));
+}
+
+std::string Plan::Json(int64_t revision) const {
+  const auto add = [](std::string* json, const std::pair<const std::string, Line>& line) {
+    absl::StrAppend(json, R"({"key":")", absl::Base64Escape(line.first), R"(","action":")",
+                    line.second.action, R"(","note":)", GoJsonString(line.second.note), "}");
+  };
+  const std::string proposed = proposal_.id() == 0 ? "" : R"(,"proposal":)" + GoJson(proposal_);
+  return absl::StrCat(R"({"planned_at":)", present_.revision, R"(,"revision":)", revision, proposed,
+                      R"(,"unchanged":)", unchanged_, R"(,"changes":[)",
+                      absl::StrJoin(lines_, ",", add), "]}");
+}
+
+absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
+  const PrefixArguments& wanted = command.arguments.keys;
+  if (!wanted.propose) {
+    ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
+    return response.header().revision();
+  }
+  datum::policy::ProposeRequest request;
+  *request.mutable_plan() = request_;
+  request.set_ttl_seconds(absl::ToInt64Seconds(absl::Ceil(wanted.proposal_ttl, absl::Seconds(1))));
+  ASSIGN_OR_RETURN(const auto response, command.client->Propose(request));
+  proposal_ = response.proposal();
+  return 0;
+}
+
+absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& message, Asks asks) {
+  const PrefixArguments& wanted = command.arguments.keys;
+  request_.set_message(message);
+  request_.set_bypass_reason(wanted.bypass_reason);
+  RETURN_IF_ERROR(CheckLimits(wanted.propose));
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  const bool writes = writes_ > 0 && !wanted.dry_run;
+  if (!writes) asks = Asks::kNever;
+  if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
+    std::ostream& out = is_json ? std::cerr : std::cout;
+    for (const auto& [key, line] : lines_) {
+      out << line.action << " " << base::Printable(key);
+      out << (line.note.empty() ? "" : " (" + line.note + ")") << "\n";
+    }
+    out << Summary() << std::endl;
+  }
+  if (writes_ > 0 && (!writes || WillAsk(command.arguments, surprises_, asks))) {
+    RETURN_IF_ERROR(AskPolicies(command, request_));
+  }
+  RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks,
+                          wanted.propose ? "Propose this?" : "Write this?"));
+  const absl::StatusOr<int64_t> submitted = writes ? Submit(command) : 0;
+  // A refusal names only the first bad value, and not the right that a bypass lacks.
+  if (absl::IsInvalidArgument(submitted.status()) ||
+      (absl::IsPermissionDenied(submitted.status()) && !wanted.bypass_reason.empty())) {
+    absl::Status explained = AskPolicies(command, request_);
+    if (explained.code() == submitted.status().code()) return explained;
+  }
+  RETURN_IF_ERROR(submitted.status());
+  const int64_t revision = *submitted;
+  if (is_json) {
+    std::cout << Json(revision) << "\n";
+  } else if (proposal_.id() != 0) {
+    std::cout << "Proposal " << proposal_.id() << " is open, with " << proposal_.approvers_size()
+              << " of " << proposal_.approvals_needed() << " approvals\n";
+    std::cerr << "Another user approves it in the console, or with: datumctl proposal approve "
+              << proposal_.id() << "\n";
+  } else {
+    std::cout << (writes ? absl::StrCat("Written as revision ", revision) : "Nothing was written")
+              << "\n";
+  }
+  if (revision != 0) {
+    const std::string scope = prefix().empty() ? CommonFolder(Keys(kChanged)) : prefix();
+    std::vector<std::string> flags = {"--undo", absl::StrCat(revision)};
+    if (!wanted.bypass_reason.empty()) flags.emplace_back("--propose");
+    PrintUndo(command.arguments, "rollback", scope, flags);
+  }
+  return revision;
+}
+
+absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
+                                   const std::string& message) const {
+  ApplyRequest inverse;
+  inverse.set_message(message);
+  inverse.set_bypass_reason(request_.bypass_reason());
+  for (const Edit& done : request_.edits()) {
+    if (done.action() == Edit::CHECK) continue;
+    const Change* const before = present_.Find(done.key());
+    if (before != nullptr && before->lease() != 0) {
+      ASSIGN_OR_RETURN(const auto lease, client.LeaseTimeToLive(before->lease()));
+      // The key would be gone by now anyway.
+      if (lease.ttl() < 0) continue;
+    }
+    Edit* const edit = inverse.add_edits();
+    edit->set_key(done.key());
+    edit->set_mod_revision(done.action() == Edit::PUT ? revision : 0);
+    if (before != nullptr) {
+      edit->set_value(before->value());
+      edit->set_lease(before->lease());
+    } else {
+      edit->set_action(Edit::DELETE);
+    }
+  }
+  // It compares each key, so it cannot be written twice.
+  auto response = Send(client, inverse);
+  for (int tries = 1; tries < kTries && absl::IsUnavailable(response.status()); ++tries) {
+    response = Send(client, inverse);
+  }
+  RETURN_IF_ERROR(response.status());
+  return response->header().revision();
+}
+
+}  // namespace client

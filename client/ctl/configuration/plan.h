@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// plan.h: what apply or rollback will write, and the keys that must not change until then.
+//
+// Threads: the main thread.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/ctl/command.h"
+#include "client/ctl/command_line/caution.h"
+#include "client/ctl/configuration/past.h"
+
+namespace client {
+
+class Plan {
+ public:
+  // `present` must outlive this. With `owns_prefix`, a new key with the prefix is a conflict too.
+  Plan(std::string prefix, const KeysAtMoment* present, bool owns_prefix);
+
+  // Each key may be given once. `note` is printed beside it.
+  void Put(const std::string& key, std::string value, int64_t lease, std::string note = "");
+  void Delete(const std::string& key);
+  void Skip(const std::string& key, std::string reason);
+
+  enum Which { kDeleted, kChanged, kAll };
+  // Skipped keys are not among them.
+  std::vector<std::string> Keys(Which which) const;
+  const std::string& prefix() const { return request_.prefix(); }
+  const KeysAtMoment& present() const { return present_; }
+
+  void Warn(std::string surprise) { surprises_.push_back(std::move(surprise)); }
+  // Warns if the plan so far deletes most of the present keys, or one with a lease.
+  void WarnOfDeletions();
+
+  // Prints the plan, and writes or proposes it unless that is a dry run. Returns the new revision,
+  // or 0.
+  absl::StatusOr<int64_t> Run(const Command& command, const std::string& message, Asks asks);
+  // Takes back what Run has written as `revision`, unless one of those keys has changed again.
+  // Returns the new revision.
+  absl::StatusOr<int64_t> Undo(const Client& client, int64_t revision,
+                               const std::string& message) const;
+
+ private:
+  struct Line {
+    const char* action = "";
+    std::string note;
+  };
+
+  datum::config::Edit* AddEdit(const std::string& key, datum::config::Edit::Action action);
+  absl::Status CheckLimits(bool proposes) const;
+  // Returns the new revision. A proposal has none, and sets `proposal_`.
+  absl::StatusOr<int64_t> Submit(const Command& command);
+  std::string Summary() const;
+  // `revision` is 0 if nothing was written.
+  std::string Json(int64_t revision) const;
+
+  const KeysAtMoment& present_;
+  datum::config::ApplyRequest request_;
+  // By key. Unchanged keys have none.
+  std::map<std::string, Line> lines_;
+  Surprises surprises_;
+  datum::policy::Proposal proposal_;
+  int writes_ = 0;
+  int unchanged_ = 0;
+};
+
+}  // namespace client

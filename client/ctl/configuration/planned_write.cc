@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/configuration/planned_write.h"
+
+#include "absl/status/statusor.h"
+#include "base/status.h"
+#include "client/ctl/applications/rollout.h"
+#include "client/ctl/configuration/plan.h"
+
+namespace client {
+namespace {
+
+absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
+                                         const etcdserverpb::RangeRequest& range) {
+  ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse found, client.Range(range));
+  KeysAtMoment present{found.header().revision()};
+  for (const mvccpb::KeyValue& datum : found.kvs()) {
+    datum::config::Change& change = present.datums[datum.key()];
+    change.set_key(datum.key());
+    change.set_value(datum.value());
+    change.set_mod_revision(datum.mod_revision());
+    change.set_lease(datum.lease());
+  }
+  return present;
+}
+
+int RefuseEtcdFlags() {
+  return Fail(absl::InvalidArgumentError("--prev-kv, --ignore-value and --ignore-lease do not go "
+                                         "with --message, --propose or --bypass"),
+              kBadUsage);
+}
+
+}  // namespace
+
+bool NeedsPlan(const Arguments& arguments) {
+  const PrefixArguments& wanted = arguments.keys;
+  return wanted.propose || !wanted.bypass_reason.empty() || !wanted.message.empty();
+}
+
+int PutByPlan(const Command& command, const etcdserverpb::PutRequest& put) {
+  if (put.prev_kv() || put.ignore_value() || put.ignore_lease()) return RefuseEtcdFlags();
+  const auto present = ReadTargets(*command.client, RangeOf(put.key()));
+  if (!present.ok()) return Fail(present.status(), kFailed);
+  Plan plan("", &*present, /*owns_prefix=*/false);
+  plan.Put(put.key(), put.value(), put.lease());
+  return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
+}
+
+int DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request) {
+  if (request.prev_kv()) return RefuseEtcdFlags();
+  etcdserverpb::RangeRequest range = RangeOf(request.key());
+  range.set_range_end(request.range_end());
+  range.set_keys_only(true);
+  // The plan refuses the one key too many.
+  range.set_limit(datum::config::ApplyRequest::EDITS_MAX + 1);
+  const auto present = ReadTargets(*command.client, range);
+  if (!present.ok()) return Fail(present.status(), kFailed);
+  Plan plan("", &*present, /*owns_prefix=*/false);
+  for (const auto& [key, datum] : present->datums) plan.Delete(key);
+  return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
+}
+
+}  // namespace client

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/connection/sign_on.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <iostream>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "base/status.h"
+#include "base/text_file.h"
+#include "base/utf8.h"
+#include "client/ctl/connection/saved_logins.h"
+
+namespace client {
+namespace {
+
+using datum::signon::TokenRequest;
+using datum::signon::TokenResponse;
+
+constexpr size_t kTokenFileBytesMax = 32 << 10;
+// A token is renewed this long before its end, or after half of a short life.
+constexpr int32_t kRenewalSeconds = 30;
+
+absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
+  absl::StatusOr<std::string> token = base::ReadTextFile(path, kTokenFileBytesMax);
+  if (!token.ok())
+    return absl::InvalidArgumentError(absl::StrCat("--token-file: ", token.status().message()));
+  absl::StripAsciiWhitespace(&*token);
+  if (!token->empty() && std::ranges::all_of(*token, absl::ascii_isgraph)) return token;
+  return absl::InvalidArgumentError("--token-file: " + path +
+                                    " must have one token, and nothing else");
+}
+
+SavedLogin LoginOf(std::set<std::string> endpoints, const TokenResponse& granted) {
+  const int64_t end = absl::ToUnixSeconds(absl::Now()) + granted.expires_in_seconds();
+  return {.endpoints = std::move(endpoints),
+          .token = granted.token(),
+          .refresh_token = granted.refresh_token(),
+          .renew_at = end - std::min(kRenewalSeconds, granted.expires_in_seconds() / 2),
+          .expires_at = end};
+}
+
+// Threads: any.
+class RenewedLogin {
+ public:
+  RenewedLogin(Options options, SavedLogin login)
+      : options_(std::move(options)), login_(std::move(login)) {}
+
+  absl::StatusOr<std::string> Token(const std::string& refused) {
+    std::lock_guard lock(mutex_);
+    if (IsGoodUntil(login_.renew_at, refused)) return login_.token;
+    absl::Status renewed = WithLoginsLocked([&] { return Renew(refused); });
+    if (renewed.ok() || IsGoodUntil(login_.expires_at, refused)) return login_.token;
+    if (!absl::IsUnauthenticated(renewed)) {
+      return absl::Status(
+          renewed.code(),
+          absl::StrCat(renewed.message(),
+                       ". To work as a local user, give --user, or run `datumctl logout`"));
+    }
+    return absl::UnauthenticatedError(absl::StrCat(renewed.message(), ", so the login has ended"));
+  }
+
+ private:
+  bool IsGoodUntil(int64_t end, const std::string& refused) const {
+    return login_.token != refused && absl::ToUnixSeconds(absl::Now()) < end;
+  }
+
+  absl::Status Renew(const std::string& refused) {
+    // Another process may have renewed it.
+    std::optional<SavedLogin> saved = FindLogin(ScopeOfLogin(options_));
+    if (!saved) return absl::UnauthenticatedError("the saved token is gone");
+    login_ = *std::move(saved);
+    if (IsGoodUntil(login_.renew_at, refused)) return absl::OkStatus();
+    if (login_.refresh_token.empty())
+      return absl::UnauthenticatedError("the provider gave no refresh token");
+    ASSIGN_OR_RETURN(const auto client, Client::Create(options_));
+    TokenRequest request;
+    request.set_refresh_token(login_.refresh_token);
+    ASSIGN_OR_RETURN(const TokenResponse granted, client->SignOnToken(request));
+    login_ = LoginOf(login_.endpoints, granted);
+    return SaveLogin(login_);
+  }
+
+  const Options options_;
+  std::mutex mutex_;
+  SavedLogin login_;
+};
+
+// RFC 8628, section 3.5.
+absl::StatusOr<TokenResponse> RunDeviceFlow(const Client& client) {
+  const auto begun = client.SignOnBeginDevice();
+  if (absl::IsUnimplemented(begun.status()))
+    return absl::UnimplementedError("this server has no single sign-on");
+  RETURN_IF_ERROR(begun.status());
+  std::cerr << "Open " << base::Printable(begun->url()) << "\nand confirm the code "
+            << base::Printable(begun->user_code()) << "\n";
+  TokenRequest request;
+  request.set_device_code(begun->device_code());
+  const absl::Time end = absl::Now() + absl::Seconds(begun->expires_in_seconds());
+  for (absl::Duration pause = absl::Seconds(begun->interval_seconds());
+       absl::Now() + pause < end;) {
+    absl::SleepFor(pause);
+    absl::StatusOr<TokenResponse> answer = client.SignOnToken(request);
+    if (absl::IsUnavailable(answer.status()) || absl::IsDeadlineExceeded(answer.status())) {
+      std::cerr << "Warning: " << answer.status().message() << "\n";
+      pause *= 2;
+    } else if (!answer.ok() || !answer->token().empty()) {
+      return answer;
+    } else if (answer->slow_down()) {
+      pause += absl::Seconds(5);
+    }
+  }
+  return absl::DeadlineExceededError("the code has expired before it was confirmed");
+}
+
+}  // namespace
+
+int RunLogin(Command* command) {
+  // Nobody should confirm a code whose token cannot be kept.
+  const absl::Status can_save = WithLoginsLocked([] { return absl::OkStatus(); });
+  if (!can_save.ok()) return Fail(can_save, kFailed);
+  const absl::StatusOr<TokenResponse> granted = RunDeviceFlow(*command->client);
+  if (!granted.ok()) return Fail(granted.status(), kFailed);
+  const Arguments& arguments = command->arguments;
+  const SavedLogin login = LoginOf(ScopeOfLogin(arguments.options), *granted);
+  const absl::Status saved = WithLoginsLocked([&]() -> absl::Status {
+    for (const SavedLogin& old : LoginsAt(login.endpoints)) RETURN_IF_ERROR(RemoveLogin(old));
+    return SaveLogin(login);
+  });
+  if (!saved.ok()) return Fail(saved, kFailed);
+  std::cout << "Logged in as " << base::Printable(granted->user())
+            << "\nRoles: " << base::Printable(absl::StrJoin(granted->roles(), " ")) << "\n";
+  if (!arguments.login.user.empty() || !arguments.login.token_file.empty() ||
+      !arguments.options.token.empty()) {
+    std::cerr << "Warning: a flag or variable names a user or a token, which wins over the login\n";
+  }
+  return kDone;
+}
+
+int RunLogout(Command* command) {
+  const std::set<std::string> endpoints = ScopeOfLogin(command->arguments.options);
+  std::vector<SavedLogin> logins;
+  const absl::Status removed = WithLoginsLocked([&]() -> absl::Status {
+    logins = LoginsAt(endpoints);
+    for (const SavedLogin& login : logins) RETURN_IF_ERROR(RemoveLogin(login));
+    return absl::OkStatus();
+  });
+  if (!removed.ok()) return Fail(removed, kFailed);
+  for (const SavedLogin& login : logins) {
+    if (login.refresh_token.empty()) continue;
+    const absl::Status revoked =
+        std::ranges::includes(login.endpoints, endpoints)
+            ? command->client->SignOnRevoke(login.refresh_token)
+            : absl::FailedPreconditionError("the login was not made for all of these endpoints");
+    if (!revoked.ok())
+      std::cerr << "Warning: the provider was not told: " << revoked.message() << "\n";
+  }
+  std::cout << (logins.empty() ? "Not logged in at these endpoints\n" : "Logged out\n");
+  return kDone;
+}
+
+void ChooseTokenSource(const LoginArguments& login, Options* options) {
+  if (const std::string& path = login.token_file; !path.empty()) {
+    std::error_code ignored;
+    if (std::filesystem::is_regular_file(path, ignored)) {
+      options->token_source = [path](const std::string&) { return ReadTokenFile(path); };
+    } else {
+      // A pipe can be read only once.
+      options->token_source = [token = ReadTokenFile(path)](const std::string&) { return token; };
+    }
+    return;
+  }
+  if (!login.user.empty() || !options->token.empty()) return;
+  if (std::optional<SavedLogin> saved = FindLogin(ScopeOfLogin(*options))) {
+    options->token_source = std::bind_front(
+        &RenewedLogin::Token, std::make_shared<RenewedLogin>(*options, *std::move(saved)));
+  }
+}
+
+}  // namespace client

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/files/child.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <string_view>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/time.h"
+
+namespace client {
+namespace {
+
+absl::StatusOr<pid_t> Spawn(Child* child, int output) {
+  std::vector<char*> words;
+  std::vector<char*> variables;
+  words.reserve(child->words.size() + 1);
+  for (std::string& word : child->words) words.push_back(word.data());
+  for (char** own = environ; *own != nullptr; ++own) {
+    const auto replaces = [&](std::string_view given) {
+      return std::string_view(*own).starts_with(given.substr(0, given.find('=') + 1));
+    };
+    if (std::ranges::none_of(child->variables, replaces)) variables.push_back(*own);
+  }
+  for (std::string& variable : child->variables) variables.push_back(variable.data());
+  words.push_back(nullptr);
+  variables.push_back(nullptr);
+
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+  posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  // A new group, and no blocked signals.
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_setsigmask(&attributes, &none);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
+  pid_t id = 0;
+  const int error =
+      posix_spawnp(&id, words[0], &files, &attributes, words.data(), variables.data());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  if (error != 0) return absl::ErrnoToStatus(error, "cannot run " + child->words[0]);
+  return id;
+}
+
+// One read empties a pipe.
+void TakeOutput(int pipe, int wait_ms, size_t bytes_max, std::string* output) {
+  pollfd readable = {.fd = pipe, .events = POLLIN};
+  if (poll(&readable, 1, wait_ms) != 1) return;
+  std::string piece(static_cast<size_t>(fcntl(pipe, F_GETPIPE_SZ)), '\0');
+  const ssize_t bytes = read(pipe, piece.data(), piece.size());
+  if (bytes > 0) output->append(piece, 0, static_cast<size_t>(bytes));
+  output->erase(0, output->size() - std::min(output->size(), bytes_max));
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> RunChild(Child child) {
+  std::array<int, 2> pipe{};
+  if (pipe2(pipe.data(), O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot make a pipe");
+  const absl::Cleanup close_pipe = [&] { std::ranges::for_each(pipe, close); };
+  ASSIGN_OR_RETURN(const pid_t id, Spawn(&child, pipe[1]));
+
+  // A daemon that the child starts keeps the pipe open, so only the child's own end counts.
+  const base::SystemClock clock;
+  const base::TimePoint began = clock.Now();
+  std::string output;
+  std::string end;
+  int status = -1;
+  while (waitpid(id, &status, WNOHANG) == 0) {
+    if (absl::FromChrono(clock.Now() - began) > child.timeout) {
+      kill(-id, SIGKILL);
+      end = "no end within " + absl::FormatDuration(child.timeout);
+    }
+    TakeOutput(pipe[0], /*wait_ms=*/2, child.output_bytes_max, &output);
+  }
+  TakeOutput(pipe[0], /*wait_ms=*/0, child.output_bytes_max, &output);
+  if (status == 0) return output;
+  if (end.empty()) {
+    end = WIFEXITED(status) ? absl::StrCat("exit code ", WEXITSTATUS(status))
+                            : absl::StrCat("signal ", WTERMSIG(status));
+  }
+  absl::StripAsciiWhitespace(&output);
+  return absl::UnknownError(absl::StrCat(end, output.empty() ? "" : ": ", output));
+}
+
+}  // namespace client

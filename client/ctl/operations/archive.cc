@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands that read an archive, and need no server.
+
+#include <malloc.h>
+
+#include <iostream>
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/calendar.h"
+#include "client/ctl/command.h"
+#include "client/ctl/snapshot.h"
+#include "client/ctl/table.h"
+#include "client/ctl/text.h"
+#include "nlohmann/json.hpp"
+#include "server/archive/objects/open_store.h"
+#include "server/archive/recovery/restore.h"
+#include "server/archive/recovery/survey.h"
+#include "server/moments/when.h"
+
+namespace client {
+namespace {
+
+namespace archive = server::archive;
+
+nlohmann::json JsonOf(const archive::Point& point) {
+  return {{"revision", point.revision()}, {"time", archive::TimeText(point.time_ms())}};
+}
+
+void PrintWindowsAsJson(const archive::Survey& survey) {
+  auto windows = nlohmann::json::array();
+  for (const archive::Window& window : survey.windows) {
+    auto backups = nlohmann::json::array();
+    for (const archive::Manifest& backup : window.backups) {
+      nlohmann::json& shown = backups.emplace_back(JsonOf(backup.point()));
+      shown["bytes"] = backup.bytes();
+      shown["recipients"] = std::vector(backup.recipients().begin(), backup.recipients().end());
+    }
+    windows.push_back({{"timeline", window.backups[0].timeline()},
+                       {"from", JsonOf(window.backups[0].point())},
+                       {"to", JsonOf(window.end)},
+                       {"backups", backups}});
+  }
+  std::cout << nlohmann::json{{"windows", windows}} << "\n";
+}
+
+void PrintWindows(const archive::Survey& survey, OutputFormat format) {
+  if (format == OutputFormat::kJson) return PrintWindowsAsJson(survey);
+  Rows rows;
+  for (const archive::Window& window : survey.windows) {
+    const archive::Manifest& first = window.backups[0];
+    if (format != OutputFormat::kTable) {
+      std::cout << "Timeline " << first.timeline() << ": " << archive::MomentText(first.point())
+                << " to " << archive::MomentText(window.end) << "\n";
+    }
+    for (const archive::Manifest& backup : window.backups) {
+      const std::string size =
+          HumanBytes(backup.bytes()) + (backup.recipients().empty() ? "" : ", encrypted");
+      rows.push_back({absl::StrCat(backup.timeline()), archive::MomentText(backup.point()), size,
+                      archive::MomentText(window.end)});
+      if (format != OutputFormat::kTable)
+        std::cout << "  full backup at " << rows.back()[1] << ": " << size << "\n";
+    }
+  }
+  if (format == OutputFormat::kTable)
+    PrintTable({"TIMELINE", "FULL BACKUP", "SIZE", "LOG UNTIL"}, rows, &std::cout);
+}
+
+void WarnOf(const std::vector<absl::Status>& faults) {
+  for (const absl::Status& fault : faults) std::cerr << "Warning: " << fault.message() << "\n";
+}
+
+// Counts work, and ends it at a signal. So it leaves neither files nor a pin.
+class Work {
+ public:
+  Work(std::string label, std::string unit) : label_(std::move(label)), unit_(std::move(unit)) {}
+
+  absl::Status Check() const {
+    return is_ended_ ? absl::CancelledError("interrupted") : absl::OkStatus();
+  }
+
+  absl::Status Count(uint64_t done, uint64_t all) {
+    if (!progress_.has_value()) progress_.emplace(label_, all, unit_);
+    if (done > done_) progress_->Add(done - std::exchange(done_, done));
+    return Check();
+  }
+
+  void Finish() { progress_.reset(); }
+
+ private:
+  const std::string label_;
+  const std::string unit_;
+  std::optional<LateProgress> progress_;
+  uint64_t done_ = 0;
+  std::atomic<bool> is_ended_ = false;
+  // The second signal does not wait.
+  const EndSignals signals_{[this] {
+    if (is_ended_.exchange(true)) std::_Exit(kFailed);
+  }};
+};
+
+int ListWindows(const Arguments& arguments, archive::ObjectStore* store) {
+  const auto survey = archive::ListArchive(store);
+  if (!survey.ok()) return Fail(survey.status(), kFailed);
+  PrintWindows(*survey, arguments.format);
+  WarnOf(survey->faults);
+  return kDone;
+}
+
+int VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& options) {
+  Work work("archive verify", "percent");
+  const auto survey = archive::VerifyArchive(options.store, options.identities, [&](double done) {
+    return work.Count(static_cast<uint64_t>(100 * done), 100);
+  });
+  work.Finish();
+  if (!survey.ok()) return Fail(survey.status(), kFailed);
+  PrintWindows(*survey, arguments.format);
+  for (const absl::Status& fault : survey->faults) Fail(fault, kFailed);
+  if (!survey->faults.empty()) return kFailed;
+  std::cerr
+      << (survey->head.encrypted() && options.identities.empty()
+              ? "All objects match their checksums. Give --identity-file to check that your key "
+                "opens them.\n"
+              : "All objects are whole.\n");
+  return kDone;
+}
+
+absl::StatusOr<archive::Target> TargetOf(const ArchiveArguments& wanted) {
+  const auto moment = server::ParseLocalMoment(wanted.to);
+  if (!moment.ok())
+    return absl::InvalidArgumentError(absl::StrCat("--to: ", moment.status().message()));
+  archive::Target target = {.timeline = wanted.timeline, .ago_ms = moment->ago_ms()};
+  if (moment->has_revision()) target.revision = moment->revision();
+  if (moment->has_time_ms()) target.time_ms = moment->time_ms();
+  if (moment->ago_ms() > 0) target.time_ms = base::CalendarMs() - moment->ago_ms();
+  return target;
+}
+
+void ReportMoment(const Arguments& arguments, const archive::Recovered& recovered,
+                  const server::Restored& restored) {
+  const SnapshotArguments& wanted = arguments.snapshot;
+  const std::string moment = absl::StrCat(archive::MomentText(recovered.point), " of timeline ",
+                                          recovered.backup.timeline());
+  WarnOf(recovered.faults);
+  if (recovered.silent_timeline != 0) {
+    std::cerr << "Note: timeline " << recovered.backup.timeline()
+              << " is provisional. --timeline=" << recovered.silent_timeline
+              << " has the data of the archive's owner\n";
+  }
+  if (wanted.file == "-") {
+    std::cerr << "Snapshot written to standard output: " << moment << "\n";
+  } else if (!wanted.file.empty()) {
+    std::cout << "Snapshot saved at " << wanted.file << ": " << moment << "\n";
+  } else {
+    std::cout << "Restored " << restored.data_dir << ": " << moment << "\n";
+    if (wanted.bump_revision > 0)
+      std::cout << "It goes on at revision " << restored.imported.revision << "\n";
+  }
+}
+
+// A replay can take long, so a slip must show before it.
+absl::Status CheckOutput(const SnapshotArguments& wanted) {
+  std::error_code missing;
+  if (std::filesystem::is_directory(wanted.file, missing))
+    return absl::InvalidArgumentError("--output: " + wanted.file + " is a directory");
+  for (const std::string& keys : {wanted.identity_file, wanted.recipients_file}) {
+    if (std::filesystem::equivalent(wanted.file, keys, missing))
+      return absl::InvalidArgumentError("--output would replace the keys in " + keys);
+  }
+  return absl::OkStatus();
+}
+
+int RestoreMoment(const Arguments& arguments, archive::RecoveryOptions options) {
+  const SnapshotArguments& wanted = arguments.snapshot;
+  const auto target = TargetOf(arguments.archive);
+  if (!target.ok()) return Fail(target.status(), kBadUsage);
+  if (const absl::Status output = CheckOutput(wanted); !output.ok()) return Fail(output, kBadUsage);
+  const auto directory = RestoreOptionsOf(wanted);
+  if (!directory.ok()) return Fail(directory.status(), kBadUsage);
+  const auto recipients = age::ReadRecipients(wanted.recipients_file);
+  if (!recipients.ok()) return Fail(recipients.status(), kFailed);
+
+  // Otherwise each thread that has read an object would keep its freed buffers.
+  mallopt(M_ARENA_MAX, 1);
+  FileProgress download("full backup");
+  Work replay("log", "objects");
+  FileProgress save("snapshot save");
+  options.target = *target;
+  options.on_download = [&](uint64_t done, uint64_t all) {
+    if (all >= kShownBytesMin) download.Update(done, all);
+    if (done == all) download.Finish();
+    return replay.Check();
+  };
+  options.on_replay = std::bind_front(&Work::Count, &replay);
+  const auto on_saved = [&](uint64_t done, uint64_t all) {
+    replay.Finish();
+    if (all >= kShownBytesMin) save.Update(done, all);
+  };
+  server::Restored restored;
+  const auto recovered =
+      wanted.file.empty()
+          ? archive::RestoreDirectory(options, *directory, &restored)
+          : archive::RestoreBackupFile(options, {wanted.file, *recipients}, on_saved);
+  download.Finish();
+  replay.Finish();
+  save.Finish();
+  if (!recovered.ok()) return Fail(recovered.status(), kFailed);
+  ReportMoment(arguments, *recovered, restored);
+  if (target->time_ms.has_value() && wanted.initial_cluster.find(',') != std::string::npos) {
+    std::cout << "Restore the other members with --to=" << archive::TimeText(*target->time_ms)
+              << "\n";
+  }
+  return kDone;
+}
+
+}  // namespace
+
+int RunArchive(Command* command) {
+  const Arguments& arguments = command->arguments;
+  const auto store =
+      archive::OpenStore({arguments.archive.url, arguments.archive.instance_credentials});
+  if (!store.ok()) return Fail(store.status(), kBadUsage);
+  if (arguments.verb == Verb::kArchiveList) return ListWindows(arguments, store->get());
+  const auto identities = age::ReadIdentities(arguments.snapshot.identity_file);
+  if (!identities.ok()) return Fail(identities.status(), kFailed);
+  const archive::RecoveryOptions options = {.store = store->get(), .identities = *identities};
+  return arguments.verb == Verb::kArchiveVerify ? VerifyObjects(arguments, options)
+                                                : RestoreMoment(arguments, options);
+}
+
+}  // namespace client

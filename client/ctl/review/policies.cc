@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/review/policies.h"
+
+#include <algorithm>
+#include <iostream>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "base/text_file.h"
+#include "base/utf8.h"
+#include "client/ctl/command_line/caution.h"
+#include "client/ctl/json.h"
+#include "client/ctl/table.h"
+#include "client/ctl/text.h"
+#include "server/policy/violation_text.h"
+
+namespace client {
+namespace {
+
+using datum::policy::Policy;
+using datum::policy::ScanResponse;
+
+constexpr size_t kSchemaFileBytesMax = 256 << 10;
+
+std::string LinesOfViolations(const auto& violations) {
+  std::string lines;
+  for (const datum::policy::Violation& violation : violations) {
+    lines += server::policy::TextOfViolation(GoQuoted(violation.key()), violation) + "\n";
+  }
+  return lines;
+}
+
+std::string TitleOfPolicy(const Policy& policy) {
+  return GoQuoted(policy.prefix()) +
+         (policy.match().empty() ? "" : " for " + GoQuoted(policy.match()));
+}
+
+void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format) {
+  Rows rows;
+  for (const Policy& policy : list.policies()) {
+    std::string checks = !policy.schema().empty() ? "schema" : policy.syntax() ? "syntax" : "-";
+    if (policy.language() != Policy::BY_NAME) {
+      checks += " as " + absl::AsciiStrToLower(Policy::Language_Name(policy.language()));
+    }
+    rows.push_back({GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(),
+                    checks, absl::StrCat(policy.approvals())});
+  }
+  if (format == OutputFormat::kJson) {
+    std::cout << GoJson(list) << "\n";
+  } else if (format == OutputFormat::kTable) {
+    PrintTable({"PREFIX", "MATCH", "CHECKS", "APPROVALS"}, rows, &std::cout);
+  } else {
+    PrintLines(rows, &std::cout);
+  }
+}
+
+absl::StatusOr<std::string> ReadSchema(const std::string& path) {
+  ASSIGN_OR_RETURN(std::string schema, base::ReadSmallFile(path, kSchemaFileBytesMax));
+  if (absl::StripAsciiWhitespace(schema).empty())
+    return absl::InvalidArgumentError(path + " is empty");
+  if (base::IsUtf8(schema)) return schema;
+  // UTF-16, as PowerShell writes it. PlainText keeps only its ASCII, and nothing may be lost.
+  std::string plain = base::PlainText(schema);
+  const bool is_ascii = 2 * std::ranges::count(schema, '\0') + 2 == std::ssize(schema) &&
+                        std::ranges::count(plain, '?') == std::ranges::count(schema, '?');
+  if (is_ascii && base::IsUtf8(plain)) return plain;
+  return absl::InvalidArgumentError(path + " is not UTF-8. Save it as UTF-8");
+}
+
+// `wanted` replaces the whole policy, which somebody who adds one flag does not expect.
+Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& wanted) {
+  std::vector<std::string> lost;
+  for (const Policy& old : list.policies()) {
+    if (old.prefix() != wanted.prefix() || old.match() != wanted.match()) continue;
+    if (wanted.schema().empty() && !old.schema().empty()) lost.emplace_back("its schema");
+    if (wanted.schema().empty() && old.syntax() && !wanted.syntax()) lost.emplace_back("--syntax");
+    if (wanted.language() == Policy::BY_NAME && old.language() != Policy::BY_NAME)
+      lost.emplace_back("--language");
+    if (wanted.approvals() < old.approvals())
+      lost.push_back(absl::StrCat("--approvals ", old.approvals()));
+  }
+  if (lost.empty()) return {};
+  return {
+      absl::StrCat("the policy ", TitleOfPolicy(wanted), " loses ", absl::StrJoin(lost, " and "))};
+}
+
+// All pages in one.
+absl::StatusOr<ScanResponse> ScanAll(const Client& client, const Policy& policy) {
+  datum::policy::ScanRequest request;
+  *request.mutable_policy() = policy;
+  ScanResponse all;
+  do {
+    ASSIGN_OR_RETURN(const ScanResponse page, client.PolicyScan(request));
+    all.mutable_violations()->MergeFrom(page.violations());
+    all.set_covered(all.covered() + page.covered());
+    all.set_unchecked(all.unchecked() + page.unchecked());
+    request.set_page(page.next());
+  } while (!request.page().empty());
+  return all;
+}
+
+absl::Status SetPolicy(const Command& command, const datum::policy::ListResponse& list) {
+  const PolicyArguments& wanted = command.arguments.policy;
+  const Client& client = *command.client;
+  datum::policy::SetRequest request;
+  Policy& policy = *request.mutable_policy() = wanted.policy;
+  if (!wanted.schema_file.empty()) {
+    ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted.schema_file));
+  }
+  Surprises surprises = LossesOfPolicy(list, policy);
+  for (std::string& slip : IfMistyped(client, policy.prefix()))
+    surprises.push_back(std::move(slip));
+  const bool refuses_most =
+      policy.approvals() > 0 || !policy.schema().empty() || policy.language() != Policy::BY_NAME;
+  if (refuses_most && policy.match().empty() &&
+      std::string_view("/nacos/").starts_with(policy.prefix())) {
+    surprises.emplace_back(
+        "this prefix is so short that it can stop locks and the instances of services");
+  }
+  if (policy.approvals() > 0) {
+    ASSIGN_OR_RETURN(const auto auth, client.AuthStatus());
+    if (!auth.enabled())
+      surprises.emplace_back(
+          "authentication is off, so nobody can approve, and anybody can bypass");
+  }
+  RETURN_IF_ERROR(
+      Confirm(command.arguments, surprises, wanted.dry_run ? Asks::kNever : Asks::kIfSurprised));
+  // First, so that no bad value can come in behind the scan.
+  if (!wanted.dry_run) RETURN_IF_ERROR(client.PolicySet(request).status());
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  if (!wanted.dry_run)
+    (is_json ? std::cerr : std::cout) << "Policy " << TitleOfPolicy(policy) << " set\n"
+                                      << std::flush;
+  ASSIGN_OR_RETURN(const ScanResponse found, ScanAll(client, policy));
+  if (is_json) {
+    std::cout << GoJson(found) << "\n";
+  } else {
+    std::cout << LinesOfViolations(found.violations()) << "Keys that it covers: " << found.covered()
+              << ", that break it: " << found.violations_size() << "\n";
+  }
+  if (found.unchecked() > 0) {
+    std::cerr << "Keys that are not checked, because their names tell no language: "
+              << found.unchecked() << ". --language names one\n";
+  }
+  if (wanted.dry_run && command.arguments.strict && !found.violations().empty()) {
+    return absl::FailedPreconditionError("some keys break this policy");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RemovePolicy(const Command& command, const datum::policy::ListResponse& list) {
+  const Policy& policy = command.arguments.policy.policy;
+  RETURN_IF_ERROR(Confirm(command.arguments, LossesOfPolicy(list, policy), Asks::kIfSurprised));
+  datum::policy::RemoveRequest request;
+  request.set_prefix(policy.prefix());
+  request.set_match(policy.match());
+  ASSIGN_OR_RETURN(const auto response, command.client->PolicyRemove(request));
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  std::cout << (is_json ? GoJson(response) : "Policy " + TitleOfPolicy(policy) + " removed")
+            << "\n";
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status AskPolicies(const Command& command, const datum::config::ApplyRequest& plan) {
+  datum::policy::CheckRequest request;
+  *request.mutable_plan() = plan;
+  const auto answer = command.client->PolicyCheck(request);
+  if (absl::IsUnimplemented(answer.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(answer.status());
+  if (!answer->violations().empty()) {
+    return absl::InvalidArgumentError(
+        LinesOfViolations(answer->violations()) +
+        "Nothing was written, because these values break their policies");
+  }
+  // A pipeline often makes its dry runs as a user who may only read.
+  if (!answer->may_write()) std::cerr << "This user may not write all these keys\n";
+  if (answer->approvals_needed() == 0 || command.arguments.keys.propose) return absl::OkStatus();
+  if (plan.bypass_reason().empty())
+    return absl::FailedPreconditionError("this change needs a review. Add --propose");
+  return answer->may_bypass()
+             ? absl::OkStatus()
+             : absl::PermissionDeniedError("only an administrator can bypass a review");
+}
+
+int RunPolicy(Command* command) {
+  const auto list = command->client->PolicyList({});
+  if (!list.ok()) return Fail(list.status(), kFailed);
+  const Verb verb = command->arguments.verb;
+  if (verb == Verb::kPolicyList) {
+    PrintPolicies(*list, command->arguments.format);
+    return kDone;
+  }
+  const absl::Status done =
+      verb == Verb::kPolicySet ? SetPolicy(*command, *list) : RemovePolicy(*command, *list);
+  return done.ok() ? kDone : Fail(done, kFailed);
+}
+
+}  // namespace client

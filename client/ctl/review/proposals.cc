@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <cstdint>
+#include <iostream>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "client/ctl/command.h"
+#include "client/ctl/command_line/caution.h"
+#include "client/ctl/configuration/unified_diff.h"
+#include "client/ctl/json.h"
+#include "client/ctl/table.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+using datum::policy::Proposal;
+using datum::policy::ProposalResponse;
+using datum::policy::ShowResponse;
+
+std::string UtcSecond(int64_t time_ms) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(time_ms), absl::UTCTimeZone());
+}
+
+std::string StateOfProposal(const Proposal& proposal) {
+  return absl::AsciiStrToLower(Proposal::State_Name(proposal.state()));
+}
+
+std::string ApprovalsOf(const Proposal& proposal) {
+  return absl::StrCat(proposal.approvers_size(), " of ", proposal.approvals_needed());
+}
+
+std::string Headline(const Proposal& proposal) {
+  std::string line = absl::StrCat("Proposal ", proposal.id(), " is ", StateOfProposal(proposal));
+  if (proposal.state() == Proposal::OPEN)
+    absl::StrAppend(&line, ", with ", ApprovalsOf(proposal), " approvals");
+  if (proposal.state() == Proposal::WRITTEN)
+    absl::StrAppend(&line, " as revision ", proposal.revision());
+  return line;
+}
+
+absl::Status ListProposals(const Command& command) {
+  const ProposalArguments& wanted = command.arguments.proposal;
+  datum::policy::ProposalListRequest request;
+  request.set_with_closed(wanted.all);
+  ASSIGN_OR_RETURN(auto list, command.client->ProposalList(request));
+  auto& proposals = *list.mutable_proposals();
+  const auto is_left_out = [&](const Proposal& each) {
+    return wanted.for_me && !each.waits_for_me();
+  };
+  proposals.erase(std::remove_if(proposals.begin(), proposals.end(), is_left_out), proposals.end());
+  Rows rows;
+  for (const Proposal& each : proposals) {
+    rows.push_back({absl::StrCat(each.id()), StateOfProposal(each), each.author(),
+                    UtcSecond(each.proposed_at_ms()), ApprovalsOf(each),
+                    absl::StrCat(each.change_count()), each.common_prefix(), each.message()});
+  }
+  if (command.arguments.format == OutputFormat::kJson) {
+    std::cout << GoJson(list) << "\n";
+  } else if (command.arguments.format == OutputFormat::kTable) {
+    PrintTable({"ID", "STATE", "AUTHOR", "TIME", "APPROVALS", "KEYS", "PREFIX", "MESSAGE"}, rows,
+               &std::cout);
+  } else {
+    PrintLines(rows, &std::cout);
+  }
+  return absl::OkStatus();
+}
+
+std::string DiffOfChange(const datum::policy::ProposedChange& change, bool is_open) {
+  const datum::config::Edit& edit = change.edit();
+  std::optional<std::string_view> before;
+  std::optional<std::string_view> after;
+  if (edit.mod_revision() != 0) before = change.present_value();
+  if (edit.action() == datum::config::Edit::PUT) after = edit.value();
+  std::string text = (!after    ? "delete "
+                      : !before ? "create "
+                                : "update ") +
+                     base::Printable(edit.key());
+  if (is_open && before && change.lacks_present_value()) text += " (its present value is left out)";
+  text += "\n";
+  if (!is_open || before == after) return text;
+  const std::string diff =
+      UnifiedDiff(edit.key().substr(edit.key().starts_with('/') ? 1 : 0), before, after);
+  // An approver must see what is written. Control characters could hide a line, also in a pager.
+  if (after && diff.starts_with("Binary")) return text + "+" + GoQuoted(*after) + "\n";
+  return text + ForTerminal(diff);
+}
+
+void PrintProposal(const ShowResponse& shown, std::ostream* out) {
+  const Proposal& proposal = shown.proposal();
+  const bool is_open = proposal.state() == Proposal::OPEN;
+  const auto print = [out](const char* name, const std::string& text) {
+    if (!text.empty()) *out << name << ": " << base::Printable(text) << "\n";
+  };
+  *out << Headline(proposal) << "\n";
+  print("Author", proposal.author());
+  print("Message", proposal.message());
+  print("Proposed", UtcSecond(proposal.proposed_at_ms()));
+  print("Approved by", absl::StrJoin(proposal.approvers(), ", "));
+  print(is_open ? "Expires" : "Closed",
+        UtcSecond(is_open ? proposal.expires_at_ms() : proposal.closed_at_ms()));
+  print("Closed by", proposal.closed_by());
+  print("Reason", proposal.reason());
+  print("Digest", proposal.digest());
+  print("It cannot be written any more", shown.conflict());
+  *out << "\n";
+  for (const auto& change : shown.changes()) *out << DiffOfChange(change, is_open);
+  out->flush();
+}
+
+absl::StatusOr<ShowResponse> ReadProposal(const Command& command) {
+  datum::policy::ShowRequest request;
+  request.set_id(command.arguments.proposal.id);
+  return command.client->ProposalShow(request);
+}
+
+absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command) {
+  datum::policy::ApproveRequest request;
+  request.set_id(command.arguments.proposal.id);
+  request.set_digest(command.arguments.proposal.digest);
+  if (request.digest().empty()) {
+    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command));
+    request.set_digest(shown.proposal().digest());
+    if (shown.proposal().may_reject() && WillAsk(command.arguments, {}, Asks::kAlways)) {
+      PrintProposal(shown, &std::cerr);
+      RETURN_IF_ERROR(Confirm(command.arguments, {}, Asks::kAlways, "Approve this?"));
+    }
+  }
+  return command.client->ProposalApprove(request);
+}
+
+absl::StatusOr<ProposalResponse> ChangeProposal(const Command& command) {
+  const Arguments& arguments = command.arguments;
+  if (arguments.verb == Verb::kProposalApprove) return ApproveProposal(command);
+  datum::policy::CloseRequest request;
+  request.set_id(arguments.proposal.id);
+  request.set_reason(arguments.proposal.reason);
+  return arguments.verb == Verb::kProposalReject ? command.client->ProposalReject(request)
+                                                 : command.client->ProposalWithdraw(request);
+}
+
+absl::Status RunProposalVerb(const Command& command) {
+  if (command.arguments.verb == Verb::kProposalList) return ListProposals(command);
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  if (command.arguments.verb == Verb::kProposalShow) {
+    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command));
+    if (is_json) std::cout << GoJson(shown) << "\n";
+    if (!is_json) PrintProposal(shown, &std::cout);
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const ProposalResponse response, ChangeProposal(command));
+  std::cout << (is_json ? GoJson(response) : Headline(response.proposal())) << "\n";
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+int RunProposal(Command* command) {
+  const absl::Status done = RunProposalVerb(*command);
+  if (absl::IsDeadlineExceeded(done) || absl::IsUnavailable(done)) {
+    return Fail(absl::UnavailableError(
+                    absl::StrCat(done.message(), ". It is safe to run the command again")),
+                kFailed);
+  }
+  if (absl::IsPermissionDenied(done) && command->arguments.verb == Verb::kProposalWithdraw) {
+    std::cerr << "Only the author or an administrator can withdraw a proposal. Others reject it\n";
+  }
+  return done.ok() ? kDone : Fail(done, kFailed);
+}
+
+}  // namespace client

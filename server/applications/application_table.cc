@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/applications/application_table.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/status.h"
+#include "store/format/keys.h"
+
+namespace server {
+namespace {
+
+using datum::applications::ListRequest;
+using datum::applications::MemberApplications;
+using datum::applications::ReportRequest;
+
+constexpr size_t kListedBytesMax = 2 << 20;
+constexpr int kAcceptedIdsMax = 100'000;
+constexpr std::string_view kWithoutEnd("\0", 1);
+
+}  // namespace
+
+bool Concerns(const ListRequest& request, std::string_view prefix) {
+  const std::string& end = request.range_end();
+  return request.key().starts_with(prefix) ||
+         (prefix > request.key() && (end == kWithoutEnd || prefix < end));
+}
+
+absl::Status CheckPrefixes(const store::Access& access, const ReportRequest& report) {
+  for (const std::string& prefix : report.prefixes()) {
+    const std::string end = store::EndOfPrefix(prefix);
+    RETURN_IF_ERROR(
+        access.CheckRead(prefix.empty() ? kWithoutEnd : prefix, end.empty() ? kWithoutEnd : end));
+  }
+  return absl::OkStatus();
+}
+
+void ApplicationTable::Set(const Owner& owner, Entry entry) {
+  const auto shared = std::make_shared<const Entry>(std::move(entry));
+  const std::lock_guard lock(mutex_);
+  const auto [place, is_new] = entries_.insert_or_assign(owner, shared);
+  if (!is_new) return;
+  for (const std::string& prefix : shared->application.report().prefixes()) {
+    by_prefix_[prefix].insert(&place->second);
+  }
+}
+
+void ApplicationTable::Remove(const Owner& owner) {
+  const std::lock_guard lock(mutex_);
+  const auto place = entries_.find(owner);
+  if (place == entries_.end()) return;
+  for (const std::string& prefix : place->second->application.report().prefixes()) {
+    auto& followers = by_prefix_[prefix];
+    followers.erase(&place->second);
+    if (followers.empty()) by_prefix_.erase(prefix);
+  }
+  entries_.erase(place);
+}
+
+std::vector<ApplicationTable::Owner> ApplicationTable::Owners() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Owner> owners;
+  owners.reserve(entries_.size());
+  for (const auto& [owner, entry] : entries_) owners.push_back(owner);
+  return owners;
+}
+
+std::vector<std::shared_ptr<const ApplicationTable::Entry>> ApplicationTable::Find(
+    const ListRequest& request) const {
+  std::vector<std::shared_ptr<const Entry>> found;
+  const auto add = [&](const auto& place) {
+    for (const auto* entry : place->second) found.push_back(*entry);
+  };
+  const std::string_view key = request.key();
+  const size_t longest = std::min<size_t>(key.size(), ReportRequest::PREFIX_BYTES_MAX);
+  const std::lock_guard lock(mutex_);
+  for (size_t length = 0; length <= longest; ++length) {
+    const auto place = by_prefix_.find(key.substr(0, length));
+    if (place != by_prefix_.end()) add(place);
+  }
+  for (auto place = by_prefix_.upper_bound(key);
+       place != by_prefix_.end() && Concerns(request, place->first); ++place) {
+    add(place);
+  }
+  return found;
+}
+
+MemberApplications ApplicationTable::List(const ListRequest& request, const store::AuthView& rights,
+                                          base::TimePoint now) const {
+  std::vector<std::shared_ptr<const Entry>> found = Find(request);
+  std::ranges::sort(found, {}, [](const std::shared_ptr<const Entry>& entry) {
+    const ReportRequest& report = entry->application.report();
+    return std::tuple(report.refused_revision() == 0, report.accepted_revision(), report.id(),
+                      entry.get());
+  });
+  // An application is found once for each of its prefixes.
+  found.erase(std::unique(found.begin(), found.end()), found.end());
+
+  MemberApplications list;
+  size_t bytes = 0;
+  for (const auto& entry : found) {
+    const ReportRequest& report = entry->application.report();
+    if (now - entry->heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX}) ||
+        !CheckPrefixes(store::Access(rights, entry->caller), report).ok()) {
+      continue;
+    }
+    if (request.revision() > 0 && report.accepted_revision() >= request.revision()) {
+      if (list.accepted_ids_size() < kAcceptedIdsMax) list.add_accepted_ids(report.id());
+      continue;
+    }
+    bytes += entry->application.ByteSizeLong();
+    if (bytes <= kListedBytesMax) {
+      *list.add_applications() = entry->application;
+    } else {
+      list.set_left_out(list.left_out() + 1);
+    }
+  }
+  return list;
+}
+
+}  // namespace server

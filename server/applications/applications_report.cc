@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/applications/applications_report.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "rpc/client_memory.h"
+#include "rpc/typed.h"
+#include "server/console/reports/valid_text.h"
+#include "server/replica/errors.h"
+
+namespace server {
+namespace {
+
+using datum::applications::Application;
+using datum::applications::ListRequest;
+using datum::applications::MemberApplications;
+using datum::applications::ReportRequest;
+
+// The two copies of an entry with its longest texts, and its nodes in the table.
+constexpr size_t kApplicationBytes = 5 << 10;
+constexpr size_t kFollowedPrefixBytes = 256;
+
+// The reports of one application.
+class ReportCall final : public rpc::StreamHandler {
+ public:
+  ReportCall(std::shared_ptr<rpc::Stream> stream, const Gate* gate, const State* state,
+             std::shared_ptr<ApplicationTable> table)
+      : stream_(std::move(stream)),
+        gate_(gate),
+        state_(state),
+        table_(std::move(table)),
+        memory_(stream_->account()) {}
+
+  void OnMessage(std::string message) override {
+    if (const absl::Status taken = Take(message); !taken.ok()) End(taken);
+  }
+  void OnHalfClose() override { End(absl::OkStatus()); }
+  void OnDone() override { table_->Remove(stream_); }
+
+ private:
+  void End(const absl::Status& status) {
+    table_->Remove(stream_);
+    stream_->Finish(status);
+  }
+
+  absl::Status Take(const std::string& message) {
+    ASSIGN_OR_RETURN(const ReportRequest sent, rpc::Decode<ReportRequest>(message));
+    const bool is_first = !entry_.application.has_report();
+    if (is_first) RETURN_IF_ERROR(Introduce(sent));
+    RETURN_IF_ERROR(CheckRights());
+    ReportRequest* const report = entry_.application.mutable_report();
+    report->set_accepted_revision(sent.accepted_revision());
+    report->set_refused_revision(sent.refused_revision());
+    report->set_refusal(base::AsUtf8(sent.refusal(), ReportRequest::REFUSAL_BYTES_MAX));
+    entry_.heard_at = gate_->Now();
+    table_->Set(stream_, entry_);
+    if (is_first) stream_->Write("");
+    return absl::OkStatus();
+  }
+
+  absl::Status Introduce(const ReportRequest& sent) {
+    const auto count = static_cast<size_t>(sent.prefixes_size());
+    size_t bytes = 0;
+    for (const std::string& prefix : sent.prefixes()) bytes += prefix.size();
+    if (count == 0 || count > ReportRequest::PREFIXES_MAX ||
+        bytes > ReportRequest::PREFIX_BYTES_MAX) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("datum: a report has 1 to ", int{ReportRequest::PREFIXES_MAX},
+                       " prefixes, with up to ", int{ReportRequest::PREFIX_BYTES_MAX}, " bytes"));
+    }
+    RETURN_IF_ERROR(memory_.TrySet(kApplicationBytes + count * kFollowedPrefixBytes + 3 * bytes));
+    ReportRequest* const report = entry_.application.mutable_report();
+    report->set_id(sent.id());
+    report->set_name(base::AsUtf8(sent.name(), ReportRequest::NAME_BYTES_MAX));
+    *report->mutable_prefixes() = sent.prefixes();
+    entry_.application.set_client(ValidText(stream_->peer()));
+    return absl::OkStatus();
+  }
+
+  // Like a watch, the call outlasts its token, but not its user's right.
+  absl::Status CheckRights() {
+    const std::shared_ptr<const store::AuthView> rights = state_->auth();
+    if (!rights->enabled) return absl::OkStatus();
+    if (entry_.caller.user.empty()) {
+      ASSIGN_OR_RETURN(entry_.caller, gate_->CallerOf(*stream_));
+      entry_.application.set_user(ValidText(entry_.caller.user));
+    }
+    const absl::Status allowed =
+        CheckPrefixes(store::Access(*rights, entry_.caller), entry_.application.report());
+    return allowed.ok() ? allowed : FromStore(allowed);
+  }
+
+  const std::shared_ptr<rpc::Stream> stream_;
+  const Gate* const gate_;
+  const State* const state_;
+  const std::shared_ptr<ApplicationTable> table_;
+  rpc::MemoryClaim memory_;
+  ApplicationTable::Entry entry_;
+};
+
+// A refusal may quote any value that its application reads.
+void HideUnreadable(const ListRequest& request, const store::Access& access,
+                    Application* application) {
+  ReportRequest* const report = application->mutable_report();
+  if (CheckPrefixes(access, *report).ok()) return;
+  application->set_is_partial(true);
+  report->clear_refusal();
+  for (const std::string& prefix : std::exchange(*report->mutable_prefixes(), {})) {
+    if (Concerns(request, prefix)) report->add_prefixes(prefix);
+  }
+}
+
+std::string JoinApplications(const std::vector<Survey::Reply>& replies, const ListRequest& request,
+                             const store::Access& access) {
+  using datum::console::Source;
+  datum::applications::ListResponse response;
+  for (const Survey::Reply& reply : replies) {
+    MemberApplications* const member = response.add_members();
+    const Source source = reply.Decode(member);
+    member->set_id(source.id());
+    member->set_name(source.name());
+    if (source.outcome() != Source::ANSWERED) {
+      member->set_outcome(source.outcome() == Source::TOO_OLD ? MemberApplications::TOO_OLD
+                                                              : MemberApplications::UNREACHABLE);
+    }
+    for (Application& application : *member->mutable_applications()) {
+      HideUnreadable(request, access, &application);
+    }
+  }
+  return response.SerializeAsString();
+}
+
+}  // namespace
+
+ApplicationsReport::ApplicationsReport(const Survey::Parts& parts, const Gate* gate,
+                                       MethodRegistry* registry)
+    : state_(parts.state),
+      gate_(gate),
+      survey_(parts, "applications", "/datum.Peer/ApplicationsReport",
+              std::bind_front(&ApplicationsReport::ListOwn, this)) {
+  registry->AddStream(kReportMethod, [this](std::shared_ptr<rpc::Stream> stream) {
+    return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_);
+  });
+  registry->AddUnary(kApplicationsMethod, rpc::TypedUnary<ListRequest>(
+                                              std::bind_front(&ApplicationsReport::Serve, this)));
+}
+
+void ApplicationsReport::EndReports() const {
+  for (const auto& stream : table_->Owners()) stream->Abort(ErrorStatus(WireError::kStopped));
+}
+
+void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request, rpc::UnaryDone done) {
+  if (request.key().empty()) return done(ErrorStatus(WireError::kEmptyKey), "");
+  // The right to an empty range must not show who follows its first key.
+  if (request.range_end() <= request.key() && request.range_end() != std::string(1, '\0')) {
+    request.clear_range_end();
+  }
+  request.DiscardUnknownFields();
+  // `call` is valid until `done` is called.
+  gate_->Read(call, /*serializable=*/true,
+              [this, &call, request = std::move(request),
+               done = std::move(done)](const absl::Status& ready) {
+                if (!ready.ok()) return done(ready, "");
+                AskIfAllowed(call, request, done);
+              });
+}
+
+void ApplicationsReport::AskIfAllowed(const rpc::Call& call, const ListRequest& request,
+                                      const rpc::UnaryDone& done) {
+  const absl::StatusOr<store::Caller> caller = gate_->CallerOf(call);
+  if (!caller.ok()) return done(caller.status(), "");
+  const std::shared_ptr<const store::AuthView> rights = state_->auth();
+  const absl::Status allowed = rights->CheckRead(*caller, request.key(), request.range_end());
+  if (!allowed.ok()) return done(FromStore(allowed), "");
+  survey_.Ask(
+      request.SerializeAsString(),
+      [request, rights, caller = *caller](const std::vector<Survey::Reply>& replies) {
+        return JoinApplications(replies, request, store::Access(*rights, caller));
+      },
+      done);
+}
+
+void ApplicationsReport::ListOwn(const std::string& question, const rpc::UnaryDone& done) const {
+  const absl::StatusOr<ListRequest> request = rpc::Decode<ListRequest>(question);
+  if (!request.ok()) return done(request.status(), "");
+  rpc::Reply(done, absl::OkStatus(), table_->List(*request, *state_->auth(), gate_->Now()));
+}
+
+}  // namespace server

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// applications_report.h: the service Applications. It takes the reports of this member's clients,
+// and lists those of all members.
+//
+// Threads: reports on the event loops; listings as in Survey.
+// Errors:  those of a serializable Range of the keys, and those of Survey.
+
+#pragma once
+
+#include <memory>
+
+#include "proto/applications.pb.h"
+#include "rpc/handler.h"
+#include "server/applications/application_table.h"
+#include "server/console/reports/survey.h"
+#include "server/methods/method_registry.h"
+#include "server/replica/gate.h"
+
+namespace server {
+
+inline void KeysOfReport(const datum::applications::ReportRequest& report, RequestKeys* keys) {
+  for (const std::string& prefix : report.prefixes()) keys->AddPrefix(prefix);
+}
+
+inline constexpr Method kReportMethod = {
+    .path = "/datum.applications.Applications/Report",
+    .routes = {"/datum/v1/applications/report"},
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<datum::applications::ReportRequest, KeysOfReport>,
+    // Like a watch, it must not use up the requests of its application.
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name prefixes accepted_revision refused_revision",
+    .audited_by_default = false,
+};
+
+inline constexpr Method kApplicationsMethod = {
+    .path = "/datum.applications.Applications/List",
+    .routes = {"/datum/v1/applications/list"},
+    .right = MethodRight::kUser,
+    .keys = kRangeOf<datum::applications::ListRequest>,
+    .audited_fields = "key range_end",
+};
+
+class ApplicationsReport {
+ public:
+  // Adds the methods to `registry`. `gate` must outlive this object.
+  ApplicationsReport(const Survey::Parts& parts, const Gate* gate, MethodRegistry* registry);
+
+  Survey& survey() { return survey_; }
+  // Open calls would delay the stop of the server.
+  void EndReports() const;
+
+ private:
+  void Serve(const rpc::Call& call, datum::applications::ListRequest request, rpc::UnaryDone done);
+  void AskIfAllowed(const rpc::Call& call, const datum::applications::ListRequest& request,
+                    const rpc::UnaryDone& done);
+  void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
+
+  const State* const state_;
+  const Gate* const gate_;
+  // Shared, because a call that has waited for its rights may end after this object.
+  const std::shared_ptr<ApplicationTable> table_ = std::make_shared<ApplicationTable>();
+  Survey survey_;
+};
+
+}  // namespace server

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/parts/console_reports.h"
+
+#include <functional>
+#include <vector>
+
+#include "server/disk/space_watch.h"
+#include "server/metrics/process_metrics.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kPrefixesMax = 10;
+
+Survey::Parts SurveyPartsOf(LocalMember* member) {
+  const PeerIdentity& identity = member->peers.identity();
+  return {.state = &member->state,
+          .book = &member->book,
+          .peers = &member->peers,
+          .dialer = &member->dialer,
+          .peer_registry = &member->peer_registry,
+          .clock = &member->clock,
+          .self = {.id = identity.self,
+                   .name = member->config.name,
+                   .peer_urls = identity.peer_urls,
+                   .client_urls = member->config.advertise_client_urls}};
+}
+
+ClusterReport::Sources ClusterSourcesOf(const LocalMember* member) {
+  return {.node =
+              [member] {
+                raft::NodeDetails details = member->node.details();
+                if (member->config.IsStandby()) details.status = member->replica.status();
+                return details;
+              },
+          .disk_free_bytes =
+              [member] {
+                const std::string& path = member->storage->directory->path();
+                return ReadDiskSpace(path).value_or(DiskSpace()).free_bytes;
+              },
+          .memory_bytes = ResidentBytes,
+          .memory_bytes_max = member->config.memory_bytes,
+          .quota_bytes = member->quota.bytes_max(),
+          .election_timeout = member->config.election_timeout,
+          .heartbeat_interval = member->config.heartbeat_interval};
+}
+
+HealthReport::Sources HealthSourcesOf(const LocalMember* member, const Services* services,
+                                      const LoadHistory* load) {
+  return {.load = load,
+          .backups = services->scheduled_backups(),
+          .certificates = [member] { return member->tls.Expiries(member->config); },
+          .prefixes =
+              [member] {
+                const store::KvMachine& machine = *member->storage->machine;
+                return machine.lost() ? std::vector<store::PrefixSize>()
+                                      : machine.LargestPrefixes(kPrefixesMax);
+              },
+          .lease_count = [member] { return member->leases.count(); },
+          .quota_bytes = member->quota.bytes_max()};
+}
+
+WatchersReport::AddOthers ListenersOf(nacos::Face* nacos) {
+  if (nacos == nullptr) return nullptr;
+  return std::bind_front(&nacos::Face::ListListeners, nacos);
+}
+
+}  // namespace
+
+ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, const Services* services,
+                               nacos::Face* nacos)
+    : clock_(&member->clock),
+      load_(&member->metrics.calls().reads(), &member->metrics.calls().writes(), clock_->Now()),
+      cluster_(SurveyPartsOf(member), ClusterSourcesOf(member), &calls->registry),
+      health_(SurveyPartsOf(member), HealthSourcesOf(member, services, &load_), &calls->registry),
+      watchers_(SurveyPartsOf(member), &calls->gate, &member->watch_hub, ListenersOf(nacos),
+                &calls->registry),
+      applications_(SurveyPartsOf(member), &calls->gate, &calls->registry) {}
+
+std::array<Survey*, 4> ConsoleReports::Surveys() {
+  return {&cluster_.survey(), &health_.survey(), &watchers_.survey(), &applications_.survey()};
+}
+
+void ConsoleReports::Start() {
+  sampler_.Repeat("load", [this] { return load_.Sample(clock_->Now()); });
+}
+
+void ConsoleReports::BeginStop() {
+  sampler_.Stop();
+  applications_.EndReports();
+  for (Survey* survey : Surveys()) survey->BeginStop();
+}
+
+void ConsoleReports::FinishStop() {
+  sampler_.Join();
+  for (Survey* survey : Surveys()) survey->FinishStop();
+}
+
+}  // namespace server

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// console_reports.h: connects the console's reports (server/console/reports) to this member.
+//
+// Threads: its functions from the thread that starts and stops the server.
+
+#pragma once
+
+#include <array>
+
+#include "base/worker.h"
+#include "server/applications/applications_report.h"
+#include "server/console/reports/cluster_report.h"
+#include "server/console/reports/health_report.h"
+#include "server/console/reports/load_history.h"
+#include "server/console/reports/watchers_report.h"
+#include "server/nacos/face.h"
+#include "server/parts/client_calls.h"
+#include "server/parts/local_member.h"
+#include "server/parts/services.h"
+
+namespace server {
+
+class ConsoleReports {
+ public:
+  // Adds methods to `calls` and to the peer port. All arguments must outlive this object. `nacos`
+  // may be null.
+  ConsoleReports(LocalMember* member, ClientCalls* calls, const Services* services,
+                 nacos::Face* nacos);
+
+  void Start();
+  // Requires: the node has not stopped yet.
+  void BeginStop();
+  // Requires: no call comes any more.
+  void FinishStop();
+
+ private:
+  std::array<Survey*, 4> Surveys();
+
+  const base::Clock* const clock_;
+  LoadHistory load_;
+  ClusterReport cluster_;
+  HealthReport health_;
+  WatchersReport watchers_;
+  ApplicationsReport applications_;
+  base::Worker sampler_;
+};
+
+}  // namespace server

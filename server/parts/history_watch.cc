@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/parts/history_watch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/pause.h"
+#include "base/random.h"
+#include "glog/logging.h"
+#include "server/disk/etcd_directory.h"
+#include "server/disk/noted_revision.h"
+#include "server/disk/trail_file.h"
+#include "server/replica/ancestry_change.h"
+#include "server/restoring/source.h"
+#include "server/restoring/traces.h"
+#include "server/start/agreement.h"
+#include "server/start/cards.h"
+#include "server/start/host/start.h"
+#include "server/start/member_rules.h"
+#include "server/start/roster.h"
+#include "server/start/sides.h"
+#include "store/format/state_format.h"
+
+namespace server {
+namespace {
+
+constexpr char kGrowthTask[] = "most members have not joined the restored cluster yet";
+constexpr char kLogTask[] = "the log of this member was deleted";
+constexpr char kNamingTask[] = "the history has no id yet";
+// A member that has lost its directory listens only briefly before it founds a cluster.
+constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
+constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
+constexpr base::Duration kDeletionTime = std::chrono::seconds(1);
+constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
+
+std::map<uint64_t, PeerPlace> AddressesIn(const start::Roster& roster) {
+  std::map<uint64_t, PeerPlace> addresses;
+  for (const start::RosterMember& member : roster.members())
+    addresses[member.id()] = {member.name(),
+                              {member.peer_urls().begin(), member.peer_urls().end()}};
+  return addresses;
+}
+
+}  // namespace
+
+HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
+    : parts_(std::move(parts)),
+      member_(*parts_.member),
+      lookout_(member_.tls, &member_.clock),
+      facts_(&member_.config, base::EntropySeed()) {
+  if (member_.config.IsStandby()) return;
+  facts_.directory.identity = member_.storage->identity();
+  facts_.directory.noted_revision = NotedRevision(member_.config.data_dir);
+  std::map<uint64_t, std::string> urls;
+  for (const auto& last : notes.last_urls()) urls[last.member_id()] = last.url();
+  member_.peers.set_last_urls(std::move(urls));
+  facts_.directory.notes = std::move(notes);
+  facts_.directory.notes.set_boots(member_.storage->promises->boots());
+  SaveNotes();
+  member_.introductions.set_hooks({[this] { return start::CardOf(CurrentFacts()); },
+                                   std::bind_front(&start::Lookout::NoteCaller, &lookout_)});
+  if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
+  awaits_voters_ = start::AwaitsVoters(facts_);
+  if (awaits_voters_) member_.start_tasks.Begin(kGrowthTask);
+  UpdateGate();
+}
+
+void HistoryWatch::UpdateGate() const {
+  parts_.gate->RefuseWrites(awaits_voters_ ? kGrowthTask : lacks_log_ ? kLogTask : nullptr);
+}
+
+void HistoryWatch::Start() {
+  if (member_.config.IsStandby()) return;
+  looks_.Repeat("looks", [this] { return Look(); });
+  tending_.Repeat("history", [this] { return Tend(); });
+}
+
+void HistoryWatch::Stop() {
+  looks_.Stop();
+  tending_.Stop();
+  lookout_.Cancel();
+}
+
+void HistoryWatch::Join() {
+  looks_.Join();
+  tending_.Join();
+  if (!member_.config.IsStandby()) SaveNotes();
+}
+
+start::Facts HistoryWatch::CurrentFacts() const {
+  // Before the members, so that no entry falls between the roster and the unnoted entries.
+  const uint64_t applied = member_.state.applied_index().value();
+  const raft::NodeStatus node = member_.replica.status();
+  const bool is_current =
+      member_.state.applied_term() == node.term && applied >= node.commit_index.value();
+  std::unique_lock lock(mutex_);
+  start::Facts facts = facts_;
+  facts.running = {.has_leader = node.leader != raft::kNobody,
+                   .revision = is_current ? member_.state.revision() : 0,
+                   .has_source_of = has_source_of_,
+                   .is_fenced = member_.replica.mode() == ReplicaMode::kFenced,
+                   .last_index = node.last_index.value()};
+  lock.unlock();
+  start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
+  facts.directory.trail = member_.trail.Get();
+  // After a crash, the log may have more revisions than the trail, but only one in each entry.
+  const uint64_t unapplied = std::max(node.last_index.value(), applied) - applied;
+  facts.directory.trail.set_revision(
+      std::max(facts.directory.trail.revision(),
+               member_.state.revision() + static_cast<int64_t>(unapplied)));
+  // A member that does not lead may have other voters in its log.
+  facts.unnoted = {applied, node.leader == node.self ? node.last_index.value() : UINT64_MAX};
+  return facts;
+}
+
+std::optional<base::Duration> HistoryWatch::Look() {
+  // Without a leader, the connected members count for the quorum.
+  std::vector<std::string> connected;
+  if (member_.replica.status().leader != raft::kNobody) {
+    const Membership membership = member_.state.membership();
+    for (const auto& [id, member] : membership.members) {
+      // A copy of a member that is alone harms nobody.
+      if (membership.members.size() == 1 ||
+          (member_.peers.IncomingUuid(id).has_value() && !member_.peers.IsAtFormerUrl(id)))
+        connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
+    }
+  }
+  const auto reconsider = [this](const std::vector<std::string>& left_out) {
+    const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, left_out);
+    start::Facts facts = CurrentFacts();
+    facts.answers = answers;
+    NoteAnswers(facts, answers);
+    return start::Reconsider(facts);
+  };
+  std::optional<start::Decision> decision = reconsider(connected);
+  // The connected members can show that a rival has no quorum. And a look at a member that was
+  // paused takes so long that the other answers are outdated.
+  if (decision) decision = reconsider({});
+  if (!decision) return kWatchPause;
+  // It has no quorum, so it takes no writes. A start asks other members, and might open again.
+  if (decision->action == start::Action::kWait && decision->notes.has_rival()) {
+    hears_rival_ = true;
+    LOG_EVERY_N(ERROR, 100) << start::LogLineOf(*decision);
+    return kWatchPause;
+  }
+  // The members that it knows may all be gone, and then none refuses it.
+  if (decision->was_removed) {
+    member_.keeper.OnRefused(kRemovedText);
+    return std::nullopt;
+  }
+  if (decision->action == start::Action::kRecord) {
+    LOG(ERROR) << start::LogLineOf(*decision);
+    const std::lock_guard lock(mutex_);
+    *facts_.directory.notes.mutable_rival() = decision->notes.rival();
+    *facts_.directory.notes.mutable_rival_voters() = decision->notes.rival_voters();
+    facts_.directory.notes.set_has_forked(decision->notes.has_forked());
+  }
+  parts_.restart();
+  return std::nullopt;
+}
+
+void HistoryWatch::NotePeer(const start::Card& self, const std::string& address,
+                            const start::Card& peer) {
+  if (member_.book.Foresee(raft::Index(peer.roster().index()), AddressesIn(peer.roster())))
+    member_.keeper.OnNews();
+  member_.peers.NoteAnswer(peer.member_id(), address);
+  // The peer has compared more terms than its card shows.
+  if (member_.peers.SeesFork(peer.member_id()) &&
+      !store::MarkAt(peer.trail(), self.trail().index())) {
+    const std::lock_guard lock(mutex_);
+    facts_.directory.notes.set_has_forked(true);
+  }
+}
+
+void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& answers) {
+  const start::Card self = start::CardOf(facts);
+  std::string rival;
+  bool others_restore = false;
+  for (const auto& [name, address, answer] : answers) {
+    if (!answer.ok() || !start::BelongTogether(self, answer->card())) continue;
+    if (start::AreOneCluster(self, answer->card())) NotePeer(self, address, answer->card());
+    if (answer->card().stage() == start::Card::YIELDS) rival = name;
+    others_restore |= answer->card().stage() == start::Card::RESTORES;
+    const std::lock_guard lock(mutex_);
+    if (answer->restore_offer().has_wanted() && start::Claims(self, answer->card().place()))
+      wanted_ = answer->restore_offer();
+  }
+  waits_for_restarts_ = others_restore && !self.has_leader() && !start::IsRestartedLast(facts);
+  if (!hears_rival_.exchange(!rival.empty()) && !rival.empty())
+    LOG(ERROR) << "member has other data member=" << base::Quoted(rival) << " help=\"see its log\"";
+}
+
+base::Duration HistoryWatch::Tend() {
+  CheckLog();
+  SaveNotes();
+  const start::Facts facts = CurrentFacts();
+  const raft::NodeStatus node = member_.replica.status();
+  const bool has_id = facts.roster().ancestry().id() != 0;
+  if (!start::AwaitsVoters(facts) && std::exchange(awaits_voters_, false)) {
+    UpdateGate();
+    member_.start_tasks.Finish(kGrowthTask);
+  }
+  const bool is_current = node.leader != raft::kNobody && member_.state.applied_term() == node.term;
+  if (has_id || ((is_current || !member_.storage->began_cluster) && !parts_.format_raises_soon() &&
+                 member_.storage->machine->format() < store::kFormatOfAncestry))
+    member_.start_tasks.Finish(kNamingTask);
+  const bool is_ready = is_current && member_.start_tasks.Check().ok() &&
+                        CheckVoting(node, member_.state.membership()).ok();
+  // The next round repeats a change that has failed.
+  if (is_current && (node.leader == node.self || (is_ready && has_id && has_tidied_))) {
+    ChangeAncestry(*parts_.gate, member_.state, [&](store::Ancestry* applied) {
+      start::CompleteAncestry(facts, applied);
+    }).IgnoreError();
+  }
+  if (is_ready && !std::exchange(has_tidied_, true)) TidyUp(facts);
+  AnswerWantedFiles();
+  return has_id || has_tidied_ ? kWatchPause : kStartingPause;
+}
+
+void HistoryWatch::CheckLog() {
+  const bool is_deleted = member_.directory_guard.LogIsDeleted();
+  LOG_IF_EVERY_N(ERROR, is_deleted, 10) << "log deleted effect=\"refuses writes\" help=\"save a "
+                                           "snapshot before you stop this member\"";
+  if (!std::exchange(lacks_log_, is_deleted) && !is_deleted) return;
+  UpdateGate();
+  if (is_deleted) member_.start_tasks.Begin(kLogTask);
+  // Only the state keeps the entries now, also those of other members' clients. But a flush loses a
+  // state that is being deleted too.
+  base::Pause(kDeletionTime);
+  if (Exists(member_.storage->state_path() + "/CURRENT")) member_.storage->machine->Flush();
+  if (!is_deleted) member_.start_tasks.Finish(kLogTask);
+}
+
+void HistoryWatch::SaveNotes() {
+  if (member_.directory_guard.LogIsDeleted()) return;
+  member_.trail.Save();
+  const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
+  const Membership membership = member_.state.membership();
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
+  const bool has_leader = member_.replica.status().leader != raft::kNobody;
+  const std::map<uint64_t, std::string> urls = member_.peers.last_urls();
+  std::unique_lock lock(mutex_);
+  start::Notes& notes = facts_.directory.notes;
+  if (has_leader) notes.clear_objection();
+  notes.clear_last_urls();
+  for (const auto& [id, url] : urls) {
+    start::Notes::LastUrl* const last = notes.add_last_urls();
+    last->set_member_id(id);
+    last->set_url(url);
+  }
+  if (applied.ok()) start::FollowAncestry(*applied, notes.mutable_roster());
+  start::FollowMembers(membership, notes.mutable_roster());
+  if (space.ok()) facts_.free_bytes = space->free_bytes;
+  std::string record = notes.SerializeAsString();
+  lock.unlock();
+  member_.storage->promises->SaveNotes(std::move(record));
+}
+
+void HistoryWatch::AnswerWantedFiles() {
+  std::unique_lock lock(mutex_);
+  const start::RestoreOffer offer = std::exchange(wanted_, {});
+  if (!offer.has_wanted() || member_.clock.Now() < files_due_) return;
+  lock.unlock();
+  const bool has_files = HasSourceFiles(member_.config, offer.wanted());
+  files_due_ = member_.clock.Now() + kWantedFilesPause;
+  lock.lock();
+  has_source_of_ = has_files ? offer.order() : "";
+}
+
+void HistoryWatch::TidyUp(const start::Facts& facts) const {
+  constexpr std::string_view kAside = "set-aside-";
+  const Config& config = member_.config;
+  const store::Ancestry& ancestry = facts.roster().ancestry();
+  for (const std::string& name : NamesIn(config.data_dir)) {
+    const std::string path = absl::StrCat(config.data_dir, "/", name);
+    if (!name.starts_with(kAside) ||
+        !start::MayDelete(facts, name.substr(kAside.size()), ReadTrailFile(path)))
+      continue;
+    LOG(INFO) << "older copy deleted name=" << name;
+    DataDir::RemoveAll(path);
+  }
+  // --backup-dir may be newer than the restores.
+  NoteRestores(config, {ancestry.restore_ids().begin(), ancestry.restore_ids().end()},
+               facts.directory.identity.restored_revision());
+}
+
+}  // namespace server

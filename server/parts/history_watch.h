@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// history_watch.h: the part of a running member that gives its history an id, keeps its notes
+// current, and asks the rules of the start whether it may still serve (docs/design/start.md).
+//
+// Threads: two of its own. One waits for other members, and one for the log and for disks.
+
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "base/worker.h"
+#include "server/parts/local_member.h"
+#include "server/replica/gate.h"
+#include "server/start/facts.h"
+#include "server/start/host/lookout.h"
+
+namespace server {
+
+class HistoryWatch {
+ public:
+  // The pointers must outlive this object.
+  struct Parts {
+    LocalMember* member = nullptr;
+    Gate* gate = nullptr;
+    std::function<bool()> format_raises_soon;
+    // Makes the member start again.
+    std::function<void()> restart;
+  };
+
+  // `notes` are those with which the member has started.
+  HistoryWatch(Parts parts, start::Notes notes);
+
+  // See HealthSources::waits_for_restarts. That is so if a restore is cancelled. Threads: any.
+  bool waits_for_restarts() const { return waits_for_restarts_; }
+  // True while members of another history answer where this cluster is. Threads: any.
+  bool hears_rival() const { return hears_rival_; }
+
+  void Start();
+  void Stop();
+  // Requires: the node has stopped.
+  void Join();
+
+ private:
+  // With the members and the leader of this moment. Threads: any.
+  start::Facts CurrentFacts() const;
+  // Both return the pause before the next round.
+  std::optional<base::Duration> Look();
+  base::Duration Tend();
+
+  void NotePeer(const start::Card& self, const std::string& address, const start::Card& peer);
+  void NoteAnswers(const start::Facts& facts, const start::Answers& answers);
+  void CheckLog();
+  // Refuses writes before a majority has joined a restored cluster, and while the log is deleted.
+  void UpdateGate() const;
+  void SaveNotes();
+  void AnswerWantedFiles();
+  void TidyUp(const start::Facts& facts) const;
+
+  const Parts parts_;
+  LocalMember& member_;
+  start::Lookout lookout_;
+  bool awaits_voters_ = false;
+  bool lacks_log_ = false;
+  std::atomic<bool> waits_for_restarts_{false};
+  std::atomic<bool> hears_rival_{false};
+  bool has_tidied_ = false;
+  base::TimePoint files_due_;
+
+  // Guards the next three.
+  mutable std::mutex mutex_;
+  start::Facts facts_;
+  // The offer of a member that wants files, and the order for which this one has them.
+  start::RestoreOffer wanted_;
+  std::string has_source_of_;
+
+  base::Worker looks_;
+  base::Worker tending_;
+};
+
+}  // namespace server

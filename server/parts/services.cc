@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/parts/services.h"
+
+#include <span>
+#include <string>
+#include <utility>
+
+#include "base/random.h"
+#include "server/disk/space_watch.h"
+#include "server/member_health.h"
+
+namespace server {
+namespace {
+
+// For hashes of the whole store: how many run at a time, and how many may wait.
+constexpr size_t kHashThreads = 2;
+constexpr size_t kHashJobsMax = 64;
+// The same two numbers for backups.
+constexpr size_t kBackupsMax = 2;
+// --strict-reconfig-check counts a member as connected after this time, as in etcd.
+constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
+
+constexpr Method kHealthCheck = {
+    .path = "/grpc.health.v1.Health/Check",
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+};
+
+constexpr Method kHealthWatch = {
+    .path = "/grpc.health.v1.Health/Watch",
+    .right = MethodRight::kNone,
+    .keys = kNoKeys,
+};
+
+ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
+  const uint64_t self = member->storage->identity().member_id();
+  ClusterServiceOptions options;
+  options.strict_reconfig_check = member->config.strict_reconfig_check;
+  options.public_member_list = member->config.public_member_list;
+  options.max_learners = member->config.max_learners;
+  options.connections.self = self;
+  options.connections.steady = [member, self](uint64_t id) {
+    const auto since = member->peers.ConnectedSince(id);
+    return id == self || (since && *since + kSteadyAfter <= member->clock.Now());
+  };
+  options.connections.connected = [member, self](uint64_t id) {
+    return id == self || member->peers.ConnectedSince(id).has_value();
+  };
+  options.salt = base::EntropySeed;
+  return options;
+}
+
+ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
+  return {.gate = gate,
+          .format = [member] { return member->storage->machine->format(); },
+          .membership = [member] { return member->state.membership(); },
+          .directory_format =
+              [member] {
+                // That of a standby only keeps older releases out.
+                const Storage& storage = *member->storage;
+                return member->config.IsStandby() ? storage.machine->format()
+                                                  : storage.directory->format();
+              },
+          .build_of = [member](uint64_t id) { return member->peers.BuildOf(id); },
+          .publish =
+              [member](std::string command, base::TimePoint deadline, raft::PublishDone done) {
+                member->node.PublishFormat(std::move(command), deadline, std::move(done));
+              }};
+}
+
+std::unique_ptr<ScheduledBackups> ScheduledBackupsOf(LocalMember* member) {
+  const Config& config = member->config;
+  if (config.backup.directory.empty()) return nullptr;
+  ScheduledBackupsOptions options = {
+      .folder = {.directory = config.backup.directory,
+                 .member_name = config.name,
+                 .data_dir_uuid = member->storage->identity().data_dir_uuid(),
+                 .keep = config.backup.keep,
+                 .min_free_bytes = config.min_free_bytes,
+                 .recipients_file = config.backup.recipients_file,
+                 .number_file = config.data_dir + "/log/last-backup"},
+      .interval = config.backup.interval,
+      .pace = member->metrics.node().pace()};
+  return std::make_unique<ScheduledBackups>(std::move(options), &member->replica, &member->state,
+                                            &member->clock);
+}
+
+AnswerFileOptions AnswerFilesOf(const LocalMember& member) {
+  if (member.config.answer_bytes_max == Config().answer_bytes_max) return {};
+  const std::string& directory = member.storage->directory->path();
+  // A read must not cause the NOSPACE alarm.
+  const auto has_room = [directory, reserve = 2 * member.config.min_free_bytes] {
+    const absl::StatusOr<DiskSpace> space = ReadDiskSpace(directory);
+    return space.ok() && space->free_bytes > reserve + (64 << 20);
+  };
+  return {member.config.answer_bytes_max, directory, has_room};
+}
+
+}  // namespace
+
+Services::Services(LocalMember* member, ClientCalls* calls)
+    : member_(member),
+      gate_(&calls->gate),
+      is_standby_(member->config.IsStandby()),
+      hashes_("hashes", kHashThreads, kHashJobsMax),
+      large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
+      backup_threads_("backups", kBackupsMax, kBackupsMax),
+      // A check can take tens of MiB, so each has one thread. CheckQueue bounds the jobs.
+      value_checks_("value checks", 1, SIZE_MAX),
+      dry_runs_("dry runs", 1, SIZE_MAX),
+      kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+          &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
+          AnswerFilesOf(*member)),
+      range_streams_(&calls->gate, &member->state, &calls->answer_memory,
+                     member->config.max_request_bytes),
+      watches_(&calls->gate, &member->state, &member->watch_hub),
+      auth_(&calls->gate, &member->state, &calls->authenticator),
+      maintenance_(&calls->gate, &member->state, &member->transfers, hashes_.Poster(),
+                   member->config.quota_backend_bytes),
+      backups_(&calls->gate, &member->state, backup_threads_.Poster(),
+               member->metrics.node().pace()),
+      leases_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+              &member->leases, base::EntropySeed),
+      session_queue_(&calls->gate, &calls->space_gate, &member->state, &leases_, &waiters_,
+                     static_cast<int>(member->config.max_txn_ops)),
+      locks_(&session_queue_),
+      elections_(&session_queue_, &calls->answer_memory),
+      members_(&calls->gate, &member->state, &member->changer, ClusterOptionsOf(member)),
+      limits_(&calls->gate, &member->state, hashes_.Poster()),
+      configuration_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
+                     large_reads_.Poster()),
+      browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
+      retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
+      retention_keeper_(&calls->gate, &member->state, &member->quota),
+      time_keeper_(&calls->gate, &member->state, member->config.data_dir + "/log/calendar"),
+      policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
+                &calls->answer_memory,
+                {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()}),
+      formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
+      scheduled_backups_(ScheduledBackupsOf(member)) {
+  MethodRegistry* const registry = &calls->registry;
+  range_streams_.Register(registry);
+  watches_.Register(registry);
+  kv_.Register(registry);
+  leases_.Register(registry);
+  locks_.Register(registry);
+  elections_.Register(registry);
+  maintenance_.Register(registry);
+  backups_.Register(registry);
+  members_.Register(registry);
+  auth_.Register(registry);
+  limits_.Register(registry);
+  configuration_.Register(registry);
+  browse_.Register(registry);
+  retention_.Register(registry);
+  policies_.Register(registry);
+  formats_.Register(registry);
+  registry->AddService({kHealthCheck, kHealthWatch},
+                       [this](rpc::Registry* handlers) { health_.Register(handlers); });
+  member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
+                   .on_installed = [this] { waiters_.WakeAll(); }});
+  calls->AddCheck([this] { policies_.expiry().Step(); });
+  calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
+  calls->AddCheck([this] {
+    // No key changes behind a fence, so they would wait for ever.
+    if (gate_->replica().mode() == ReplicaMode::kFenced) waiters_.WakeAll();
+    UpdateHealth();
+  });
+}
+
+void Services::ReportServing() {
+  has_served_ = true;
+  UpdateHealth();
+}
+
+void Services::UpdateHealth() {
+  if (has_served_) health_.SetServing("", IsServing(*gate_, member_->state, member_->start_tasks));
+}
+
+void Services::Start() {
+  if (!is_standby_) formats_.Start(&member_->clock);
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
+  retention_worker_.Repeat("retention", [this] {
+    retention_.EndWaits();
+    time_keeper_.Step();
+    return retention_keeper_.Step();
+  });
+}
+
+void Services::BeginStop() {
+  formats_.Stop();
+  // This task never ends, so all probes of readiness fail from now on.
+  member_->start_tasks.Begin("this member stops");
+  health_.SetServing("", false);
+  health_.Stop();
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Stop();
+}
+
+void Services::FinishStop() {
+  hashes_.Stop();
+  value_checks_.Stop();
+  dry_runs_.Stop();
+  large_reads_.Stop();
+  backup_threads_.Stop();
+  formats_.Join();
+  if (scheduled_backups_ != nullptr) scheduled_backups_->Join();
+  // Only now, because it ends the calls that wait.
+  retention_worker_.Stop();
+  retention_worker_.Join();
+}
+
+}  // namespace server

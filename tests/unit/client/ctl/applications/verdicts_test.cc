@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/verdicts.h"
+
+#include <string>
+
+#include "google/protobuf/text_format.h"
+#include "gtest/gtest.h"
+
+namespace client {
+namespace {
+
+// Revision 10 has changed /a/x.
+class VerdictsTest : public testing::Test {
+ protected:
+  static std::string Listed(const std::string& report, const std::string& prefix = "/a/") {
+    return "members { applications { report { prefixes: '" + prefix + "' " + report + " } } }";
+  }
+  bool EndsAt(int second, const std::string& members) {
+    datum::applications::ListResponse listing;
+    EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(members, &listing));
+    return verdicts_.Take(listing, base::TimePoint(std::chrono::seconds(second)));
+  }
+  size_t Count(Verdicts::State state) const { return verdicts_.Lines(state).size(); }
+
+  Verdicts verdicts_{{{"/a/x", 10}}, 10};
+};
+
+TEST_F(VerdictsTest, RefusalsOfOtherChangesDoNotCount) {
+  const std::string elsewhere = Listed("id: 2 refused_revision: 10", "/a/b/");
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1 refused_revision: 9") + elsewhere));
+  EXPECT_TRUE(EndsAt(2, Listed("id: 1 accepted_revision: 10 refused_revision: 11") + elsewhere));
+  EXPECT_EQ(Count(Verdicts::kRefused), 0U);
+  EXPECT_EQ(Count(Verdicts::kAccepted), 1U);
+}
+
+TEST_F(VerdictsTest, AnApplicationThatMovesIsStillHeard) {
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1")));
+  EXPECT_FALSE(EndsAt(2, ""));
+  EXPECT_TRUE(EndsAt(7, Listed("id: 1 refused_revision: 10") + Listed("id: 1")));
+  EXPECT_EQ(Count(Verdicts::kRefused), 1U);
+}
+
+TEST_F(VerdictsTest, WhatIsLostIsAwaitedForALimitedTime) {
+  const std::string dead = "members { id: 5 outcome: UNREACHABLE }";
+  EXPECT_FALSE(EndsAt(1, dead));
+  EXPECT_FALSE(EndsAt(9, dead + Listed("id: 1")));
+  EXPECT_FALSE(EndsAt(10, dead));
+  EXPECT_TRUE(EndsAt(17, dead));
+  EXPECT_EQ(Count(Verdicts::kGone), 1U);
+}
+
+TEST_F(VerdictsTest, ACutListIsNoSuccessAndASilentApplicationDelaysNoRefusalForLong) {
+  EXPECT_FALSE(EndsAt(1, "members { left_out: 1 accepted_ids: 3 }"));
+  const std::string both = Listed("id: 1 refused_revision: 10") + Listed("id: 2");
+  EXPECT_FALSE(EndsAt(2, both));
+  EXPECT_TRUE(EndsAt(7, both));
+}
+
+}  // namespace
+}  // namespace client
