@@ -11,6 +11,7 @@
 #include "glog/logging.h"
 #include "store/format/errors.h"
 #include "store/format/keys.h"
+#include "store/watch/new_watcher.h"
 
 namespace store {
 namespace {
@@ -27,16 +28,7 @@ constexpr int64_t kNoWatchId = -1;
 // often while streams wait for room.
 constexpr base::Duration kRoomInterval = std::chrono::milliseconds(50);
 
-// No key means the first one, as in etcd.
-std::string KeyOf(const WatchCreateRequest& request) {
-  return request.key().empty() ? std::string(1, '\0') : request.key();
-}
 
-// The index has a second copy of the range.
-size_t MemoryOfWatcher(std::string_view key, std::string_view range_end) {
-  constexpr size_t kIndexBytes = 128;
-  return sizeof(Watcher) + kIndexBytes + 2 * (key.size() + range_end.size());
-}
 
 }  // namespace
 
@@ -315,26 +307,6 @@ void WatchHub::Serve(WatchStream* stream, const WatchRequest& request) {
   }
 }
 
-std::string WatchHub::Refusal(const WatchStream& stream, const WatchCreateRequest& request) const {
-  if (request.start_revision() < 0) {
-    return std::string(ErrorStatus(Error::kCompacted).message());
-  }
-  // Before the check for an empty range, as in etcd.
-  std::string denied =
-      stream.sink->WhyDenied(KeyOf(request), request.range_end(), /*running=*/false);
-  if (!denied.empty()) return denied;
-  const std::string& end = request.range_end();
-  const bool open_end = end.size() == 1 && end[0] == '\0';
-  if (!end.empty() && !open_end && request.key() >= end) return "mvcc: watcher range is empty";
-  if (request.watch_id() != 0 && stream.watchers.contains(request.watch_id())) {
-    return "mvcc: duplicate watch ID provided on the WatchStream";
-  }
-  if (watchers() >= options_.watchers_max) {
-    return absl::StrCat("datum: this member has ", options_.watchers_max,
-                        " watchers, which is the limit (--max-watchers)");
-  }
-  return "";
-}
 
 void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request) {
   WatchResponse created;
@@ -343,8 +315,8 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request) {
   const int64_t newest = reader_->revision();
   if (watchers() == 0) live_revision_ = std::max(live_revision_, newest);
   FillHeader(newest, created.mutable_header());
-  std::string refusal = Refusal(*stream, request);
-  const size_t bytes = MemoryOfWatcher(KeyOf(request), request.range_end());
+  std::string refusal = RefusalOfWatcher(*stream, request, watchers(), options_.watchers_max);
+  const size_t bytes = MemoryOfWatcher(WatchedKey(request), request.range_end());
   if (refusal.empty()) refusal = stream->sink->Claim(bytes);
   if (!refusal.empty()) {
     created.set_watch_id(kNoWatchId);
@@ -357,17 +329,7 @@ void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request) {
     while (stream->watchers.contains(stream->next_id)) ++stream->next_id;
     id = stream->next_id++;
   }
-  auto watcher = std::make_unique<Watcher>(stream, id);
-  watcher->key = KeyOf(request);
-  watcher->range_end = request.range_end();
-  for (const int filter : request.filters()) {
-    watcher->no_puts |= filter == WatchCreateRequest::NOPUT;
-    watcher->no_deletes |= filter == WatchCreateRequest::NODELETE;
-  }
-  watcher->previous = request.prev_kv();
-  watcher->fragment = request.fragment();
-  watcher->progress_notify = request.progress_notify();
-  watcher->next_revision = request.start_revision() == 0 ? newest + 1 : request.start_revision();
+  std::unique_ptr<Watcher> watcher = NewWatcher(stream, id, request, newest);
   if (watcher->progress_notify && stream->progress_due == base::kForever) ArmProgress(stream);
   created.set_watch_id(id);
   SendControl(stream, std::move(created));

@@ -184,9 +184,6 @@ class WatchHub final : public ChangeObserver, private WatchFanout::Output {
 
   void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request);
   void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request);
-  // The reason why the request is refused. Empty if it is accepted.
-  std::string Refusal(const WatchStream& stream,
-                      const etcdserverpb::WatchCreateRequest& request) const;
   // `reason` may be empty.
   void Cancel(WatchStream* stream, int64_t watch_id, const std::string& reason);
   // The client must read its keys again, and can then watch from `compact_revision` or later.
