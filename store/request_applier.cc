@@ -226,7 +226,7 @@ absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequ
   if (command.has_propose()) {
     // Nobody should review what a limit refuses already.
     RETURN_IF_ERROR(CheckRights(request.txn()));
-    RETURN_IF_ERROR(CheckLimits(request.txn(), Branches{true}));
+    RETURN_IF_ERROR(CheckLimits(caller_.user, request.txn(), Branches{true}));
     proposal = review.Propose(request);
   } else if (command.has_approve()) {
     proposal = review.Approve(command.approve(), checked_edition_,
@@ -246,10 +246,7 @@ absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnReq
   const Branches branches = {true};
   RETURN_IF_ERROR(CheckAlarms(HasPut(plan)));
   RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
-  if (limits_->counts() && !unlimited_) {
-    RETURN_IF_ERROR(
-        LimitCheck(limits_, &writer_, &keys_, author, response_ != nullptr).Check(plan, branches));
-  }
+  RETURN_IF_ERROR(CheckLimits(author, plan, branches));
   writer_.Begin({time_ms_, author}, message);
   RETURN_IF_ERROR(operations_.Txn(plan, branches, nullptr));
   writer_.End();
@@ -269,9 +266,9 @@ absl::Status RequestApplier::CheckPolicies(const Writes&... writes) const {
 }
 
 template <typename... Writes>
-absl::Status RequestApplier::CheckLimits(const Writes&... writes) const {
+absl::Status RequestApplier::CheckLimits(std::string_view user, const Writes&... writes) const {
   if (!limits_->counts() || unlimited_) return absl::OkStatus();
-  return LimitCheck(limits_, &writer_, &keys_, caller_.user, response_ != nullptr).Check(writes...);
+  return LimitCheck(limits_, &writer_, &keys_, user, response_ != nullptr).Check(writes...);
 }
 
 void RequestApplier::FillHeader(etcdserverpb::ResponseHeader* header) const {
@@ -320,7 +317,7 @@ absl::Status RequestApplier::Put(const etcdserverpb::PutRequest& put) {
   RETURN_IF_ERROR(CheckRights(put));
   RETURN_IF_ERROR(CheckPut(put, Scope()));
   RETURN_IF_ERROR(CheckPolicies(put));
-  RETURN_IF_ERROR(CheckLimits(put));
+  RETURN_IF_ERROR(CheckLimits(caller_.user, put));
   etcdserverpb::PutResponse answer;
   writer_.Begin({time_ms_, caller_.user});
   RETURN_IF_ERROR(operations_.Put(put, Wanted(&answer)));
@@ -355,7 +352,7 @@ absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& reques
     bypass.set_bypass_reason(request.bypass_reason());
     message = MessageWithReview(message, bypass);
   }
-  RETURN_IF_ERROR(CheckLimits(txn, branches));
+  RETURN_IF_ERROR(CheckLimits(caller_.user, txn, branches));
   etcdserverpb::TxnResponse answer;
   answer.set_succeeded(branches.front());
   writer_.Begin({time_ms_, caller_.user}, message);

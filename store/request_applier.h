@@ -86,7 +86,7 @@ class RequestApplier {
   // kLimitReached, or an error of a read, if the writes would exceed a limit. The arguments are
   // those of LimitCheck::Check.
   template <typename... Writes>
-  absl::Status CheckLimits(const Writes&... writes) const;
+  absl::Status CheckLimits(std::string_view user, const Writes&... writes) const;
   absl::Status ChangeAlarm(const etcdserverpb::AlarmRequest& request);
   // Returns kCorrupt while a CORRUPT alarm is raised. If `takes_space` is true, returns kNoSpace
   // while a NOSPACE alarm is raised.

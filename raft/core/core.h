@@ -101,6 +101,7 @@ class Core {
   // The time of the next Tick. Leader: the next heartbeat or quorum check. Others: leader due, or
   // kForever if this node knows no leader and may not stand for election.
   base::TimePoint next_due() const;
+  bool MayStand() const;
   // The time of the leader's next heartbeat. kForever on other nodes.
   base::TimePoint heartbeat_due() const {
     return leading_ ? leading_->heartbeat_due : base::kForever;
@@ -279,7 +280,6 @@ class Core {
   void CutConfigurations(Index first);
   void UpdatePeers();
   void LeaveIfRemoved();
-  bool MayStand() const;
 
   // transfer.cc
   void OnTransferLeadership(NodeId to);

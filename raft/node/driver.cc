@@ -371,8 +371,7 @@ void Driver::UpdateStatus() {
   if (status_.leader != kNobody && next.leader == kNobody) next.leader_lost_at = now_;
   if (next.transferring && !status_.transferring) LogHandOver();
   // Reports show it as the time of an election.
-  const bool stands =
-      next.role != Role::kLeader && !next.abstaining && core_.configuration().IsVoter(next.self);
+  const bool stands = next.role != Role::kLeader && core_.MayStand();
   const base::TimePoint leader_due = stands ? core_.next_due() : base::kForever;
   {
     std::lock_guard lock(status_mutex_);

@@ -75,14 +75,8 @@ bool MayBeUsedFor(X509* certificate, uint32_t usage) {
 // If a certificate has no key identifiers, and its issuer has the same name, OpenSSL takes it for a
 // self-signed one and does not look for the issuer. Go's tools make such certificates.
 bool HasTrustedIssuerOfSameName(X509_STORE_CTX* verification) {
-  // As for other certificates. A signature with SHA-1 has fewer.
-  constexpr int kSignatureBitsMin = 80;
   X509* const certificate = X509_STORE_CTX_get_current_cert(verification);
-  int bits = 0;
-  if (X509_get_signature_info(certificate, nullptr, nullptr, &bits, nullptr) != 1 ||
-      bits < kSignatureBitsMin) {
-    return false;
-  }
+  if (HasWeakSignature(certificate).value_or(true)) return false;
   STACK_OF(X509)* const namesakes =
       X509_STORE_CTX_get1_certs(verification, X509_get_issuer_name(certificate));
   bool found = false;
@@ -195,6 +189,13 @@ ChainVerdict VerifyChain(X509_STORE_CTX* received, bool is_of_client) {
     if (sk_X509_delete_ptr(sent.get(), DeadEndOf(verification.get())) == nullptr) break;
   }
   return *std::move(first_refusal);
+}
+
+std::optional<bool> HasWeakSignature(X509* certificate) {
+  constexpr int kBitsMin = 80;
+  int bits = 0;
+  if (X509_get_signature_info(certificate, nullptr, nullptr, &bits, nullptr) != 1) return {};
+  return bits < kBitsMin;
 }
 
 }  // namespace rpc

@@ -17,6 +17,7 @@
 
 #include <openssl/x509.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,5 +40,8 @@ struct ChainVerdict {
 // `received`: what the other side has sent, as OpenSSL passes it to a verify callback. May leave
 // errors in OpenSSL's queue.
 ChainVerdict VerifyChain(X509_STORE_CTX* received, bool is_of_client);
+
+// True for a signature with SHA-1 or less. Nothing if its kind is not known.
+std::optional<bool> HasWeakSignature(X509* certificate);
 
 }  // namespace rpc

@@ -102,9 +102,7 @@ std::string WhyUnusable() {
 bool HasUnsafeSignature(X509* certificate, const SSL_CTX* context) {
   if (SSL_CTX_get_security_level(context) == 0) return false;
   if ((X509_get_extension_flags(certificate) & EXFLAG_SS) != 0) return false;
-  int hash = NID_undef;
-  X509_get_signature_info(certificate, &hash, nullptr, nullptr, nullptr);
-  return hash == NID_sha1 || hash == NID_md5;
+  return HasWeakSignature(certificate).value_or(false);
 }
 
 absl::Status SetOwnCertificate(const TlsContent& content, SSL_CTX* context) {

@@ -155,35 +155,16 @@ void ApplicationsReport::EndReports() const {
   for (const auto& stream : table_->Owners()) stream->Abort(ErrorStatus(WireError::kStopped));
 }
 
-void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request, rpc::UnaryDone done) {
-  if (request.key().empty()) return done(ErrorStatus(WireError::kEmptyKey), "");
+void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,
+                               const rpc::UnaryDone& done) {
   // The right to an empty range must not show who follows its first key.
   if (request.range_end() <= request.key() && request.range_end() != std::string(1, '\0')) {
     request.clear_range_end();
   }
   request.DiscardUnknownFields();
-  // `call` is valid until `done` is called.
-  gate_->Read(call, /*serializable=*/true,
-              [this, &call, request = std::move(request),
-               done = std::move(done)](const absl::Status& ready) {
-                if (!ready.ok()) return done(ready, "");
-                AskIfAllowed(call, request, done);
-              });
-}
-
-void ApplicationsReport::AskIfAllowed(const rpc::Call& call, const ListRequest& request,
-                                      const rpc::UnaryDone& done) {
-  const absl::StatusOr<store::Caller> caller = gate_->CallerOf(call);
-  if (!caller.ok()) return done(caller.status(), "");
-  const std::shared_ptr<const store::AuthView> rights = state_->auth();
-  const absl::Status allowed = rights->CheckRead(*caller, request.key(), request.range_end());
-  if (!allowed.ok()) return done(FromStore(allowed), "");
-  survey_.Ask(
-      request.SerializeAsString(),
-      [request, rights, caller = *caller](const std::vector<Survey::Reply>& replies) {
-        return JoinApplications(replies, request, store::Access(*rights, caller));
-      },
-      done);
+  survey_.AskForReader(
+      gate_, call, request.key(), request.range_end(), request.SerializeAsString(),
+      [request](auto& all, auto& access) { return JoinApplications(all, request, access); }, done);
 }
 
 void ApplicationsReport::ListOwn(const std::string& question, const rpc::UnaryDone& done) const {

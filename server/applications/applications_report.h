@@ -52,9 +52,8 @@ class ApplicationsReport {
   void EndReports() const;
 
  private:
-  void Serve(const rpc::Call& call, datum::applications::ListRequest request, rpc::UnaryDone done);
-  void AskIfAllowed(const rpc::Call& call, const datum::applications::ListRequest& request,
-                    const rpc::UnaryDone& done);
+  void Serve(const rpc::Call& call, datum::applications::ListRequest request,
+             const rpc::UnaryDone& done);
   void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
 
   const State* const state_;

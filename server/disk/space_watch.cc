@@ -27,9 +27,6 @@ constexpr uint64_t kHardPart = 4;
 // The alarm is cleared at 5/4 of the soft limit. Otherwise it would be raised and cleared in turns.
 constexpr uint64_t kBackQuarters = 5;
 
-uint64_t SoftLimitOf(const DiskSpace& space, uint64_t min_free_bytes) {
-  return std::min(min_free_bytes, space.all_bytes / 20);
-}
 
 }  // namespace
 

@@ -39,6 +39,11 @@ struct DiskSpace {
   uint64_t all_bytes = 0;
 };
 
+// With less free space than this, the NOSPACE alarm is raised.
+inline uint64_t SoftLimitOf(const DiskSpace& space, uint64_t min_free_bytes) {
+  return std::min(min_free_bytes, space.all_bytes / 20);
+}
+
 absl::StatusOr<DiskSpace> ReadDiskSpace(const std::string& directory);
 
 // True with less than twice the free space of the soft limit.
@@ -63,11 +68,6 @@ class SpaceWatch {
  private:
   // The reserve file: `reserve`, `reserve.low` or none.
   enum class Reserve { kHeld, kHeldLow, kGivenUp };
-
-  // With less free space than this, the NOSPACE alarm is raised.
-  inline uint64_t AlarmBytesOf(const DiskSpace& space, uint64_t min_free_bytes) {
-    return std::min(min_free_bytes, space.all_bytes / 20);
-  }
 
   void BecomeLow(uint64_t free_bytes);
   void BecomeWell(uint64_t free_bytes);

@@ -12,6 +12,7 @@
 #include "server/policy/violation_text.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
+#include "store/kv/txn.h"
 #include "store/policy/policy_state.h"
 
 namespace server::policy {
@@ -21,20 +22,10 @@ using etcdserverpb::InternalRaftRequest;
 using etcdserverpb::PutRequest;
 using TestPut = absl::FunctionRef<bool(const PutRequest&)>;
 
-bool AnyPut(const etcdserverpb::TxnRequest& txn, TestPut test) {
-  for (const auto* branch : {&txn.success(), &txn.failure()}) {
-    for (const etcdserverpb::RequestOp& operation : *branch) {
-      if (operation.has_request_put() && test(operation.request_put())) return true;
-      if (operation.has_request_txn() && AnyPut(operation.request_txn(), test)) return true;
-    }
-  }
-  return false;
-}
-
 // Leaves out the puts that keep their value.
 bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
   const auto is_new = [&](const PutRequest& put) { return !put.ignore_value() && test(put); };
-  return command.has_put() ? is_new(command.put()) : AnyPut(command.txn(), is_new);
+  return command.has_put() ? is_new(command.put()) : store::HasPut(command.txn(), is_new);
 }
 
 }  // namespace

@@ -34,8 +34,8 @@ struct Caller {
   bool is_server = false;
   // AuthView::revision when the client's token was issued. 0 for a client without a token.
   uint64_t token_revision = 0;
-  // The roles of an outside user, sorted: one whom an identity provider vouches for, and who has no
-  // record. Empty for all other callers.
+  // An outside user logs in at an identity provider, and has no record here. These are the roles of
+  // that user, sorted. Other callers have none.
   std::vector<std::string> outside_roles;
 
   bool is_outside() const { return !outside_roles.empty(); }

@@ -63,12 +63,10 @@ absl::Status LeaseTable::Grant(int64_t lease, int64_t ttl_seconds, PendingWrites
 
 absl::StatusOr<std::vector<std::string>> LeaseTable::KeysOf(int64_t lease, const Reader& state) {
   std::vector<std::string> keys;
-  const std::string prefix = LeaseKey(lease);
-  const std::unique_ptr<Cursor> cursor = state.NewCursor(Family::kLeaseKey, EndOfPrefix(prefix));
-  for (cursor->Seek(prefix); cursor->Valid(); cursor->Next()) {
-    keys.emplace_back(cursor->key().substr(prefix.size()));
-  }
-  if (!cursor->status().ok()) return cursor->status();
+  RETURN_IF_ERROR(Walk(lease, state, [&](std::string_view key) {
+    keys.emplace_back(key);
+    return absl::OkStatus();
+  }));
   return keys;
 }
 

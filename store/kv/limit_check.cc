@@ -11,24 +11,6 @@ namespace store {
 
 using etcdserverpb::RequestOp;
 
-namespace {
-
-// An overwrite is assumed to push a version of its own size out of the retained history. That may
-// have been a smaller one. So a limit that its history has exceeded gets no such credit.
-void ChargeExceeded(const LimitTable& limits, const CountedDatum& kept, LimitTable::Uses* growth) {
-  LimitTable::Uses charges;
-  limits.AddTo(kept, -1, &charges);
-  if (std::ranges::none_of(charges, &Use::retained_bytes)) return;
-  const std::vector<LimitState> states = limits.all();
-  for (size_t i = 0; i < states.size(); ++i) {
-    const int64_t retained = states[i].retained_bytes();
-    if (retained > 0 && states[i].bytes() + retained > states[i].limit().bytes_max()) {
-      (*growth)[i].retained_bytes += charges[i].retained_bytes;
-    }
-  }
-}
-
-}  // namespace
 
 absl::Status LimitCheck::Check(const etcdserverpb::PutRequest& put) {
   RETURN_IF_ERROR(Add(put));
@@ -52,7 +34,7 @@ absl::Status LimitCheck::Add(const etcdserverpb::PutRequest& put) {
   };
   const CountedDatum kept = removed_by(ChangeKind::kDelete);
   if (kept.is_retained && !removed_by(ChangeKind::kPut).is_retained) {
-    ChargeExceeded(*limits_, kept, &growth_);
+    limits_->ChargeExceeded(kept, &growth_);
   }
   return absl::OkStatus();
 }

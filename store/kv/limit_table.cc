@@ -158,6 +158,18 @@ void LimitTable::AddTo(const CountedDatum& datum, int sign, Uses* growth) const 
   for (const auto& [name, row] : rows_) CountDatum(row.limit, datum, sign, &*use++);
 }
 
+void LimitTable::ChargeExceeded(const CountedDatum& kept, Uses* growth) const {
+  Uses charges;
+  AddTo(kept, -1, &charges);
+  auto named = rows_.begin();
+  for (size_t i = 0; i < charges.size(); ++i, ++named) {
+    const auto& row = named->second;
+    if (charges[i].retained_bytes != 0 && row.use.retained_bytes > 0 &&
+        AllBytes(row.use) > row.limit.bytes_max())
+      (*growth)[i].retained_bytes += charges[i].retained_bytes;
+  }
+}
+
 absl::Status LimitTable::Check(const Uses& growth, bool told) {
   auto grows = growth.begin();
   for (const auto& [name, row] : rows_) {

@@ -70,6 +70,10 @@ class LimitTable {
   absl::Status Load(const Reader& state);
   void TakeFrom(LimitTable* other);
 
+  // An overwrite is assumed to push a version of its own size out of the retained history. That may
+  // have been a smaller one. So a limit that its history has exceeded gets no such credit.
+  void ChargeExceeded(const CountedDatum& kept, Uses* growth) const;
+
   // Adds the limit, or replaces the one with the same name. Errors: kTooManyLimits.
   absl::Status Set(const Limit& limit, const Use& use, PendingWrites* pending);
   // Errors: kLimitNotFound.

@@ -142,11 +142,12 @@ absl::Status CheckTxn(const TxnRequest& txn, const Branches& branches, const Che
   return OperationsCheck(branches, scope).Check(txn);
 }
 
-bool HasPut(const TxnRequest& txn) {
+bool HasPut(const TxnRequest& txn,
+            absl::FunctionRef<bool(const etcdserverpb::PutRequest&)> counts) {
   for (const auto* operations : {&txn.success(), &txn.failure()}) {
     for (const RequestOp& operation : *operations) {
-      if (operation.has_request_put()) return true;
-      if (operation.has_request_txn() && HasPut(operation.request_txn())) return true;
+      if (operation.has_request_put() && counts(operation.request_put())) return true;
+      if (operation.has_request_txn() && HasPut(operation.request_txn(), counts)) return true;
     }
   }
   return false;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
@@ -43,7 +44,11 @@ absl::Status CheckTxn(const etcdserverpb::TxnRequest& txn, const Branches& branc
                       const CheckScope& scope);
 
 // True if any branch has a put, chosen or not.
-bool HasPut(const etcdserverpb::TxnRequest& txn);
+bool HasPut(
+    const etcdserverpb::TxnRequest& txn,
+    absl::FunctionRef<bool(const etcdserverpb::PutRequest&)> counts = [](const auto&) {
+      return true;
+    });
 
 // The operations of one branch.
 inline const google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>& OperationsOf(

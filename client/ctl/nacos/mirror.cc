@@ -32,9 +32,9 @@ Instance CopyOf(Instance instance) {
   instance.metadata[kCopyMark] = "true";
   if (!instance.ephemeral) return instance;
   // Time to restart the mirror.
-  instance.metadata["preserved.heart.beat.timeout"] =
-      instance.metadata["preserved.ip.delete.timeout"] = "60000";
-  instance.metadata.erase("preserved.heart.beat.interval");
+  instance.metadata[server::nacos::kBeatTimeoutName] =
+      instance.metadata[server::nacos::kDeleteTimeoutName] = "60000";
+  instance.metadata.erase(server::nacos::kBeatIntervalName);
   return instance;
 }
 

@@ -41,6 +41,10 @@ std::string RestoreName(const std::string& restore_id) {
   return "restores/" + absl::BytesToHexString(restore_id);
 }
 
+bool Catalog::HasBackupOfRun(const Link& link) const {
+  return std::ranges::count(backups_, link.run_id(), &Manifest::run_id) > 0;
+}
+
 int64_t Catalog::HighestRevision(const Link& head) const {
   int64_t highest = std::max(head.highest_revision(), head.end().revision());
   for (const Manifest& backup : backups_) highest = std::max(highest, backup.point().revision());

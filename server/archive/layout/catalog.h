@@ -45,6 +45,7 @@ class Catalog {
 
   // Oldest first. Their data exists and has its size.
   const std::vector<Manifest>& backups() const { return backups_; }
+  bool HasBackupOfRun(const Link& link) const;
   // Why other backups are not among them.
   const std::vector<absl::Status>& faults() const { return faults_; }
 

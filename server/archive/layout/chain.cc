@@ -186,4 +186,11 @@ absl::Status Chain::Append(Link link, std::span<const raft::EntryRef> entries,
                             : absl::AbortedError("another writer has created " + name);
 }
 
+absl::Status UntilNotAborted(absl::FunctionRef<absl::Status()> append) {
+  constexpr int kAppendTries = 20;
+  absl::Status status = append();
+  for (int i = 1; i < kAppendTries && absl::IsAborted(status); ++i) status = append();
+  return status;
+}
+
 }  // namespace server::archive

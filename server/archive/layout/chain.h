@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/archive/layout/entries.h"
@@ -90,5 +91,8 @@ class Chain {
   HashedLink checked_;
   base::TimePoint check_due_;
 };
+
+// Repeats `append` while another writer comes first.
+absl::Status UntilNotAborted(absl::FunctionRef<absl::Status()> append);
 
 }  // namespace server::archive

@@ -27,7 +27,7 @@ absl::StatusOr<Survey> BeginSurvey(ObjectStore* store, const Catalog& catalog) {
   if (survey.head.number() == 0) {
     if (catalog.backups().empty()) return absl::NotFoundError("there is no archive at that URL");
     survey.faults.push_back(absl::DataLossError("all log objects are missing"));
-  } else if (std::ranges::count(catalog.backups(), survey.head.run_id(), &Manifest::run_id) == 0) {
+  } else if (!catalog.HasBackupOfRun(survey.head)) {
     survey.faults.push_back(absl::FailedPreconditionError(absl::StrCat(
         "the log from ", LinkName(survey.head.run_start()), " on has no full backup yet")));
   }

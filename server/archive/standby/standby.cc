@@ -28,7 +28,6 @@ constexpr int kPollsPerHead = 8;
 constexpr base::Duration kForcedPatience = std::chrono::seconds(8);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
 constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
-constexpr int kTakeTries = 20;
 
 // A standby that is further behind keeps its objects from expiring.
 constexpr uint64_t kPinnedBehind = 10;
@@ -320,11 +319,12 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
     return absl::UnavailableError("the standby is replacing its state; try again");
   }
   SwitchResponse response;
-  absl::Status taken = TakeArchive(force, response.mutable_warning());
-  // A fenced primary still archives its logins.
-  for (int i = 1;
-       (force || chain_.head().handed_over()) && i < kTakeTries && absl::IsAborted(taken); ++i)
+  absl::Status taken;
+  UntilNotAborted([&] {
     taken = TakeArchive(force, response.mutable_warning());
+    // A fenced primary still archives its logins.
+    return force || chain_.head().handed_over() ? taken : absl::OkStatus();
+  }).IgnoreError();
   watchdog.Stop();
   watchdog.Join();
   if (!taken.ok() && has_given_up_) taken = absl::UnavailableError("the archive does not answer");

@@ -36,7 +36,7 @@ constexpr base::Duration kLoadPause = std::chrono::milliseconds(500);
 
 absl::Status CheckRoom(const Config& config, uint64_t bytes) {
   ASSIGN_OR_RETURN(const DiskSpace space, ReadDiskSpace(config.data_dir));
-  if (bytes + std::min(config.min_free_bytes, space.all_bytes / 20) <= space.free_bytes)
+  if (bytes + SoftLimitOf(space, config.min_free_bytes) <= space.free_bytes)
     return absl::OkStatus();
   return absl::ResourceExhaustedError(absl::StrCat("the full backup has ", base::MebiBytes(bytes),
                                                    " MiB, but the data disk has ",

@@ -26,13 +26,6 @@ constexpr base::Duration kBriefly = std::chrono::seconds(5);
 constexpr base::Duration kDrainPatience = std::chrono::seconds(30);
 constexpr base::Duration kDrainPause = std::chrono::milliseconds(50);
 constexpr base::Duration kBackupPauseMax = std::chrono::minutes(1);
-constexpr int kAppendTries = 20;
-
-absl::Status UntilNotAborted(absl::FunctionRef<absl::Status()> append) {
-  absl::Status status = append();
-  for (int i = 1; i < kAppendTries && absl::IsAborted(status); ++i) status = append();
-  return status;
-}
 
 absl::Status CheckConsent(const Link& head) {
   if (!IsProvisional(head)) return absl::OkStatus();
@@ -230,7 +223,7 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
   RETURN_IF_ERROR(Drain());
   Catalog catalog(store_.get());
   RETURN_IF_ERROR(catalog.Refresh());
-  if (std::ranges::count(catalog.backups(), log_.head().run_id(), &Manifest::run_id) == 0) {
+  if (!catalog.HasBackupOfRun(log_.head())) {
     return absl::FailedPreconditionError("the archive has no full backup for its newest log yet");
   }
   absl::Status done = SetFence(*parts_.gate, true);

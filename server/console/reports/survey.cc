@@ -129,4 +129,19 @@ void Survey::Finish(Round* round) {
   round->done(absl::OkStatus(), std::move(response));
 }
 
+void Survey::AskForReader(const Gate* gate, const rpc::Call& call, const std::string& key,
+                          const std::string& range_end, const std::string& question,
+                          const CombineFor& combine, const rpc::UnaryDone& done) {
+  if (key.empty()) return done(ErrorStatus(WireError::kEmptyKey), "");
+  // `call` is valid until `done` is called.
+  gate->Read(call, /*serializable=*/true, [=, this, &call](const absl::Status& ready) {
+    const absl::StatusOr<store::Caller> caller = ready.ok() ? gate->CallerOf(call) : ready;
+    if (!caller.ok()) return done(caller.status(), "");
+    const std::shared_ptr<const store::AuthView> rights = parts_.state->auth();
+    const absl::Status allowed = rights->CheckRead(*caller, key, range_end);
+    if (!allowed.ok()) return done(FromStore(allowed), "");
+    Ask(question, [=](auto& all) { return combine(all, store::Access(*rights, *caller)); }, done);
+  });
+}
+
 }  // namespace server

@@ -26,7 +26,9 @@
 #include "rpc/handler.h"
 #include "server/members/peer_book.h"
 #include "server/members/peer_transport.h"
+#include "server/replica/gate.h"
 #include "server/replica/replica.h"
+#include "store/auth/auth_view.h"
 
 namespace server {
 
@@ -72,6 +74,11 @@ class Survey {
   Survey(Parts parts, const std::string& thread_name, std::string peer_method, Answer answer);
 
   void Ask(const std::string& question, Combine combine, rpc::UnaryDone done);
+  // Asks only if the caller may read the range. `gate` must outlive the call.
+  using CombineFor = std::function<std::string(const std::vector<Reply>&, const store::Access&)>;
+  void AskForReader(const Gate* gate, const rpc::Call& call, const std::string& key,
+                    const std::string& range_end, const std::string& question,
+                    const CombineFor& combine, const rpc::UnaryDone& done);
 
   // Cancels the calls to other members. Requires: the dialer's loop still runs.
   void BeginStop() { clients_.Disconnect(); }

@@ -56,8 +56,7 @@ std::string Combine(const std::vector<Survey::Reply>& replies, const store::Acce
 
 WatchersReport::WatchersReport(const Survey::Parts& parts, const Gate* gate, store::WatchHub* hub,
                                AddOthers add_others, MethodRegistry* registry)
-    : state_(parts.state),
-      gate_(gate),
+    : gate_(gate),
       hub_(hub),
       add_others_(std::move(add_others)),
       survey_(parts, "watchers report", "/datum.Peer/WatchersReport",
@@ -73,31 +72,9 @@ WatchersReport::WatchersReport(const Survey::Parts& parts, const Gate* gate, sto
 }
 
 void WatchersReport::Serve(const rpc::Call& call, console::WatchersRequest request,
-                           rpc::UnaryDone done) {
-  if (request.key().empty()) return done(ErrorStatus(WireError::kEmptyKey), "");
+                           const rpc::UnaryDone& done) {
   request.DiscardUnknownFields();
-  // `call` is valid until `done` is called.
-  gate_->Read(call, /*serializable=*/true,
-              [this, &call, request = std::move(request),
-               done = std::move(done)](const absl::Status& ready) {
-                if (!ready.ok()) return done(ready, "");
-                AskIfAllowed(call, request, done);
-              });
-}
-
-void WatchersReport::AskIfAllowed(const rpc::Call& call, const console::WatchersRequest& request,
-                                  const rpc::UnaryDone& done) {
-  const absl::StatusOr<store::Caller> caller = gate_->CallerOf(call);
-  if (!caller.ok()) return done(caller.status(), "");
-  const std::shared_ptr<const store::AuthView> rights = state_->auth();
-  const absl::Status allowed = rights->CheckRead(*caller, request.key(), "");
-  if (!allowed.ok()) return done(FromStore(allowed), "");
-  survey_.Ask(
-      request.SerializeAsString(),
-      [rights, caller = *caller](const std::vector<Survey::Reply>& replies) {
-        return Combine(replies, store::Access(*rights, caller));
-      },
-      done);
+  survey_.AskForReader(gate_, call, request.key(), "", request.SerializeAsString(), Combine, done);
 }
 
 void WatchersReport::ListOwn(const std::string& question, const rpc::UnaryDone& done) const {

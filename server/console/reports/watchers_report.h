@@ -43,12 +43,10 @@ class WatchersReport {
   Survey& survey() { return survey_; }
 
  private:
-  void Serve(const rpc::Call& call, datum::console::WatchersRequest request, rpc::UnaryDone done);
-  void AskIfAllowed(const rpc::Call& call, const datum::console::WatchersRequest& request,
-                    const rpc::UnaryDone& done);
+  void Serve(const rpc::Call& call, datum::console::WatchersRequest request,
+             const rpc::UnaryDone& done);
   void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
 
-  const State* const state_;
   const Gate* const gate_;
   store::WatchHub* const hub_;
   const AddOthers add_others_;

@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/status.h"
+#include "base/text_file.h"
 #include "base/utf8.h"
 #include "server/nacos/exports/metadata.h"
 #include "server/nacos/exports/zip_file.h"
@@ -27,8 +28,7 @@ std::string OldNameOf(const ConfigId& id) {
 }
 
 // By OldNameOf.
-absl::StatusOr<std::map<std::string, std::string>> ReadApplications(absl::string_view text) {
-  absl::ConsumePrefix(&text, "\xef\xbb\xbf");
+absl::StatusOr<std::map<std::string, std::string>> ReadApplications(const std::string& text) {
   std::map<std::string, std::string> applications;
   for (const absl::string_view line :
        absl::StrSplit(text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
@@ -107,7 +107,8 @@ absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
   const auto old = files.extract(folder + kOldMetadataFile);
   ASSIGN_OR_RETURN(MetaByPath listed,
                    v2.empty() ? MetaByPath() : ReadMetadata(v2.mapped(), kArchivedConfigsMax));
-  ASSIGN_OR_RETURN(auto applications, ReadApplications(old.empty() ? "" : old.mapped()));
+  ASSIGN_OR_RETURN(auto applications,
+                   ReadApplications(old.empty() ? "" : base::PlainText(old.mapped())));
   std::vector<ArchivedConfig> configs;
   for (auto& [whole_path, content] : files) {
     const std::string path = whole_path.substr(whole_path.starts_with(folder) ? folder.size() : 0);

@@ -172,9 +172,9 @@ absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
     if (found != metadata.end() && absl::SimpleAtoi(found->second, &ms) && ms > 0)
       *field = std::min(ms, kBeatTimeMaxMs);
   };
-  read("preserved.heart.beat.interval", &times.interval_ms);
-  read("preserved.heart.beat.timeout", &times.unhealthy_ms);
-  read("preserved.ip.delete.timeout", &times.delete_ms);
+  read(kBeatIntervalName, &times.interval_ms);
+  read(kBeatTimeoutName, &times.unhealthy_ms);
+  read(kDeleteTimeoutName, &times.delete_ms);
   if (times.interval_ms <= std::min(times.unhealthy_ms, times.delete_ms)) return times;
   return absl::InvalidArgumentError(
       "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");

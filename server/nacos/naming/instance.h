@@ -25,6 +25,11 @@
 
 namespace server::nacos {
 
+// Metadata, in milliseconds.
+inline constexpr char kBeatIntervalName[] = "preserved.heart.beat.interval";
+inline constexpr char kBeatTimeoutName[] = "preserved.heart.beat.timeout";
+inline constexpr char kDeleteTimeoutName[] = "preserved.ip.delete.timeout";
+
 inline constexpr char kSessionSuffix[] = "+session";
 inline constexpr char kBeatSuffix[] = "+beat";
 inline constexpr char kHealthySuffix[] = "+healthy";
