@@ -13,14 +13,17 @@
 namespace server {
 
 absl::Status AnswerFile::MakeRoom(uint64_t answer_bytes, std::vector<std::string>* pieces) {
-  if (answer_bytes <= options_.memory_bytes) return absl::OkStatus();
+  is_large_ |= answer_bytes > options_.memory_bytes;
+  if (!is_large_) return absl::OkStatus();
   absl::Status stored;
   size_t number = places_.empty() ? 1 : places_.rbegin()->first + 1;
   for (; stored.ok() && number + 1 < pieces->size(); ++number) {
     std::string& piece = (*pieces)[number];
     if (piece.size() > store::kSmallAnswerBytes) stored = Store(number, &piece);
   }
-  if (answer_bytes <= bytes_ + options_.memory_bytes) return absl::OkStatus();
+  // A sort has all its datums in memory, before any can go to the file.
+  const uint64_t for_sort = stored.ok() ? options_.memory_bytes / 2 : 0;
+  if (answer_bytes <= bytes_ + options_.memory_bytes + for_sort) return absl::OkStatus();
   LOG_IF(WARNING, !stored.ok()) << "large answer refused cause=" << base::Quoted(stored.message());
   return store::ReadAnswerTooLarge(options_.memory_bytes);
 }

@@ -55,6 +55,8 @@ class AnswerFile final : public rpc::StoredPieces {
   // By the number of the piece.
   std::map<size_t, Place> places_;
   uint64_t bytes_ = 0;
+  // Stays set after a sort, whose pieces begin again at 0 bytes.
+  bool is_large_ = false;
 };
 
 }  // namespace server

@@ -85,7 +85,17 @@ absl::StatusOr<bool> EncodeRange(const KeySpace& keys, const RangeRequest& reque
     if (!allowed) return false;
     // ReadRange has already counted the response in `budget`.
     AnswerBudget rest(budget->bytes_max());
-    return budget->exceeded() || Encoder(grows, &rest, pieces, bytes).Add(part);
+    Encoder sorted(grows, &rest, pieces, bytes);
+    if (budget->exceeded()) return true;
+    if (part.ByteSizeLong() <= kPieceBytes) return sorted.Add(part);
+    // Each datum is freed when it is encoded, so that the response is in memory only once.
+    for (mvccpb::KeyValue& datum : *part.mutable_kvs()) {
+      RangeResponse one;
+      one.add_kvs()->Swap(&datum);
+      if (!sorted.Add(one)) return false;
+    }
+    part.clear_kvs();
+    return sorted.Add(part);
   }
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
   const int64_t at = std::max<int64_t>(request.revision(), kNewest);

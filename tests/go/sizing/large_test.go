@@ -200,6 +200,17 @@ func TestATxnOfManyLargeRangesGetsThrough(t *testing.T) {
 	}
 }
 
+func TestASortedReadOf72MBGetsThrough(t *testing.T) {
+	s := startSmall(t)
+	s.fill(720)
+	got, err := s.client.Get(s.ctx, "a", clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByValue, clientv3.SortAscend))
+	must.Succeed(t, err)
+	byValue := func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Value, b.Value) }
+	if got.Count != 720 || len(got.Kvs) != 720 || got.Header.Revision != 721 || !slices.IsSortedFunc(got.Kvs, byValue) {
+		t.Errorf("%d of %d keys at revision %d, or not sorted", len(got.Kvs), got.Count, got.Header.Revision)
+	}
+}
+
 func TestAWriteWithTooLargeAResponseGetsAFinalError(t *testing.T) {
 	s := startSmall(t)
 	s.fill(30)
