@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
+#include "base/units.h"
 #include "client/ctl/command_line/completion.h"
 #include "client/ctl/command_line/flag_values.h"
 #include "client/ctl/flags.h"
@@ -404,7 +405,7 @@ CLI::Option* AddDuration(CLI::App* app, const std::string& name, absl::Duration*
           name,
           [name, target, shortest](const std::string& text) {
             absl::Duration parsed;
-            if (!absl::ParseDuration(text, &parsed) || parsed < shortest) {
+            if (!base::ParseDuration(text, &parsed) || parsed < shortest) {
               throw CLI::ValidationError(name, "'" + text + "' is not a duration like 5s or 300ms");
             }
             *target = parsed;

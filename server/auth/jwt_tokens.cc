@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "base/log_values.h"
 #include "base/status.h"
+#include "base/units.h"
 #include "glog/logging.h"
 #include "nlohmann/json.hpp"
 
@@ -47,7 +48,7 @@ std::optional<uint64_t> NumberIn(const Json& claims, const char* name) {
 
 absl::StatusOr<base::Duration> ParseTtl(const std::string& text) {
   absl::Duration ttl;
-  if (!absl::ParseDuration(text, &ttl) || ttl < absl::Seconds(1)) {
+  if (!base::ParseDuration(text, &ttl) || ttl < absl::Seconds(1)) {
     return absl::InvalidArgumentError(
         absl::StrCat("--auth-token: ttl is \"", text, "\", but must be a time such as 5m"));
   }

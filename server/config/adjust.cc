@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/units.h"
 #include "server/config/flag_value.h"
 
 namespace server {
@@ -114,7 +115,7 @@ class Adjuster {
     if (number.ok() && !number->negative) {
       text = TextOf(number->size);
       period = absl::Hours(number->size);
-    } else if (!absl::ParseDuration(text, &period)) {
+    } else if (!base::ParseDuration(text, &period)) {
       return;
     }
     const bool counts_revisions = config_.auto_compaction_mode == "revision";

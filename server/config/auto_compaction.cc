@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/units.h"
 
 namespace server {
 namespace {
@@ -43,7 +44,7 @@ absl::StatusOr<AutoCompactionOptions> ParseAutoCompaction(std::string_view mode,
         absl::StrCat("'", std::string(mode), "' is neither 'periodic' nor 'revision'"));
   }
   absl::Duration period = absl::Hours(number);
-  if (!plain && !text.empty() && !absl::ParseDuration(text, &period)) {
+  if (!plain && !text.empty() && !base::ParseDuration(text, &period)) {
     return absl::InvalidArgumentError(
         absl::StrCat("'", text, "' is neither a duration, such as 30m, nor a number of hours"));
   }

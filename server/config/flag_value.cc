@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/status.h"
+#include "base/units.h"
 #include "server/config/same_address.h"
 
 namespace server {
@@ -33,9 +34,7 @@ absl::Status ReadNumber(const std::string& value, uint64_t* field) {
 
 absl::Status ReadDuration(const std::string& value, base::Duration* field) {
   absl::Duration duration;
-  // Go writes microseconds with one of two Greek letters.
-  const std::string text = absl::StrReplaceAll(value, {{"\u00b5s", "us"}, {"\u03bcs", "us"}});
-  if (!absl::ParseDuration(text, &duration)) return Malformed(value, "a duration like 20s or 2h");
+  if (!base::ParseDuration(value, &duration)) return Malformed(value, "a duration like 20s or 2h");
   *field = absl::ToChronoNanoseconds(std::clamp(duration, absl::ZeroDuration(), kDurationMax));
   return absl::OkStatus();
 }

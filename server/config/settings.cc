@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
 #include "base/status.h"
+#include "base/units.h"
 #include "server/config/adjust.h"
 
 namespace server {
@@ -41,13 +42,21 @@ std::string ValueOf(const Setting& setting, std::vector<std::string>* warnings) 
   return setting.value;
 }
 
+std::string InUnitOf(const Flag& flag, const std::string& value) {
+  if (flag.takes == "ms") return base::InUnitsOf(absl::Milliseconds(1), value);
+  if (flag.takes == "seconds") return base::InUnitsOf(absl::Seconds(1), value);
+  return flag.takes == "bytes" ? base::InBytes(value) : value;
+}
+
 absl::Status Set(const Setting& setting, const std::string& value, Config* config) {
   const FlagValue& target = setting.flag->value;
   absl::Status status = setting.items.has_value() && target.set_items != nullptr
                             ? target.set_items(*setting.items, config)
-                            : target.set(value, config);
+                            : target.set(InUnitOf(*setting.flag, value), config);
   if (status.ok()) return status;
-  return absl::InvalidArgumentError(absl::StrCat(setting.shown_name, ": ", status.message()));
+  return absl::InvalidArgumentError(
+      absl::StrCat(setting.shown_name, ": ", status.message(),
+                   setting.flag->takes == "bytes" ? ", or a size like 1GiB" : ""));
 }
 
 }  // namespace

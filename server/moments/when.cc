@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
-#include <map>
 #include <optional>
 
 #include "absl/strings/ascii.h"
@@ -14,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/status.h"
+#include "base/units.h"
 
 namespace server {
 namespace {
@@ -25,37 +25,6 @@ constexpr int64_t kDaySeconds = 86'400;
 template <typename... Parts>
 absl::Status Bad(absl::string_view text, const Parts&... why) {
   return absl::InvalidArgumentError(absl::StrCat("'", text, "' ", why...));
-}
-
-// Removes the characters at the front of `rest` that pass the test, and returns them.
-absl::string_view Take(absl::string_view* rest, bool (*test)(unsigned char)) {
-  *rest = absl::StripLeadingAsciiWhitespace(*rest);
-  const auto taken =
-      rest->substr(0, std::find_if_not(rest->begin(), rest->end(), test) - rest->begin());
-  rest->remove_prefix(taken.size());
-  return taken;
-}
-
-bool IsOfNumber(unsigned char letter) { return absl::ascii_isdigit(letter) || letter == '.'; }
-
-std::optional<absl::Duration> UnitOf(absl::string_view name) {
-  static const auto* const kSeconds =
-      new std::map<absl::string_view, int64_t>{{"s", 1},
-                                               {"sec", 1},
-                                               {"second", 1},
-                                               {"m", 60},
-                                               {"min", 60},
-                                               {"minute", 60},
-                                               {"h", 3600},
-                                               {"hour", 3600},
-                                               {"d", kDaySeconds},
-                                               {"day", kDaySeconds},
-                                               {"w", 7 * kDaySeconds},
-                                               {"week", 7 * kDaySeconds}};
-  if (name == "ms") return absl::Milliseconds(1);
-  if (name.size() > 2) absl::ConsumeSuffix(&name, "s");
-  const auto found = kSeconds->find(name);
-  return found == kSeconds->end() ? std::nullopt : std::optional(absl::Seconds(found->second));
 }
 
 // `text` is "YYYY-MM-DDThh:mm", perhaps with seconds and a zone.
@@ -98,18 +67,11 @@ bool MeansUtc(absl::string_view tz, int64_t time_ms) {
 
 absl::StatusOr<absl::Duration> ParseAge(const std::string& text) {
   absl::Duration age;
-  for (absl::string_view rest = absl::StripAsciiWhitespace(text); !rest.empty();) {
-    double number = 0;
-    const bool has_number = absl::SimpleAtod(Take(&rest, IsOfNumber), &number);
-    const absl::string_view name = Take(&rest, absl::ascii_isalpha);
-    if (name == "M" || name == "y" || absl::StartsWith(name, "mo") ||
-        absl::StartsWith(name, "year")) {
-      return Bad(text, "is ambiguous, because months and years differ in length. Write days: 30d");
-    }
-    const std::optional<absl::Duration> unit = UnitOf(name);
-    if (!has_number || !unit.has_value())
-      return Bad(text, "is not a duration like 90s, 10m, 2h or 30d");
-    age += number * *unit;
+  if (!base::ParseDuration(text, &age)) {
+    return Bad(text,
+               text.find_first_of("My") != text.npos || absl::StrContains(text, "mo")
+                   ? "is ambiguous, because months and years differ in length. Write days: 30d"
+                   : "is not a duration like 90s, 10m, 2h or 30d");
   }
   if (age <= absl::ZeroDuration() || age > absl::Seconds(36'500 * kDaySeconds)) {
     return Bad(text, "is not a duration above 0 and up to 36500d");

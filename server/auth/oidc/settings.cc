@@ -14,6 +14,7 @@
 #include "base/did_you_mean.h"
 #include "base/status.h"
 #include "base/text_file.h"
+#include "base/units.h"
 #include "base/utf8.h"
 #include "rpc/tls/pem_file.h"
 #include "server/config/yaml_tree.h"
@@ -47,7 +48,7 @@ absl::Status ReadValue(const YamlNode& node, const std::string& what, std::strin
 
 absl::Status ReadValue(const YamlNode& node, const std::string& what, base::Duration* duration) {
   absl::Duration parsed;
-  if (!absl::ParseDuration(node.text, &parsed) || parsed < absl::Seconds(2) ||
+  if (!base::ParseDuration(node.text, &parsed) || parsed < absl::Seconds(2) ||
       parsed > absl::Hours(24)) {
     return Mistake(node, what, " must be a time from 2s to 24h");
   }

@@ -8,6 +8,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/config/flag.h"
 
 namespace server {
 namespace {
@@ -71,15 +72,28 @@ TEST(SettingsTest, AnExistingPathAndATokenKeepTheirLineEnds) {
 }
 
 TEST(SettingsTest, NumbersHaveSeveralSpellings) {
-  for (const std::string text : {"8589934592", "8.589934592e+09", "8_589_934_592", "0x200000000",
-                                 "+8589934592", "8589934592.0", "08589934592"}) {
+  for (const std::string text :
+       {"8589934592", "8.589934592e+09", "8_589_934_592", "0x200000000", "+8589934592",
+        "8589934592.0", "08589934592", "8GiB", "8Gi", "8192 MiB", "8.589934592GB"}) {
     EXPECT_EQ(Parse({"--quota-backend-bytes=" + text}).config.quota_backend_bytes, 8589934592u);
     EXPECT_EQ(ParseConfigFile("log-reserve-bytes: " + text).value().config.log_reserve_bytes,
               8589934592u);
   }
-  for (const std::string text : {"1.5", "8GB", "1,000", "inf", "nan", "_", "--1", "0x", "-1"}) {
+  for (const std::string text :
+       {"1.5", "8G", "GiB", "1,000", "inf", "nan", "_", "--1", "0x", "-1"}) {
     EXPECT_FALSE(ParseCommandLine({"--log-reserve-bytes=" + text}, {}).ok()) << text;
   }
+}
+
+TEST(SettingsTest, EachSizeAndDurationTakesUnits) {
+  for (const Flag& flag : AllFlags()) {
+    const bool is_time =
+        flag.takes.starts_with("duration") || flag.takes == "seconds" || flag.takes == "ms";
+    if (!is_time && flag.takes != "bytes") continue;
+    const auto line = ParseCommandLine({"--" + flag.name + (is_time ? "=7d" : "=1GiB")}, {});
+    EXPECT_TRUE(line.ok()) << flag.name << ": " << line.status();
+  }
+  EXPECT_EQ(Parse({"--archive-window=1w2d"}).config.archive.window, std::chrono::hours(216));
 }
 
 TEST(SettingsTest, ANegativeQuotaIsNoLimit) {
