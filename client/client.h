@@ -241,6 +241,8 @@ class Client {
   absl::StatusOr<datum::config::HistoryResponse> History(
       const datum::config::HistoryRequest& request) const;
   absl::StatusOr<datum::config::ReadResponse> Read(const datum::config::ReadRequest& request) const;
+  absl::StatusOr<datum::config::RollbackResponse> PlanRollback(
+      const datum::config::RollbackRequest& request) const;
   absl::StatusOr<datum::config::SearchResponse> Search(
       const datum::config::SearchRequest& request) const;
   // A large request needs a larger Options::request_bytes_max.

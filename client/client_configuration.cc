@@ -19,6 +19,11 @@ absl::StatusOr<config::ReadResponse> Client::Read(const config::ReadRequest& req
   return connections_->Ask(Repeat::kFreely, &Endpoint::configuration, &Stub::Read, request);
 }
 
+absl::StatusOr<config::RollbackResponse> Client::PlanRollback(
+    const config::RollbackRequest& request) const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::configuration, &Stub::PlanRollback, request);
+}
+
 absl::StatusOr<config::SearchResponse> Client::Search(const config::SearchRequest& request) const {
   return connections_->Ask(Repeat::kFreely, &Endpoint::configuration, &Stub::Search, request);
 }

@@ -10,7 +10,9 @@
 #include "server/configuration/edits.h"
 #include "server/configuration/header.h"
 #include "server/replica/errors.h"
+#include "server/rollback/planner.h"
 #include "store/clock/steps.h"
+#include "store/format/keys.h"
 #include "store/history/reads.h"
 #include "store/kv/txn.h"
 
@@ -32,6 +34,20 @@ absl::Status CheckSearch(config::SearchRequest* request) {
              : absl::InvalidArgumentError("datum: the scope of the search is not known");
 }
 
+absl::Status PlanInView(const store::View& view, const store::Caller& caller,
+                        const config::RollbackRequest& request,
+                        config::RollbackResponse* response) {
+  const auto read = [&](const auto& wanted) -> absl::StatusOr<config::ReadResponse> {
+    config::ReadResponse page;
+    RETURN_IF_ERROR(store::ReadMoment(view, caller, wanted, &page));
+    return page;
+  };
+  const auto lives = [&](int64_t lease) {
+    return view.reader->Get(store::Family::kLease, store::LeaseKey(lease), [](std::string_view) {});
+  };
+  return PlanRollback(request, read, lives, response);
+}
+
 constexpr Method kHistory = {
     .path = "/datum.config.Configuration/History",
     .routes = {"/datum/v1/history"},
@@ -47,6 +63,15 @@ constexpr Method kRead = {
     .right = MethodRight::kState,
     .keys = kRangeOf<config::ReadRequest>,
     .audited_fields = "key range_end at revision time_ms ago_ms limit",
+    .load = MethodLoad::kRead,
+};
+
+constexpr Method kPlanRollback = {
+    .path = "/datum.config.Configuration/PlanRollback",
+    .routes = {"/datum/v1/rollback/plan"},
+    .right = MethodRight::kState,
+    .keys = kRangeOf<config::RollbackRequest>,
+    .audited_fields = "key range_end at revision time_ms ago_ms undo",
     .load = MethodLoad::kRead,
 };
 
@@ -94,6 +119,8 @@ void ConfigurationService::Register(MethodRegistry* registry) const {
       kHistory, Reading<config::HistoryRequest, config::HistoryResponse>(check_keys_at, history));
   registry->AddUnary(
       kRead, Reading<config::ReadRequest, config::ReadResponse>(check_keys_at, store::ReadMoment));
+  registry->AddUnary(kPlanRollback, Reading<config::RollbackRequest, config::RollbackResponse>(
+                                        check_keys_at, PlanInView));
   registry->AddUnary(
       kSearch, Reading<config::SearchRequest, config::SearchResponse>(CheckSearch, store::Search));
   registry->AddUnary(

@@ -13,6 +13,7 @@
 #include "client/ctl/json.h"
 #include "client/ctl/review/policies.h"
 #include "client/ctl/text.h"
+#include "server/rollback/planner.h"
 
 namespace client {
 namespace {
@@ -38,6 +39,13 @@ absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
       response.status().message(), ". Either all or nothing was written; run the command again"));
 }
 
+Edit EditOf(const std::string& key, Edit::Action action) {
+  Edit edit;
+  edit.set_key(key);
+  edit.set_action(action);
+  return edit;
+}
+
 // The longest folder that has all the keys. Requires: there is a key.
 std::string CommonFolder(const std::vector<std::string>& keys) {
   std::string common = keys.front();
@@ -54,34 +62,31 @@ Plan::Plan(std::string prefix, const KeysAtMoment* present, bool owns_prefix) : 
   if (owns_prefix) request_.set_unchanged_since(present->revision);
 }
 
-Edit* Plan::AddEdit(const std::string& key, Edit::Action action) {
-  const Change* const now = present_.Find(key);
-  Edit* const edit = request_.add_edits();
-  edit->set_key(key);
-  edit->set_action(action);
-  edit->set_mod_revision(now == nullptr ? 0 : now->mod_revision());
-  writes_ += action == Edit::CHECK ? 0 : 1;
-  return edit;
+void Plan::Add(Edit edit, std::string note) {
+  const Change* const now = present_.Find(edit.key());
+  edit.set_mod_revision(now == nullptr ? 0 : now->mod_revision());
+  if (edit.action() == Edit::PUT) {
+    lines_[edit.key()] = {now == nullptr ? "create" : "update", std::move(note)};
+  } else if (edit.action() == Edit::DELETE) {
+    const int64_t lease = now == nullptr ? 0 : now->lease();
+    lines_[edit.key()] = {"delete",
+                          lease == 0 ? "" : absl::StrCat("it has lease ", absl::Hex(lease))};
+  }
+  ++(edit.action() == Edit::CHECK ? unchanged_ : writes_);
+  *request_.add_edits() = std::move(edit);
 }
 
 void Plan::Put(const std::string& key, std::string value, int64_t lease, std::string note) {
   const Change* const now = present_.Find(key);
-  if (now != nullptr && now->value() == value && now->lease() == lease) {
-    AddEdit(key, Edit::CHECK);
-    ++unchanged_;
-    return;
-  }
-  lines_[key] = {now == nullptr ? "create" : "update", std::move(note)};
-  Edit* const edit = AddEdit(key, Edit::PUT);
-  edit->set_value(std::move(value));
-  edit->set_lease(lease);
+  if (now != nullptr && now->value() == value && now->lease() == lease)
+    return Add(EditOf(key, Edit::CHECK));
+  Edit edit = EditOf(key, Edit::PUT);
+  edit.set_value(std::move(value));
+  edit.set_lease(lease);
+  Add(std::move(edit), std::move(note));
 }
 
-void Plan::Delete(const std::string& key) {
-  const int64_t lease = present_.Find(key)->lease();
-  lines_[key] = {"delete", lease == 0 ? "" : absl::StrCat("it has lease ", absl::Hex(lease))};
-  AddEdit(key, Edit::DELETE);
-}
+void Plan::Delete(const std::string& key) { Add(EditOf(key, Edit::DELETE)); }
 
 void Plan::Skip(const std::string& key, std::string reason) {
   lines_[key] = {"skip", std::move(reason)};
@@ -216,23 +221,30 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   ApplyRequest inverse;
   inverse.set_message(message);
   inverse.set_bypass_reason(request_.bypass_reason());
-  for (const Edit& done : request_.edits()) {
-    if (done.action() == Edit::CHECK) continue;
-    const Change* const before = present_.Find(done.key());
-    if (before != nullptr && before->lease() != 0) {
-      ASSIGN_OR_RETURN(const auto lease, client.LeaseTimeToLive(before->lease()));
-      // The key would be gone by now anyway.
-      if (lease.ttl() < 0) continue;
+  // The planner reads both states from this plan, because the history may be compacted by now.
+  const auto read = [&](const datum::config::ReadRequest& wanted) {
+    datum::config::ReadResponse page;
+    for (const Edit& done : request_.edits()) {
+      const Change* const before = present_.Find(done.key());
+      if (wanted.at().revision() == revision - 1) {
+        if (before != nullptr && done.action() != Edit::CHECK) *page.add_datums() = *before;
+      } else if (done.action() == Edit::PUT) {
+        Change* const written = page.add_datums();
+        written->set_key(done.key());
+        written->set_value(done.value());
+        written->set_lease(done.lease());
+        written->set_mod_revision(revision);
+      }
     }
-    Edit* const edit = inverse.add_edits();
-    edit->set_key(done.key());
-    edit->set_mod_revision(done.action() == Edit::PUT ? revision : 0);
-    if (before != nullptr) {
-      edit->set_value(before->value());
-      edit->set_lease(before->lease());
-    } else {
-      edit->set_action(Edit::DELETE);
-    }
+    return page;
+  };
+  datum::config::RollbackRequest undo;
+  undo.set_undo(revision);
+  datum::config::RollbackResponse planned;
+  RETURN_IF_ERROR(
+      server::PlanRollback(undo, read, std::bind_front(LeaseLives, std::cref(client)), &planned));
+  for (const auto& step : planned.steps()) {
+    if (step.edit().action() != Edit::CHECK) *inverse.add_edits() = step.edit();
   }
   // It compares each key, so it cannot be written twice.
   auto response = Send(client, inverse);
@@ -241,6 +253,11 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   }
   RETURN_IF_ERROR(response.status());
   return response->header().revision();
+}
+
+absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease) {
+  ASSIGN_OR_RETURN(const auto found, client.LeaseTimeToLive(lease));
+  return found.ttl() >= 0;
 }
 
 }  // namespace client

@@ -25,6 +25,8 @@ class Plan {
 
   // Each key may be given once. `note` is printed beside it.
   void Put(const std::string& key, std::string value, int64_t lease, std::string note = "");
+  // For a change that is planned already.
+  void Add(datum::config::Edit edit, std::string note = "");
   void Delete(const std::string& key);
   void Skip(const std::string& key, std::string reason);
 
@@ -52,7 +54,6 @@ class Plan {
     std::string note;
   };
 
-  datum::config::Edit* AddEdit(const std::string& key, datum::config::Edit::Action action);
   absl::Status CheckLimits(bool proposes) const;
   // Returns the new revision. A proposal has none, and sets `proposal_`.
   absl::StatusOr<int64_t> Submit(const Command& command);
@@ -69,5 +70,7 @@ class Plan {
   int writes_ = 0;
   int unchanged_ = 0;
 };
+
+absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease);
 
 }  // namespace client

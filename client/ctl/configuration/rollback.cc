@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <iostream>
-#include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,78 +11,84 @@
 #include "client/ctl/applications/rollout.h"
 #include "client/ctl/command.h"
 #include "client/ctl/configuration/plan.h"
+#include "client/ctl/progress.h"
 #include "client/ctl/text.h"
+#include "client/request.h"
+#include "server/rollback/planner.h"
 
 namespace client {
 namespace {
 
-// Says for each lease of the keys whether it still exists.
-absl::StatusOr<std::map<int64_t, bool>> LeasesOf(const Client& client, const KeysAtMoment& keys) {
-  std::map<int64_t, bool> exists = {{0, true}};
-  for (const auto& [key, datum] : keys.datums) {
-    if (exists.contains(datum.lease())) continue;
-    ASSIGN_OR_RETURN(const auto lease, client.LeaseTimeToLive(datum.lease()));
-    exists[datum.lease()] = lease.ttl() >= 0;
-  }
-  return exists;
+using datum::config::RollbackRequest;
+using datum::config::RollbackResponse;
+using datum::config::RollbackStep;
+
+absl::StatusOr<RollbackResponse> PlanPage(const Client& client, const RollbackRequest& request) {
+  absl::StatusOr<RollbackResponse> page = client.PlanRollback(request);
+  if (!absl::IsUnimplemented(page.status())) return page;
+  // Servers before 0.4 lack the method.
+  RETURN_IF_ERROR(server::PlanRollback(request, std::bind_front(&Client::Read, &client),
+                                       std::bind_front(LeaseLives, std::cref(client)),
+                                       &page.emplace()));
+  return page;
 }
 
-void Restore(const datum::config::Change& old, bool has_its_lease, bool without_lease, Plan* plan) {
-  const std::string lease = absl::StrCat("lease ", absl::Hex(old.lease()));
-  if (has_its_lease) {
-    plan->Put(old.key(), old.value(), old.lease(), old.lease() == 0 ? "" : "with its " + lease);
-  } else if (without_lease) {
-    plan->Put(old.key(), old.value(), 0, "without its " + lease + ", which has ended");
-  } else {
-    // Its owner is gone, so nobody would ever delete it again.
-    plan->Skip(old.key(), "its " + lease + " has ended; --without-lease restores it");
+absl::StatusOr<RollbackResponse> PlanAllPages(const Client& client, const PrefixArguments& wanted) {
+  const etcdserverpb::RangeRequest range = PrefixOf(wanted.prefix.value_or(""));
+  RollbackRequest request;
+  request.set_key(range.key());
+  request.set_range_end(range.range_end());
+  *request.mutable_at() = wanted.to.value_or(Moment());
+  request.set_undo(wanted.undo);
+  request.set_without_lease(wanted.without_lease);
+  RollbackResponse all;
+  LateProgress progress("Read", 0, "keys");
+  for (size_t bytes = 0; bytes <= size_t{1} << 30;) {
+    ASSIGN_OR_RETURN(const RollbackResponse page, PlanPage(client, request));
+    all.MergeFrom(page);
+    if (page.next().empty()) return all;
+    bytes += page.SpaceUsedLong();
+    progress.Add(static_cast<uint64_t>(page.steps_size()));
+    request.mutable_at()->set_revision(page.revision());
+    request.set_planned_at(page.planned_at());
+    request.set_page(page.next());
   }
+  return absl::ResourceExhaustedError("the keys need more than 1 GiB; give a longer prefix");
 }
 
-absl::StatusOr<KeysAtMoment> ReadOld(const Client& client, const PrefixArguments& wanted,
-                                     const Moment& at) {
-  ASSIGN_OR_RETURN(KeysAtMoment old, ReadPrefix(client, wanted.prefix.value_or(""), at));
-  const absl::Status complete = old.CheckComplete();
-  if (complete.ok() || wanted.partial) return old;
-  return absl::OutOfRangeError(
-      absl::StrCat(complete.message(), ". Nothing was written. --partial restores the other keys"));
+absl::Status CheckPlanned(const Client& client, const PrefixArguments& wanted,
+                          const RollbackResponse& planned) {
+  KeysAtMoment old = {.revision = planned.revision(),
+                      .lacks_deleted_keys = planned.lacks_deleted_keys()};
+  for (const RollbackStep& step : planned.steps()) {
+    if (step.skip() == RollbackStep::NOT_RETAINED) old.unknown_keys.insert(step.edit().key());
+  }
+  if (const absl::Status complete = old.CheckComplete(); !complete.ok() && !wanted.partial) {
+    return absl::OutOfRangeError(absl::StrCat(
+        complete.message(), ". Nothing was written. --partial restores the other keys"));
+  }
+  if (!planned.steps().empty()) return absl::OkStatus();
+  const std::string prefix = wanted.prefix.value_or("");
+  if (const Surprises unused = IfUnused(client, prefix); !unused.empty())
+    return absl::NotFoundError(unused.front());
+  if (wanted.undo == 0) return absl::OkStatus();
+  return absl::NotFoundError(
+      absl::StrCat("revision ", wanted.undo, " has changed no key in ", GoQuoted(prefix)));
 }
 
-Moment AtRevision(int64_t revision) {
-  Moment moment;
-  moment.set_revision(revision);
-  return moment;
-}
-
-bool IsSameIn(const KeysAtMoment& one, const KeysAtMoment& other, const std::string& key) {
-  const auto [left, right] = std::pair(one.Find(key), other.Find(key));
-  if (left == nullptr || right == nullptr) return left == right;
-  return left->value() == right->value() && left->lease() == right->lease();
-}
-
-// Leaves only the keys that the revision of --undo has changed. Returns those of them that have
-// changed again.
-absl::StatusOr<std::vector<std::string>> NarrowToUndo(const Client& client,
-                                                      const PrefixArguments& wanted,
-                                                      KeysAtMoment* old, KeysAtMoment* present) {
-  ASSIGN_OR_RETURN(KeysAtMoment then, ReadOld(client, wanted, AtRevision(wanted.undo)));
-  std::set<std::string> changed;
-  for (const KeysAtMoment* side : {old, &then}) {
-    for (const auto& [key, datum] : side->datums) {
-      if (!IsSameIn(*old, then, key)) changed.insert(key);
-    }
+void AddStep(const RollbackStep& step, KeysAtMoment* present, Plan* plan) {
+  const std::string& key = step.edit().key();
+  if (step.edit().mod_revision() != 0) {
+    present->datums[key].set_mod_revision(step.edit().mod_revision());
+    present->datums[key].set_lease(step.present_lease());
   }
-  if (changed.empty()) {
-    return absl::NotFoundError(absl::StrCat("revision ", wanted.undo, " has changed no key in ",
-                                            GoQuoted(wanted.prefix.value_or(""))));
-  }
-  for (KeysAtMoment* side : {old, present}) {
-    std::erase_if(side->datums, [&](const auto& each) { return !changed.contains(each.first); });
-  }
-  std::erase_if(changed, [&](const std::string& key) {
-    return IsSameIn(*present, then, key) || IsSameIn(*present, *old, key);
-  });
-  return std::vector(changed.begin(), changed.end());
+  const std::string lease = absl::StrCat("its lease ", absl::Hex(step.old_lease()));
+  if (step.skip() == RollbackStep::LEASE_ENDED)
+    return plan->Skip(key, lease + " has ended; --without-lease restores it");
+  if (step.skip() != RollbackStep::NONE) return plan->Skip(key, "its old state is not retained");
+  if (step.old_lease() == 0) return plan->Add(step.edit());
+  plan->Add(step.edit(),
+            step.edit().lease() != 0 ? "with " + lease : "without " + lease + ", which has ended");
 }
 
 // In apply, "/shop" means "/shop/". Here it includes "/shop-eu/".
@@ -111,37 +115,24 @@ int RunRollback(Command* command) {
   if (prefix.empty() && !undoes) return RefuseEmptyPrefix();
   const absl::Status in_charge = FindClusterInCharge(client, prefix);
   if (!in_charge.ok()) return Fail(in_charge, kFailed);
-  // Revision 0 would mean now.
-  auto old = ReadOld(client, wanted,
-                     wanted.to.value_or(AtRevision(std::max<int64_t>(wanted.undo - 1, 1))));
-  if (!old.ok()) return Fail(old.status(), kFailed);
-  auto present = ReadPrefix(client, prefix, std::nullopt);
-  if (!present.ok()) return Fail(present.status(), kFailed);
-  if (old->datums.empty() && present->datums.empty()) {
-    const Surprises unused = IfUnused(client, prefix);
-    if (!unused.empty()) return Fail(absl::NotFoundError(unused.front()), kFailed);
+  const auto planned = PlanAllPages(client, wanted);
+  const absl::Status usable =
+      planned.ok() ? CheckPlanned(client, wanted, *planned) : planned.status();
+  if (!usable.ok()) return Fail(usable, kFailed);
+  KeysAtMoment present{planned->planned_at()};
+  Plan plan(prefix, &present, /*owns_prefix=*/!undoes);
+  std::vector<std::string> later;
+  for (const RollbackStep& step : planned->steps()) {
+    AddStep(step, &present, &plan);
+    if (step.changed_again()) later.push_back(step.edit().key());
   }
-  Plan plan(prefix, &*present, /*owns_prefix=*/!undoes);
-  if (undoes) {
-    const auto later = NarrowToUndo(client, wanted, &*old, &*present);
-    if (!later.ok()) return Fail(later.status(), kFailed);
-    if (!later->empty()) plan.Warn("this also takes back later changes of " + Examples(*later));
-  }
-  const auto leases = LeasesOf(client, *old);
-  if (!leases.ok()) return Fail(leases.status(), kFailed);
-  for (const std::string& key : old->unknown_keys) plan.Skip(key, "its old state is not retained");
-  for (const auto& [key, datum] : old->datums) {
-    Restore(datum, leases->at(datum.lease()), wanted.without_lease, &plan);
-  }
-  for (const auto& [key, datum] : present->datums) {
-    if (!old->datums.contains(key) && !old->unknown_keys.contains(key)) plan.Delete(key);
-  }
+  if (!later.empty()) plan.Warn("this also takes back later changes of " + Examples(later));
   if (!undoes) {
     plan.WarnOfDeletions();
     WarnOfScope(&plan);
   }
   const std::string title = undoes ? absl::StrCat("Undo revision ", wanted.undo)
-                                   : absl::StrCat("Rollback to revision ", old->revision);
+                                   : absl::StrCat("Rollback to revision ", planned->revision());
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
   return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message, Asks::kAlways);
 }

@@ -95,6 +95,7 @@ bool RandomClients::SendOther(const Client& client) {
       // docs/api/configuration.md. The edit's compare fails, so it writes nothing.
       {"/datum.config.Configuration/History", Field("key", key), reads},
       {"/datum.config.Configuration/Read", Field("key", key), reads},
+      {"/datum.config.Configuration/PlanRollback", Field("key", key), reads},
       {"/datum.config.Configuration/Search", "text: 'a'", user},
       {"/datum.config.Configuration/Apply", "edits { mod_revision: 1 " + Field("key", key) + "}",
        edits},

@@ -104,6 +104,7 @@ TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
                                     "Election/Leader",
                                     "Election/Observe",
                                     "Configuration/History",
+                                    "Configuration/PlanRollback",
                                     "Configuration/Read",
                                     "Configuration/Search",
                                     "Proposals/Propose",

@@ -87,6 +87,12 @@ export interface Snapshot {
   lacksDeletedKeys: boolean;
 }
 
+export function checkSize(range: KeyRange, keys: number, bytes: number): void {
+  if (!range.end || (keys <= KEYS_MAX && bytes <= READ_BYTES_MAX)) return;
+  const limits = { keys: KEYS_MAX, size: size(READ_BYTES_MAX) };
+  throw new Error(t("This prefix has more than {keys} keys or {size}. Choose a longer one.", limits));
+}
+
 export async function readKeys(range: KeyRange, moment?: Moment): Promise<Snapshot> {
   const all: Snapshot = {
     revision: "",
@@ -112,13 +118,7 @@ export async function readKeys(range: KeyRange, moment?: Moment): Promise<Snapsh
       all.datums.set(datum.key, datum);
       bytes += datum.key.length + datum.value.length;
     }
-    const isLarge = all.datums.size + all.notRetained.length > KEYS_MAX || bytes > READ_BYTES_MAX;
-    if (isLarge && range.end) {
-      const limits = { keys: KEYS_MAX, size: size(READ_BYTES_MAX) };
-      throw new Error(
-        t("This prefix has more than {keys} keys or {size}. Choose a longer one.", limits),
-      );
-    }
+    checkSize(range, all.datums.size + all.notRetained.length, bytes);
     page = answer.next;
   } while (page);
   return all;

@@ -2,11 +2,14 @@
 //
 // What a person must tick before a plan is written. `datumctl` warns of the same.
 
-import { type Snapshot } from "../api/keys";
 import { t } from "../language/translate";
-import { shown } from "./bytes";
+import { type Bytes, shown } from "./bytes";
 import { type Plan } from "./plan";
 import { asFolder } from "./range";
+
+interface Present {
+  datums: ReadonlyMap<Bytes, { lease: string }>;
+}
 
 export async function surprisesOfFiles({ steps }: Plan): Promise<string[]> {
   // The parsers are large, so they load when they are needed.
@@ -17,14 +20,14 @@ export async function surprisesOfFiles({ steps }: Plan): Promise<string[]> {
   });
 }
 
-export function surprisesOfLeases({ steps }: Plan, present: Snapshot): string[] {
+export function surprisesOfLeases({ steps }: Plan, present: Present): string[] {
   return steps
     .filter(({ key, kind }) => kind === "delete" && present.datums.get(key)?.lease !== "0")
     .map(({ key }) => t("A program holds {key} by a lease.", { key: shown(key) }));
 }
 
 /** For a plan that makes a prefix like some files, or like its past. */
-export function surprisesOfPrefix(plan: Plan, present: Snapshot): string[] {
+export function surprisesOfPrefix(plan: Plan, present: Present): string[] {
   if (!plan.guard) return [];
   const { prefix } = plan.guard;
   const surprises = surprisesOfLeases(plan, present);
