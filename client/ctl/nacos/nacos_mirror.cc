@@ -10,13 +10,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/pause.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/command.h"
 #include "client/ctl/nacos/mirror.h"
-#include "client/ctl/password.h"
 
 namespace client {
 namespace {
@@ -26,15 +24,12 @@ constexpr base::Duration kMirrorBeatPause = std::chrono::seconds(10);
 
 absl::Status MirrorInstances(const Arguments& arguments) {
   const NacosArguments& wanted = arguments.nacos;
-  std::pair<std::string, std::string> user = absl::StrSplit(wanted.user, absl::MaxSplits(':', 1));
-  if (!wanted.user.empty() && user.first == wanted.user) {
-    ASSIGN_OR_RETURN(user.second, AskPassword(user.first + " in Nacos"));
-  }
+  NacosServer nacos = {.urls = {wanted.source}, .user = wanted.user, .ca_file = wanted.ca_file};
+  RETURN_IF_ERROR(nacos.CompleteUser());
   const Options& own = arguments.options;
-  Registry old_side(
-      {"Nacos", {wanted.source}, wanted.namespace_id, user.first, user.second, wanted.ca_file});
-  Registry new_side({"Datum", wanted.datum_urls, wanted.namespace_id, own.username, own.password,
-                     own.tls.ca_file});
+  Registry old_side(nacos, wanted.namespace_id);
+  Registry new_side({"Datum", wanted.datum_urls, own.username, own.password, own.tls.ca_file},
+                    wanted.namespace_id);
   const base::SystemClock clock;
   MirrorMemory memory;
   std::string shown;

@@ -14,7 +14,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/md5.h"
 #include "base/status.h"
-#include "client/ctl/password.h"
 #include "client/ctl/progress.h"
 #include "server/nacos/exports/zip_file.h"
 #include "server/nacos/json.h"
@@ -75,13 +74,6 @@ absl::StatusOr<NacosSource> ReadExportFile(const NacosArguments& wanted) {
   return absl::InvalidArgumentError(absl::StrCat(wanted.source, ": ", added.message()));
 }
 
-absl::Status LogInToNacos(const std::string& user, RunningNacos* server) {
-  const size_t colon = user.find(':');
-  if (colon != user.npos) return server->LogIn(user.substr(0, colon), user.substr(colon + 1));
-  ASSIGN_OR_RETURN(const std::string password, AskPassword(user + " in Nacos"));
-  return server->LogIn(user, password);
-}
-
 absl::Status AddExport(const NacosArguments& wanted, const RunningNacos::Namespace& from,
                        NacosSource* import) {
   const auto add = [&](const std::string& numbers) -> absl::Status {
@@ -137,9 +129,16 @@ absl::Status AddWithDetails(nacos::ArchivedConfig config, NacosSource* import) {
 }
 
 absl::StatusOr<NacosSource> ReadRunningNacos(const NacosArguments& wanted) {
-  ASSIGN_OR_RETURN(auto server,
-                   RunningNacos::Create(wanted.source, wanted.ca_file, wanted.timeout));
-  if (!wanted.user.empty()) RETURN_IF_ERROR(LogInToNacos(wanted.user, server.get()));
+  if (const std::string problem = ProblemOfNacosUrl(wanted.source); !problem.empty())
+    return absl::InvalidArgumentError(problem);
+  // Earlier releases have imported past the proxy of the environment.
+  NacosServer address = {.urls = {wanted.source},
+                         .user = wanted.user,
+                         .ca_file = wanted.ca_file,
+                         .timeout = wanted.timeout,
+                         .may_use_proxy = false};
+  RETURN_IF_ERROR(address.CompleteUser());
+  auto server = std::make_unique<RunningNacos>(std::move(address));
   ASSIGN_OR_RETURN(auto namespaces, server->Namespaces());
   bool is_listed = true;
   if (!wanted.all_namespaces) {

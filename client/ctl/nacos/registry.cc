@@ -15,7 +15,6 @@ namespace {
 using server::nacos::Json;
 
 constexpr char kInstancePath[] = "/v1/ns/instance";
-constexpr size_t kListBytesMax = 16 << 20;
 
 http_client::Query AddressOf(const std::string& service, const Registry::Instance& instance) {
   return {{"serviceName", service},
@@ -27,71 +26,22 @@ http_client::Query AddressOf(const std::string& service, const Registry::Instanc
 
 }  // namespace
 
-absl::StatusOr<std::string> Registry::Send(const char* method, const char* path, const Query& query,
-                                           const std::string& token) {
-  const std::string form = http_client::EncodeQuery(query);
-  http_client::Request request = {
-      .method = method, .patience = std::chrono::seconds(5), .response_bytes_max = kListBytesMax};
-  const bool has_body = request.method == "POST";
-  if (has_body) {
-    request.body = form;
-    request.headers.emplace_back("Content-Type: application/x-www-form-urlencoded");
-  }
-  if (!token.empty()) request.headers.push_back("Authorization: Bearer " + token);
-  absl::StatusOr<http_client::Response> response;
-  for (size_t tried = 0, first = url_; tried < options_.urls.size(); ++tried) {
-    const size_t index = (first + tried) % options_.urls.size();
-    const absl::string_view url = absl::StripSuffix(options_.urls[index], "/");
-    request.url = absl::StrCat(url, std::ranges::count(url, '/') == 2 ? "/nacos" : "", path,
-                               has_body ? "" : "?" + form);
-    response = http_.Send(request);
-    if (!response.ok() || response->status > 500) continue;
-    url_ = index;
-    break;
-  }
-  if (!response.ok() || response->status > 500)
-    recovered_at_ = base::SystemClock().Now() + std::chrono::minutes(1);
-  if (!response.ok())
-    return absl::UnavailableError(
-        absl::StrCat("no answer from ", name(), ": ", response.status().message()));
-  if (response->ok()) return std::move(response->body);
-  // The body is left out, because an error page may repeat the request.
-  const std::string text =
-      absl::StrCat(name(), " answers ", method, " ", path, " with the status ", response->status);
-  if (response->status == 401 || response->status == 403)
-    return absl::PermissionDeniedError(text + ". Check the user, its password and its rights");
-  if (response->status == 404) return absl::NotFoundError(text);
-  return response->status > 500 ? absl::UnavailableError(text)
-                                : absl::FailedPreconditionError(text);
-}
-
-absl::StatusOr<std::string> Registry::Token(const std::string& refused) {
-  const std::lock_guard lock(mutex_);
-  const base::TimePoint now = base::SystemClock().Now();
-  // A missing right must not cost a check of the password for each call.
-  if (options_.user.empty() || token_ != refused || now < log_in_at_) return token_;
-  log_in_at_ = now + std::chrono::seconds(1);
-  ASSIGN_OR_RETURN(const std::string body,
-                   Send("POST", "/v1/auth/users/login",
-                        {{"username", options_.user}, {"password", options_.password}}, ""));
-  return token_ = Json::Parse(body).value_or(Json())["accessToken"].text;
-}
-
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* path, Query query) {
-  query["namespaceId"] = options_.namespace_id;
-  ASSIGN_OR_RETURN(std::string token, Token(""));
-  absl::StatusOr<std::string> body = Send(method, path, query, token);
-  if (!absl::IsPermissionDenied(body.status())) return body;
-  ASSIGN_OR_RETURN(token, Token(token));
-  return Send(method, path, query, token);
+  query["namespaceId"] = namespace_id_;
+  NacosHttp::Route route = {path, "", method, http_client::EncodeQuery(query)};
+  if (route.method != "POST") route.path += "?" + std::exchange(route.form, "");
+  int status = 0;
+  absl::StatusOr<std::string> body = http_.Call(route, &status);
+  if (status > 500) return absl::UnavailableError(body.status().message());
+  return status == 404 ? absl::NotFoundError(body.status().message()) : body;
 }
 
 absl::StatusOr<Json> Registry::Get(const char* path, Query query, const char* field) {
   ASSIGN_OR_RETURN(const std::string body, Call("GET", path, std::move(query)));
   const absl::StatusOr<Json> json = Json::Parse(body);
   if (json.ok() && !(*json)[field].name.empty()) return (*json)[field];
-  return absl::FailedPreconditionError(
-      absl::StrCat(name(), " answers ", path, " without ", field, ". ", json.status().message()));
+  return absl::FailedPreconditionError(absl::StrCat(http_.name(), " answers ", path, " without ",
+                                                    field, ". ", json.status().message()));
 }
 
 absl::StatusOr<std::set<std::string>> Registry::Services(const std::string& group) {

@@ -6,8 +6,6 @@
 
 #pragma once
 
-#include <atomic>
-#include <mutex>
 #include <set>
 #include <string>
 #include <utility>
@@ -15,9 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/http_client/client.h"
 #include "base/http_client/url_text.h"
-#include "base/time.h"
+#include "client/ctl/nacos/nacos_http.h"
 #include "server/nacos/naming/instance.h"
 
 namespace client {
@@ -26,21 +23,8 @@ class Registry {
  public:
   using Instance = server::nacos::Instance;
 
-  struct Options {
-    // "Nacos" or "Datum".
-    std::string name;
-    // Like http://host:8848. Without a path, the path is /nacos. After a failure the next one is
-    // used.
-    std::vector<std::string> urls;
-    std::string namespace_id;
-    std::string user;
-    std::string password;
-    std::string ca_file;
-  };
-
-  explicit Registry(Options options) : options_(std::move(options)), http_(options_.ca_file) {}
-
-  const std::string& name() const { return options_.name; }
+  Registry(NacosServer server, std::string namespace_id)
+      : http_(std::move(server)), namespace_id_(std::move(namespace_id)) {}
 
   // Each as GROUP@@NAME.
   absl::StatusOr<std::set<std::string>> Services(const std::string& group);
@@ -50,9 +34,7 @@ class Registry {
   // Finds a disabled one too. Errors: also NotFound.
   absl::Status Find(const std::string& service, const Instance& instance);
 
-  // True for a minute after it has not answered. A restarted Nacos has empty lists at first.
-  bool Recovers() const { return base::SystemClock().Now() < recovered_at_.load(); }
-
+  bool Recovers() const { return http_.Recovers(); }
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);
   absl::Status Deregister(const std::string& service, const Instance& instance);
@@ -63,22 +45,12 @@ class Registry {
  private:
   using Query = http_client::Query;
 
-  absl::StatusOr<std::string> Send(const char* method, const char* path, const Query& query,
-                                   const std::string& token);
-  // Logs in if there is no token, or if `refused` is still the newest one.
-  absl::StatusOr<std::string> Token(const std::string& refused);
   absl::StatusOr<std::string> Call(const char* method, const char* path, Query query);
   // Errors: also if the answer lacks `field`. A page of a proxy must not pass for an empty list.
   absl::StatusOr<server::nacos::Json> Get(const char* path, Query query, const char* field);
 
-  const Options options_;
-  http_client::Client http_;
-  std::atomic<size_t> url_ = 0;
-  std::atomic<base::TimePoint> recovered_at_ = base::TimePoint::min();
-  std::mutex mutex_;
-  // Guarded by mutex_.
-  std::string token_;
-  base::TimePoint log_in_at_ = base::TimePoint::min();
+  NacosHttp http_;
+  const std::string namespace_id_;
 };
 
 }  // namespace client

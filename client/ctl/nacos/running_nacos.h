@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // running_nacos.h: reads from a Nacos server by HTTP. It tries the routes of Nacos 1 and 2 first,
-// and then those of Nacos 3. It follows no redirect, so the password goes only to the given URL.
+// and then those of Nacos 3.
 //
 // Threads: one.
-// Errors:  the text names the route and the cause, and never the password or the token. An answer
-//          that is not the expected one is FailedPrecondition or PermissionDenied.
+// Errors:  those of NacosHttp; FailedPrecondition for an unexpected answer.
 
 #pragma once
 
@@ -16,11 +15,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/ctl/nacos/nacos_http.h"
 #include "server/nacos/layout.h"
-
-namespace httplib {
-class Client;
-}  // namespace httplib
 
 namespace client {
 
@@ -46,14 +42,8 @@ class RunningNacos {
     server::nacos::Meta meta;
   };
 
-  // `url` is like http://host:8848. Without a path, it tries /nacos and then the root. `ca_file`
-  // may be empty. `timeout` is for each call.
-  static absl::StatusOr<std::unique_ptr<RunningNacos>> Create(const std::string& url,
-                                                              const std::string& ca_file,
-                                                              absl::Duration timeout);
-  ~RunningNacos();
+  explicit RunningNacos(NacosServer server) : http_(std::move(server)) {}
 
-  absl::Status LogIn(const std::string& user, const std::string& password);
   absl::StatusOr<std::vector<Namespace>> Namespaces();
   // Returns the zip file. `group`, and `numbers` with commas between them, are empty for all.
   absl::StatusOr<std::string> Export(const std::string& namespace_id, const std::string& group,
@@ -65,28 +55,9 @@ class RunningNacos {
   absl::StatusOr<bool> HasBeta(const server::nacos::ConfigId& id);
 
  private:
-  struct Route {
-    std::string path;
-    // With one, the call is a POST.
-    std::string form;
-  };
-  struct Answer {
-    int status = 0;
-    std::string body;
-  };
+  absl::StatusOr<std::string> Call(const std::string& v1, const std::string& v3);
 
-  RunningNacos(std::unique_ptr<httplib::Client> http, std::string base, absl::Duration timeout);
-
-  absl::StatusOr<Answer> Send(const Route& route);
-  // Returns the body of an answer with the status 200.
-  absl::StatusOr<std::string> Call(const Route& v1, const Route& v3);
-
-  const std::unique_ptr<httplib::Client> http_;
-  std::string base_;
-  // Until the first answer, if the URL has no path.
-  bool may_be_at_root_;
-  const absl::Duration timeout_;
-  std::string token_;
+  NacosHttp http_;
 };
 
 }  // namespace client
