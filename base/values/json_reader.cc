@@ -9,11 +9,26 @@
 #include <vector>
 
 #include "base/values/bounds.h"
-#include "base/values/json_error.h"
 #include "nlohmann/json.hpp"
 
 namespace values {
 namespace {
+
+// Leaves out what the message quotes from the text.
+Mistake MistakeOfJsonError(std::string_view text, size_t bytes_read, std::string_view message) {
+  std::string_view cause = message.substr(0, message.find("; last read"));
+  const size_t dash = cause.find(" - ");
+  cause.remove_prefix(dash != std::string_view::npos ? dash + 3 : cause.find("] ") + 2);
+  return {.line = LineAt(text, bytes_read == 0 ? 0 : bytes_read - 1),
+          .reason = "not valid JSON: " + std::string(cause)};
+}
+
+// The parser takes a zero byte for the end of the text.
+std::optional<Mistake> FindZeroByteInJson(std::string_view text) {
+  const size_t zero = text.find('\0');
+  if (zero == std::string_view::npos) return std::nullopt;
+  return Mistake{.line = LineAt(text, zero), .reason = "not valid JSON: it has a zero byte"};
+}
 
 // The parser tells its position only at an error. This iterator tells it all the time.
 struct TellingIterator : std::iterator_traits<std::istreambuf_iterator<char>> {
@@ -35,7 +50,8 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   std::optional<Mistake> Read() {
     const TellingIterator begin = {{}, text_.data(), &last_read_};
     const TellingIterator end = {{}, text_.data() + text_.size(), &last_read_};
-    return nlohmann::json::sax_parse(begin, end, this) ? FindZeroByteInJson(text_) : mistake_;
+    if (nlohmann::json::sax_parse(begin, end, this)) mistake_ = FindZeroByteInJson(text_);
+    return mistake_.has_value() ? mistake_ : repeated_;
   }
 
   bool null() override { return Add({}); }
@@ -60,9 +76,9 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   bool start_object(size_t /*size*/) override { return Add({.kind = TreeNode::kObject}); }
   bool start_array(size_t /*size*/) override { return Add({.kind = TreeNode::kArray}); }
   bool end_object() override {
-    mistake_ = SortProperties(open_.back());
+    if (!repeated_.has_value()) repeated_ = SortProperties(open_.back());
     open_.pop_back();
-    return !mistake_.has_value();
+    return true;
   }
   bool end_array() override {
     open_.pop_back();
@@ -102,6 +118,8 @@ class JsonTreeReader final : public nlohmann::json::json_sax_t {
   std::string_view name_;
   std::vector<TreeNode*> open_;
   std::optional<Mistake> mistake_;
+  // Many parsers take a repeated name, so it must not hide a worse mistake.
+  std::optional<Mistake> repeated_;
 };
 
 }  // namespace

@@ -74,7 +74,7 @@ HOMES_OF_CALLS = [
      r"\b(?:[A-Za-z0-9]+_)*(idx|cfg|msg|ctx|mgr|util|utils|helper|manager)(?:_[A-Za-z0-9]+)*_?\b"
      r"(?!\s*::)",
      # RocksDB and some C libraries use these names.
-     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/|client/ctl/files/yaml_syntax\.cc)",
+     OUR_FOLDERS, r"^(store/(engine|log)/rocks_|rpc/)",
      "say index, options, message, ... in full"),
     ("core purity",
      r"\bstd::(mutex|shared_mutex|thread|condition_variable|atomic|async|future|ofstream|ifstream)"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iostream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/utf8.h"
 #include "client/ctl/applications/rollout.h"
 #include "client/ctl/command.h"
 #include "client/ctl/configuration/plan.h"
@@ -25,8 +27,11 @@ absl::Status CheckFiles(const std::string& folder, const Files& files, const Pat
   std::string problems;
   for (const auto& [name, content] : files) {
     if (unchecked.Match(name)) continue;
-    const absl::Status checked = CheckSyntax(std::filesystem::path(folder) / name, content);
-    if (!checked.ok()) absl::StrAppend(&problems, checked.message(), "\n");
+    const auto [problem, is_fatal] = CheckSyntax(std::filesystem::path(folder) / name, content);
+    if (is_fatal) absl::StrAppend(&problems, problem, "\n");
+    // This asks no question and stops no strict run, because such a file has always applied.
+    if (!is_fatal && !problem.empty())
+      std::cerr << "Warning: " << base::Printable(problem) << ". A policy would refuse the file\n";
   }
   if (problems.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(problems +

@@ -2,55 +2,69 @@
 
 #include "client/ctl/files/syntax.h"
 
-#include <optional>
+#include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/values/json_error.h"
-#include "base/values/language.h"
-#include "client/ctl/files/yaml_syntax.h"
-#include "nlohmann/json.hpp"
+#include "absl/strings/str_split.h"
+#include "base/values/check.h"
+#include "re2/re2.h"
 
 namespace client {
 namespace {
 
-absl::Status Problem(const std::string& path, size_t line, absl::string_view cause) {
-  return absl::InvalidArgumentError(absl::StrCat(path, ":", line, ": ", cause));
-}
-
-// Builds nothing, and keeps the first error.
-struct JsonCheck : nlohmann::detail::json_sax_acceptor<nlohmann::json> {
-  bool parse_error(size_t read, const std::string& /*token*/,
-                   const nlohmann::json::exception& error) {
-    mistake = values::MistakeOfJsonError(content, read, error.what());
-    return false;
-  }
-
-  std::string_view content;
-  std::optional<values::Mistake> mistake;
+// The judge reads YAML 1.1, as most applications do. Each row has some of its reasons, and a form
+// of YAML 1.2 that causes them in the line of the mistake, or in the line before.
+constexpr std::pair<const char*, const char*> kNewerYaml[] = {
+    // A document without ---, a blank line with a tab, and characters that need no escape.
+    {"", R"(^\.\.\.|^ *\t\s*($|#)|[\x7f-\x{9f}\x{2028}\x{2029}\x{feff}\x{fffe}\x{ffff}])"},
+    {"directive|document", "^%"},
+    {"tab character|any token", R"([ :?-]\t|^\t([\[{"]|[^:\n]*$))"},
+    // An empty key.
+    {"expected key", R"(^[ ?-]*:(\s|$))"},
+    {"twice", R"(""|''|<<|\*|^[ -]*[?:])"},
+    // &db.main
+    {"anchor|alias|mapping|any token", R"((^|[\s\[{,])[&*][\w-]*[^\w\s,\[\]{}-])"},
+    // [::1] and {a:}
+    {"node content|','|any token|a tag", R"([\s\[{,:][:?])"},
+    {"unexpected ':'", ""},
+    // A key of two lines.
+    {"or '}'", R"(([{,]|^)[^:,{}\n]+\n[^:\n]*:)"},
+    {"a tag", R"([\[,])"},
 };
 
-absl::Status CheckJson(const std::string& path, std::string_view content) {
-  JsonCheck check = {{}, content};
-  const auto mistake = nlohmann::json::sax_parse(content, &check)
-                           ? values::FindZeroByteInJson(content)
-                           : check.mistake;
-  return mistake.has_value() ? Problem(path, mistake->line, mistake->reason) : absl::OkStatus();
+bool Has(const std::string& text, const char* pattern) {
+  return RE2::PartialMatch(text, absl::StrCat("(?m)", pattern));
 }
 
-absl::Status CheckYaml(const std::string& path, std::string_view content) {
-  const auto mistake = FindYamlMistake(content);
-  if (!mistake.has_value()) return absl::OkStatus();
-  return Problem(path, mistake->line, "not valid YAML: " + mistake->reason);
+bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
+  // The other mistakes are limits of a policy.
+  if (!Has(mistake.reason, "^not valid (UTF|YAML: [^<])| twice$")) return false;
+  // A block of text as a whole document needs no indentation.
+  if (Has(content, R"(^(--- .*)?[|>][-+\d]*\s*(#.*)?$)")) return false;
+  std::string place;
+  size_t number = 0;
+  for (const absl::string_view line :
+       absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"),
+                      content.find('\n') == content.npos ? '\r' : '\n')) {
+    if (++number + 1 >= mistake.line && number <= mistake.line) absl::StrAppend(&place, line, "\n");
+  }
+  return std::ranges::none_of(kNewerYaml, [&](const auto& form) {
+    return Has(mistake.reason, form.first) && Has(place, form.second);
+  });
 }
 
 }  // namespace
 
-absl::Status CheckSyntax(const std::string& path, std::string_view content) {
-  if (content.empty()) return absl::OkStatus();
-  using values::Language;
-  const Language language = values::LanguageOfName(path);
-  if (language == Language::kJson) return CheckJson(path, content);
-  return language == Language::kYaml ? CheckYaml(path, content) : absl::OkStatus();
+SyntaxVerdict CheckSyntax(const std::string& path, const std::string& content) {
+  const values::Language language = values::LanguageOfName(path);
+  const std::optional<values::Mistake> mistake = values::CheckValue(content, language, nullptr);
+  if (!mistake.has_value()) return {};
+  const bool is_json = language == values::Language::kJson && !content.empty();
+  return {absl::StrCat(path, ":", std::max<size_t>(mistake->line, 1), ": ", mistake->reason),
+          language == values::Language::kYaml
+              ? IsBrokenYaml(content, *mistake)
+              : is_json && Has(mistake->reason, "^(not valid|is empty|has a number)")};
 }
 
 }  // namespace client

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// syntax.h: checks the syntax of JSON and YAML files.
+// syntax.h: asks the judge of policies about a file, and decides whether `apply` must refuse it.
 //
 // Threads: any.
 
 #pragma once
 
 #include <string>
-#include <string_view>
-
-#include "absl/status/status.h"
 
 namespace client {
 
-// The end of `path` gives the language. Other files and empty ones pass.
-// Errors: InvalidArgument, "PATH:LINE: cause". It does not quote the file, which may have secrets.
-absl::Status CheckSyntax(const std::string& path, std::string_view content);
+struct SyntaxVerdict {
+  // "PATH:LINE: cause", or empty for a valid file. It quotes no value, which may be a secret.
+  std::string problem;
+  // False if some parsers read the file. Earlier releases have applied such files.
+  bool is_fatal = false;
+};
+
+// The end of `path` gives the language.
+SyntaxVerdict CheckSyntax(const std::string& path, const std::string& content);
 
 }  // namespace client

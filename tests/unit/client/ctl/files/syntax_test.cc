@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/values/check.h"
 #include "gtest/gtest.h"
 
 namespace client {
@@ -21,8 +22,18 @@ TEST(SyntaxTest, FilesAsPeopleSaveThemPass) {
            {"a.yaml", "recipe: |\n  \tmake all\n"},
            // The standard wants this list indented, but parsers do not.
            {"a.yaml", "a:\n  b: [\n1,\n]\n"},
+           {"a.json", R"({"//": 1, "//": 2})"},
+           {"a.json", std::string(200, '[') + std::string(200, ']')},
+           {"a.yaml", "http: {listen: :8080}\n"},
+           {"a.yaml", "a: 1\n<<: 2\n"},
+           {"a.yaml", "a: 1\n\t\nb: {c:}\n"},
+           {"a.properties", "a=\\u12"},
            {"a.txt", "{"}}) {
-    EXPECT_EQ(CheckSyntax(name, content), absl::OkStatus()) << content;
+    const SyntaxVerdict verdict = CheckSyntax(name, content);
+    EXPECT_FALSE(verdict.is_fatal) << verdict.problem;
+    EXPECT_EQ(verdict.problem.empty(),
+              !values::CheckValue(content, values::LanguageOfName(name), nullptr))
+        << content;
   }
 }
 
@@ -32,16 +43,16 @@ TEST(SyntaxTest, AnErrorNamesFileAndLineButNoContent) {
            {"a.JSON:2:", "{\n\"a\": \"secret\n\"}"},
            {"a.json:1:", std::string("{}\0secret", 9)},
            {"a.json:1:", "1e999999"},
-           {"a.json:1:", std::string(100'000, '[')},
            {"a.yaml:2:", "a: 1\n\tsecret: 2\n"},
            {"a.yaml:2:", "a: 1\nb: \"secret"},
-           {"a.yaml:3:", "secret: {a: a, b: [a, a]}\nb: 1\nsecret: 2\n"},
+           {"a.yaml:3:", "c: {a: a, b: [a, a]}\nb: 1\nc: secret\n"},
+           {"a.json:1:", R"([{"a": 1, "a": 2}, secret])"},
            {"a.yaml:2:", std::string("a: 1\n\0secret", 12)},
-           {"a.yaml:1:", "a: &x.y 1\na: secret\n"},
            {"a.yml:2:", "a: 1\nb: *secret\n"},
            {"a.yaml:2:", "a: 1\nb: secret\xff\n"},
-           {"a.yaml:1:", std::string(100'000, '[')}}) {
-    const std::string error(CheckSyntax(place.substr(0, place.find(':')), content).message());
+       }) {
+    const auto [error, is_fatal] = CheckSyntax(place.substr(0, place.find(':')), content);
+    EXPECT_TRUE(is_fatal) << error;
     EXPECT_TRUE(error.starts_with(place)) << place << " " << error;
     EXPECT_EQ(error.find("secret"), std::string::npos) << error;
   }
