@@ -257,13 +257,8 @@ std::string ReasonOf(const CLI::App& app, const CLI::ParseError& error) {
   while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
   std::vector<std::string> names;
   if (absl::StartsWith(word, "-")) {
-    for (const CLI::App* each = command; each != nullptr; each = each->get_parent()) {
-      for (const CLI::Option* option : each->get_options()) {
-        for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-      }
-    }
     const std::string flag = word.substr(0, word.find('='));
-    return absl::StrCat("unknown flag ", flag, base::DidYouMean(flag, names));
+    return absl::StrCat("unknown flag ", flag, base::DidYouMean(flag, LongFlagsOf(command)));
   }
   const auto any = [](const CLI::App* /*subcommand*/) { return true; };
   for (const CLI::App* each : command->get_subcommands(any)) names.push_back(each->get_name());
@@ -389,6 +384,11 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
     parsed.error =
         absl::StrCat("Warning: the word after ", flag,
                      "= is taken as its value. For an empty value, write ", flag, " ''\n");
+  }
+  if (!paired->odd_message.empty()) {
+    const std::string warning = "the message " + paired->odd_message + " looks like a flag";
+    if (arguments->strict && !arguments->yes) return BadLine(warning);
+    parsed.error = "Warning: " + warning + "\n";
   }
   arguments->has_call_timeout = app.count("--command-timeout") > 0;
   parsed.run = true;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "CLI/CLI.hpp"
+#include "client/ctl/command_line/flag_values.h"
 
 namespace client {
 namespace {
@@ -47,11 +48,8 @@ std::string Complete(const CLI::App& app, const std::vector<std::string>& words)
   const std::string begun = words.empty() ? "" : words.back();
   std::set<std::string> names;
   for (const CLI::App* inner : CommandsOf(*command)) names.insert(inner->get_name());
-  for (; command != nullptr && begun.starts_with('-'); command = command->get_parent()) {
-    for (const CLI::Option* option : command->get_options()) {
-      for (const std::string& name : option->get_lnames()) names.insert("--" + name);
-    }
-  }
+  if (begun.starts_with('-'))
+    std::ranges::copy(LongFlagsOf(command), std::inserter(names, names.end()));
   std::string lines;
   for (const std::string& name : names) {
     if (name.starts_with(begun)) lines.append(name).append("\n");

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "base/did_you_mean.h"
 
 namespace client {
 namespace {
@@ -56,6 +57,16 @@ std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::s
 
 }  // namespace
 
+std::vector<std::string> LongFlagsOf(const CLI::App* command) {
+  std::vector<std::string> names;
+  for (; command != nullptr; command = command->get_parent()) {
+    for (const CLI::Option* option : command->get_options()) {
+      for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
+    }
+  }
+  return names;
+}
+
 absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
                                                const std::vector<std::string>& line,
                                                bool allows_space) {
@@ -90,7 +101,10 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
       // A misspelled flag is no message either. But a password may look like one.
       const bool looks_like_flag = name == "--message" && value.size() > 2 &&
                                    value.starts_with("--") && value.find(' ') == std::string::npos;
-      if (looks_like_flag || FindFlag(command, value) != nullptr) {
+      if (looks_like_flag && value.find_first_not_of('-') != value.npos) paired.odd_message = value;
+      if ((looks_like_flag &&
+           !base::MostSimilar(value.substr(0, value.find('=')), LongFlagsOf(command)).empty()) ||
+          FindFlag(command, value) != nullptr) {
         slip.Update(absl::InvalidArgumentError(
             absl::StrCat(name, " has no value: a flag follows it. If that is the value, write ",
                          name, "=VALUE")));

@@ -27,7 +27,12 @@ struct PairedLine {
   std::set<std::string> global_flags;
   // A flag that has taken its value from "--flag= VALUE". Empty if there is none.
   std::string spaced_flag;
+  // A message that begins like a flag, but resembles none.
+  std::string odd_message;
 };
+
+// Also those of the commands above it.
+std::vector<std::string> LongFlagsOf(const CLI::App* command);
 
 // "--flag=" has an empty value. But in the commands of etcdctl, earlier releases have accepted
 // "--flag= VALUE". With `allows_space` that stays so, unless VALUE is a flag or a command.

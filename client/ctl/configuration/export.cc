@@ -40,9 +40,10 @@ absl::Status ConfirmExport(const Command& command, const std::string& prefix,
     }
   }
   if (replaced.empty()) return absl::OkStatus();
+  // Scripts of release 0.2 expect no question, also at a terminal.
   return Confirm(command.arguments,
                  {"this replaces the content of " + Examples(replaced, "file") + " for good"},
-                 Asks::kIfSurprised);
+                 Asks::kNever);
 }
 
 }  // namespace
