@@ -18,6 +18,7 @@
 #include "base/units.h"
 #include "client/ctl/command_line/completion.h"
 #include "client/ctl/command_line/flag_values.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 
 namespace client {
@@ -59,6 +60,7 @@ void AddGet(CLI::App* app, GetArguments* get) {
                   "only keys with at least this modification revision");
   app->add_option("--max-mod-rev", get->max_mod_revision,
                   "only keys with at most this modification revision");
+  AddExamples(app, {"get /shop/ --prefix", "get /shop/db.yaml --at '1h ago'"});
 }
 
 void AddPut(CLI::App* app, PutArguments* put) {
@@ -131,8 +133,10 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
               "close a connection if a ping gets no response in this time");
   app->add_option("--max-request-bytes", options->request_bytes_max,
                   "the maximum size of a request")
+      ->transform(base::InBytes)
       ->capture_default_str();
   app->add_option("--max-recv-bytes", options->response_bytes_max, "the maximum size of a response")
+      ->transform(base::InBytes)
       ->capture_default_str();
   app->add_option("--cacert", options->tls.ca_file, "the CA that signed the members' certificates")
       ->envname("ETCDCTL_CACERT");
@@ -152,48 +156,6 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
   AddUserFlags(app, arguments);
 }
 
-void AddVerbs(CLI::App* app, Arguments* arguments) {
-  const auto add = [app, arguments](const std::string& name, const std::string& help, Verb verb) {
-    return AddVerb(app, name, help, verb, arguments);
-  };
-  AddGet(add("get", "Reads a key or a range of keys", Verb::kGet), &arguments->get);
-  CLI::App* const put = add("put", "Writes a key", Verb::kPut);
-  AddPut(put, &arguments->put);
-  CLI::App* const del = add("del", "Deletes a key or a range of keys", Verb::kDelete);
-  AddDelete(del, &arguments->del);
-  for (CLI::App* const write : {put, del}) AddReviewFlags(write, &arguments->keys);
-  CLI::App* txn = add("txn", "Runs a transaction that is read from stdin", Verb::kTxn);
-  txn->add_flag("-i,--interactive", arguments->txn_interactive, "print what to enter next");
-  AddNote(
-      txn,
-      "The input has three lists, each followed by an empty line: comparisons, requests to run\n"
-      "if all comparisons are true, and requests to run otherwise. For example:\n\n"
-      "  mod(\"key1\") > \"0\"\n\n  put key1 \"overwritten\"\n\n  put key1 \"created\"\n\n"
-      "A comparison is TARGET(\"KEY\") RELATION \"OPERAND\". TARGET is version, create, mod,\n"
-      "value or lease. RELATION is =, !=, > or <. The requests are get, put and del.");
-  CLI::App* compaction =
-      add("compaction", "Deletes the history before a revision", Verb::kCompaction);
-  compaction->alias("compact");
-  compaction
-      ->add_option("revision", arguments->compaction_revision,
-                   "the oldest revision that stays readable")
-      ->required();
-  compaction->add_flag("--physical", arguments->compaction_physical,
-                       "wait until the space is freed");
-  AddEndpointVerbs(app, arguments);
-  AddMemberVerbs(app, arguments);
-  AddClusterVerbs(app, arguments);
-  AddLeaseVerbs(app, arguments);
-  AddWatchVerb(app, arguments);
-  AddSessionVerbs(app, arguments);
-  AddMaintenanceVerbs(app, arguments);
-  AddSnapshotVerbs(app, arguments);
-  AddArchiveVerbs(app, arguments);
-  AddMirrorVerb(app, arguments);
-  AddAccessVerbs(app, arguments);
-  AddConfigurationVerbs(app, arguments);
-  add("version", "Prints the versions of datumctl and of etcd's API", Verb::kVersion);
-}
 
 absl::Status BadUsage(const std::string& text) { return absl::InvalidArgumentError(text); }
 
@@ -273,77 +235,6 @@ ParsedLine BadLine(const std::string& why) {
   return parsed;
 }
 
-// Returns true if etcdctl has this format for the command.
-bool HasFormat(const Arguments& arguments) {
-  const bool table = arguments.format == OutputFormat::kTable;
-  const bool fields = arguments.format == OutputFormat::kFields;
-  switch (arguments.verb) {
-    case Verb::kGet:
-    case Verb::kPut:
-    case Verb::kDelete:
-    case Verb::kTxn:
-    case Verb::kLeaseGrant:
-    case Verb::kLeaseRevoke:
-    case Verb::kLeaseTimeToLive:
-    case Verb::kLeaseKeepAlive:
-    case Verb::kLeaseList:
-    case Verb::kAlarmList:
-    case Verb::kAlarmDisarm:
-    case Verb::kWatch:
-    case Verb::kUserAdd:
-    case Verb::kUserDelete:
-    case Verb::kUserPassword:
-    case Verb::kUserGrantRole:
-    case Verb::kUserRevokeRole:
-    case Verb::kRoleAdd:
-    case Verb::kRoleDelete:
-    case Verb::kRoleGet:
-    case Verb::kRoleList:
-    case Verb::kRoleGrantPermission:
-    case Verb::kRoleRevokePermission:
-      return !table;
-    case Verb::kUserGet:
-      return !table && (!fields || arguments.user.detail);
-    case Verb::kSearch:
-    case Verb::kApplications:
-    case Verb::kRetentionList:
-    case Verb::kPolicyList:
-    case Verb::kProposalList:
-    case Verb::kLimitList:
-    case Verb::kClusterStatus:
-    case Verb::kArchiveList:
-    case Verb::kArchiveVerify:
-    case Verb::kInspect:
-      return !fields;
-    case Verb::kApply:
-    case Verb::kCopy:
-    case Verb::kPolicySet:
-    case Verb::kPolicyRemove:
-    case Verb::kProposalShow:
-    case Verb::kProposalApprove:
-    case Verb::kProposalReject:
-    case Verb::kProposalWithdraw:
-    case Verb::kRollback:
-    case Verb::kNacosImport:
-    case Verb::kExport:
-    case Verb::kDiff:
-    case Verb::kUserList:
-    case Verb::kAuthStatus:
-    case Verb::kClusterUpgrade:
-    case Verb::kArchiveStatus:
-    case Verb::kArchiveHandOver:
-    case Verb::kArchiveClaim:
-    case Verb::kStandbyPromote:
-      return !table && !fields;
-    case Verb::kLogin:
-    case Verb::kLogout:
-    case Verb::kNacosGrant:
-    case Verb::kNacosRevoke:
-      return arguments.format == OutputFormat::kSimple;
-    default:
-      return true;
-  }
-}
 
 ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = true) {
   ParsedLine parsed;
@@ -354,7 +245,7 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
   app.require_subcommand(1);
   app.footer(kFooter);
   AddGlobal(&app, arguments);
-  AddVerbs(&app, arguments);
+  AddCommands(&app, arguments);
   if (!line.empty() && line.front() == kCompleteWord) {
     parsed.out = Complete(app, {line.begin() + 1, line.end()});
     return parsed;
@@ -373,9 +264,11 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
     parsed.out = help.str();
     return parsed;
   }
-  if (!HasFormat(*arguments)) {
-    const bool table = arguments->format == OutputFormat::kTable;
-    return BadLine(absl::StrCat(table ? "table" : "fields", " not supported as output format"));
+  for (const auto& [format, trait] : {std::pair(OutputFormat::kTable, kNoTable),
+                                      {OutputFormat::kFields, kNoFields},
+                                      {OutputFormat::kJson, kNoJson}}) {
+    if (arguments->format == format && arguments->Has(trait))
+      return BadLine(app["--write-out"]->results().back() + " not supported as output format");
   }
   absl::Status chosen = ChoosePassword(paired->global_flags, &arguments->login);
   chosen.Update(ChooseTokenFile(paired->global_flags, arguments));
@@ -397,55 +290,42 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
 
 }  // namespace
 
-CLI::Option* AddDuration(CLI::App* app, const std::string& name, absl::Duration* target,
-                         const std::string& help, bool takes_zero) {
-  const absl::Duration shortest = absl::Nanoseconds(takes_zero ? 0 : 1);
-  return app
-      ->add_option_function<std::string>(
-          name,
-          [name, target, shortest](const std::string& text) {
-            absl::Duration parsed;
-            if (!base::ParseDuration(text, &parsed) || parsed < shortest) {
-              throw CLI::ValidationError(name, "'" + text + "' is not a duration like 5s or 300ms");
-            }
-            *target = parsed;
-          },
-          help)
-      ->type_name("DURATION")
-      ->default_str(absl::FormatDuration(*target));
-}
-
-void AddNote(CLI::App* app, const std::string& text) {
-  app->footer(absl::StrCat(text, "\n\n", app->get_footer()));
-}
-
-void Becomes(CLI::App* app, Verb verb, Arguments* arguments) {
-  app->callback([arguments, verb] { arguments->verb = verb; });
-}
-
-CLI::App* AddVerb(CLI::App* parent, const std::string& name, const std::string& help, Verb verb,
-                  Arguments* arguments) {
-  CLI::App* added = parent->add_subcommand(name, help);
-  added->fallthrough();
-  Becomes(added, verb, arguments);
-  return added;
-}
-
-CLI::App* AddCautiousVerb(CLI::App* parent, const std::string& name, const std::string& help,
-                          Verb verb, Arguments* arguments) {
-  CLI::App* added = AddVerb(parent, name, help, verb, arguments);
-  added->add_flag("-y,--yes", arguments->yes, "do not ask, and go on after a warning");
-  return added;
-}
-
-CLI::App* AddGroup(CLI::App* app, const std::string& name, const std::string& help) {
-  CLI::App* group = app->add_subcommand(name, help);
-  group->require_subcommand(1);
-  group->fallthrough();
-  return group;
+void AddKeyVerbs(CLI::App* app, Arguments* arguments) {
+  const auto add = [app, arguments](const std::string& name, const std::string& help,
+                                    const Handler& handler) {
+    return AddVerb(app, name, help, handler, arguments);
+  };
+  AddGet(add("get", "Reads a key or a range of keys", {kPlain, kNoTable, Verb::kGet}),
+         &arguments->get);
+  CLI::App* const put = add("put", "Writes a key", {kPlain, kNoTable, Verb::kPut});
+  AddPut(put, &arguments->put);
+  CLI::App* const del =
+      add("del", "Deletes a key or a range of keys", {kPlain, kNoTable, Verb::kDelete});
+  AddDelete(del, &arguments->del);
+  for (CLI::App* const write : {put, del}) AddReviewFlags(write, &arguments->keys);
+  CLI::App* txn =
+      add("txn", "Runs a transaction that is read from stdin", {kPlain, kNoTable, Verb::kTxn});
+  txn->add_flag("-i,--interactive", arguments->txn_interactive, "print what to enter next");
+  AddNote(
+      txn,
+      "The input has three lists, each followed by an empty line: comparisons, requests to run\n"
+      "if all comparisons are true, and requests to run otherwise. For example:\n\n"
+      "  mod(\"key1\") > \"0\"\n\n  put key1 \"overwritten\"\n\n  put key1 \"created\"\n\n"
+      "A comparison is TARGET(\"KEY\") RELATION \"OPERAND\". TARGET is version, create, mod,\n"
+      "value or lease. RELATION is =, !=, > or <. The requests are get, put and del.");
+  CLI::App* compaction =
+      add("compaction", "Deletes the history before a revision", {kPlain, 0, Verb::kCompaction});
+  compaction->alias("compact");
+  compaction
+      ->add_option("revision", arguments->compaction_revision,
+                   "the oldest revision that stays readable")
+      ->required();
+  compaction->add_flag("--physical", arguments->compaction_physical,
+                       "wait until the space is freed");
 }
 
 ParsedLine ParseCommandLine(const std::vector<std::string>& line) {
+  if (line.size() == 1 && line[0] == "--version") return ParseWords({"version"});
   // For watch and lock, the words after "--" are a command to run. For all other verbs they are
   // arguments that may begin with '-'. The words before "--" tell which verb it is.
   const auto separator = std::find(line.begin(), line.end(), "--");

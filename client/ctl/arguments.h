@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,7 +21,9 @@
 
 namespace client {
 
+// Tells the commands of etcdctl apart that share a handler.
 enum class Verb {
+  kOther,
   kPut,
   kGet,
   kDelete,
@@ -50,13 +53,10 @@ enum class Verb {
   kElect,
   kSnapshotSave,
   kSnapshotStatus,
-  kInspect,
   kSnapshotRestore,
   kAuthEnable,
   kAuthDisable,
   kAuthStatus,
-  kLogin,
-  kLogout,
   kUserAdd,
   kUserDelete,
   kUserGet,
@@ -71,46 +71,44 @@ enum class Verb {
   kRoleGrantPermission,
   kRoleRevokePermission,
   kHistory,
-  kApply,
-  kRollback,
-  kExport,
-  kDiff,
-  kSearch,
-  kSync,
-  kApplications,
-  kRetentionSet,
-  kRetentionRemove,
-  kRetentionPurge,
-  kRetentionList,
-  kPolicySet,
-  kPolicyRemove,
-  kPolicyList,
-  kProposalList,
-  kProposalShow,
-  kProposalApprove,
-  kProposalReject,
-  kProposalWithdraw,
-  kCopy,
-  kNacosGrant,
-  kNacosRevoke,
-  kNacosMirror,
-  kNacosImport,
-  kCompletion,
   kLimitSet,
   kLimitRemove,
   kLimitList,
-  kClusterStatus,
-  kClusterUpgrade,
-  kArchiveList,
-  kArchiveVerify,
-  kArchiveRestore,
-  kArchiveStatus,
-  kArchiveBackUp,
-  kArchiveHandOver,
-  kArchiveClaim,
-  kStandbyPromote,
   kVersion,
 };
+
+enum Trait {
+  kNoTable = 1,
+  kNoFields = 2,
+  kNoJson = 4,
+  kSimpleOrJson = kNoTable | kNoFields,
+  kOnlySimple = kSimpleOrJson | kNoJson,
+  // Follows the rule of caution.h, and so has --yes.
+  kCautious = 8,
+  kOffline = 16,
+  kNoUser = 32,
+  // May wait for a connection without end.
+  kKeepsTrying = 64,
+  // Uses EndSignals.
+  kTakesSignals = 128,
+  // These two get more time for a call.
+  kWritesMuch = 256,
+  kWaitsLong = 512,
+};
+
+struct Command;
+
+// How a command runs.
+struct Handler {
+  bool Has(int trait) const { return (traits & trait) != 0; }
+
+  // Returns the exit code.
+  std::function<int(Command*)> run;
+  int traits = 0;
+  Verb verb = Verb::kOther;
+};
+// As `run`: datumctl.cc sends one request, and prints the response.
+inline constexpr auto kPlain = nullptr;
 
 enum class OutputFormat { kSimple, kJson, kFields, kTable };
 
@@ -237,20 +235,8 @@ struct SnapshotArguments {
   int64_t bump_revision = 0;
   bool mark_compacted = false;
   bool accept_auth_off = false;
-  // For inspect.
-  std::vector<std::string> directories;
 };
 
-// For archive and standby. A restore uses SnapshotArguments too.
-struct ArchiveArguments {
-  std::string url;
-  bool instance_credentials = false;
-  std::string to = "now";
-  uint32_t timeline = 0;
-  bool force = false;
-  bool check = false;
-  absl::Duration max_lag = absl::Minutes(2);
-};
 
 // For the user commands.
 struct UserArguments {
@@ -313,74 +299,7 @@ struct PrefixArguments {
   std::string source;
 };
 
-struct SyncArguments {
-  std::string check;
-  std::string reload;
-  absl::Duration timeout = absl::Seconds(30);
-  std::string name;
-  bool once = false;
-};
-
-struct SearchArguments {
-  std::string text;
-  std::string prefix;
-  bool names = false;
-  bool values = false;
-  bool ignore_case = false;
-  int limit = 100;
-  std::string page;
-};
-
-struct PolicyArguments {
-  // Without its schema.
-  datum::policy::Policy policy;
-  std::string schema_file;
-  bool dry_run = false;
-};
-
-struct ProposalArguments {
-  int64_t id = 0;
-  std::string digest;
-  std::string reason;
-  bool all = false;
-  bool for_me = false;
-};
-
-struct RetentionArguments {
-  // The prefix of a rule, or what to purge.
-  std::string key;
-  int64_t versions = 0;
-  absl::Duration age;
-  bool prefix = false;
-  bool compact = false;
-};
-
-// For the commands of nacos. An import also takes the message and --dry-run from PrefixArguments.
-struct NacosArguments {
-  // A file or a URL.
-  std::string source;
-  std::string namespace_id = "public";
-  bool all_namespaces = false;
-  // Each is empty for all.
-  std::string group;
-  std::string data_id;
-  std::string service;
-  // "configs", "services", or empty for both.
-  std::string only;
-  // "read" or "readwrite".
-  std::string right;
-  // For mirror.
-  std::vector<std::string> datum_urls;
-  std::vector<std::string> groups = {"DEFAULT_GROUP"};
-  std::string policy = "abort";
-  // NAME or NAME:PASSWORD.
-  std::string user;
-  std::string ca_file;
-  absl::Duration timeout = absl::Seconds(60);
-};
-
-struct Arguments {
-  Verb verb = Verb::kVersion;
+struct Arguments : Handler {
   Options options;
   LoginArguments login;
   OutputFormat format = OutputFormat::kSimple;
@@ -409,18 +328,10 @@ struct Arguments {
   MirrorArguments mirror;
   SessionArguments session;
   SnapshotArguments snapshot;
-  ArchiveArguments archive;
   UserArguments user;
   RoleArguments role;
   HistoryArguments history;
   PrefixArguments keys;
-  SyncArguments sync;
-  SearchArguments search;
-  RetentionArguments retention;
-  PolicyArguments policy;
-  ProposalArguments proposal;
-  NacosArguments nacos;
-  std::string shell;
   datum::limits::Limit limit;
   // The words after "--", for watch and lock.
   std::vector<std::string> command;

@@ -2,7 +2,6 @@
 
 #include "client/ctl/command.h"
 
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/advice.h"
+#include "client/ctl/files/child.h"
 
 namespace client {
 namespace {
@@ -29,12 +29,6 @@ sigset_t EndSignalSet() {
   return set;
 }
 
-std::vector<char*> Pointers(const std::vector<std::string>& strings) {
-  std::vector<char*> pointers;
-  for (const std::string& string : strings) pointers.push_back(const_cast<char*>(string.c_str()));
-  pointers.push_back(nullptr);
-  return pointers;
-}
 
 }  // namespace
 
@@ -75,23 +69,8 @@ absl::Status FindEndpoints(Command* command) {
 
 absl::StatusOr<int> RunProgram(const std::vector<std::string>& words,
                                const std::vector<std::string>& environment) {
-  std::vector<std::string> all;
-  for (char** variable = environ; *variable != nullptr; ++variable) all.emplace_back(*variable);
-  all.insert(all.end(), environment.begin(), environment.end());
-  // The program must not inherit the signals that this process blocks.
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const int failure = posix_spawnp(&child, words[0].c_str(), nullptr, &attributes,
-                                   Pointers(words).data(), Pointers(all).data());
-  posix_spawnattr_destroy(&attributes);
-  if (failure != 0) {
-    return absl::NotFoundError(absl::StrCat("cannot run ", words[0], ": ", strerror(failure)));
-  }
+  Child program = {words, environment};
+  ASSIGN_OR_RETURN(const pid_t child, Spawn(&program, /*output=*/-1));
   int status = 0;
   while (waitpid(child, &status, 0) < 0) {
     if (errno != EINTR) return absl::InternalError(absl::StrCat("waitpid: ", strerror(errno)));

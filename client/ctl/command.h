@@ -44,29 +44,11 @@ int RunWatch(Command* command);       // watch.cc
 int RunMakeMirror(Command* command);  // mirror.cc
 int RunCheckPerf(Command* command);   // check.cc
 int RunSnapshot(Command* command);    // snapshot.cc
-int RunInspect(Command* command);     // inspect.cc
-int RunArchive(Command* command);     // archive.cc
-int RunSwitch(Command* command);      // archive_switch.cc
 int RunAuth(Command* command);        // users.cc
 int RunUser(Command* command);        // users.cc
 int RunRole(Command* command);        // users.cc
 int RunHistory(Command* command);     // history.cc
-int RunApply(Command* command);       // apply.cc
-int RunRollback(Command* command);    // rollback.cc
-int RunExport(Command* command);      // export.cc
-int RunDiff(Command* command);        // diff.cc
-int RunSearch(Command* command);      // search.cc
-int RunRetention(Command* command);   // retention.cc
-int RunCopy(Command* command);        // copy.cc
-int RunPolicy(Command* command);      // policies.cc
-int RunProposal(Command* command);    // proposals.cc
-int RunNacosGrant(Command* command);  // nacos_grant.cc
-int RunNacosMirror(Command* command);  // nacos_mirror.cc
-int RunNacos(Command* command);       // nacos_import.cc
 int RunLimit(Command* command);       // limits.cc
-int RunCluster(Command* command);     // cluster_format.cc
-int RunApplications(Command* command);  // applications.cc
-int RunSync(Command* command);          // sync.cc
 
 // Puts --user and --password into the options. Asks for the password if it is missing.
 absl::Status CompleteUser(const LoginArguments& login, Options* options);

@@ -19,7 +19,6 @@
 #include "client/client.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/command.h"
-#include "client/ctl/command_line/completion.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/configuration/planned_write.h"
 #include "client/ctl/connection/connection_cause.h"
@@ -231,140 +230,8 @@ class PlainVerbs {
   Printer& printer_;
 };
 
-int Run(Command* command) {
-  switch (command->arguments.verb) {
-    case Verb::kEndpointStatus:
-    case Verb::kEndpointHealth:
-    case Verb::kEndpointHashKv:
-      return RunEndpoint(command);
-    case Verb::kAlarmList:
-    case Verb::kAlarmDisarm:
-      return RunAlarm(command);
-    case Verb::kDefrag:
-      return RunDefrag(command);
-    case Verb::kLeaseGrant:
-    case Verb::kLeaseRevoke:
-    case Verb::kLeaseTimeToLive:
-    case Verb::kLeaseKeepAlive:
-    case Verb::kLeaseList:
-      return RunLease(command);
-    case Verb::kLock:
-      return RunLock(command);
-    case Verb::kElect:
-      return RunElect(command);
-    case Verb::kWatch:
-      return RunWatch(command);
-    case Verb::kMakeMirror:
-      return RunMakeMirror(command);
-    case Verb::kCheckPerf:
-      return RunCheckPerf(command);
-    case Verb::kSnapshotSave:
-    case Verb::kSnapshotStatus:
-    case Verb::kSnapshotRestore:
-      return RunSnapshot(command);
-    case Verb::kAuthEnable:
-    case Verb::kAuthDisable:
-    case Verb::kAuthStatus:
-      return RunAuth(command);
-    case Verb::kLogin:
-      return RunLogin(command);
-    case Verb::kLogout:
-      return RunLogout(command);
-    case Verb::kUserAdd:
-    case Verb::kUserDelete:
-    case Verb::kUserGet:
-    case Verb::kUserList:
-    case Verb::kUserPassword:
-    case Verb::kUserGrantRole:
-    case Verb::kUserRevokeRole:
-      return RunUser(command);
-    case Verb::kRoleAdd:
-    case Verb::kRoleDelete:
-    case Verb::kRoleGet:
-    case Verb::kRoleList:
-    case Verb::kRoleGrantPermission:
-    case Verb::kRoleRevokePermission:
-      return RunRole(command);
-    case Verb::kHistory:
-      return RunHistory(command);
-    case Verb::kApply:
-      return RunApply(command);
-    case Verb::kRollback:
-      return RunRollback(command);
-    case Verb::kExport:
-      return RunExport(command);
-    case Verb::kDiff:
-      return RunDiff(command);
-    case Verb::kSearch:
-      return RunSearch(command);
-    case Verb::kSync:
-      return RunSync(command);
-    case Verb::kApplications:
-      return RunApplications(command);
-    case Verb::kRetentionSet:
-    case Verb::kRetentionRemove:
-    case Verb::kRetentionPurge:
-    case Verb::kRetentionList:
-      return RunRetention(command);
-    case Verb::kCopy:
-      return RunCopy(command);
-    case Verb::kPolicySet:
-    case Verb::kPolicyRemove:
-    case Verb::kPolicyList:
-      return RunPolicy(command);
-    case Verb::kProposalList:
-    case Verb::kProposalShow:
-    case Verb::kProposalApprove:
-    case Verb::kProposalReject:
-    case Verb::kProposalWithdraw:
-      return RunProposal(command);
-    case Verb::kNacosGrant:
-    case Verb::kNacosRevoke:
-      return RunNacosGrant(command);
-    case Verb::kNacosMirror:
-      return RunNacosMirror(command);
-    case Verb::kNacosImport:
-      return RunNacos(command);
-    case Verb::kCompletion:
-      std::cout << CompletionScript(command->arguments.shell);
-      return kDone;
-    case Verb::kLimitSet:
-    case Verb::kLimitRemove:
-    case Verb::kLimitList:
-      return RunLimit(command);
-    case Verb::kClusterStatus:
-    case Verb::kClusterUpgrade:
-      return RunCluster(command);
-    case Verb::kArchiveList:
-    case Verb::kArchiveVerify:
-    case Verb::kArchiveRestore:
-      return RunArchive(command);
-    case Verb::kInspect:
-      return RunInspect(command);
-    case Verb::kArchiveStatus:
-    case Verb::kArchiveBackUp:
-    case Verb::kArchiveHandOver:
-    case Verb::kArchiveClaim:
-    case Verb::kStandbyPromote:
-      return RunSwitch(command);
-    default:
-      return PlainVerbs(command).Run();
-  }
-}
 
-bool NeedsServer(const Arguments& arguments) {
-  const Verb verb = arguments.verb;
-  if (verb == Verb::kSnapshotSave) return arguments.snapshot.data_dir.empty();
-  return verb != Verb::kVersion && verb != Verb::kCompletion && verb != Verb::kSnapshotStatus &&
-         verb != Verb::kSnapshotRestore && verb != Verb::kArchiveList &&
-         verb != Verb::kArchiveVerify && verb != Verb::kArchiveRestore && verb != Verb::kInspect;
-}
 
-// These commands may wait for a connection without end.
-bool KeepsTrying(Verb verb) {
-  return verb == Verb::kWatch || verb == Verb::kLeaseKeepAlive || verb == Verb::kElect ||
-         verb == Verb::kMakeMirror;
-}
 
 int Main(const std::vector<std::string>& line) {
   ParsedLine parsed = ParseCommandLine(line);
@@ -373,33 +240,23 @@ int Main(const std::vector<std::string>& line) {
   if (!parsed.run) return parsed.exit_code;
   Command command{.arguments = std::move(parsed.arguments)};
   Arguments& arguments = command.arguments;
-  const Verb verb = arguments.verb;
-  const bool has_sender = NeedsServer(arguments) && verb != Verb::kLogin && verb != Verb::kLogout;
+  const bool has_sender = !arguments.Has(kOffline | kNoUser);
   if (has_sender) ChooseTokenSource(arguments.login, &arguments.options);
   // As in etcdctl, a token takes precedence over a user, who may come from the environment.
   if (has_sender && arguments.options.token.empty() && !arguments.options.token_source) {
     const absl::Status user = CompleteUser(arguments.login, &arguments.options);
     if (!user.ok()) return Fail(user, kBadUsage);
   }
-  if (verb == Verb::kLock || verb == Verb::kElect || verb == Verb::kCheckPerf ||
-      verb == Verb::kArchiveVerify || verb == Verb::kArchiveRestore ||
-      (verb == Verb::kSync && !arguments.sync.once)) {
-    BlockEndSignals();
-  }
-  if (NeedsServer(arguments)) {
-    ExplainFailedConnections(/*warns=*/KeepsTrying(verb), &arguments.options);
-  }
-  if (verb == Verb::kApply || verb == Verb::kRollback || verb == Verb::kNacosImport ||
-      verb == Verb::kCopy) {
+  if (arguments.Has(kTakesSignals)) BlockEndSignals();
+  if (!arguments.Has(kOffline))
+    ExplainFailedConnections(/*warns=*/arguments.Has(kKeepsTrying), &arguments.options);
+  if (arguments.Has(kWritesMuch)) {
     arguments.options.request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX;
     // A large change needs more than the usual time.
     if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Seconds(30);
   }
-  if (verb == Verb::kArchiveHandOver || verb == Verb::kArchiveClaim ||
-      verb == Verb::kStandbyPromote) {
-    // These wait for the archive.
-    if (!arguments.has_call_timeout) arguments.options.call_timeout = absl::Minutes(10);
-  }
+  if (arguments.Has(kWaitsLong) && !arguments.has_call_timeout)
+    arguments.options.call_timeout = absl::Minutes(10);
   auto connected = Client::Create(arguments.options);
   if (!connected.ok()) return Fail(connected.status(), kBadUsage);
   command.client = *std::move(connected);
@@ -407,7 +264,7 @@ int Main(const std::vector<std::string>& line) {
                                  .hex = arguments.hex,
                                  .value_only = arguments.get.print_value_only},
                                 &std::cout, &std::cerr);
-  return Run(&command);
+  return arguments.run == kPlain ? PlainVerbs(&command).Run() : arguments.run(&command);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 
 namespace client {
@@ -17,21 +18,19 @@ void AddEndpointVerbs(CLI::App* app, Arguments* arguments) {
   endpoint->require_subcommand(1);
   endpoint->fallthrough();
   const auto add = [arguments](CLI::App* parent, const std::string& name, const std::string& help,
-                               Verb verb) {
-    CLI::App* added = parent->add_subcommand(name, help);
-    added->fallthrough();
+                               const Handler& handler) {
+    CLI::App* added = AddVerb(parent, name, help, handler, arguments);
     added->add_flag("--cluster", arguments->whole_cluster, kWholeCluster);
-    Becomes(added, verb, arguments);
     return added;
   };
   endpoint->add_flag("--cluster", arguments->whole_cluster, kWholeCluster);
   add(endpoint, "status", "Shows the version, size, leader, term and index of each endpoint",
-      Verb::kEndpointStatus);
+      {RunEndpoint, 0, Verb::kEndpointStatus});
   add(endpoint, "health", "Checks with a read that each endpoint is healthy",
-      Verb::kEndpointHealth);
-  add(app, "status", "Same as \"endpoint status\"", Verb::kEndpointStatus);
+      {RunEndpoint, 0, Verb::kEndpointHealth});
+  add(app, "status", "Same as \"endpoint status\"", {RunEndpoint, 0, Verb::kEndpointStatus});
   add(endpoint, "hashkv", "Shows a hash of each endpoint's keys, to compare members",
-      Verb::kEndpointHashKv)
+      {RunEndpoint, 0, Verb::kEndpointHashKv})
       ->add_option("--rev", arguments->hash_revision, "the revision to hash; 0: the latest")
       ->capture_default_str();
 }
@@ -39,14 +38,12 @@ void AddEndpointVerbs(CLI::App* app, Arguments* arguments) {
 namespace {
 
 void AddMemberChanges(CLI::App* parent, MemberArguments* member, Arguments* arguments) {
-  const auto add = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = parent->add_subcommand(name, help);
-    added->fallthrough();
-    Becomes(added, verb, arguments);
-    if (verb != Verb::kMemberAdd) {
+  const auto add = [&](const std::string& name, const std::string& help, const Handler& handler) {
+    CLI::App* added = AddVerb(parent, name, help, handler, arguments);
+    if (handler.verb != Verb::kMemberAdd) {
       added->add_option("id", member->id, "the id of the member, in hexadecimal")->required();
     }
-    if (verb == Verb::kMemberAdd || verb == Verb::kMemberUpdate) {
+    if (handler.verb == Verb::kMemberAdd || handler.verb == Verb::kMemberUpdate) {
       added
           ->add_option("--peer-urls", member->peer_urls,
                        "the URLs at which other members reach it, separated by commas")
@@ -56,13 +53,15 @@ void AddMemberChanges(CLI::App* parent, MemberArguments* member, Arguments* argu
     }
     return added;
   };
-  CLI::App* adds = add("add", "Adds a member. Start its server afterwards", Verb::kMemberAdd);
+  CLI::App* adds =
+      add("add", "Adds a member. Start its server afterwards", {kPlain, 0, Verb::kMemberAdd});
   adds->add_option("name", member->name, "the --name of the new member")->required();
   adds->add_flag("--learner", member->is_learner,
                  "add a learner, which does not vote until it is promoted");
-  add("remove", "Removes a member", Verb::kMemberRemove);
-  add("update", "Changes the peer URLs of a member", Verb::kMemberUpdate);
-  add("promote", "Makes a learner a voting member", Verb::kMemberPromote);
+  AddExamples(adds, {"member add n4 --learner --peer-urls http://10.0.0.4:2380"});
+  add("remove", "Removes a member", {kPlain, 0, Verb::kMemberRemove});
+  add("update", "Changes the peer URLs of a member", {kPlain, 0, Verb::kMemberUpdate});
+  add("promote", "Makes a learner a voting member", {kPlain, 0, Verb::kMemberPromote});
 }
 
 }  // namespace
@@ -72,46 +71,36 @@ void AddMemberVerbs(CLI::App* app, Arguments* arguments) {
   member->require_subcommand(1);
   member->fallthrough();
   const auto add = [arguments](CLI::App* parent, const std::string& name, const std::string& help) {
-    CLI::App* added = parent->add_subcommand(name, help);
-    added->fallthrough();
+    CLI::App* added = AddVerb(parent, name, help, {kPlain, 0, Verb::kMemberList}, arguments);
     added
         ->add_option("--consistency", arguments->member_consistency,
                      "l (linearizable) or s (serializable)")
         ->capture_default_str();
-    Becomes(added, Verb::kMemberList, arguments);
   };
   add(member, "list", "Lists the members");
   add(app, "members", "Same as \"member list\"");
   AddMemberChanges(member, &arguments->member, arguments);
-  CLI::App* move = app->add_subcommand("move-leader", "Transfers leadership to another member");
-  move->fallthrough();
+  CLI::App* move = AddVerb(app, "move-leader", "Transfers leadership to another member",
+                           {kPlain, 0, Verb::kMoveLeader}, arguments);
   move->add_option("id", arguments->member.id, "the id of the new leader, in hexadecimal")
       ->required();
-  Becomes(move, Verb::kMoveLeader, arguments);
 }
 
-void AddClusterVerbs(CLI::App* app, Arguments* arguments) {
-  CLI::App* group = AddGroup(app, "cluster", "Shows and raises the format of the cluster");
-  AddVerb(group, "status", "Shows the format, and the version and newest format of each member",
-          Verb::kClusterStatus, arguments);
-  AddNote(AddCautiousVerb(group, "upgrade", "Raises the format, after all members were upgraded",
-                          Verb::kClusterUpgrade, arguments),
-          "It refuses while a member is older or not connected. Afterwards older versions cannot\n"
-          "run in this cluster, so save a snapshot first.");
-}
 
 void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* defrag = AddVerb(app, "defrag", "Defragments each endpoint. Only etcd needs this",
-                             Verb::kDefrag, arguments);
+                             {RunDefrag, 0, Verb::kDefrag}, arguments);
   defrag->add_flag("--cluster", arguments->whole_cluster, kWholeCluster);
   CLI::App* alarm = AddGroup(app, "alarm", "Lists or clears alarms");
-  AddVerb(alarm, "list", "Lists the active alarms", Verb::kAlarmList, arguments);
-  AddVerb(alarm, "disarm", "Clears all alarms", Verb::kAlarmDisarm, arguments);
+  AddVerb(alarm, "list", "Lists the active alarms", {RunAlarm, kNoTable, Verb::kAlarmList},
+          arguments);
+  AddVerb(alarm, "disarm", "Clears all alarms", {RunAlarm, kNoTable, Verb::kAlarmDisarm},
+          arguments);
 
   CLI::App* check = AddGroup(app, "check", "Measures the performance of the cluster");
   CLI::App* perf =
       AddVerb(check, "perf", "Writes at a given rate, and checks throughput and latency",
-              Verb::kCheckPerf, arguments);
+              {RunCheckPerf, kTakesSignals, Verb::kCheckPerf}, arguments);
   CheckArguments* wanted = &arguments->check;
   perf->add_option("--load", wanted->load,
                    "s, m, l or xl: 150, 1000, 8000 or 15000 writes per second")

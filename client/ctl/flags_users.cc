@@ -6,6 +6,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/units.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 #include "client/request.h"
 
@@ -66,48 +68,47 @@ namespace {
 void AddAuthVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* auth = AddGroup(app, "auth", "Enables, disables and shows authentication");
   CLI::App* enable =
-      AddVerb(auth, "enable", "Enables authentication", Verb::kAuthEnable, arguments);
+      AddVerb(auth, "enable", "Enables authentication", {RunAuth, 0, Verb::kAuthEnable}, arguments);
   AddNote(enable,
           "First add the user root: datumctl user add root. It gets the role root, which may do\n"
           "everything. Requests without a user are refused from then on.");
-  AddVerb(auth, "disable", "Disables authentication. Users and roles are kept", Verb::kAuthDisable,
-          arguments);
-  AddVerb(auth, "status", "Shows whether authentication is enabled", Verb::kAuthStatus, arguments);
+  AddVerb(auth, "disable", "Disables authentication. Users and roles are kept",
+          {RunAuth, 0, Verb::kAuthDisable}, arguments);
+  AddVerb(auth, "status", "Shows whether authentication is enabled",
+          {RunAuth, kSimpleOrJson, Verb::kAuthStatus}, arguments);
 }
 
-void AddSignOnVerbs(CLI::App* app, Arguments* arguments) {
-  AddNote(
-      AddVerb(app, "login", "Logs in with single sign-on", Verb::kLogin, arguments),
-      "Confirm the code in a browser, on any device. Later commands with these --endpoints use\n"
-      "the login, unless they name a user or a token. It is kept in ~/.config/datumctl/logins.");
-  AddVerb(app, "logout", "Ends the login for these --endpoints", Verb::kLogout, arguments);
-}
 
 void AddUserVerbs(CLI::App* app, Arguments* arguments) {
   UserArguments* wanted = &arguments->user;
   CLI::App* user = AddGroup(app, "user", "Adds, changes, shows and deletes users");
-  const auto of_one = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = AddVerb(user, name, help, verb, arguments);
+  const auto of_one = [&](const std::string& name, const std::string& help,
+                          const Handler& handler) {
+    CLI::App* added = AddVerb(user, name, help, handler, arguments);
     added->add_option("name", wanted->name, "the name of the user")->required();
     return added;
   };
-  CLI::App* add = of_one("add", "Adds a user", Verb::kUserAdd);
+  CLI::App* add = of_one("add", "Adds a user", {RunUser, kNoTable, Verb::kUserAdd});
   add->add_option("--new-user-password", wanted->password, "the password of the new user");
   add->add_flag("--no-password", wanted->no_password,
                 "the user has no password, and is only known by its certificate");
   AddNote(add, "The name may be NAME:PASSWORD. Otherwise datumctl asks for the password.");
-  CLI::App* password = of_one("passwd", "Changes the password of a user", Verb::kUserPassword);
+  CLI::App* password =
+      of_one("passwd", "Changes the password of a user", {RunUser, kNoTable, Verb::kUserPassword});
   for (CLI::App* asks : {add, password}) {
     asks->add_flag("--interactive", wanted->interactive,
                    "ask twice for the password (default); --interactive=false reads one line")
         ->default_str("true");
   }
-  of_one("delete", "Deletes a user", Verb::kUserDelete);
-  of_one("get", "Shows the roles of a user", Verb::kUserGet)
+  of_one("delete", "Deletes a user", {RunUser, kNoTable, Verb::kUserDelete});
+  of_one("get", "Shows the roles of a user", {RunUser, kNoTable, Verb::kUserGet})
+      ->callback([=] { arguments->traits |= wanted->detail ? 0 : kNoFields; })
       ->add_flag("--detail", wanted->detail, "show the permissions of each role");
-  AddVerb(user, "list", "Lists the users", Verb::kUserList, arguments);
-  CLI::App* grant = of_one("grant-role", "Gives a role to a user", Verb::kUserGrantRole);
-  CLI::App* revoke = of_one("revoke-role", "Takes a role from a user", Verb::kUserRevokeRole);
+  AddVerb(user, "list", "Lists the users", {RunUser, kSimpleOrJson, Verb::kUserList}, arguments);
+  CLI::App* grant =
+      of_one("grant-role", "Gives a role to a user", {RunUser, kNoTable, Verb::kUserGrantRole});
+  CLI::App* revoke =
+      of_one("revoke-role", "Takes a role from a user", {RunUser, kNoTable, Verb::kUserRevokeRole});
   for (CLI::App* changes : {grant, revoke}) {
     changes->add_option("role", wanted->role, "the name of the role")->required();
   }
@@ -123,59 +124,65 @@ void AddRange(CLI::App* app, RoleArguments* role) {
 void AddRoleVerbs(CLI::App* app, Arguments* arguments) {
   RoleArguments* wanted = &arguments->role;
   CLI::App* role = AddGroup(app, "role", "Adds, changes, shows and deletes roles");
-  const auto of_one = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = AddVerb(role, name, help, verb, arguments);
+  const auto of_one = [&](const std::string& name, const std::string& help,
+                          const Handler& handler) {
+    CLI::App* added = AddVerb(role, name, help, handler, arguments);
     added->add_option("name", wanted->name, "the name of the role")->required();
     return added;
   };
-  of_one("add", "Adds a role", Verb::kRoleAdd);
-  of_one("delete", "Deletes a role, and takes it from all users", Verb::kRoleDelete);
-  of_one("get", "Shows the permissions of a role", Verb::kRoleGet);
-  AddVerb(role, "list", "Lists the roles", Verb::kRoleList, arguments);
-  CLI::App* grant =
-      of_one("grant-permission", "Allows a role to read or write keys", Verb::kRoleGrantPermission);
+  of_one("add", "Adds a role", {RunRole, kNoTable, Verb::kRoleAdd});
+  of_one("delete", "Deletes a role, and takes it from all users",
+         {RunRole, kNoTable, Verb::kRoleDelete});
+  of_one("get", "Shows the permissions of a role", {RunRole, kNoTable, Verb::kRoleGet});
+  AddVerb(role, "list", "Lists the roles", {RunRole, kNoTable, Verb::kRoleList}, arguments);
+  CLI::App* grant = of_one("grant-permission", "Allows a role to read or write keys",
+                           {RunRole, kNoTable, Verb::kRoleGrantPermission});
   grant->add_option("type", wanted->type, "read, write or readwrite")->required();
   AddRange(grant, wanted);
-  AddRange(
-      of_one("revoke-permission", "Takes a permission from a role", Verb::kRoleRevokePermission),
-      wanted);
+  AddExamples(grant, {"role grant-permission shop readwrite /shop/ --prefix"});
+  AddRange(of_one("revoke-permission", "Takes a permission from a role",
+                  {RunRole, kNoTable, Verb::kRoleRevokePermission}),
+           wanted);
 }
 
 void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* arguments) {
   CLI::App* group = AddGroup(app, "limit", "Limits what users may store and send. Only for Datum");
-  const auto of_one = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = AddCautiousVerb(group, name, help, verb, arguments);
+  const auto of_one = [&](const std::string& name, const std::string& help,
+                          const Handler& handler) {
+    CLI::App* added = AddVerb(group, name, help, handler, arguments);
     added->add_option("name", *limit->mutable_name(), "the name of the limit")->required();
     return added;
   };
-  CLI::App* set =
-      of_one("set", "Adds a limit, or replaces the one with this name", Verb::kLimitSet);
+  CLI::App* set = of_one("set", "Adds a limit, or replaces the one with this name",
+                         {RunLimit, kCautious, Verb::kLimitSet});
   set->add_option("--user", *limit->mutable_user(), "the user whom it limits (default: all users)");
   set->add_option("--prefix", *limit->mutable_prefix(),
                   "the prefix of the keys that it limits (default: all keys)");
   const auto add_maximum = [&](const char* name, const char* help, auto setter) {
-    set->add_option_function<int64_t>(
-           name, [limit, setter](int64_t maximum) { (limit->*setter)(maximum); }, help)
+    return set
+        ->add_option_function<int64_t>(
+            name, [limit, setter](int64_t maximum) { (limit->*setter)(maximum); }, help)
         ->check(CLI::PositiveNumber);
   };
   using datum::limits::Limit;
   add_maximum("--keys", "the maximum number of keys", &Limit::set_keys_max);
-  add_maximum("--bytes", "the maximum size of all keys and values", &Limit::set_bytes_max);
+  add_maximum("--bytes", "the maximum size of all keys and values", &Limit::set_bytes_max)
+      ->transform(base::InBytes);
   add_maximum("--requests", "the maximum number of requests a second",
               &Limit::set_requests_per_second);
   AddNote(set,
           "At least one maximum is needed. With --user, --keys and --bytes count the keys whose\n"
           "value this user has written. --requests holds on each member, and for each user.\n"
           "Name yourself before the command: datumctl --user root limit set NAME --user USER ...");
-  of_one("remove", "Removes a limit", Verb::kLimitRemove);
-  AddVerb(group, "list", "Lists the limits, and how much of them is used", Verb::kLimitList,
-          arguments);
+  AddExamples(set, {"limit set shop --prefix /shop/ --bytes 1GiB"});
+  of_one("remove", "Removes a limit", {RunLimit, kCautious, Verb::kLimitRemove});
+  AddVerb(group, "list", "Lists the limits, and how much of them is used",
+          {RunLimit, kNoFields, Verb::kLimitList}, arguments);
 }
 
 }  // namespace
 
 void AddAccessVerbs(CLI::App* app, Arguments* arguments) {
-  AddSignOnVerbs(app, arguments);
   AddAuthVerbs(app, arguments);
   AddUserVerbs(app, arguments);
   AddRoleVerbs(app, arguments);

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 
 namespace client {
@@ -32,7 +33,8 @@ void AddWatchFlags(CLI::App* app, WatchArguments* watch) {
 }
 
 void AddWatchVerb(CLI::App* app, Arguments* arguments) {
-  CLI::App* watch = AddVerb(app, "watch", "Prints changes as they happen", Verb::kWatch, arguments);
+  CLI::App* watch = AddVerb(app, "watch", "Prints changes as they happen",
+                            {RunWatch, kNoTable | kKeepsTrying, Verb::kWatch}, arguments);
   AddWatchFlags(watch, &arguments->watch);
   watch->add_flag("-i,--interactive", arguments->watch.interactive,
                   "read lines \"watch KEY ...\" and \"progress\" from stdin");
@@ -45,28 +47,36 @@ void AddWatchVerb(CLI::App* app, Arguments* arguments) {
 void AddLeaseVerbs(CLI::App* app, Arguments* arguments) {
   LeaseArguments* wanted = &arguments->lease;
   CLI::App* lease = AddGroup(app, "lease", "Creates, renews, revokes and lists leases");
-  CLI::App* grant = AddVerb(lease, "grant", "Creates a lease", Verb::kLeaseGrant, arguments);
-  grant->add_option("ttl", wanted->ttl_seconds, "the time to live, in seconds")->required();
-  const auto of_one = [&](const std::string& name, const std::string& help, Verb verb) {
-    CLI::App* added = AddVerb(lease, name, help, verb, arguments);
+  CLI::App* grant = AddVerb(lease, "grant", "Creates a lease",
+                            {RunLease, kNoTable, Verb::kLeaseGrant}, arguments);
+  grant->add_option("ttl", wanted->ttl_seconds, "the time to live: seconds, or a duration like 2h")
+      ->transform(InSeconds)
+      ->required();
+  const auto of_one = [&](const std::string& name, const std::string& help,
+                          const Handler& handler) {
+    CLI::App* added = AddVerb(lease, name, help, handler, arguments);
     added->add_option("id", wanted->id, "the id of the lease, in hexadecimal")->required();
     return added;
   };
-  of_one("revoke", "Revokes a lease and deletes its keys", Verb::kLeaseRevoke);
-  of_one("timetolive", "Shows the remaining time of a lease", Verb::kLeaseTimeToLive)
+  of_one("revoke", "Revokes a lease and deletes its keys",
+         {RunLease, kNoTable, Verb::kLeaseRevoke});
+  of_one("timetolive", "Shows the remaining time of a lease",
+         {RunLease, kNoTable, Verb::kLeaseTimeToLive})
       ->add_flag("--keys", wanted->keys, "also show its keys");
-  of_one("keep-alive", "Renews a lease until it expires or is revoked", Verb::kLeaseKeepAlive)
+  of_one("keep-alive", "Renews a lease until it expires or is revoked",
+         {RunLease, kNoTable | kKeepsTrying, Verb::kLeaseKeepAlive})
       ->add_flag("--once", wanted->once, "renew it only once");
-  AddVerb(lease, "list", "Lists the leases", Verb::kLeaseList, arguments);
+  AddVerb(lease, "list", "Lists the leases", {RunLease, kNoTable, Verb::kLeaseList}, arguments);
 }
 
 void AddSessionVerbs(CLI::App* app, Arguments* arguments) {
   SessionArguments* session = &arguments->session;
   CLI::App* lock = AddVerb(app, "lock", "Holds a lock while a command runs, or until ctrl-C",
-                           Verb::kLock, arguments);
+                           {RunLock, kTakesSignals, Verb::kLock}, arguments);
   lock->add_option("name", session->name, "the name of the lock")->required();
   lock->add_option("--ttl", session->ttl_seconds,
                    "the seconds until the lock is free if datumctl crashes")
+      ->transform(InSeconds)
       ->capture_default_str();
   lock->add_option("command", arguments->command,
                    "the command to run. Write -- before it if it has flags");
@@ -77,7 +87,7 @@ void AddSessionVerbs(CLI::App* app, Arguments* arguments) {
       "check in a Txn that the key still exists, or send the revision to a system that refuses\n"
       "smaller ones. datumctl exits with the exit code of the command.");
   CLI::App* elect = AddVerb(app, "elect", "Waits to become the leader, and leads until ctrl-C",
-                            Verb::kElect, arguments);
+                            {RunElect, kKeepsTrying | kTakesSignals, Verb::kElect}, arguments);
   elect->add_option("name", session->name, "the name of the election")->required();
   elect->add_option_function<std::string>(
       "value",
@@ -94,7 +104,7 @@ void AddMirrorVerb(CLI::App* app, Arguments* arguments) {
   MirrorArguments* mirror = &arguments->mirror;
   CLI::App* added =
       AddVerb(app, "make-mirror", "Copies keys to another cluster, and then each change",
-              Verb::kMakeMirror, arguments);
+              {RunMakeMirror, kKeepsTrying, Verb::kMakeMirror}, arguments);
   added
       ->add_option("destination", mirror->destination,
                    "the endpoints of the other cluster, separated by commas")

@@ -12,7 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/status.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/history.h"
 #include "client/ctl/json.h"
@@ -204,6 +204,23 @@ int RunHistory(Command* command) {
               << " continues here.\n";
   }
   return kDone;
+}
+
+void AddHistory(CLI::App* parent, Arguments* arguments) {
+  HistoryArguments* const history = &arguments->history;
+  CLI::App* const app = AddVerb(parent, "history", "Lists the changes of a key or prefix",
+                                {RunHistory, 0, Verb::kHistory}, arguments);
+  app->add_option("key", history->key, "the key")->required();
+  app->add_flag("--prefix", history->prefix, "all keys with this prefix");
+  AddPaging(app, "changes", &history->limit, &history->page);
+  AddRevisionOrTime(app, "start", &history->revision, &history->at);
+  app->add_flag("--values", history->values, "print the values too");
+  AddNote(
+      app,
+      "Prints the revision, version, time, user, lease, value size and message of each change,\n"
+      "newest first. The list ends at the last compaction, unless a retention rule keeps more.\n"
+      "A time or user that is not known is \"-\".");
+  AddExamples(app, {"history /shop/ --prefix --values"});
 }
 
 }  // namespace client

@@ -19,7 +19,7 @@ This page is generated from `datumctl --help` by `{REGENERATE}`.
 [Clients](clients.md#datumctl) has examples, and lists what `etcdctl` has and `datumctl` lacks.
 """
 
-SUBCOMMANDS = re.compile(r"^Subcommands:\n(?:  .*\n)+", re.MULTILINE)
+SUBCOMMANDS = re.compile(r"^Subcommands:\n(?: .*\n)+", re.MULTILINE)
 HELP_FLAG = re.compile(r"^  -h,--help .*\n", re.MULTILINE)
 
 

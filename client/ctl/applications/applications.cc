@@ -7,27 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/ctl/applications/verdicts.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
 
 namespace client {
-
-absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
-                                                                   const std::string& prefix,
-                                                                   int64_t revision) {
-  const etcdserverpb::RangeRequest range = PrefixOf(prefix);
-  datum::applications::ListRequest request;
-  request.set_key(range.key());
-  request.set_range_end(range.range_end());
-  request.set_revision(revision);
-  auto listing = client.Applications(request);
-  if (!absl::IsUnimplemented(listing.status())) return listing;
-  return absl::FailedPreconditionError(
-      "the member that answered takes no reports of applications. It needs Datum 0.3");
-}
+namespace {
 
 int RunApplications(Command* command) {
   const Arguments& arguments = command->arguments;
@@ -61,6 +48,31 @@ int RunApplications(Command* command) {
   }
   const absl::Status confirmed = Confirm(arguments, surprises, Asks::kNever);
   return confirmed.ok() ? kDone : Fail(confirmed, kFailed);
+}
+
+}  // namespace
+
+absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
+                                                                   const std::string& prefix,
+                                                                   int64_t revision) {
+  const etcdserverpb::RangeRequest range = PrefixOf(prefix);
+  datum::applications::ListRequest request;
+  request.set_key(range.key());
+  request.set_range_end(range.range_end());
+  request.set_revision(revision);
+  auto listing = client.Applications(request);
+  if (!absl::IsUnimplemented(listing.status())) return listing;
+  return absl::FailedPreconditionError(
+      "the member that answered takes no reports of applications. It needs Datum 0.3");
+}
+
+void AddApplications(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "applications", "Lists who has accepted or refused a prefix. Only for Datum",
+              {RunApplications, kNoFields | kCautious}, arguments);
+  AddText(app, "prefix", &keys->prefix, "the prefix of the keys (default: all)");
+  AddExamples(app, {"applications /shop/ -w table"});
 }
 
 }  // namespace client

@@ -20,8 +20,8 @@
 #include "base/time.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/synced_folder.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/files/child.h"
 #include "client/ctl/text.h"
@@ -29,6 +29,14 @@
 
 namespace client {
 namespace {
+
+struct SyncArguments {
+  std::string check;
+  std::string reload;
+  absl::Duration timeout = absl::Seconds(30);
+  std::string name;
+  bool once = false;
+};
 
 absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string& prefix) {
   RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
@@ -223,9 +231,7 @@ class SyncLoop {
   std::set<std::string> causes_;
 };
 
-}  // namespace
-
-int RunSync(Command* command) {
+int RunSync(Command* command, const SyncArguments& wanted) {
   const Arguments& arguments = command->arguments;
   const std::string prefix = FolderPrefix(arguments.keys.prefix.value_or(""));
   if (prefix.empty()) return RefuseEmptyPrefix();
@@ -236,12 +242,35 @@ int RunSync(Command* command) {
   }
   const auto folder = SyncedFolder::Open(arguments.keys.folder.value_or(""));
   if (!folder.ok()) return Fail(folder.status(), kFailed);
-  Installer installer(arguments.sync, prefix, folder->get());
-  if (!arguments.sync.once) return SyncLoop(arguments.options, prefix, &installer).Run();
+  Installer installer(wanted, prefix, folder->get());
+  if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
   auto keys = ReadCurrent(*command->client, prefix);
   if (!keys.ok()) return Fail(keys.status(), kFailed);
   installer.Take(*std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;
+}
+
+}  // namespace
+
+void AddSync(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<SyncArguments>();
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "sync", "Keeps a folder at the newest good revision. Only for Datum",
+              {With(RunSync, wanted), kTakesSignals | kCautious}, arguments);
+  AddText(app, "folder", &keys->folder, "becomes a link to the files. It must be new or empty")
+      ->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  app->add_option("--check", wanted->check, "a shell command that must accept the new files");
+  app->add_option("--reload", wanted->reload, "a shell command that runs after each switch");
+  AddDuration(app, "--exec-timeout", &wanted->timeout, "the time limit of each of these commands");
+  app->add_option("--name", wanted->name, "the name in reports (default: sync@HOST)");
+  app->add_flag("--once", wanted->once, "end after the present revision");
+  AddNote(app,
+          "Both commands get the folder with the new files in DATUM_DIR, and their revision in\n"
+          "DATUM_REVISION. If one fails, the last good files stay, and its output is reported.");
+  app->callback([=] { arguments->traits &= wanted->once ? ~kTakesSignals : ~0; });
+  AddExamples(app, {"sync /etc/nginx/sites --prefix /nginx/ --reload 'nginx -s reload'"});
 }
 
 }  // namespace client

@@ -28,12 +28,15 @@ std::string ShellWord(const std::string& word) {
   return "'" + absl::StrReplaceAll(word, {{"'", "'\\''"}}) + "'";
 }
 
-// Empty if the cluster does not tell.
-std::optional<bool> HasKeys(const Client& client, const std::string& prefix) {
-  etcdserverpb::RangeRequest request = PrefixOf(prefix);
+auto ReadFirstKey(const Client& client, etcdserverpb::RangeRequest request) {
   request.set_limit(1);
   request.set_keys_only(true);
-  const auto response = client.Range(request);
+  return client.Range(request);
+}
+
+// Empty if the cluster does not tell.
+std::optional<bool> HasKeys(const Client& client, const std::string& prefix) {
+  const auto response = ReadFirstKey(client, PrefixOf(prefix));
   return response.ok() ? std::optional(!response->kvs().empty()) : std::nullopt;
 }
 
@@ -49,9 +52,7 @@ Surprises IfSiblings(const Client& client, const std::string& prefix) {
                                  std::pair(PrefixEnd(prefix + "/"), PrefixEnd(prefix))}) {
     etcdserverpb::RangeRequest request = RangeOf(key);
     request.set_range_end(end);
-    request.set_limit(1);
-    request.set_keys_only(true);
-    if (const auto found = client.Range(request); found.ok() && !found->kvs().empty()) {
+    if (const auto found = ReadFirstKey(client, request); found.ok() && !found->kvs().empty()) {
       return {"the prefix has no slash at its end, so it includes " +
               GoQuoted(found->kvs(0).key())};
     }

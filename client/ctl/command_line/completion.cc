@@ -2,10 +2,12 @@
 
 #include "client/ctl/command_line/completion.h"
 
+#include <iostream>
 #include <set>
 
 #include "CLI/CLI.hpp"
 #include "client/ctl/command_line/flag_values.h"
+#include "client/ctl/commands.h"
 
 namespace client {
 namespace {
@@ -57,8 +59,20 @@ std::string Complete(const CLI::App& app, const std::vector<std::string>& words)
   return lines;
 }
 
-std::string_view CompletionScript(std::string_view shell) {
-  return shell == "bash" ? kBash : shell == "zsh" ? kZsh : kFish;
+void AddCompletion(CLI::App* parent, Arguments* arguments) {
+  const auto shell = std::make_shared<std::string>();
+  const auto run = [shell](Command* /*command*/) {
+    std::cout << (*shell == "bash" ? kBash : *shell == "zsh" ? kZsh : kFish);
+    return kDone;
+  };
+  CLI::App* completion =
+      AddVerb(parent, "completion", "Prints a script for the Tab key", {run, kOffline}, arguments);
+  completion->add_option("shell", *shell, "the shell")
+      ->check(CLI::IsMember({"bash", "zsh", "fish"}))
+      ->required();
+  AddNote(completion,
+          "For bash and zsh: source <(datumctl completion bash)\n"
+          "For fish: datumctl completion fish | source");
 }
 
 }  // namespace client

@@ -24,7 +24,4 @@ inline constexpr std::string_view kCompleteWord = "__complete";
 // files.
 std::string Complete(const CLI::App& app, const std::vector<std::string>& words);
 
-// Requires: `shell` is bash, zsh or fish.
-std::string_view CompletionScript(std::string_view shell);
-
 }  // namespace client

@@ -12,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/rollout.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/files/folder.h"
 #include "client/ctl/files/git_ignored.h"
@@ -21,6 +21,11 @@
 
 namespace client {
 namespace {
+
+constexpr char kFolderNote[] =
+    "The key of a file is the prefix, a slash if the prefix has none at its end, and the file's\n"
+    "path in the folder. Folders named .git are left out, and so is what a file .datumignore\n"
+    "names. Patterns are as in .gitignore.";
 
 // Names all invalid files, so that one run is enough to mend them.
 absl::Status CheckFiles(const std::string& folder, const Files& files, const Patterns& unchecked) {
@@ -84,8 +89,6 @@ void PlanFiles(const std::string& folder, Files files, const std::string& prefix
   }
 }
 
-}  // namespace
-
 int RunApply(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
@@ -134,6 +137,25 @@ int RunApply(Command* command) {
   }
   PlanFiles(folder, std::move(*files), prefix, *present, &plan);
   return RollOut(*command, &plan, wanted.message, Asks::kIfSurprised);
+}
+
+}  // namespace
+
+void AddApply(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "apply", "Writes the files of a folder as one revision. Only for Datum",
+              {RunApply, kSimpleOrJson | kWritesMuch | kCautious}, arguments);
+  AddText(app, "folder", &keys->folder, "the folder with the files")->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  app->add_flag("--prune", keys->prune, "delete the keys of the prefix that have no file");
+  app->add_flag("--no-check", keys->no_check, "do not check the syntax of any file");
+  AddPatterns(app, "--no-check-for", &keys->unchecked, "do not check the syntax of these files");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these files and their keys alone");
+  AddRolloutFlags(app, keys);
+  AddNote(app, kFolderNote);
+  AddExamples(app, {"apply ./config --prefix /shop/ --dry-run",
+                    "apply ./config --prefix /shop/ --prune --wait -m 'a larger pool'"});
 }
 
 }  // namespace client

@@ -7,13 +7,14 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "client/ctl/applications/rollout.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/files/folder.h"
 #include "client/ctl/files/patterns.h"
 #include "client/ctl/text.h"
 
 namespace client {
+namespace {
 
 int RunCopy(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
@@ -59,6 +60,23 @@ int RunCopy(Command* command) {
       absl::StrCat("Copy of ", GoQuoted(from.substr(0, 200)), " at revision ", source->revision);
   return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message,
                  Asks::kIfSurprised);
+}
+
+}  // namespace
+
+void AddCopy(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app = AddVerb(parent, "copy", "Writes one prefix onto another. Only for Datum",
+                                {RunCopy, kSimpleOrJson | kWritesMuch | kCautious}, arguments);
+  app->add_option("source", keys->source, "the prefix to read, such as /staging/")->required();
+  AddText(app, "target", &keys->prefix, "the prefix to write, such as /production/")->required();
+  app->add_flag("--prune", keys->prune, "delete the keys of the target that the source lacks");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these keys alone");
+  AddRolloutFlags(app, keys);
+  AddNote(app,
+          "Both prefixes get a slash if they have none at their end. Keys with a lease are left "
+          "alone.");
+  AddExamples(app, {"copy /staging/ /production/ --propose"});
 }
 
 }  // namespace client

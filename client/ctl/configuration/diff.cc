@@ -13,8 +13,8 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/configuration/unified_diff.h"
 #include "client/ctl/files/folder.h"
@@ -87,8 +87,6 @@ absl::Status CheckPrefixIsMeant(const Command& command, const std::string& prefi
   return Confirm(command.arguments, surprises, Asks::kNever);
 }
 
-}  // namespace
-
 int RunDiff(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const bool has_folder = wanted.folder.has_value() && wanted.prefix.has_value();
@@ -120,6 +118,22 @@ int RunDiff(Command* command) {
   complete.Update(after->CheckComplete());
   if (!complete.ok()) return Fail(complete, kFailed);
   return differs && wanted.exit_code ? kDiffers : kDone;
+}
+
+}  // namespace
+
+void AddDiff(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "diff", "Compares a prefix with its past or a folder. Only for Datum",
+              {RunDiff, kSimpleOrJson | kCautious}, arguments);
+  AddText(app, "folder", &keys->folder, "a folder. Without --prefix, this is the prefix");
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys");
+  AddWhen(app, "--from,--at", &keys->from, "the old side (with a folder, default: now)");
+  AddWhen(app, "--to", &keys->to, "the new side (default: the folder, or now)");
+  AddPatterns(app, "--exclude", &keys->excluded, "leave these files and their keys out");
+  app->add_flag("--exit-code", keys->exit_code, "exit with 3 if there is a difference");
+  AddExamples(app, {"diff /shop/ --from '1h ago'", "diff ./config --prefix /shop/"});
 }
 
 }  // namespace client

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/files/folder.h"
 #include "client/ctl/progress.h"
@@ -45,8 +45,6 @@ absl::Status ConfirmExport(const Command& command, const std::string& prefix,
                  {"this replaces the content of " + Examples(replaced, "file") + " for good"},
                  Asks::kNever);
 }
-
-}  // namespace
 
 int RunExport(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
@@ -86,6 +84,22 @@ int RunExport(Command* command) {
     return Fail(complete, kFailed);
   }
   return skipped.empty() ? kDone : kFailed;
+}
+
+}  // namespace
+
+void AddExport(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "export", "Writes the keys of a prefix as files. Only for Datum",
+              {RunExport, kSimpleOrJson | kCautious}, arguments);
+  AddText(app, "folder", &keys->folder, "the folder for the files")->required();
+  AddText(app, "--prefix", &keys->prefix, "the prefix of the keys")->required();
+  AddWhen(app, "--at", &keys->from, "export the keys as they were then");
+  AddNote(app,
+          "Replaces files with the same names, and leaves all others. Keys that cannot be file\n"
+          "names are reported, and the exit code is 1.");
+  AddExamples(app, {"export ./config --prefix /shop/"});
 }
 
 }  // namespace client

@@ -10,6 +10,14 @@
 namespace client {
 namespace {
 
+int RefuseEtcdFlags() {
+  return Fail(absl::InvalidArgumentError("--prev-kv, --ignore-value and --ignore-lease do not go "
+                                         "with --message, --propose or --bypass"),
+              kBadUsage);
+}
+
+}  // namespace
+
 absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
                                          const etcdserverpb::RangeRequest& range) {
   ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse found, client.Range(range));
@@ -23,14 +31,6 @@ absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
   }
   return present;
 }
-
-int RefuseEtcdFlags() {
-  return Fail(absl::InvalidArgumentError("--prev-kv, --ignore-value and --ignore-lease do not go "
-                                         "with --message, --propose or --bypass"),
-              kBadUsage);
-}
-
-}  // namespace
 
 bool NeedsPlan(const Arguments& arguments) {
   const PrefixArguments& wanted = arguments.keys;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "client/ctl/command.h"
+#include "client/ctl/configuration/past.h"
 
 namespace client {
 
@@ -16,5 +17,9 @@ bool NeedsPlan(const Arguments& arguments);
 // Both return the exit code.
 int PutByPlan(const Command& command, const etcdserverpb::PutRequest& put);
 int DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request);
+
+// The present keys of a range, for a Plan.
+absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
+                                         const etcdserverpb::RangeRequest& range);
 
 }  // namespace client

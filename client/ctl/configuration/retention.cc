@@ -8,8 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -17,6 +17,17 @@
 
 namespace client {
 namespace {
+
+enum class RetentionJob { kSet, kRemove, kPurge, kList };
+
+struct RetentionArguments {
+  // The prefix of a rule, or what to purge.
+  std::string key;
+  int64_t versions = 0;
+  absl::Duration age;
+  bool prefix = false;
+  bool compact = false;
+};
 
 using datum::config::Change;
 using datum::config::RetentionResponse;
@@ -31,10 +42,10 @@ absl::Status CompactAll(const Client& client) {
   return absl::IsOutOfRange(compacted) ? absl::OkStatus() : compacted;
 }
 
-absl::StatusOr<RetentionResponse> Send(const Client& client, Verb verb,
+absl::StatusOr<RetentionResponse> Send(const Client& client, RetentionJob verb,
                                        const RetentionArguments& wanted) {
-  if (verb == Verb::kRetentionRemove) return client.RetentionRemove(wanted.key);
-  if (verb == Verb::kRetentionPurge) {
+  if (verb == RetentionJob::kRemove) return client.RetentionRemove(wanted.key);
+  if (verb == RetentionJob::kPurge) {
     if (wanted.compact) RETURN_IF_ERROR(CompactAll(client));
     const auto range = wanted.prefix ? PrefixOf(wanted.key) : RangeOf(wanted.key);
     return client.RetentionPurge(range.key(), range.range_end());
@@ -97,16 +108,16 @@ std::vector<std::string> FlagsOfRule(const RetentionRule& rule) {
 }
 
 // True if the change can drop versions that `old` retains now.
-bool MayDrop(Verb verb, const RetentionArguments& wanted, const RetentionRule* old) {
-  if (verb == Verb::kRetentionRemove) return old->prefix() == wanted.key;
+bool MayDrop(RetentionJob verb, const RetentionArguments& wanted, const RetentionRule* old) {
+  if (verb == RetentionJob::kRemove) return old->prefix() == wanted.key;
   const int64_t age = absl::ToInt64Seconds(wanted.age);
   return wanted.versions < old->versions() || age < old->age_seconds() ||
          (age > 0 && old->age_seconds() == 0);
 }
 
-Surprises SurprisesOfRule(const Client& client, Verb verb, const RetentionArguments& wanted,
+Surprises SurprisesOfRule(const Client& client, RetentionJob verb, const RetentionArguments& wanted,
                           const RetentionRule* old) {
-  const bool sets = verb == Verb::kRetentionSet;
+  const bool sets = verb == RetentionJob::kSet;
   Surprises surprises = sets ? IfMistyped(client, wanted.key) : Surprises();
   if (sets && old == nullptr && (wanted.key.empty() || wanted.key == "/")) {
     surprises.emplace_back("this stores each change of the store a second time, also of locks");
@@ -130,8 +141,8 @@ Surprises SurprisesOfPurge(const RetentionArguments& wanted) {
 }
 
 // It brings back the rule, but no version that was dropped.
-void PrintUndoOfRule(const Arguments& arguments, const RetentionRule* old) {
-  const std::string& prefix = arguments.retention.key;
+void PrintUndoOfRule(const Arguments& arguments, const std::string& prefix,
+                     const RetentionRule* old) {
   const bool existed = old != nullptr && old->prefix() == prefix;
   std::vector<std::string> flags = existed ? FlagsOfRule(*old) : std::vector<std::string>();
   flags.emplace_back("--yes");
@@ -171,14 +182,10 @@ absl::Status CheckPurge(const Client& client, const RetentionArguments& wanted) 
   return checked;
 }
 
-}  // namespace
-
-int RunRetention(Command* command) {
+int RunRetention(Command* command, const RetentionArguments& wanted, RetentionJob verb) {
   const Arguments& arguments = command->arguments;
-  const RetentionArguments& wanted = arguments.retention;
   const Client& client = *command->client;
-  const Verb verb = arguments.verb;
-  const bool purges = verb == Verb::kRetentionPurge;
+  const bool purges = verb == RetentionJob::kPurge;
   if (purges && wanted.key.empty()) return RefuseEmptyPrefix();
   auto response = client.RetentionList();
   if (!response.ok()) return Fail(response.status(), kFailed);
@@ -187,7 +194,7 @@ int RunRetention(Command* command) {
       !checked.ok()) {
     return Fail(checked, kFailed);
   }
-  if (verb != Verb::kRetentionList) {
+  if (verb != RetentionJob::kList) {
     const RetentionResponse before = *response;
     const RetentionRule* const old = RuleFor(wanted.key, before);
     const absl::Status confirmed = Confirm(
@@ -195,23 +202,53 @@ int RunRetention(Command* command) {
         Asks::kIfSurprised);
     if (!confirmed.ok()) return Fail(confirmed, kFailed);
     response = Send(client, verb, wanted);
-    if (response.ok() && !purges) PrintUndoOfRule(arguments, old);
+    if (response.ok() && !purges) PrintUndoOfRule(arguments, wanted.key, old);
     if (response.ok()) response = WaitForEnd(client, *response);
     if (!response.ok()) return Fail(response.status(), kFailed);
   }
   if (arguments.format == OutputFormat::kJson) {
     std::cout << GoJson(*response) << "\n";
-  } else if (verb == Verb::kRetentionList) {
+  } else if (verb == RetentionJob::kList) {
     PrintRules(*response, arguments.format);
   } else {
     const char* const done = purges ? "purged. Current values and older backups are unchanged"
-                             : verb == Verb::kRetentionSet ? "set"
-                                                           : "removed";
+                             : verb == RetentionJob::kSet ? "set"
+                                                          : "removed";
     std::cout << (purges ? "Old versions of " : "Retention of ") << GoQuoted(wanted.key) << " "
               << done << "\nRetained history: " << SizeOf(*response) << ", before: " << size_before
               << "\n";
   }
   return kDone;
+}
+
+}  // namespace
+
+void AddRetention(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<RetentionArguments>();
+  CLI::App* group = AddGroup(parent, "retention", "Keeps history past compactions. Only for Datum");
+  CLI::App* set = AddVerb(group, "set", "Adds a rule, or replaces the one with this prefix",
+                          {With(RunRetention, wanted, RetentionJob::kSet), kCautious}, arguments);
+  set->add_option("prefix", wanted->key, "the prefix of the keys")->required();
+  set->add_option("--versions", wanted->versions, "keep so many newest values of each key")
+      ->check(CLI::PositiveNumber);
+  AddAge(set, "--age", &wanted->age, "keep a value so long after it was replaced, such as 30d");
+  AddNote(set,
+          "With both flags, a version stays while either one keeps it. A deleted key loses all\n"
+          "versions after --age. A key follows the rule with the longest prefix.");
+  CLI::App* remove =
+      AddVerb(group, "remove", "Removes a rule, and the history that only it keeps",
+              {With(RunRetention, wanted, RetentionJob::kRemove), kCautious}, arguments);
+  remove->add_option("prefix", wanted->key, "the prefix of the rule")->required();
+  AddVerb(group, "list", "Lists the rules",
+          {With(RunRetention, wanted, RetentionJob::kList), kNoFields}, arguments);
+  CLI::App* purge =
+      AddVerb(group, "purge", "Drops the old versions of a key, such as a leaked secret",
+              {With(RunRetention, wanted, RetentionJob::kPurge), kCautious}, arguments);
+  purge->add_option("key", wanted->key, "the key")->required();
+  purge->add_flag("--prefix", wanted->prefix, "all keys with this prefix");
+  purge->add_flag("--compact", wanted->compact,
+                  "first compact the whole store, because only compacted versions can be dropped");
+  AddExamples(set, {"retention set /shop/ --versions 20 --age 30d"});
 }
 
 }  // namespace client

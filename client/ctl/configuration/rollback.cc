@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "client/ctl/applications/rollout.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
@@ -102,8 +102,6 @@ void WarnOfScope(Plan* plan) {
                           ", because the prefix has no slash at its end"));
 }
 
-}  // namespace
-
 int RunRollback(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const Client& client = *command->client;
@@ -135,6 +133,26 @@ int RunRollback(Command* command) {
                                    : absl::StrCat("Rollback to revision ", planned->revision());
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
   return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message, Asks::kAlways);
+}
+
+}  // namespace
+
+void AddRollback(CLI::App* parent, Arguments* arguments) {
+  PrefixArguments* const keys = &arguments->keys;
+  CLI::App* const app =
+      AddVerb(parent, "rollback", "Writes an old state of a prefix again. Only for Datum",
+              {RunRollback, kSimpleOrJson | kWritesMuch | kCautious}, arguments);
+  AddText(app, "prefix", &keys->prefix, "the prefix of the keys")->required();
+  CLI::Option* const to = AddWhen(app, "--to", &keys->to, "the moment to go back to");
+  app->add_option("--undo", keys->undo, "in place of --to: take back only this revision's changes")
+      ->check(CLI::PositiveNumber)
+      ->excludes(to);
+  AddRolloutFlags(app, keys);
+  app->add_flag("--without-lease", keys->without_lease,
+                "restore keys whose lease has ended, as keys without a lease");
+  app->add_flag("--partial", keys->partial,
+                "go on if the old state of some keys is not retained, and leave them as they are");
+  AddExamples(app, {"rollback /shop/ --to '10m ago'", "rollback /shop/ --undo 42"});
 }
 
 }  // namespace client

@@ -7,14 +7,24 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/table.h"
 
 namespace client {
 namespace {
+
+struct SearchArguments {
+  std::string text;
+  std::string prefix;
+  bool names = false;
+  bool values = false;
+  bool ignore_case = false;
+  int limit = 100;
+  std::string page;
+};
 
 using datum::config::SearchRequest;
 using datum::config::SearchResponse;
@@ -42,13 +52,11 @@ absl::StatusOr<SearchResponse> FindHits(const Client& client, const SearchArgume
   return all;
 }
 
-}  // namespace
-
-int RunSearch(Command* command) {
-  const auto found = FindHits(*command->client, command->arguments.search);
+int RunSearch(Command* command, const SearchArguments& wanted) {
+  const auto found = FindHits(*command->client, wanted);
   if (!found.ok()) return Fail(found.status(), kFailed);
   if (found->keys_searched() == 0) {
-    const Surprises unused = IfUnused(*command->client, command->arguments.search.prefix);
+    const Surprises unused = IfUnused(*command->client, wanted.prefix);
     const absl::Status confirmed = Confirm(command->arguments, unused, Asks::kNever);
     if (!confirmed.ok()) return Fail(confirmed, kFailed);
   }
@@ -69,6 +77,23 @@ int RunSearch(Command* command) {
               << absl::WebSafeBase64Escape(found->next()) << " continues here.\n";
   }
   return kDone;
+}
+
+}  // namespace
+
+void AddSearch(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<SearchArguments>();
+  CLI::App* const app =
+      AddVerb(parent, "search", "Finds a text in names and values. Only for Datum",
+              {With(RunSearch, wanted), kNoFields | kCautious}, arguments);
+  app->add_option("text", wanted->text, "the text. It is no pattern")->required();
+  app->add_option("--prefix", wanted->prefix, "only keys with this prefix");
+  CLI::Option* const names = app->add_flag("--names", wanted->names, "search only the names");
+  app->add_flag("--values", wanted->values, "search only the values")->excludes(names);
+  app->add_flag("-i,--ignore-case", wanted->ignore_case, "take A to Z for a to z");
+  AddPaging(app, "keys", &wanted->limit, &wanted->page);
+  AddNote(app, "Prints each key that you may read, with the first line that has the text.");
+  AddExamples(app, {"search db1.example.com --prefix /shop/"});
 }
 
 }  // namespace client

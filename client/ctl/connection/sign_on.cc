@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/connection/saved_logins.h"
 
 namespace client {
@@ -120,8 +121,6 @@ absl::StatusOr<TokenResponse> RunDeviceFlow(const Client& client) {
   return absl::DeadlineExceededError("the code has expired before it was confirmed");
 }
 
-}  // namespace
-
 int RunLogin(Command* command) {
   // Nobody should confirm a code whose token cannot be kept.
   const absl::Status can_save = WithLoginsLocked([] { return absl::OkStatus(); });
@@ -166,6 +165,8 @@ int RunLogout(Command* command) {
   return kDone;
 }
 
+}  // namespace
+
 void ChooseTokenSource(const LoginArguments& login, Options* options) {
   if (const std::string& path = login.token_file; !path.empty()) {
     std::error_code ignored;
@@ -182,6 +183,16 @@ void ChooseTokenSource(const LoginArguments& login, Options* options) {
     options->token_source = std::bind_front(
         &RenewedLogin::Token, std::make_shared<RenewedLogin>(*options, *std::move(saved)));
   }
+}
+
+void AddSignOn(CLI::App* parent, Arguments* arguments) {
+  AddNote(
+      AddVerb(parent, "login", "Logs in with single sign-on", {RunLogin, kOnlySimple | kNoUser},
+              arguments),
+      "Confirm the code in a browser, on any device. Later commands with these --endpoints use\n"
+      "the login, unless they name a user or a token. It is kept in ~/.config/datumctl/logins.");
+  AddVerb(parent, "logout", "Ends the login for these --endpoints",
+          {RunLogout, kOnlySimple | kNoUser}, arguments);
 }
 
 }  // namespace client

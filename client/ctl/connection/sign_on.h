@@ -8,9 +8,6 @@
 
 namespace client {
 
-int RunLogin(Command* command);
-int RunLogout(Command* command);
-
 // Sets Options::token_source for --token-file, or for a saved login if no user or token is named.
 void ChooseTokenSource(const LoginArguments& login, Options* options);
 

@@ -22,6 +22,18 @@
 namespace client {
 namespace {
 
+// One read empties a pipe.
+void TakeOutput(int pipe, int wait_ms, size_t bytes_max, std::string* output) {
+  pollfd readable = {.fd = pipe, .events = POLLIN};
+  if (poll(&readable, 1, wait_ms) != 1) return;
+  std::string piece(static_cast<size_t>(fcntl(pipe, F_GETPIPE_SZ)), '\0');
+  const ssize_t bytes = read(pipe, piece.data(), piece.size());
+  if (bytes > 0) output->append(piece, 0, static_cast<size_t>(bytes));
+  output->erase(0, output->size() - std::min(output->size(), bytes_max));
+}
+
+}  // namespace
+
 absl::StatusOr<pid_t> Spawn(Child* child, int output) {
   std::vector<char*> words;
   std::vector<char*> variables;
@@ -39,16 +51,19 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output) {
 
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  // A new group, and no blocked signals.
+  if (output >= 0) {
+    posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  }
+  // The program must not inherit the signals that this process blocks.
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;
   sigemptyset(&none);
   posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
+  posix_spawnattr_setflags(&attributes,
+                           POSIX_SPAWN_SETSIGMASK | (output >= 0 ? POSIX_SPAWN_SETPGROUP : 0));
   pid_t id = 0;
   const int error =
       posix_spawnp(&id, words[0], &files, &attributes, words.data(), variables.data());
@@ -57,18 +72,6 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output) {
   if (error != 0) return absl::ErrnoToStatus(error, "cannot run " + child->words[0]);
   return id;
 }
-
-// One read empties a pipe.
-void TakeOutput(int pipe, int wait_ms, size_t bytes_max, std::string* output) {
-  pollfd readable = {.fd = pipe, .events = POLLIN};
-  if (poll(&readable, 1, wait_ms) != 1) return;
-  std::string piece(static_cast<size_t>(fcntl(pipe, F_GETPIPE_SZ)), '\0');
-  const ssize_t bytes = read(pipe, piece.data(), piece.size());
-  if (bytes > 0) output->append(piece, 0, static_cast<size_t>(bytes));
-  output->erase(0, output->size() - std::min(output->size(), bytes_max));
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> RunChild(Child child) {
   std::array<int, 2> pipe{};

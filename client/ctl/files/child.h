@@ -29,4 +29,8 @@ struct Child {
 // Errors: unless it exits with 0, how it has ended, and then its output.
 absl::StatusOr<std::string> RunChild(Child child);
 
+// Only starts the program. With an `output` of -1, it shares the files and the group of this
+// process.
+absl::StatusOr<pid_t> Spawn(Child* child, int output);
+
 }  // namespace client

@@ -8,14 +8,25 @@
 
 #include "absl/strings/match.h"
 #include "base/status.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "server/nacos/layout.h"
 #include "server/nacos/naming/instance.h"
 
 namespace client {
 namespace {
 
-absl::StatusOr<std::vector<authpb::Permission>> NacosPermissions(const NacosArguments& wanted) {
+struct GrantArguments {
+  std::string role;
+  std::string right;
+  std::string namespace_id = "public";
+  // Each is empty for all.
+  std::string group;
+  std::string data_id;
+  std::string service;
+  std::string only;
+};
+
+absl::StatusOr<std::vector<authpb::Permission>> NacosPermissions(const GrantArguments& wanted) {
   namespace nacos = server::nacos;
   std::vector<authpb::Permission> permissions;
   const auto add = [&](const std::string& key, const std::string& end) {
@@ -70,17 +81,46 @@ absl::Status GrantEach(const Client& client, const std::string& role,
   return absl::OkStatus();
 }
 
+int RunNacosGrant(Command* command, const GrantArguments& wanted, decltype(&GrantEach) change) {
+  const auto permissions = NacosPermissions(wanted);
+  if (!permissions.ok()) return Fail(permissions.status(), kBadUsage);
+  const absl::Status changed = change(*command->client, wanted.role, *permissions);
+  if (!changed.ok()) return Fail(changed, kFailed);
+  std::cout << "Role " << wanted.role << " updated\n";
+  return kDone;
+}
+
 }  // namespace
 
-int RunNacosGrant(Command* command) {
-  const Arguments& arguments = command->arguments;
-  const auto permissions = NacosPermissions(arguments.nacos);
-  if (!permissions.ok()) return Fail(permissions.status(), kBadUsage);
-  const auto change = arguments.verb == Verb::kNacosGrant ? GrantEach : RevokeEach;
-  const absl::Status changed = change(*command->client, arguments.role.name, *permissions);
-  if (!changed.ok()) return Fail(changed, kFailed);
-  std::cout << "Role " << arguments.role.name << " updated\n";
-  return kDone;
+void AddNacosRights(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<GrantArguments>();
+  CLI::App* const grant = AddVerb(
+      parent, "grant", "Gives a role a right on a namespace, group, configuration or service",
+      {With(RunNacosGrant, wanted, GrantEach), kOnlySimple}, arguments);
+  CLI::App* const revoke =
+      AddVerb(parent, "revoke", "Takes back the grant with the same flags",
+              {With(RunNacosGrant, wanted, RevokeEach), kOnlySimple}, arguments);
+  for (CLI::App* const verb : {grant, revoke}) {
+    verb->add_option("role", wanted->role, "the role")->required();
+    verb->add_option("--namespace", wanted->namespace_id, "the id of the namespace, such as public")
+        ->check(CheckNotBlank)
+        ->required();
+    verb->add_option("--group", wanted->group,
+                     "one group (default: all, or DEFAULT_GROUP with --data-id or --service)")
+        ->check(CheckNotBlank);
+    CLI::Option* const config =
+        verb->add_option("--data-id", wanted->data_id, "one configuration")->check(CheckNotBlank);
+    CLI::Option* const service = verb->add_option("--service", wanted->service, "one service")
+                                     ->check(CheckNotBlank)
+                                     ->excludes(config);
+    verb->add_option("--only", wanted->only, "one kind in the namespace or group (default: both)")
+        ->check(CLI::IsMember({"configs", "services"}))
+        ->excludes(config, service);
+  }
+  grant->add_option("right", wanted->right, "to publish or register, a client needs readwrite")
+      ->check(CLI::IsMember({"read", "readwrite"}))
+      ->required();
+  AddExamples(grant, {"nacos grant shop read --namespace public"});
 }
 
 }  // namespace client

@@ -13,7 +13,7 @@
 #include "base/md5.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/nacos/nacos_source.h"
 #include "server/nacos/exports/archive.h"
@@ -100,14 +100,14 @@ absl::StatusOr<std::set<std::string>> AddToPlan(NacosSource* import, const std::
 }
 
 // Reads both sides again. It prints to stderr, because stdout may be JSON.
-absl::Status CompareWithSource(const Command& command, const NacosSource& source,
-                               const std::set<std::string>& kept) {
+absl::Status CompareWithSource(const Command& command, const NacosArguments& wanted,
+                               const NacosSource& source, const std::set<std::string>& kept) {
   for (const std::string& gap : source.gaps) std::cerr << "Not copied: " << gap << "\n";
   std::cerr << (source.running ? "Never copied: history, tag releases, users, and namespaces that "
                                  "Nacos does not list\n"
                                : "Not in an export: history, beta and tag releases, config_tags, "
                                  "use, effect, schema\n");
-  const auto theirs = source.Md5sNow(command.arguments.nacos);
+  const auto theirs = source.Md5sNow(wanted);
   if (!theirs.ok()) {
     std::cerr << "Warning: both sides were not compared: " << theirs.status().message() << "\n";
     return command.arguments.strict ? theirs.status() : absl::OkStatus();
@@ -149,10 +149,7 @@ int Refuse(const absl::Status& reason) {
               kFailed);
 }
 
-}  // namespace
-
-int RunNacos(Command* command) {
-  const NacosArguments& wanted = command->arguments.nacos;
+int RunNacos(Command* command, const NacosArguments& wanted) {
   if (const absl::Status legal = CheckNacosNamespace(wanted.namespace_id); !legal.ok()) {
     return Fail(legal, kBadUsage);
   }
@@ -169,8 +166,45 @@ int RunNacos(Command* command) {
       plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways);
   if (!written.ok()) return Fail(written.status(), kFailed);
   if (keys.dry_run || keys.propose) return kDone;
-  const absl::Status compared = CompareWithSource(*command, *import, *kept);
+  const absl::Status compared = CompareWithSource(*command, wanted, *import, *kept);
   return compared.ok() ? kDone : Fail(compared, kFailed);
+}
+
+}  // namespace
+
+void AddNacos(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<NacosArguments>();
+  CLI::App* group =
+      AddGroup(parent, "nacos", "Moves configurations and services from Nacos. Only for Datum");
+  AddNacosRights(group, arguments);
+  AddNacosMirror(group, arguments);
+  CLI::App* in =
+      AddVerb(group, "import", "Writes Nacos's configurations as one revision",
+              {With(RunNacos, wanted), kSimpleOrJson | kWritesMuch | kCautious}, arguments);
+  in->add_option("source", wanted->source, "an export file, or a URL such as http://host:8848")
+      ->required();
+  CLI::Option* const one =
+      in->add_option("--namespace", wanted->namespace_id, "the id of the namespace")
+          ->capture_default_str();
+  in->add_flag("--all-namespaces", wanted->all_namespaces, "with a URL, all that Nacos lists")
+      ->excludes(one);
+  in->add_option("--group", wanted->group, "only this group")->check(CheckNotBlank);
+  in->add_option("--data-id", wanted->data_id, "only names that match, such as '[a-m]*'")
+      ->check(CheckNotBlank);
+  in->add_option("--policy", wanted->policy, "what to do if Datum has a configuration that differs")
+      ->check(CLI::IsMember({"abort", "skip", "overwrite"}))
+      ->capture_default_str();
+  in->add_option("--nacos-user", wanted->user,
+                 "NAME[:PASSWORD] in Nacos. A missing password is asked for");
+  in->add_option("--nacos-cacert", wanted->ca_file, "the CA of Nacos's certificate, for https");
+  AddDuration(in, "--nacos-timeout", &wanted->timeout, "the time limit of each call to Nacos");
+  AddWriteFlags(in, &arguments->keys);
+  AddNote(
+      in,
+      "Writes all or nothing, up to 20 MiB. Beyond that, use --namespace, --group or --data-id.\n"
+      "Ends by comparing both sides, and lists what it did not copy. The exit code is 1 if a\n"
+      "configuration is then missing or differs, unless --policy skip has kept it.");
+  AddExamples(in, {"nacos import http://nacos:8848 --all-namespaces --nacos-user nacos"});
 }
 
 }  // namespace client

@@ -13,17 +13,25 @@
 #include "base/pause.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/nacos/mirror.h"
 
 namespace client {
 namespace {
 
+struct NacosMirrorArguments {
+  std::string source;
+  std::vector<std::string> datum_urls;
+  std::string namespace_id = "public";
+  std::vector<std::string> groups = {"DEFAULT_GROUP"};
+  std::string user;
+  std::string ca_file;
+};
+
 constexpr base::Duration kMirrorPause = std::chrono::milliseconds(500);
 constexpr base::Duration kMirrorBeatPause = std::chrono::seconds(10);
 
-absl::Status MirrorInstances(const Arguments& arguments) {
-  const NacosArguments& wanted = arguments.nacos;
+absl::Status MirrorInstances(const Arguments& arguments, const NacosMirrorArguments& wanted) {
   NacosServer nacos = {.urls = {wanted.source}, .user = wanted.user, .ca_file = wanted.ca_file};
   RETURN_IF_ERROR(nacos.CompleteUser());
   const Options& own = arguments.options;
@@ -54,8 +62,38 @@ absl::Status MirrorInstances(const Arguments& arguments) {
   }
 }
 
+int RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
+  return Fail(MirrorInstances(command->arguments, wanted), kFailed);
+}
+
 }  // namespace
 
-int RunNacosMirror(Command* command) { return Fail(MirrorInstances(command->arguments), kFailed); }
+void AddNacosMirror(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<NacosMirrorArguments>();
+  CLI::App* const mirror =
+      AddVerb(parent, "mirror", "Shows Nacos and Datum each other's instances, until it is stopped",
+              {With(RunNacosMirror, wanted), 0}, arguments);
+  mirror->add_option("source", wanted->source, "the URL of Nacos, such as http://host:8848")
+      ->check(ProblemOfNacosUrl)
+      ->required();
+  mirror->add_option("--datum", wanted->datum_urls, "the members' URLs for Nacos's clients")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(ProblemOfNacosUrl)
+      ->required();
+  mirror->add_option("--namespace", wanted->namespace_id, "the id of the namespace")
+      ->check(CheckNotBlank)
+      ->capture_default_str();
+  mirror->add_option("--group", wanted->groups, "the groups (default: DEFAULT_GROUP)")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  mirror->add_option("--nacos-user", wanted->user,
+                     "NAME[:PASSWORD] in Nacos. A missing password is asked for");
+  mirror->add_option("--nacos-cacert", wanted->ca_file, "the CA of Nacos's certificate, for https");
+  AddNote(mirror,
+          "Compares both sides every half second. --user and --cacert are for Datum.\nExits with 1 "
+          "if its first round is refused. Later failures are printed, and tried again.");
+  AddExamples(mirror, {"nacos mirror http://nacos:8848 --datum http://datum:8848"});
+}
 
 }  // namespace client

@@ -19,6 +19,21 @@
 
 namespace client {
 
+struct NacosArguments {
+  // A file or a URL.
+  std::string source;
+  std::string namespace_id = "public";
+  bool all_namespaces = false;
+  // Each is empty for all.
+  std::string group;
+  std::string data_id;
+  std::string policy = "abort";
+  // NAME or NAME:PASSWORD.
+  std::string user;
+  std::string ca_file;
+  absl::Duration timeout = absl::Seconds(60);
+};
+
 struct NacosSource {
   static absl::StatusOr<NacosSource> Read(const NacosArguments& wanted);
 

@@ -18,7 +18,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/calendar.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
+#include "client/ctl/flags.h"
 #include "client/ctl/snapshot.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -30,6 +31,16 @@
 
 namespace client {
 namespace {
+
+enum class ArchiveJob { kList, kVerify, kRestore };
+
+// A restore uses SnapshotArguments too.
+struct ArchiveArguments {
+  std::string url;
+  bool instance_credentials = false;
+  std::string to = "now";
+  uint32_t timeline = 0;
+};
 
 namespace archive = server::archive;
 
@@ -180,9 +191,10 @@ absl::Status CheckOutput(const SnapshotArguments& wanted) {
   return absl::OkStatus();
 }
 
-int RestoreMoment(const Arguments& arguments, archive::RecoveryOptions options) {
+int RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
+                  archive::RecoveryOptions options) {
   const SnapshotArguments& wanted = arguments.snapshot;
-  const auto target = TargetOf(arguments.archive);
+  const auto target = TargetOf(moment);
   if (!target.ok()) return Fail(target.status(), kBadUsage);
   if (const absl::Status output = CheckOutput(wanted); !output.ok()) return Fail(output, kBadUsage);
   const auto directory = RestoreOptionsOf(wanted);
@@ -223,19 +235,70 @@ int RestoreMoment(const Arguments& arguments, archive::RecoveryOptions options) 
   return kDone;
 }
 
-}  // namespace
-
-int RunArchive(Command* command) {
+int RunArchive(Command* command, const ArchiveArguments& wanted, ArchiveJob verb) {
   const Arguments& arguments = command->arguments;
-  const auto store =
-      archive::OpenStore({arguments.archive.url, arguments.archive.instance_credentials});
+  const auto store = archive::OpenStore({wanted.url, wanted.instance_credentials});
   if (!store.ok()) return Fail(store.status(), kBadUsage);
-  if (arguments.verb == Verb::kArchiveList) return ListWindows(arguments, store->get());
+  if (verb == ArchiveJob::kList) return ListWindows(arguments, store->get());
   const auto identities = age::ReadIdentities(arguments.snapshot.identity_file);
   if (!identities.ok()) return Fail(identities.status(), kFailed);
   const archive::RecoveryOptions options = {.store = store->get(), .identities = *identities};
-  return arguments.verb == Verb::kArchiveVerify ? VerifyObjects(arguments, options)
-                                                : RestoreMoment(arguments, options);
+  return verb == ArchiveJob::kVerify ? VerifyObjects(arguments, options)
+                                     : RestoreMoment(arguments, wanted, options);
+}
+
+CLI::App* WithArchiveUrl(CLI::App* verb, ArchiveArguments* archive) {
+  verb->add_option("url", archive->url, "file:///PATH or s3://BUCKET/PREFIX")->required();
+  verb->add_flag("--instance-credentials", archive->instance_credentials,
+                 "ask the metadata service of the instance for S3 credentials");
+  return verb;
+}
+
+void AddArchiveRestore(CLI::App* group, const std::shared_ptr<ArchiveArguments>& wanted,
+                       Arguments* arguments) {
+  SnapshotArguments* snapshot = &arguments->snapshot;
+  CLI::App* restore = WithArchiveUrl(
+      AddVerb(group, "restore", "Creates the data directory of one member from any moment",
+              {With(RunArchive, wanted, ArchiveJob::kRestore), kOffline | kTakesSignals},
+              arguments),
+      wanted.get());
+  restore->add_option("--to", wanted->to,
+                      "a revision, a time, or for example '10m ago' (default: the newest moment)");
+  restore->add_option("--timeline", wanted->timeline,
+                      "the timeline of that moment (default: the newest that has begun by then)");
+  AddIdentityFile(restore, &snapshot->identity_file);
+  const size_t first_of_directory = restore->get_options().size();
+  AddRestoreFlags(restore, snapshot);
+  const std::vector<CLI::Option*> options = restore->get_options();
+  CLI::Option* output = restore
+                            ->add_option("--output", snapshot->file,
+                                         "writes an ordinary backup instead. - is standard output")
+                            ->check(CheckNotBlank);
+  for (size_t i = first_of_directory; i < options.size(); ++i) output->excludes(options[i]);
+  AddRecipientsFile(restore, &snapshot->recipients_file);
+  restore->get_option("--recipients-file")->needs(output);
+  AddNote(
+      restore,
+      "Run this command once for each member, with the same moment, --initial-cluster and token.");
+  AddExamples(restore, {"archive restore s3://backups/datum --to '10m ago' --output moment.db"});
+}
+
+}  // namespace
+
+void AddArchive(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<ArchiveArguments>();
+  CLI::App* group =
+      AddGroup(parent, "archive", "Reads the archive of a cluster, or moves it to another one");
+  WithArchiveUrl(
+      AddVerb(group, "list", "Shows the moments of an archive, without checking its objects",
+              {With(RunArchive, wanted, ArchiveJob::kList), kNoFields | kOffline}, arguments),
+      wanted.get());
+  CLI::App* verify =
+      AddVerb(group, "verify", "Reads and checks every object of an archive",
+              {With(RunArchive, wanted, ArchiveJob::kVerify), kNoFields | kOffline | kTakesSignals},
+              arguments);
+  AddIdentityFile(WithArchiveUrl(verify, wanted.get()), &arguments->snapshot.identity_file);
+  AddArchiveRestore(group, wanted, arguments);
 }
 
 }  // namespace client

@@ -13,13 +13,21 @@
 #include "absl/time/clock.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "server/archive/layout/sealed.h"
 
 namespace client {
 namespace {
+
+enum class SwitchJob { kStatus, kBackUp, kHandOver, kClaim, kPromote };
+
+struct SwitchArguments {
+  bool force = false;
+  bool check = false;
+  absl::Duration max_lag = absl::Minutes(2);
+};
 
 using ArchiveStatus = datum::archive::StatusResponse;
 using datum::archive::SwitchResponse;
@@ -88,25 +96,25 @@ absl::Status WaitUntilPromoted(const Client& client) {
       "the standby is promoted, but does not serve yet; see its log");
 }
 
-absl::StatusOr<SwitchResponse> Switch(const Command& command) {
+absl::StatusOr<SwitchResponse> Switch(const Command& command, const SwitchArguments& wanted,
+                                      SwitchJob verb) {
   const Arguments& arguments = command.arguments;
-  if (arguments.verb == Verb::kArchiveHandOver) {
+  if (verb == SwitchJob::kHandOver) {
     RETURN_IF_ERROR(
         Confirm(arguments, {"this cluster takes no writes afterwards"}, Asks::kIfSurprised));
     return command.client->ArchiveHandOver();
   }
-  if (arguments.verb == Verb::kArchiveClaim)
-    return command.client->ArchiveClaim(arguments.archive.force);
-  return command.client->StandbyPromote(arguments.archive.force);
+  if (verb == SwitchJob::kClaim) return command.client->ArchiveClaim(wanted.force);
+  return command.client->StandbyPromote(wanted.force);
 }
 
-void PrintSwitch(Verb verb, const SwitchResponse& done) {
+void PrintSwitch(SwitchJob verb, const SwitchResponse& done) {
   const std::string timeline =
       done.timeline() == 0 ? "" : absl::StrCat(" in timeline ", done.timeline());
-  if (verb == Verb::kArchiveHandOver) {
+  if (verb == SwitchJob::kHandOver) {
     std::cout << "Handed over at revision " << done.revision()
               << ". Now run `datumctl standby promote` on the standby\n";
-  } else if (verb == Verb::kArchiveClaim) {
+  } else if (verb == SwitchJob::kClaim) {
     std::cout << "This cluster takes writes" << timeline << "\n";
   } else if (done.new_revision() == done.revision()) {
     std::cout << "Promoted at revision " << done.revision() << timeline << ". Nothing is lost\n";
@@ -116,21 +124,17 @@ void PrintSwitch(Verb verb, const SwitchResponse& done) {
   }
 }
 
-}  // namespace
-
-int RunSwitch(Command* command) {
-  const Verb verb = command->arguments.verb;
+int RunSwitch(Command* command, const SwitchArguments& wanted, SwitchJob verb) {
   const bool as_json = command->arguments.format == OutputFormat::kJson;
-  if (verb == Verb::kArchiveStatus) {
+  if (verb == SwitchJob::kStatus) {
     const auto status = command->client->ArchiveStatus();
     if (!status.ok()) return Fail(status.status(), kFailed);
     if (as_json) std::cout << GoJson(*status) << "\n";
     if (!as_json) PrintArchiveStatus(*status);
-    const ArchiveArguments& wanted = command->arguments.archive;
     const std::string problem = wanted.check ? ProblemOf(*status, wanted.max_lag) : "";
     return problem.empty() ? kDone : Fail(absl::FailedPreconditionError(problem), kFailed);
   }
-  if (verb == Verb::kArchiveBackUp) {
+  if (verb == SwitchJob::kBackUp) {
     const auto begun = command->client->ArchiveBackUp();
     if (!begun.ok()) return Fail(begun.status(), kFailed);
     std::cout
@@ -139,19 +143,48 @@ int RunSwitch(Command* command) {
         << "\n";
     return kDone;
   }
-  if (verb == Verb::kStandbyPromote && command->client->endpoints().size() != 1) {
+  if (verb == SwitchJob::kPromote && command->client->endpoints().size() != 1) {
     return Fail(absl::InvalidArgumentError("--endpoints must name the one standby to promote"),
                 kBadUsage);
   }
-  const auto done = Switch(*command);
+  const auto done = Switch(*command, wanted, verb);
   if (!done.ok()) return Fail(done.status(), kFailed);
   if (!done->warning().empty())
     std::cerr << "Warning: " << base::Printable(done->warning()) << "\n";
   if (as_json) std::cout << GoJson(*done) << "\n";
   if (!as_json) PrintSwitch(verb, *done);
   const absl::Status serves =
-      verb == Verb::kStandbyPromote ? WaitUntilPromoted(*command->client) : absl::OkStatus();
+      verb == SwitchJob::kPromote ? WaitUntilPromoted(*command->client) : absl::OkStatus();
   return serves.ok() ? kDone : Fail(serves, kFailed);
+}
+
+}  // namespace
+
+void AddSwitch(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<SwitchArguments>();
+  CLI::App* const group = parent->get_subcommand("archive");
+  CLI::App* status =
+      AddVerb(group, "status", "Shows the lag of a member's archive, or of a standby",
+              {With(RunSwitch, wanted, SwitchJob::kStatus), kSimpleOrJson}, arguments);
+  CLI::Option* check = status->add_flag(
+      "--check", wanted->check, "exit with 1 if the archive is missing, fails, is damaged or lags");
+  AddDuration(status, "--max-lag", &wanted->max_lag, "the lag that --check allows")->needs(check);
+  AddVerb(group, "back-up", "Begins a full backup into the archive now",
+          {With(RunSwitch, wanted, SwitchJob::kBackUp), 0}, arguments);
+  AddVerb(group, "hand-over", "Stops all writes and archives the last ones, for a planned switch",
+          {With(RunSwitch, wanted, SwitchJob::kHandOver), kSimpleOrJson | kWaitsLong | kCautious},
+          arguments);
+  AddVerb(group, "claim", "Makes this cluster the owner of its archive, and undoes a hand-over",
+          {With(RunSwitch, wanted, SwitchJob::kClaim), kSimpleOrJson | kWaitsLong}, arguments)
+      ->add_flag("--force", wanted->force,
+                 "also if another cluster archives there, or the archive is out of reach");
+
+  CLI::App* standby = AddGroup(parent, "standby", "Manages a server that follows an archive");
+  AddVerb(standby, "promote", "Makes the standby a cluster that others can join",
+          {With(RunSwitch, wanted, SwitchJob::kPromote), kSimpleOrJson | kWaitsLong}, arguments)
+      ->add_flag("--force", wanted->force,
+                 "also if the primary still archives, or the archive is out of reach");
+  AddExamples(standby, {"standby promote --endpoints standby:2379"});
 }
 
 }  // namespace client

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 
@@ -49,16 +49,16 @@ Surprises SurprisesOfUpgrade(const datum::format::FormatStatusResponse& status) 
                        " for good. Older versions cannot run in this cluster afterwards")};
 }
 
-}  // namespace
+int ShowFormat(Command* command) {
+  const auto status = command->client->ClusterStatus();
+  if (status.ok()) Print(*status, command->arguments.format);
+  return status.ok() ? kDone : FailWithAdvice(status.status());
+}
 
-int RunCluster(Command* command) {
+int RaiseFormat(Command* command) {
   const OutputFormat format = command->arguments.format;
   const auto status = command->client->ClusterStatus();
   if (!status.ok()) return FailWithAdvice(status.status());
-  if (command->arguments.verb == Verb::kClusterStatus) {
-    Print(*status, format);
-    return kDone;
-  }
   const absl::Status confirmed =
       Confirm(command->arguments, SurprisesOfUpgrade(*status), Asks::kIfSurprised);
   if (!confirmed.ok()) return Fail(confirmed, kFailed);
@@ -78,6 +78,18 @@ int RunCluster(Command* command) {
               << upgraded->format() << "\n";
   }
   return kDone;
+}
+
+}  // namespace
+
+void AddCluster(CLI::App* parent, Arguments* arguments) {
+  CLI::App* group = AddGroup(parent, "cluster", "Shows and raises the format of the cluster");
+  AddVerb(group, "status", "Shows the format, and the version and newest format of each member",
+          {ShowFormat, kNoFields}, arguments);
+  AddNote(AddVerb(group, "upgrade", "Raises the format, after all members were upgraded",
+                  {RaiseFormat, kSimpleOrJson | kCautious}, arguments),
+          "It refuses while a member is older or not connected. Afterwards older versions cannot\n"
+          "run in this cluster, so save a snapshot first.");
 }
 
 }  // namespace client

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/table.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/layout/sealed.h"
@@ -71,11 +71,9 @@ void PrintCopies(const std::vector<server::Copy>& copies,
         << "Each of these may have writes that the others lack. Choose by their last writes.\n";
 }
 
-}  // namespace
-
-int RunInspect(Command* command) {
+int RunInspect(Command* command, const std::vector<std::string>& directories) {
   std::vector<server::Copy> copies;
-  for (const std::string& directory : command->arguments.snapshot.directories) {
+  for (const std::string& directory : directories) {
     const auto found = server::FindCopies(directory);
     if (!found.ok()) return Fail(found.status(), kFailed);
     if (found->empty())
@@ -97,6 +95,20 @@ int RunInspect(Command* command) {
     has_read_all = false;
   }
   return has_read_all ? kDone : kFailed;
+}
+
+}  // namespace
+
+void AddInspect(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<std::vector<std::string>>();
+  CLI::App* inspect = AddVerb(parent, "inspect",
+                              "Lists the copies of data in data directories, and names the newest",
+                              {With(RunInspect, wanted), kNoFields | kOffline}, arguments);
+  inspect->add_option("directories", *wanted, "those of stopped or waiting members")->required();
+  AddNote(inspect,
+          "It also lists the copies that are set aside there, and changes nothing.\nIt exits with "
+          "1 if it cannot read all copies.");
+  AddExamples(inspect, {"inspect n1.datum n2.datum"});
 }
 
 }  // namespace client

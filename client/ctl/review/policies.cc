@@ -17,6 +17,7 @@
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -24,6 +25,15 @@
 
 namespace client {
 namespace {
+
+enum class PolicyJob { kSet, kRemove, kList };
+
+struct PolicyArguments {
+  // Without its schema.
+  datum::policy::Policy policy;
+  std::string schema_file;
+  bool dry_run = false;
+};
 
 using datum::policy::Policy;
 using datum::policy::ScanResponse;
@@ -107,8 +117,8 @@ absl::StatusOr<ScanResponse> ScanAll(const Client& client, const Policy& policy)
   return all;
 }
 
-absl::Status SetPolicy(const Command& command, const datum::policy::ListResponse& list) {
-  const PolicyArguments& wanted = command.arguments.policy;
+absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
+                       const datum::policy::ListResponse& list) {
   const Client& client = *command.client;
   datum::policy::SetRequest request;
   Policy& policy = *request.mutable_policy() = wanted.policy;
@@ -156,8 +166,9 @@ absl::Status SetPolicy(const Command& command, const datum::policy::ListResponse
   return absl::OkStatus();
 }
 
-absl::Status RemovePolicy(const Command& command, const datum::policy::ListResponse& list) {
-  const Policy& policy = command.arguments.policy.policy;
+absl::Status RemovePolicy(const Command& command, const PolicyArguments& wanted,
+                          const datum::policy::ListResponse& list) {
+  const Policy& policy = wanted.policy;
   RETURN_IF_ERROR(Confirm(command.arguments, LossesOfPolicy(list, policy), Asks::kIfSurprised));
   datum::policy::RemoveRequest request;
   request.set_prefix(policy.prefix());
@@ -167,6 +178,60 @@ absl::Status RemovePolicy(const Command& command, const datum::policy::ListRespo
   std::cout << (is_json ? GoJson(response) : "Policy " + TitleOfPolicy(policy) + " removed")
             << "\n";
   return absl::OkStatus();
+}
+
+int RunPolicy(Command* command, const PolicyArguments& wanted, PolicyJob verb) {
+  const auto list = command->client->PolicyList({});
+  if (!list.ok()) return Fail(list.status(), kFailed);
+  if (verb == PolicyJob::kList) {
+    PrintPolicies(*list, command->arguments.format);
+    return kDone;
+  }
+  const absl::Status done = verb == PolicyJob::kSet ? SetPolicy(*command, wanted, *list)
+                                                    : RemovePolicy(*command, wanted, *list);
+  return done.ok() ? kDone : Fail(done, kFailed);
+}
+
+void AddPolicyName(CLI::App* app, Policy* policy) {
+  app->add_option_function<std::string>(
+         "prefix", [policy](const std::string& text) { policy->set_prefix(text); },
+         "the prefix of the keys")
+      ->required();
+  app->add_option_function<std::string>(
+         "--match", [policy](const std::string& text) { policy->set_match(text); },
+         "only keys whose rest fits this pattern, such as '*.json'")
+      ->type_name("GLOB")
+      ->check(CheckShortText);
+}
+
+void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
+  Policy* const policy = &wanted->policy;
+  AddPolicyName(app, policy);
+  app->add_flag_callback(
+      "--syntax", [policy] { policy->set_syntax(true); },
+      "refuse invalid JSON, YAML and properties");
+  app->add_option("--schema", wanted->schema_file,
+                  "refuse values that break this JSON Schema (draft 7)")
+      ->type_name("FILE")
+      ->check(CheckNotBlank);
+  const auto set_language = [policy](const std::string& name) {
+    Policy::Language language = Policy::BY_NAME;
+    if (Policy::Language_Parse(absl::AsciiStrToUpper(name), &language))
+      policy->set_language(language);
+  };
+  app->add_option_function<std::string>("--language", set_language,
+                                        "that of all values (default: by the key's ending)")
+      ->check(CLI::IsMember({"json", "yaml", "properties"}));
+  app->add_option_function<int>(
+         "--approvals", [policy](int count) { policy->set_approvals(count); },
+         "so many other users must approve each change")
+      ->check(CheckNotBlank)
+      ->check(CLI::Range(0, 10));
+  app->add_flag("--dry-run", wanted->dry_run, "only list the keys that break it");
+  AddNote(app,
+          "Lists the keys that break the policy already. They keep their values.\n"
+          "A key follows all policies that cover it.");
+  AddExamples(app, {"policy set /production/ --syntax --approvals 1"});
 }
 
 }  // namespace
@@ -192,17 +257,21 @@ absl::Status AskPolicies(const Command& command, const datum::config::ApplyReque
              : absl::PermissionDeniedError("only an administrator can bypass a review");
 }
 
-int RunPolicy(Command* command) {
-  const auto list = command->client->PolicyList({});
-  if (!list.ok()) return Fail(list.status(), kFailed);
-  const Verb verb = command->arguments.verb;
-  if (verb == Verb::kPolicyList) {
-    PrintPolicies(*list, command->arguments.format);
-    return kDone;
-  }
-  const absl::Status done =
-      verb == Verb::kPolicySet ? SetPolicy(*command, *list) : RemovePolicy(*command, *list);
-  return done.ok() ? kDone : Fail(done, kFailed);
+void AddPolicy(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<PolicyArguments>();
+  CLI::App* const group =
+      AddGroup(parent, "policy", "Checks values, and asks for reviews. Only for Datum");
+  AddPolicySet(
+      AddVerb(group, "set", "Adds a policy, or replaces the one with this prefix and match",
+              {With(RunPolicy, wanted, PolicyJob::kSet), kSimpleOrJson | kCautious}, arguments),
+      wanted.get());
+  AddPolicyName(
+      AddVerb(group, "remove", "Removes a policy",
+              {With(RunPolicy, wanted, PolicyJob::kRemove), kSimpleOrJson | kCautious}, arguments),
+      &wanted->policy);
+  AddNote(AddVerb(group, "list", "Lists the policies",
+                  {With(RunPolicy, wanted, PolicyJob::kList), kNoFields}, arguments),
+          "-w json has their schemas too.");
 }
 
 }  // namespace client

@@ -13,8 +13,8 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
+#include "client/ctl/commands.h"
 #include "client/ctl/configuration/unified_diff.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
@@ -22,6 +22,16 @@
 
 namespace client {
 namespace {
+
+enum class ProposalJob { kList, kShow, kApprove, kReject, kWithdraw };
+
+struct ProposalArguments {
+  int64_t id = 0;
+  std::string digest;
+  std::string reason;
+  bool all = false;
+  bool for_me = false;
+};
 
 using datum::policy::Proposal;
 using datum::policy::ProposalResponse;
@@ -48,8 +58,7 @@ std::string Headline(const Proposal& proposal) {
   return line;
 }
 
-absl::Status ListProposals(const Command& command) {
-  const ProposalArguments& wanted = command.arguments.proposal;
+absl::Status ListProposals(const Command& command, const ProposalArguments& wanted) {
   datum::policy::ProposalListRequest request;
   request.set_with_closed(wanted.all);
   ASSIGN_OR_RETURN(auto list, command.client->ProposalList(request));
@@ -117,18 +126,19 @@ void PrintProposal(const ShowResponse& shown, std::ostream* out) {
   out->flush();
 }
 
-absl::StatusOr<ShowResponse> ReadProposal(const Command& command) {
+absl::StatusOr<ShowResponse> ReadProposal(const Command& command, const ProposalArguments& wanted) {
   datum::policy::ShowRequest request;
-  request.set_id(command.arguments.proposal.id);
+  request.set_id(wanted.id);
   return command.client->ProposalShow(request);
 }
 
-absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command) {
+absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command,
+                                                 const ProposalArguments& wanted) {
   datum::policy::ApproveRequest request;
-  request.set_id(command.arguments.proposal.id);
-  request.set_digest(command.arguments.proposal.digest);
+  request.set_id(wanted.id);
+  request.set_digest(wanted.digest);
   if (request.digest().empty()) {
-    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command));
+    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command, wanted));
     request.set_digest(shown.proposal().digest());
     if (shown.proposal().may_reject() && WillAsk(command.arguments, {}, Asks::kAlways)) {
       PrintProposal(shown, &std::cerr);
@@ -138,43 +148,79 @@ absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command) {
   return command.client->ProposalApprove(request);
 }
 
-absl::StatusOr<ProposalResponse> ChangeProposal(const Command& command) {
-  const Arguments& arguments = command.arguments;
-  if (arguments.verb == Verb::kProposalApprove) return ApproveProposal(command);
+absl::StatusOr<ProposalResponse> ChangeProposal(const Command& command,
+                                                const ProposalArguments& wanted, ProposalJob verb) {
+  if (verb == ProposalJob::kApprove) return ApproveProposal(command, wanted);
   datum::policy::CloseRequest request;
-  request.set_id(arguments.proposal.id);
-  request.set_reason(arguments.proposal.reason);
-  return arguments.verb == Verb::kProposalReject ? command.client->ProposalReject(request)
-                                                 : command.client->ProposalWithdraw(request);
+  request.set_id(wanted.id);
+  request.set_reason(wanted.reason);
+  return verb == ProposalJob::kReject ? command.client->ProposalReject(request)
+                                      : command.client->ProposalWithdraw(request);
 }
 
-absl::Status RunProposalVerb(const Command& command) {
-  if (command.arguments.verb == Verb::kProposalList) return ListProposals(command);
+absl::Status RunProposalVerb(const Command& command, const ProposalArguments& wanted,
+                             ProposalJob verb) {
+  if (verb == ProposalJob::kList) return ListProposals(command, wanted);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
-  if (command.arguments.verb == Verb::kProposalShow) {
-    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command));
+  if (verb == ProposalJob::kShow) {
+    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command, wanted));
     if (is_json) std::cout << GoJson(shown) << "\n";
     if (!is_json) PrintProposal(shown, &std::cout);
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const ProposalResponse response, ChangeProposal(command));
+  ASSIGN_OR_RETURN(const ProposalResponse response, ChangeProposal(command, wanted, verb));
   std::cout << (is_json ? GoJson(response) : Headline(response.proposal())) << "\n";
   return absl::OkStatus();
 }
 
-}  // namespace
-
-int RunProposal(Command* command) {
-  const absl::Status done = RunProposalVerb(*command);
+int RunProposal(Command* command, const ProposalArguments& wanted, ProposalJob verb) {
+  const absl::Status done = RunProposalVerb(*command, wanted, verb);
   if (absl::IsDeadlineExceeded(done) || absl::IsUnavailable(done)) {
     return Fail(absl::UnavailableError(
                     absl::StrCat(done.message(), ". It is safe to run the command again")),
                 kFailed);
   }
-  if (absl::IsPermissionDenied(done) && command->arguments.verb == Verb::kProposalWithdraw) {
+  if (absl::IsPermissionDenied(done) && verb == ProposalJob::kWithdraw) {
     std::cerr << "Only the author or an administrator can withdraw a proposal. Others reject it\n";
   }
   return done.ok() ? kDone : Fail(done, kFailed);
+}
+
+}  // namespace
+
+void AddProposal(CLI::App* parent, Arguments* arguments) {
+  const auto wanted = std::make_shared<ProposalArguments>();
+  CLI::App* const group = AddGroup(parent, "proposal", "Reviews proposed changes. Only for Datum");
+  CLI::App* const list =
+      AddVerb(group, "list", "Lists the open proposals",
+              {With(RunProposal, wanted, ProposalJob::kList), kNoFields}, arguments);
+  list->add_flag("--all", wanted->all, "also those that were closed in the last 7 days");
+  list->add_flag("--for-me", wanted->for_me, "only those that wait for my approval")
+      ->excludes("--all");
+  CLI::App* const show =
+      AddVerb(group, "show", "Prints a proposal with its diff",
+              {With(RunProposal, wanted, ProposalJob::kShow), kSimpleOrJson}, arguments);
+  CLI::App* const approve = AddVerb(
+      group, "approve", "Approves a proposal. The last approval writes it",
+      {With(RunProposal, wanted, ProposalJob::kApprove), kSimpleOrJson | kCautious}, arguments);
+  approve
+      ->add_option("--digest", wanted->digest,
+                   "approve only the content that `show` has printed with this digest")
+      ->check(CheckNotBlank)
+      ->check(CheckShortText);
+  CLI::App* const reject =
+      AddVerb(group, "reject", "Closes the proposal of another user",
+              {With(RunProposal, wanted, ProposalJob::kReject), kSimpleOrJson}, arguments);
+  CLI::App* const withdraw =
+      AddVerb(group, "withdraw", "Closes a proposal of your own",
+              {With(RunProposal, wanted, ProposalJob::kWithdraw), kSimpleOrJson}, arguments);
+  for (CLI::App* const verb : {show, approve, reject, withdraw}) {
+    verb->add_option("id", wanted->id, "the number of the proposal")->required();
+  }
+  for (CLI::App* const verb : {reject, withdraw}) {
+    verb->add_option("-m,--message", wanted->reason, "the reason")->check(CheckShortText);
+  }
+  AddExamples(group, {"proposal list --for-me", "proposal show 7", "proposal approve 7"});
 }
 
 }  // namespace client

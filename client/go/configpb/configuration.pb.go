@@ -182,6 +182,55 @@ func (ApplyRequest_Limit) EnumDescriptor() ([]byte, []int) {
 	return file_proto_configuration_proto_rawDescGZIP(), []int{12, 0}
 }
 
+type RollbackStep_Skip int32
+
+const (
+	RollbackStep_NONE         RollbackStep_Skip = 0
+	RollbackStep_LEASE_ENDED  RollbackStep_Skip = 1
+	RollbackStep_NOT_RETAINED RollbackStep_Skip = 2
+)
+
+// Enum value maps for RollbackStep_Skip.
+var (
+	RollbackStep_Skip_name = map[int32]string{
+		0: "NONE",
+		1: "LEASE_ENDED",
+		2: "NOT_RETAINED",
+	}
+	RollbackStep_Skip_value = map[string]int32{
+		"NONE":         0,
+		"LEASE_ENDED":  1,
+		"NOT_RETAINED": 2,
+	}
+)
+
+func (x RollbackStep_Skip) Enum() *RollbackStep_Skip {
+	p := new(RollbackStep_Skip)
+	*p = x
+	return p
+}
+
+func (x RollbackStep_Skip) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RollbackStep_Skip) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_configuration_proto_enumTypes[3].Descriptor()
+}
+
+func (RollbackStep_Skip) Type() protoreflect.EnumType {
+	return &file_proto_configuration_proto_enumTypes[3]
+}
+
+func (x RollbackStep_Skip) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RollbackStep_Skip.Descriptor instead.
+func (RollbackStep_Skip) EnumDescriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{15, 0}
+}
+
 type Header struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -1312,6 +1361,283 @@ func (x *ApplyResponse) GetHeader() *Header {
 	return nil
 }
 
+type RollbackRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Key      []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	RangeEnd []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
+	// For later pages, give the `revision` of the first one.
+	At *Moment `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
+	// In place of `at`: takes back only the changes of this revision.
+	Undo int64 `protobuf:"varint,4,opt,name=undo,proto3" json:"undo,omitempty"`
+	// A key whose lease has ended comes back without a lease.
+	WithoutLease      bool `protobuf:"varint,5,opt,name=without_lease,json=withoutLease,proto3" json:"without_lease,omitempty"`
+	WithPresentValues bool `protobuf:"varint,6,opt,name=with_present_values,json=withPresentValues,proto3" json:"with_present_values,omitempty"`
+	// `next` and `planned_at` of the page before.
+	Page          []byte `protobuf:"bytes,7,opt,name=page,proto3" json:"page,omitempty"`
+	PlannedAt     int64  `protobuf:"varint,8,opt,name=planned_at,json=plannedAt,proto3" json:"planned_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackRequest) Reset() {
+	*x = RollbackRequest{}
+	mi := &file_proto_configuration_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackRequest) ProtoMessage() {}
+
+func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_configuration_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
+func (*RollbackRequest) Descriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RollbackRequest) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *RollbackRequest) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
+func (x *RollbackRequest) GetAt() *Moment {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *RollbackRequest) GetUndo() int64 {
+	if x != nil {
+		return x.Undo
+	}
+	return 0
+}
+
+func (x *RollbackRequest) GetWithoutLease() bool {
+	if x != nil {
+		return x.WithoutLease
+	}
+	return false
+}
+
+func (x *RollbackRequest) GetWithPresentValues() bool {
+	if x != nil {
+		return x.WithPresentValues
+	}
+	return false
+}
+
+func (x *RollbackRequest) GetPage() []byte {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+func (x *RollbackRequest) GetPlannedAt() int64 {
+	if x != nil {
+		return x.PlannedAt
+	}
+	return 0
+}
+
+type RollbackStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A CHECK if the key is unchanged or skipped.
+	Edit         *Edit             `protobuf:"bytes,1,opt,name=edit,proto3" json:"edit,omitempty"`
+	Skip         RollbackStep_Skip `protobuf:"varint,2,opt,name=skip,proto3,enum=datum.config.RollbackStep_Skip" json:"skip,omitempty"`
+	OldLease     int64             `protobuf:"varint,3,opt,name=old_lease,json=oldLease,proto3" json:"old_lease,omitempty"`
+	PresentLease int64             `protobuf:"varint,4,opt,name=present_lease,json=presentLease,proto3" json:"present_lease,omitempty"`
+	PresentValue []byte            `protobuf:"bytes,5,opt,name=present_value,json=presentValue,proto3" json:"present_value,omitempty"`
+	// With `undo`: the edit also takes back a later change.
+	ChangedAgain  bool `protobuf:"varint,6,opt,name=changed_again,json=changedAgain,proto3" json:"changed_again,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackStep) Reset() {
+	*x = RollbackStep{}
+	mi := &file_proto_configuration_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackStep) ProtoMessage() {}
+
+func (x *RollbackStep) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_configuration_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackStep.ProtoReflect.Descriptor instead.
+func (*RollbackStep) Descriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RollbackStep) GetEdit() *Edit {
+	if x != nil {
+		return x.Edit
+	}
+	return nil
+}
+
+func (x *RollbackStep) GetSkip() RollbackStep_Skip {
+	if x != nil {
+		return x.Skip
+	}
+	return RollbackStep_NONE
+}
+
+func (x *RollbackStep) GetOldLease() int64 {
+	if x != nil {
+		return x.OldLease
+	}
+	return 0
+}
+
+func (x *RollbackStep) GetPresentLease() int64 {
+	if x != nil {
+		return x.PresentLease
+	}
+	return 0
+}
+
+func (x *RollbackStep) GetPresentValue() []byte {
+	if x != nil {
+		return x.PresentValue
+	}
+	return nil
+}
+
+func (x *RollbackStep) GetChangedAgain() bool {
+	if x != nil {
+		return x.ChangedAgain
+	}
+	return false
+}
+
+type RollbackResponse struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Header *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	// The revisions of the old state and of the present one.
+	Revision  int64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	PlannedAt int64 `protobuf:"varint,3,opt,name=planned_at,json=plannedAt,proto3" json:"planned_at,omitempty"`
+	// Sorted by key.
+	Steps []*RollbackStep `protobuf:"bytes,4,rep,name=steps,proto3" json:"steps,omitempty"`
+	// As in ReadResponse.
+	LacksDeletedKeys bool   `protobuf:"varint,5,opt,name=lacks_deleted_keys,json=lacksDeletedKeys,proto3" json:"lacks_deleted_keys,omitempty"`
+	Next             []byte `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *RollbackResponse) Reset() {
+	*x = RollbackResponse{}
+	mi := &file_proto_configuration_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackResponse) ProtoMessage() {}
+
+func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_configuration_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
+func (*RollbackResponse) Descriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RollbackResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *RollbackResponse) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *RollbackResponse) GetPlannedAt() int64 {
+	if x != nil {
+		return x.PlannedAt
+	}
+	return 0
+}
+
+func (x *RollbackResponse) GetSteps() []*RollbackStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *RollbackResponse) GetLacksDeletedKeys() bool {
+	if x != nil {
+		return x.LacksDeletedKeys
+	}
+	return false
+}
+
+func (x *RollbackResponse) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
 // Retains a version as long as one of both conditions holds. A key follows the rule with the
 // longest prefix.
 type RetentionRule struct {
@@ -1328,7 +1654,7 @@ type RetentionRule struct {
 
 func (x *RetentionRule) Reset() {
 	*x = RetentionRule{}
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1340,7 +1666,7 @@ func (x *RetentionRule) String() string {
 func (*RetentionRule) ProtoMessage() {}
 
 func (x *RetentionRule) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1353,7 +1679,7 @@ func (x *RetentionRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRule.ProtoReflect.Descriptor instead.
 func (*RetentionRule) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RetentionRule) GetPrefix() []byte {
@@ -1386,7 +1712,7 @@ type RetentionSetRequest struct {
 
 func (x *RetentionSetRequest) Reset() {
 	*x = RetentionSetRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1724,7 @@ func (x *RetentionSetRequest) String() string {
 func (*RetentionSetRequest) ProtoMessage() {}
 
 func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1737,7 @@ func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionSetRequest.ProtoReflect.Descriptor instead.
 func (*RetentionSetRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetentionSetRequest) GetRule() *RetentionRule {
@@ -1430,7 +1756,7 @@ type RetentionRemoveRequest struct {
 
 func (x *RetentionRemoveRequest) Reset() {
 	*x = RetentionRemoveRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1442,7 +1768,7 @@ func (x *RetentionRemoveRequest) String() string {
 func (*RetentionRemoveRequest) ProtoMessage() {}
 
 func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1455,7 +1781,7 @@ func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRemoveRequest.ProtoReflect.Descriptor instead.
 func (*RetentionRemoveRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetentionRemoveRequest) GetPrefix() []byte {
@@ -1475,7 +1801,7 @@ type RetentionPurgeRequest struct {
 
 func (x *RetentionPurgeRequest) Reset() {
 	*x = RetentionPurgeRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1813,7 @@ func (x *RetentionPurgeRequest) String() string {
 func (*RetentionPurgeRequest) ProtoMessage() {}
 
 func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1826,7 @@ func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPurgeRequest.ProtoReflect.Descriptor instead.
 func (*RetentionPurgeRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RetentionPurgeRequest) GetKey() []byte {
@@ -1525,7 +1851,7 @@ type RetentionListRequest struct {
 
 func (x *RetentionListRequest) Reset() {
 	*x = RetentionListRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1863,7 @@ func (x *RetentionListRequest) String() string {
 func (*RetentionListRequest) ProtoMessage() {}
 
 func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1876,7 @@ func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionListRequest.ProtoReflect.Descriptor instead.
 func (*RetentionListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{21}
 }
 
 type RetentionResponse struct {
@@ -1569,7 +1895,7 @@ type RetentionResponse struct {
 
 func (x *RetentionResponse) Reset() {
 	*x = RetentionResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[19]
+	mi := &file_proto_configuration_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1907,7 @@ func (x *RetentionResponse) String() string {
 func (*RetentionResponse) ProtoMessage() {}
 
 func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[19]
+	mi := &file_proto_configuration_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1920,7 @@ func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionResponse.ProtoReflect.Descriptor instead.
 func (*RetentionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{19}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RetentionResponse) GetHeader() *Header {
@@ -1742,7 +2068,36 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\x12\x18\n" +
 	"\x11ENCODED_BYTES_MAX\x10\x80\x80\x80\f\"=\n" +
 	"\rApplyResponse\x12,\n" +
-	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\"d\n" +
+	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\"\x82\x02\n" +
+	"\x0fRollbackRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
+	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12$\n" +
+	"\x02at\x18\x03 \x01(\v2\x14.datum.config.MomentR\x02at\x12\x12\n" +
+	"\x04undo\x18\x04 \x01(\x03R\x04undo\x12#\n" +
+	"\rwithout_lease\x18\x05 \x01(\bR\fwithoutLease\x12.\n" +
+	"\x13with_present_values\x18\x06 \x01(\bR\x11withPresentValues\x12\x12\n" +
+	"\x04page\x18\a \x01(\fR\x04page\x12\x1d\n" +
+	"\n" +
+	"planned_at\x18\b \x01(\x03R\tplannedAt\"\xac\x02\n" +
+	"\fRollbackStep\x12&\n" +
+	"\x04edit\x18\x01 \x01(\v2\x12.datum.config.EditR\x04edit\x123\n" +
+	"\x04skip\x18\x02 \x01(\x0e2\x1f.datum.config.RollbackStep.SkipR\x04skip\x12\x1b\n" +
+	"\told_lease\x18\x03 \x01(\x03R\boldLease\x12#\n" +
+	"\rpresent_lease\x18\x04 \x01(\x03R\fpresentLease\x12#\n" +
+	"\rpresent_value\x18\x05 \x01(\fR\fpresentValue\x12#\n" +
+	"\rchanged_again\x18\x06 \x01(\bR\fchangedAgain\"3\n" +
+	"\x04Skip\x12\b\n" +
+	"\x04NONE\x10\x00\x12\x0f\n" +
+	"\vLEASE_ENDED\x10\x01\x12\x10\n" +
+	"\fNOT_RETAINED\x10\x02\"\xef\x01\n" +
+	"\x10RollbackResponse\x12,\n" +
+	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1d\n" +
+	"\n" +
+	"planned_at\x18\x03 \x01(\x03R\tplannedAt\x120\n" +
+	"\x05steps\x18\x04 \x03(\v2\x1a.datum.config.RollbackStepR\x05steps\x12,\n" +
+	"\x12lacks_deleted_keys\x18\x05 \x01(\bR\x10lacksDeletedKeys\x12\x12\n" +
+	"\x04next\x18\x06 \x01(\fR\x04next\"d\n" +
 	"\rRetentionRule\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x1a\n" +
 	"\bversions\x18\x02 \x01(\x03R\bversions\x12\x1f\n" +
@@ -1763,12 +2118,13 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\n" +
 	"unfinished\x18\x04 \x01(\bR\n" +
 	"unfinished\x12)\n" +
-	"\x10compact_revision\x18\x05 \x01(\x03R\x0fcompactRevision2\xf9\x04\n" +
+	"\x10compact_revision\x18\x05 \x01(\x03R\x0fcompactRevision2\xc8\x05\n" +
 	"\rConfiguration\x12F\n" +
 	"\aHistory\x12\x1c.datum.config.HistoryRequest\x1a\x1d.datum.config.HistoryResponse\x12=\n" +
 	"\x04Read\x12\x19.datum.config.ReadRequest\x1a\x1a.datum.config.ReadResponse\x12C\n" +
 	"\x06Search\x12\x1b.datum.config.SearchRequest\x1a\x1c.datum.config.SearchResponse\x12@\n" +
-	"\x05Apply\x12\x1a.datum.config.ApplyRequest\x1a\x1b.datum.config.ApplyResponse\x12R\n" +
+	"\x05Apply\x12\x1a.datum.config.ApplyRequest\x1a\x1b.datum.config.ApplyResponse\x12M\n" +
+	"\fPlanRollback\x12\x1d.datum.config.RollbackRequest\x1a\x1e.datum.config.RollbackResponse\x12R\n" +
 	"\fRetentionSet\x12!.datum.config.RetentionSetRequest\x1a\x1f.datum.config.RetentionResponse\x12X\n" +
 	"\x0fRetentionRemove\x12$.datum.config.RetentionRemoveRequest\x1a\x1f.datum.config.RetentionResponse\x12V\n" +
 	"\x0eRetentionPurge\x12#.datum.config.RetentionPurgeRequest\x1a\x1f.datum.config.RetentionResponse\x12T\n" +
@@ -1787,71 +2143,82 @@ func file_proto_configuration_proto_rawDescGZIP() []byte {
 	return file_proto_configuration_proto_rawDescData
 }
 
-var file_proto_configuration_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_proto_configuration_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_proto_configuration_proto_goTypes = []any{
 	(SearchRequest_Scope)(0),       // 0: datum.config.SearchRequest.Scope
 	(Edit_Action)(0),               // 1: datum.config.Edit.Action
 	(ApplyRequest_Limit)(0),        // 2: datum.config.ApplyRequest.Limit
-	(*Header)(nil),                 // 3: datum.config.Header
-	(*Moment)(nil),                 // 4: datum.config.Moment
-	(*Review)(nil),                 // 5: datum.config.Review
-	(*Change)(nil),                 // 6: datum.config.Change
-	(*HistoryRequest)(nil),         // 7: datum.config.HistoryRequest
-	(*HistoryResponse)(nil),        // 8: datum.config.HistoryResponse
-	(*ReadRequest)(nil),            // 9: datum.config.ReadRequest
-	(*ReadResponse)(nil),           // 10: datum.config.ReadResponse
-	(*SearchRequest)(nil),          // 11: datum.config.SearchRequest
-	(*Hit)(nil),                    // 12: datum.config.Hit
-	(*SearchResponse)(nil),         // 13: datum.config.SearchResponse
-	(*Edit)(nil),                   // 14: datum.config.Edit
-	(*ApplyRequest)(nil),           // 15: datum.config.ApplyRequest
-	(*ApplyResponse)(nil),          // 16: datum.config.ApplyResponse
-	(*RetentionRule)(nil),          // 17: datum.config.RetentionRule
-	(*RetentionSetRequest)(nil),    // 18: datum.config.RetentionSetRequest
-	(*RetentionRemoveRequest)(nil), // 19: datum.config.RetentionRemoveRequest
-	(*RetentionPurgeRequest)(nil),  // 20: datum.config.RetentionPurgeRequest
-	(*RetentionListRequest)(nil),   // 21: datum.config.RetentionListRequest
-	(*RetentionResponse)(nil),      // 22: datum.config.RetentionResponse
+	(RollbackStep_Skip)(0),         // 3: datum.config.RollbackStep.Skip
+	(*Header)(nil),                 // 4: datum.config.Header
+	(*Moment)(nil),                 // 5: datum.config.Moment
+	(*Review)(nil),                 // 6: datum.config.Review
+	(*Change)(nil),                 // 7: datum.config.Change
+	(*HistoryRequest)(nil),         // 8: datum.config.HistoryRequest
+	(*HistoryResponse)(nil),        // 9: datum.config.HistoryResponse
+	(*ReadRequest)(nil),            // 10: datum.config.ReadRequest
+	(*ReadResponse)(nil),           // 11: datum.config.ReadResponse
+	(*SearchRequest)(nil),          // 12: datum.config.SearchRequest
+	(*Hit)(nil),                    // 13: datum.config.Hit
+	(*SearchResponse)(nil),         // 14: datum.config.SearchResponse
+	(*Edit)(nil),                   // 15: datum.config.Edit
+	(*ApplyRequest)(nil),           // 16: datum.config.ApplyRequest
+	(*ApplyResponse)(nil),          // 17: datum.config.ApplyResponse
+	(*RollbackRequest)(nil),        // 18: datum.config.RollbackRequest
+	(*RollbackStep)(nil),           // 19: datum.config.RollbackStep
+	(*RollbackResponse)(nil),       // 20: datum.config.RollbackResponse
+	(*RetentionRule)(nil),          // 21: datum.config.RetentionRule
+	(*RetentionSetRequest)(nil),    // 22: datum.config.RetentionSetRequest
+	(*RetentionRemoveRequest)(nil), // 23: datum.config.RetentionRemoveRequest
+	(*RetentionPurgeRequest)(nil),  // 24: datum.config.RetentionPurgeRequest
+	(*RetentionListRequest)(nil),   // 25: datum.config.RetentionListRequest
+	(*RetentionResponse)(nil),      // 26: datum.config.RetentionResponse
 }
 var file_proto_configuration_proto_depIdxs = []int32{
-	5,  // 0: datum.config.Change.review:type_name -> datum.config.Review
-	4,  // 1: datum.config.HistoryRequest.at:type_name -> datum.config.Moment
-	3,  // 2: datum.config.HistoryResponse.header:type_name -> datum.config.Header
-	6,  // 3: datum.config.HistoryResponse.changes:type_name -> datum.config.Change
-	4,  // 4: datum.config.ReadRequest.at:type_name -> datum.config.Moment
-	3,  // 5: datum.config.ReadResponse.header:type_name -> datum.config.Header
-	6,  // 6: datum.config.ReadResponse.datums:type_name -> datum.config.Change
+	6,  // 0: datum.config.Change.review:type_name -> datum.config.Review
+	5,  // 1: datum.config.HistoryRequest.at:type_name -> datum.config.Moment
+	4,  // 2: datum.config.HistoryResponse.header:type_name -> datum.config.Header
+	7,  // 3: datum.config.HistoryResponse.changes:type_name -> datum.config.Change
+	5,  // 4: datum.config.ReadRequest.at:type_name -> datum.config.Moment
+	4,  // 5: datum.config.ReadResponse.header:type_name -> datum.config.Header
+	7,  // 6: datum.config.ReadResponse.datums:type_name -> datum.config.Change
 	0,  // 7: datum.config.SearchRequest.scope:type_name -> datum.config.SearchRequest.Scope
-	3,  // 8: datum.config.SearchResponse.header:type_name -> datum.config.Header
-	12, // 9: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
+	4,  // 8: datum.config.SearchResponse.header:type_name -> datum.config.Header
+	13, // 9: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
 	1,  // 10: datum.config.Edit.action:type_name -> datum.config.Edit.Action
-	14, // 11: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
-	3,  // 12: datum.config.ApplyResponse.header:type_name -> datum.config.Header
-	17, // 13: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
-	3,  // 14: datum.config.RetentionResponse.header:type_name -> datum.config.Header
-	17, // 15: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
-	7,  // 16: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
-	9,  // 17: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
-	11, // 18: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
-	15, // 19: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
-	18, // 20: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
-	19, // 21: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
-	20, // 22: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
-	21, // 23: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
-	8,  // 24: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
-	10, // 25: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
-	13, // 26: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
-	16, // 27: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
-	22, // 28: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
-	22, // 29: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
-	22, // 30: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
-	22, // 31: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
-	24, // [24:32] is the sub-list for method output_type
-	16, // [16:24] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	15, // 11: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
+	4,  // 12: datum.config.ApplyResponse.header:type_name -> datum.config.Header
+	5,  // 13: datum.config.RollbackRequest.at:type_name -> datum.config.Moment
+	15, // 14: datum.config.RollbackStep.edit:type_name -> datum.config.Edit
+	3,  // 15: datum.config.RollbackStep.skip:type_name -> datum.config.RollbackStep.Skip
+	4,  // 16: datum.config.RollbackResponse.header:type_name -> datum.config.Header
+	19, // 17: datum.config.RollbackResponse.steps:type_name -> datum.config.RollbackStep
+	21, // 18: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
+	4,  // 19: datum.config.RetentionResponse.header:type_name -> datum.config.Header
+	21, // 20: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
+	8,  // 21: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
+	10, // 22: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
+	12, // 23: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
+	16, // 24: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
+	18, // 25: datum.config.Configuration.PlanRollback:input_type -> datum.config.RollbackRequest
+	22, // 26: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
+	23, // 27: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
+	24, // 28: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
+	25, // 29: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
+	9,  // 30: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
+	11, // 31: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
+	14, // 32: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
+	17, // 33: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
+	20, // 34: datum.config.Configuration.PlanRollback:output_type -> datum.config.RollbackResponse
+	26, // 35: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
+	26, // 36: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
+	26, // 37: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
+	26, // 38: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
+	30, // [30:39] is the sub-list for method output_type
+	21, // [21:30] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_proto_configuration_proto_init() }
@@ -1869,8 +2236,8 @@ func file_proto_configuration_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_configuration_proto_rawDesc), len(file_proto_configuration_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   20,
+			NumEnums:      4,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

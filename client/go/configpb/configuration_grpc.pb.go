@@ -31,6 +31,7 @@ const (
 	Configuration_Read_FullMethodName            = "/datum.config.Configuration/Read"
 	Configuration_Search_FullMethodName          = "/datum.config.Configuration/Search"
 	Configuration_Apply_FullMethodName           = "/datum.config.Configuration/Apply"
+	Configuration_PlanRollback_FullMethodName    = "/datum.config.Configuration/PlanRollback"
 	Configuration_RetentionSet_FullMethodName    = "/datum.config.Configuration/RetentionSet"
 	Configuration_RetentionRemove_FullMethodName = "/datum.config.Configuration/RetentionRemove"
 	Configuration_RetentionPurge_FullMethodName  = "/datum.config.Configuration/RetentionPurge"
@@ -49,6 +50,8 @@ type ConfigurationClient interface {
 	Search(ctx context.Context, in *SearchRequest, opts ...grpc.CallOption) (*SearchResponse, error)
 	// Writes all edits as one revision, or none. ABORTED names the keys that have changed.
 	Apply(ctx context.Context, in *ApplyRequest, opts ...grpc.CallOption) (*ApplyResponse, error)
+	// Lists the edits that make keys as they were. It writes nothing.
+	PlanRollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
 	// Adds a rule, or replaces the one with the same prefix.
 	RetentionSet(ctx context.Context, in *RetentionSetRequest, opts ...grpc.CallOption) (*RetentionResponse, error)
 	// Also drops the history that only this rule has retained.
@@ -100,6 +103,16 @@ func (c *configurationClient) Apply(ctx context.Context, in *ApplyRequest, opts 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ApplyResponse)
 	err := c.cc.Invoke(ctx, Configuration_Apply_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configurationClient) PlanRollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RollbackResponse)
+	err := c.cc.Invoke(ctx, Configuration_PlanRollback_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -158,6 +171,8 @@ type ConfigurationServer interface {
 	Search(context.Context, *SearchRequest) (*SearchResponse, error)
 	// Writes all edits as one revision, or none. ABORTED names the keys that have changed.
 	Apply(context.Context, *ApplyRequest) (*ApplyResponse, error)
+	// Lists the edits that make keys as they were. It writes nothing.
+	PlanRollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
 	// Adds a rule, or replaces the one with the same prefix.
 	RetentionSet(context.Context, *RetentionSetRequest) (*RetentionResponse, error)
 	// Also drops the history that only this rule has retained.
@@ -186,6 +201,9 @@ func (UnimplementedConfigurationServer) Search(context.Context, *SearchRequest) 
 }
 func (UnimplementedConfigurationServer) Apply(context.Context, *ApplyRequest) (*ApplyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Apply not implemented")
+}
+func (UnimplementedConfigurationServer) PlanRollback(context.Context, *RollbackRequest) (*RollbackResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PlanRollback not implemented")
 }
 func (UnimplementedConfigurationServer) RetentionSet(context.Context, *RetentionSetRequest) (*RetentionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RetentionSet not implemented")
@@ -292,6 +310,24 @@ func _Configuration_Apply_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Configuration_PlanRollback_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RollbackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigurationServer).PlanRollback(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Configuration_PlanRollback_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigurationServer).PlanRollback(ctx, req.(*RollbackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Configuration_RetentionSet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RetentionSetRequest)
 	if err := dec(in); err != nil {
@@ -386,6 +422,10 @@ var Configuration_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Apply",
 			Handler:    _Configuration_Apply_Handler,
+		},
+		{
+			MethodName: "PlanRollback",
+			Handler:    _Configuration_PlanRollback_Handler,
 		},
 		{
 			MethodName: "RetentionSet",

@@ -11,7 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/file.h"
 #include "base/random.h"
+#include "base/status.h"
 #include "gtest/gtest.h"
+#include "server/rollback/planner.h"
 #include "store/backup/snapshot_import.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/clock/ages.h"
@@ -226,6 +228,47 @@ TEST_F(OlderFormatTest, AStepFromALaggingFollowerHidesNoWrite) {
   tick.set_time_ms(kStartMs + 4 * kMinuteMs);
   ASSERT_TRUE(driver_.Apply(tick).status.ok());
   EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs + kMinuteMs + 1).status()));
+}
+
+TEST_F(HistoryReadsTest, APlannedRollbackLeadsToTheOldStateWithPagesOfAnySize) {
+  using Keys = std::map<std::string, std::string>;
+  base::Random random(1);
+  // By revision.
+  std::vector<Keys> states(2);
+  for (int i = 0; i < 60; ++i) {
+    Keys keys = states.back();
+    const std::string key = absl::StrCat("k", random.Below(12));
+    const bool deletes = random.Below(2) == 0 && keys.erase(key) == 1;
+    Write(key, deletes ? std::nullopt : std::optional(keys[key] = absl::StrCat(random.Below(3))));
+    states.push_back(keys);
+  }
+  const auto read = [&](config::ReadRequest wanted) -> absl::StatusOr<config::ReadResponse> {
+    wanted.set_limit(1 + static_cast<int>(random.Below(4)));
+    config::ReadResponse page;
+    RETURN_IF_ERROR(ReadMoment(*CurrentView(), Caller::Server(), wanted, &page));
+    return page;
+  };
+  for (int revision = 1; revision < 61; ++revision) {
+    config::RollbackRequest request;
+    request.set_key("k");
+    request.set_range_end("l");
+    const bool undoes = revision % 3 == 0;
+    undoes ? request.set_undo(revision + 1) : request.mutable_at()->set_revision(revision);
+    request.set_planned_at(undoes ? revision + 1 : 61);
+    Keys keys = states[request.planned_at()];
+    std::string last;
+    do {
+      config::RollbackResponse page;
+      ASSERT_TRUE(server::PlanRollback(request, read, [](int64_t) { return true; }, &page).ok());
+      for (const config::RollbackStep& step : page.steps()) {
+        ASSERT_LT(std::exchange(last, step.edit().key()), step.edit().key());
+        if (step.edit().action() == config::Edit::PUT) keys[last] = step.edit().value();
+        if (step.edit().action() == config::Edit::DELETE) keys.erase(last);
+      }
+      request.set_page(page.next());
+    } while (!request.page().empty());
+    EXPECT_EQ(keys, states[revision]) << revision;
+  }
 }
 
 TEST(AgesTest, AnAgeIsNeverTooHighAndAtMostALittleTooLow) {

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/commands.h"
+
+#include <iostream>
+#include <utility>
+
+namespace client {
+namespace {
+
+// Puts the commands before the global flags. They stay one section, for scripts that read it.
+class Overview final : public CLI::Formatter {
+ public:
+  std::string make_help(const CLI::App* app, std::string name,
+                        CLI::AppFormatMode mode) const override {
+    std::string text = make_description(app) + make_usage(app, name) + "\nSubcommands:\n";
+    std::string group;
+    for (const CLI::App* command : app->get_subcommands({})) {
+      if (std::exchange(group, command->get_group()) != command->get_group())
+        text += " " + group + ":\n";
+      text += make_subcommand(command);
+    }
+    return text + make_groups(app, mode) + "\n" + app->get_footer() + "\n";
+  }
+};
+
+int RunHelp(Command* /*command*/, std::vector<std::string> words) {
+  words.emplace_back("--help");
+  const ParsedLine parsed = ParseCommandLine(words);
+  std::cout << parsed.out;
+  std::cerr << parsed.error;
+  return parsed.exit_code;
+}
+
+void AddHelp(CLI::App* parent, Arguments* arguments) {
+  const auto words = std::make_shared<std::vector<std::string>>();
+  AddVerb(parent, "help", "Explains a command", {With(RunHelp, words), kOffline}, arguments)
+      ->add_option("command", *words, "the command, such as: member add");
+  AddVerb(parent, "version", "Prints the versions of datumctl and of etcd's API. So does --version",
+          {kPlain, kOffline, Verb::kVersion}, arguments);
+}
+
+}  // namespace
+
+void AddCommands(CLI::App* parent, Arguments* arguments) {
+  const auto add = [&](const char* group, std::initializer_list<Declaration*> declarations) {
+    for (Declaration* declare : declarations) declare(parent, arguments);
+    for (CLI::App* command : parent->get_subcommands({})) {
+      if (command->get_group() == parent->get_group()) command->group(group);
+    }
+  };
+  add("Keys", {AddKeyVerbs, AddList, AddEdit, AddWatchVerb, AddSearch});
+  add("Configuration", {AddApply, AddExport, AddDiff, AddCopy, AddHistory, AddRollback,
+                        AddRetention, AddSync, AddApplications});
+  add("Checks and reviews", {AddPolicy, AddProposal});
+  add("Leases and locks", {AddLeaseVerbs, AddSessionVerbs});
+  add("Cluster", {AddEndpointVerbs, AddMemberVerbs, AddCluster, AddMaintenanceVerbs});
+  add("Backups", {AddSnapshotVerbs, AddInspect, AddArchive, AddSwitch});
+  add("Users", {AddSignOn, AddAccessVerbs});
+  add("Other systems", {AddMirrorVerb, AddNacos});
+  add("This program", {AddCompletion, AddHelp});
+  parent->formatter(std::make_shared<Overview>());
+  AddExamples(parent, {"put /shop/greeting hello", "ls /shop/", "apply ./config --prefix /shop/",
+                       "help rollback"});
+}
+
+}  // namespace client

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// datumctl edit.
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/text_file.h"
+#include "base/utf8.h"
+#include "client/ctl/applications/rollout.h"
+#include "client/ctl/commands.h"
+#include "client/ctl/configuration/planned_write.h"
+#include "client/ctl/files/folder.h"
+#include "client/ctl/files/syntax.h"
+#include "client/request.h"
+
+namespace client {
+namespace {
+
+absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string& old) {
+  if (!(std::ofstream(path, std::ios::binary) << old).flush())
+    return absl::ErrnoToStatus(errno, "cannot write " + path);
+  // The variables may have flags and quotes.
+  const std::string script = R"(eval "${VISUAL:-${EDITOR:-vi}}" '"$1"')";
+  ASSIGN_OR_RETURN(const int code, RunProgram({"/bin/sh", "-c", script, "sh", path}, {}));
+  if (code != 0) return absl::AbortedError(absl::StrCat("the editor has exited with ", code));
+  ASSIGN_OR_RETURN(std::string value,
+                   base::ReadSmallFile(path, datum::config::ApplyRequest::BYTES_MAX));
+  // Editors end the last line. That would change a password or a number.
+  const bool is_new_file = old.empty() && value.find('\n') + 1 != value.size();
+  if (value.ends_with('\n') && !old.ends_with('\n') && !is_new_file) {
+    value.resize(value.size() - (value.ends_with("\r\n") && !old.ends_with('\r') ? 2 : 1));
+  }
+  return value;
+}
+
+int EditInFile(const Command& command, const std::string& key, const KeysAtMoment& present,
+               const datum::config::Change& old, const std::string& path) {
+  const absl::StatusOr<std::string> value = RunEditor(path, old.value());
+  if (!value.ok()) return Fail(value.status(), kFailed);
+  Plan plan(key, &present, /*owns_prefix=*/false);
+  if (*value != old.value()) {
+    const auto [problem, is_fatal] =
+        command.arguments.keys.no_check ? SyntaxVerdict() : CheckSyntax(key, *value);
+    if (is_fatal) return Fail(absl::InvalidArgumentError(problem), kFailed);
+    if (!problem.empty()) plan.Warn(base::Printable(problem));
+    if (value->empty()) plan.Warn("this empties the key");
+    plan.Put(key, *value, old.lease());
+  }
+  return RollOut(command, &plan, command.arguments.keys.message, Asks::kIfSurprised);
+}
+
+int RunEdit(Command* command, const std::string& key) {
+  const auto present = ReadTargets(*command->client, RangeOf(key));
+  if (!present.ok()) return Fail(present.status(), kFailed);
+  const auto old = present->datums.empty() ? datum::config::Change() : present->datums.at(key);
+  // Only this user can enter the folder, because the value may be a secret.
+  std::error_code error;
+  std::string folder = std::filesystem::temp_directory_path(error) / "datumctl-XXXXXX";
+  if (error || mkdtemp(folder.data()) == nullptr)
+    return Fail(absl::ErrnoToStatus(errno, "cannot make a temporary folder"), kFailed);
+  const std::string name = key.substr(key.rfind('/') + 1);
+  const std::string path = folder + "/" + (WhyNoFileName(name).empty() ? name : "value");
+  const int code = EditInFile(*command, key, *present, old, path);
+  if ((code == kDone && !command->arguments.keys.dry_run) || FileHas(path, old.value())) {
+    std::filesystem::remove_all(folder, error);
+  } else {
+    std::cerr << "Your text is in " << base::Printable(path) << "\n";
+  }
+  return code;
+}
+
+}  // namespace
+
+void AddEdit(CLI::App* parent, Arguments* arguments) {
+  const auto key = std::make_shared<std::string>();
+  CLI::App* const app =
+      AddVerb(parent, "edit", "Changes a value in your editor. Only for Datum",
+              {With(RunEdit, key), kSimpleOrJson | kCautious | kWritesMuch}, arguments);
+  app->add_option("key", *key, "the key, which may be new")->required();
+  app->add_flag("--no-check", arguments->keys.no_check, "do not check the syntax");
+  AddWriteFlags(app, &arguments->keys);
+  AddNote(app,
+          "Runs $VISUAL, $EDITOR or vi. Writes nothing if somebody changes the key meanwhile.\n"
+          "After a failure, your text stays in a file.");
+  AddExamples(app, {"edit /shop/db.yaml -m 'a larger pool'"});
+}
+
+}  // namespace client
