@@ -30,13 +30,8 @@ constexpr char kFooter[] =
 
 void AddGet(CLI::App* app, GetArguments* get) {
   app->add_option("key", get->key, "the key, or the first key of a range")->required();
-  app->add_option_function<std::string>(
-      "range_end",
-      [get](const std::string& end) {
-        get->range_end = end;
-        get->has_range_end = true;
-      },
-      "the end of the range (exclusive)");
+  AddGiven(app, "range_end", &get->range_end, &get->has_range_end,
+           "the end of the range (exclusive)");
   app->add_option("--consistency", get->consistency, "l (linearizable) or s (serializable)")
       ->capture_default_str();
   app->add_option("--order", get->order, "ASCEND or DESCEND");
@@ -65,13 +60,8 @@ void AddGet(CLI::App* app, GetArguments* get) {
 
 void AddPut(CLI::App* app, PutArguments* put) {
   app->add_option("key", put->key, "the key")->required();
-  app->add_option_function<std::string>(
-      "value",
-      [put](const std::string& value) {
-        put->value = value;
-        put->has_value = true;
-      },
-      "the value (default: all of stdin, which must not be empty)");
+  AddGiven(app, "value", &put->value, &put->has_value,
+           "the value (default: all of stdin, which must not be empty)");
   app->add_option("--lease", put->lease, "attach the key to this lease (hexadecimal); 0: no lease")
       ->capture_default_str();
   app->add_flag("--prev-kv", put->prev_kv, "print the key and its value before the write");
@@ -82,13 +72,8 @@ void AddPut(CLI::App* app, PutArguments* put) {
 
 void AddDelete(CLI::App* app, DeleteArguments* del) {
   app->add_option("key", del->key, "the key, or the first key of a range")->required();
-  app->add_option_function<std::string>(
-      "range_end",
-      [del](const std::string& end) {
-        del->range_end = end;
-        del->has_range_end = true;
-      },
-      "the end of the range (exclusive)");
+  AddGiven(app, "range_end", &del->range_end, &del->has_range_end,
+           "the end of the range (exclusive)");
   app->add_flag("--prefix", del->prefix, "all keys with this prefix");
   app->add_flag("--from-key", del->from_key, "all keys greater than or equal to this key");
   app->add_flag("--prev-kv", del->prev_kv, "print the deleted keys and their values");

@@ -97,13 +97,14 @@ enum Trait {
 };
 
 struct Command;
+// An exit code, or the error to print for exit code 1.
+using Exit = absl::StatusOr<int>;
 
 // How a command runs.
 struct Handler {
   bool Has(int trait) const { return (traits & trait) != 0; }
 
-  // Returns the exit code.
-  std::function<int(Command*)> run;
+  std::function<Exit(Command*)> run;
   int traits = 0;
   Verb verb = Verb::kOther;
 };

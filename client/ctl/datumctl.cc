@@ -264,7 +264,8 @@ int Main(const std::vector<std::string>& line) {
                                  .hex = arguments.hex,
                                  .value_only = arguments.get.print_value_only},
                                 &std::cout, &std::cerr);
-  return arguments.run == kPlain ? PlainVerbs(&command).Run() : arguments.run(&command);
+  const Exit ended = arguments.run == kPlain ? PlainVerbs(&command).Run() : arguments.run(&command);
+  return ended.ok() ? *ended : Fail(ended.status(), kFailed);
 }
 
 }  // namespace

@@ -13,10 +13,7 @@ constexpr char kWholeCluster[] = "use all members of the cluster instead of --en
 }  // namespace
 
 void AddEndpointVerbs(CLI::App* app, Arguments* arguments) {
-  CLI::App* endpoint =
-      app->add_subcommand("endpoint", "Shows the status, health or hash of endpoints");
-  endpoint->require_subcommand(1);
-  endpoint->fallthrough();
+  CLI::App* endpoint = AddGroup(app, "endpoint", "Shows the status, health or hash of endpoints");
   const auto add = [arguments](CLI::App* parent, const std::string& name, const std::string& help,
                                const Handler& handler) {
     CLI::App* added = AddVerb(parent, name, help, handler, arguments);
@@ -67,9 +64,7 @@ void AddMemberChanges(CLI::App* parent, MemberArguments* member, Arguments* argu
 }  // namespace
 
 void AddMemberVerbs(CLI::App* app, Arguments* arguments) {
-  CLI::App* member = app->add_subcommand("member", "Lists and changes the members of the cluster");
-  member->require_subcommand(1);
-  member->fallthrough();
+  CLI::App* member = AddGroup(app, "member", "Lists and changes the members of the cluster");
   const auto add = [arguments](CLI::App* parent, const std::string& name, const std::string& help) {
     CLI::App* added = AddVerb(parent, name, help, {kPlain, 0, Verb::kMemberList}, arguments);
     added

@@ -8,20 +8,10 @@
 namespace client {
 
 void AddWatchFlags(CLI::App* app, WatchArguments* watch) {
-  app->add_option_function<std::string>(
-      "key",
-      [watch](const std::string& key) {
-        watch->key = key;
-        watch->has_key = true;
-      },
-      "the key, or the first key of a range (default: $ETCDCTL_WATCH_KEY)");
-  app->add_option_function<std::string>(
-      "range_end",
-      [watch](const std::string& end) {
-        watch->range_end = end;
-        watch->has_range_end = true;
-      },
-      "the end of the range (exclusive; default: $ETCDCTL_WATCH_RANGE_END)");
+  AddGiven(app, "key", &watch->key, &watch->has_key,
+           "the key, or the first key of a range (default: $ETCDCTL_WATCH_KEY)");
+  AddGiven(app, "range_end", &watch->range_end, &watch->has_range_end,
+           "the end of the range (exclusive; default: $ETCDCTL_WATCH_RANGE_END)");
   app->add_flag("--prefix", watch->prefix, "all keys with this prefix");
   app->add_flag("--from-key", watch->from_key, "all keys greater than or equal to this key");
   app->add_option("--rev", watch->revision, "start at this revision; 0: start now")
@@ -89,13 +79,7 @@ void AddSessionVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* elect = AddVerb(app, "elect", "Waits to become the leader, and leads until ctrl-C",
                             {RunElect, kKeepsTrying | kTakesSignals, Verb::kElect}, arguments);
   elect->add_option("name", session->name, "the name of the election")->required();
-  elect->add_option_function<std::string>(
-      "value",
-      [session](const std::string& value) {
-        session->value = value;
-        session->has_value = true;
-      },
-      "the value to publish as leader");
+  AddGiven(elect, "value", &session->value, &session->has_value, "the value to publish as leader");
   elect->add_flag("-l,--listen", session->listen,
                   "only print the leader, and each new leader or value");
 }

@@ -89,6 +89,8 @@ class Writer {
         if (hex_ids_ && IsIdentity(field)) return absl::StrFormat("\"%x\"", number);
         return absl::StrCat(number);
       }
+      case FieldDescriptor::CPPTYPE_INT32:
+        return absl::StrCat(reflection->GetInt32(message, &field));
       case FieldDescriptor::CPPTYPE_UINT32:
         return absl::StrCat(reflection->GetUInt32(message, &field));
       case FieldDescriptor::CPPTYPE_ENUM:

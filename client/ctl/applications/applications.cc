@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "client/ctl/applications/verdicts.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
@@ -16,15 +17,14 @@
 namespace client {
 namespace {
 
-int RunApplications(Command* command) {
+Exit RunApplications(Command* command) {
   const Arguments& arguments = command->arguments;
   const std::string prefix = arguments.keys.prefix.value_or("");
-  const auto listing = ListApplications(*command->client, prefix);
-  if (!listing.ok()) return Fail(listing.status(), kFailed);
+  ASSIGN_OR_RETURN(const auto listing, ListApplications(*command->client, prefix));
   const auto cell = [](int64_t revision) { return revision == 0 ? "-" : absl::StrCat(revision); };
   Rows rows;
   Surprises surprises;
-  for (const auto& member : listing->members()) {
+  for (const auto& member : listing.members()) {
     if (member.outcome() != datum::applications::MemberApplications::ANSWERED ||
         member.left_out() > 0) {
       surprises.push_back("the list may lack applications of the member " +
@@ -39,7 +39,7 @@ int RunApplications(Command* command) {
   }
   if (rows.empty() && surprises.empty()) surprises = IfUnused(*command->client, prefix);
   if (arguments.format == OutputFormat::kJson) {
-    std::cout << GoJson(*listing) << "\n";
+    std::cout << GoJson(listing) << "\n";
   } else if (arguments.format == OutputFormat::kTable) {
     PrintTable({"APPLICATION", "MEMBER", "PREFIXES", "ACCEPTED", "REFUSED", "REASON"}, rows,
                &std::cout);

@@ -231,22 +231,18 @@ class SyncLoop {
   std::set<std::string> causes_;
 };
 
-int RunSync(Command* command, const SyncArguments& wanted) {
+Exit RunSync(Command* command, const SyncArguments& wanted) {
   const Arguments& arguments = command->arguments;
   const std::string prefix = FolderPrefix(arguments.keys.prefix.value_or(""));
   if (prefix.empty()) return RefuseEmptyPrefix();
   if (prefix == "/") {
-    const absl::Status confirmed =
-        Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever);
-    if (!confirmed.ok()) return Fail(confirmed, kFailed);
+    RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
-  const auto folder = SyncedFolder::Open(arguments.keys.folder.value_or(""));
-  if (!folder.ok()) return Fail(folder.status(), kFailed);
-  Installer installer(wanted, prefix, folder->get());
+  ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
+  Installer installer(wanted, prefix, folder.get());
   if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
-  auto keys = ReadCurrent(*command->client, prefix);
-  if (!keys.ok()) return Fail(keys.status(), kFailed);
-  installer.Take(*std::move(keys));
+  ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));
+  installer.Take(std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;
 }
 

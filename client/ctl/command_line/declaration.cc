@@ -104,6 +104,14 @@ CLI::Option* AddText(CLI::App* app, const std::string& name, std::optional<std::
       name, [text](const std::string& given) { *text = given; }, help);
 }
 
+void AddGiven(CLI::App* app, const char* name, std::string* text, bool* given, const char* help) {
+  const auto take = [=](const std::string& word) {
+    *text = word;
+    *given = true;
+  };
+  app->add_option_function<std::string>(name, take, help);
+}
+
 void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
                  const std::string& help) {
   // As a list, CLI11 would split "[a,b]", and take the words that follow.

@@ -45,6 +45,7 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
                        std::optional<Moment>* at);
 CLI::Option* AddText(CLI::App* app, const std::string& name, std::optional<std::string>* text,
                      const std::string& help);
+void AddGiven(CLI::App* app, const char* name, std::string* text, bool* given, const char* help);
 void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
                  const std::string& help);
 void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page);

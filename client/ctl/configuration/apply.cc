@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/rollout.h"
 #include "client/ctl/commands.h"
@@ -89,33 +90,29 @@ void PlanFiles(const std::string& folder, Files files, const std::string& prefix
   }
 }
 
-int RunApply(Command* command) {
+Exit RunApply(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
   const std::string folder = wanted.folder.value_or("");
   if (prefix.empty() && wanted.prune) return RefuseEmptyPrefix();
-  absl::StatusOr<Folder> read = ReadFolder(folder, wanted.excluded);
-  if (!read.ok()) return Fail(read.status(), kFailed);
-  Files* const files = &read->files;
+  ASSIGN_OR_RETURN(Folder read, ReadFolder(folder, wanted.excluded));
+  Files* const files = &read.files;
   // A checkout that has failed must not empty the prefix.
   if (files->empty() && wanted.prune) {
-    return Fail(absl::InvalidArgumentError(absl::StrCat(
-                    folder, " has no files. To delete all keys, use `datumctl del --prefix`")),
-                kFailed);
+    return absl::InvalidArgumentError(
+        absl::StrCat(folder, " has no files. To delete all keys, use `datumctl del --prefix`"));
   }
-  const absl::Status checked =
-      wanted.no_check ? absl::OkStatus() : CheckFiles(folder, *files, Patterns(wanted.unchecked));
-  if (!checked.ok()) return Fail(checked, kFailed);
-  const absl::Status in_charge = FindClusterInCharge(*command->client, prefix);
-  if (!in_charge.ok()) return Fail(in_charge, kFailed);
+  RETURN_IF_ERROR(wanted.no_check ? absl::OkStatus()
+                                  : CheckFiles(folder, *files, Patterns(wanted.unchecked)));
+  RETURN_IF_ERROR(FindClusterInCharge(*command->client, prefix));
   const auto present = ReadPrefix(*command->client, prefix, std::nullopt, [&](const auto& datum) {
     return wanted.prune || files->contains(datum.key().substr(prefix.size()));
   });
-  if (!present.ok()) return Fail(present.status(), kFailed);
+  RETURN_IF_ERROR(present.status());
   Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
   for (const auto& [key, datum] : present->datums) {
     if (files->contains(key.substr(prefix.size()))) continue;
-    if (read->Excludes(key.substr(prefix.size()))) {
+    if (read.Excludes(key.substr(prefix.size()))) {
       plan.Skip(key, "it is excluded");
       continue;
     }

@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "client/ctl/applications/rollout.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
@@ -16,7 +17,7 @@
 namespace client {
 namespace {
 
-int RunCopy(Command* command) {
+Exit RunCopy(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const Client& client = *command->client;
   const std::string from = FolderPrefix(wanted.source);
@@ -24,27 +25,23 @@ int RunCopy(Command* command) {
   if (from.starts_with(to) || to.starts_with(from)) {
     return Fail(absl::InvalidArgumentError("one of the prefixes contains the other"), kBadUsage);
   }
-  const absl::Status in_charge = FindClusterInCharge(client, to);
-  if (!in_charge.ok()) return Fail(in_charge, kFailed);
-  const auto source = ReadPrefix(client, from, std::nullopt);
-  if (!source.ok()) return Fail(source.status(), kFailed);
-  if (source->datums.empty())
-    return Fail(absl::NotFoundError(GoQuoted(from) + " has no keys"), kFailed);
-  const auto present = ReadPrefix(client, to, std::nullopt);
-  if (!present.ok()) return Fail(present.status(), kFailed);
+  RETURN_IF_ERROR(FindClusterInCharge(client, to));
+  ASSIGN_OR_RETURN(const auto source, ReadPrefix(client, from, std::nullopt));
+  if (source.datums.empty()) return absl::NotFoundError(GoQuoted(from) + " has no keys");
+  ASSIGN_OR_RETURN(const auto present, ReadPrefix(client, to, std::nullopt));
   std::set<std::string> names;
-  for (const auto& [key, datum] : source->datums) names.insert(key.substr(from.size()));
-  for (const auto& [key, datum] : present->datums) {
+  for (const auto& [key, datum] : source.datums) names.insert(key.substr(from.size()));
+  for (const auto& [key, datum] : present.datums) {
     if (wanted.prune) names.insert(key.substr(to.size()));
   }
   const Patterns excluded(wanted.excluded);
   const auto has_lease = [](const auto* datum) { return datum != nullptr && datum->lease() != 0; };
-  Plan plan(to, &*present, /*owns_prefix=*/wanted.prune);
+  Plan plan(to, &present, /*owns_prefix=*/wanted.prune);
   for (const std::string& name : names) {
-    const datum::config::Change* const original = source->Find(from + name);
+    const datum::config::Change* const original = source.Find(from + name);
     if (excluded.Match(name)) {
       plan.Skip(to + name, "it is excluded");
-    } else if (has_lease(original) || has_lease(present->Find(to + name))) {
+    } else if (has_lease(original) || has_lease(present.Find(to + name))) {
       plan.Skip(to + name, "a program holds it by a lease");
     } else if (original == nullptr) {
       plan.Delete(to + name);
@@ -53,11 +50,11 @@ int RunCopy(Command* command) {
     }
   }
   plan.WarnOfDeletions();
-  if (present->datums.empty()) {
+  if (present.datums.empty()) {
     for (std::string& slip : IfMistyped(client, to)) plan.Warn(std::move(slip));
   }
   const std::string title =
-      absl::StrCat("Copy of ", GoQuoted(from.substr(0, 200)), " at revision ", source->revision);
+      absl::StrCat("Copy of ", GoQuoted(from.substr(0, 200)), " at revision ", source.revision);
   return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message,
                  Asks::kIfSurprised);
 }

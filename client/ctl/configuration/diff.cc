@@ -87,7 +87,7 @@ absl::Status CheckPrefixIsMeant(const Command& command, const std::string& prefi
   return Confirm(command.arguments, surprises, Asks::kNever);
 }
 
-int RunDiff(Command* command) {
+Exit RunDiff(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const bool has_folder = wanted.folder.has_value() && wanted.prefix.has_value();
   const bool has_moments = wanted.from.has_value() && (wanted.folder || wanted.prefix);
@@ -101,22 +101,18 @@ int RunDiff(Command* command) {
   }
   const std::string given = wanted.prefix.value_or(wanted.folder.value_or(""));
   const std::string prefix = has_folder ? FolderPrefix(given) : given;
-  const absl::Status in_charge = PreferClusterInCharge(*command->client, prefix);
-  if (!in_charge.ok()) return Fail(in_charge, kFailed);
-  const auto before = ReadPrefix(*command->client, prefix, wanted.from);
-  if (!before.ok()) return Fail(before.status(), kFailed);
-  const auto after = has_folder ? KeysOfFolder(wanted, prefix, *before)
-                                : ReadPrefix(*command->client, prefix, wanted.to);
-  if (!after.ok()) return Fail(after.status(), kFailed);
-  if (before->datums.empty()) {
-    const absl::Status meant = CheckPrefixIsMeant(*command, prefix, has_folder);
-    if (!meant.ok()) return Fail(meant, kFailed);
+  RETURN_IF_ERROR(PreferClusterInCharge(*command->client, prefix));
+  ASSIGN_OR_RETURN(const auto before, ReadPrefix(*command->client, prefix, wanted.from));
+  ASSIGN_OR_RETURN(const auto after, has_folder ? KeysOfFolder(wanted, prefix, before)
+                                                : ReadPrefix(*command->client, prefix, wanted.to));
+  if (before.datums.empty()) {
+    RETURN_IF_ERROR(CheckPrefixIsMeant(*command, prefix, has_folder));
   }
-  const bool differs = Print(*before, *after, has_folder ? prefix.size() : 0,
+  const bool differs = Print(before, after, has_folder ? prefix.size() : 0,
                              command->arguments.format == OutputFormat::kJson);
-  absl::Status complete = before->CheckComplete();
-  complete.Update(after->CheckComplete());
-  if (!complete.ok()) return Fail(complete, kFailed);
+  absl::Status complete = before.CheckComplete();
+  complete.Update(after.CheckComplete());
+  RETURN_IF_ERROR(complete);
   return differs && wanted.exit_code ? kDiffers : kDone;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
@@ -46,24 +47,19 @@ absl::Status ConfirmExport(const Command& command, const std::string& prefix,
                  Asks::kNever);
 }
 
-int RunExport(Command* command) {
+Exit RunExport(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const std::string prefix = FolderPrefix(wanted.prefix.value_or(""));
   // All is read first, so that a failed read leaves no folder with half of a revision.
-  const absl::Status in_charge = PreferClusterInCharge(*command->client, prefix);
-  if (!in_charge.ok()) return Fail(in_charge, kFailed);
-  const auto keys = ReadPrefix(*command->client, prefix, wanted.from);
-  if (!keys.ok()) return Fail(keys.status(), kFailed);
-  if (const absl::Status confirmed = ConfirmExport(*command, prefix, *keys); !confirmed.ok()) {
-    return Fail(confirmed, kFailed);
-  }
-  const auto folder = FolderWriter::Open(wanted.folder.value_or(""));
-  if (!folder.ok()) return Fail(folder.status(), kFailed);
+  RETURN_IF_ERROR(PreferClusterInCharge(*command->client, prefix));
+  ASSIGN_OR_RETURN(const auto keys, ReadPrefix(*command->client, prefix, wanted.from));
+  RETURN_IF_ERROR(ConfirmExport(*command, prefix, keys));
+  ASSIGN_OR_RETURN(const auto folder, FolderWriter::Open(wanted.folder.value_or("")));
   std::vector<std::string> skipped;
   {
-    LateProgress progress("Wrote", keys->datums.size(), "files");
-    for (const auto& [key, datum] : keys->datums) {
-      const absl::Status written = (*folder)->Write(key.substr(prefix.size()), datum.value());
+    LateProgress progress("Wrote", keys.datums.size(), "files");
+    for (const auto& [key, datum] : keys.datums) {
+      const absl::Status written = folder->Write(key.substr(prefix.size()), datum.value());
       progress.Add(1);
       if (written.ok()) continue;
       const std::string reason(written.message());
@@ -72,17 +68,15 @@ int RunExport(Command* command) {
                                      GoJsonString(reason), "}"));
     }
   }
-  const size_t files = keys->datums.size() - skipped.size();
+  const size_t files = keys.datums.size() - skipped.size();
   if (command->arguments.format == OutputFormat::kJson) {
-    std::cout << R"({"revision":)" << keys->revision << R"(,"files":)" << files << R"(,"skipped":[)"
+    std::cout << R"({"revision":)" << keys.revision << R"(,"files":)" << files << R"(,"skipped":[)"
               << absl::StrJoin(skipped, ",") << "]}\n";
   } else {
     std::cout << "Exported " << files << (files == 1 ? " file" : " files") << " at revision "
-              << keys->revision << "\n";
+              << keys.revision << "\n";
   }
-  if (const absl::Status complete = keys->CheckComplete(); !complete.ok()) {
-    return Fail(complete, kFailed);
-  }
+  RETURN_IF_ERROR(keys.CheckComplete());
   return skipped.empty() ? kDone : kFailed;
 }
 

@@ -42,7 +42,7 @@ absl::Status ListNames(const Client& client, etcdserverpb::RangeRequest request,
   return absl::OkStatus();
 }
 
-int RunList(Command* command, const ListArguments& wanted) {
+Exit RunList(Command* command, const ListArguments& wanted) {
   const Client& client = *command->client;
   const bool is_json = command->arguments.format == OutputFormat::kJson;
   size_t count = 0;

@@ -182,29 +182,25 @@ absl::Status CheckPurge(const Client& client, const RetentionArguments& wanted) 
   return checked;
 }
 
-int RunRetention(Command* command, const RetentionArguments& wanted, RetentionJob verb) {
+Exit RunRetention(Command* command, const RetentionArguments& wanted, RetentionJob verb) {
   const Arguments& arguments = command->arguments;
   const Client& client = *command->client;
   const bool purges = verb == RetentionJob::kPurge;
   if (purges && wanted.key.empty()) return RefuseEmptyPrefix();
   auto response = client.RetentionList();
-  if (!response.ok()) return Fail(response.status(), kFailed);
+  RETURN_IF_ERROR(response.status());
   const std::string size_before = SizeOf(*response);
-  if (const absl::Status checked = purges ? CheckPurge(client, wanted) : absl::OkStatus();
-      !checked.ok()) {
-    return Fail(checked, kFailed);
-  }
+  RETURN_IF_ERROR(purges ? CheckPurge(client, wanted) : absl::OkStatus());
   if (verb != RetentionJob::kList) {
     const RetentionResponse before = *response;
     const RetentionRule* const old = RuleFor(wanted.key, before);
-    const absl::Status confirmed = Confirm(
+    RETURN_IF_ERROR(Confirm(
         arguments, purges ? SurprisesOfPurge(wanted) : SurprisesOfRule(client, verb, wanted, old),
-        Asks::kIfSurprised);
-    if (!confirmed.ok()) return Fail(confirmed, kFailed);
+        Asks::kIfSurprised));
     response = Send(client, verb, wanted);
     if (response.ok() && !purges) PrintUndoOfRule(arguments, wanted.key, old);
     if (response.ok()) response = WaitForEnd(client, *response);
-    if (!response.ok()) return Fail(response.status(), kFailed);
+    RETURN_IF_ERROR(response.status());
   }
   if (arguments.format == OutputFormat::kJson) {
     std::cout << GoJson(*response) << "\n";

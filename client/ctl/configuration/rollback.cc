@@ -102,7 +102,7 @@ void WarnOfScope(Plan* plan) {
                           ", because the prefix has no slash at its end"));
 }
 
-int RunRollback(Command* command) {
+Exit RunRollback(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
   const Client& client = *command->client;
   const std::string prefix = wanted.prefix.value_or("");
@@ -111,16 +111,13 @@ int RunRollback(Command* command) {
     return Fail(absl::InvalidArgumentError("--to is required, or --undo"), kBadUsage);
   }
   if (prefix.empty() && !undoes) return RefuseEmptyPrefix();
-  const absl::Status in_charge = FindClusterInCharge(client, prefix);
-  if (!in_charge.ok()) return Fail(in_charge, kFailed);
-  const auto planned = PlanAllPages(client, wanted);
-  const absl::Status usable =
-      planned.ok() ? CheckPlanned(client, wanted, *planned) : planned.status();
-  if (!usable.ok()) return Fail(usable, kFailed);
-  KeysAtMoment present{planned->planned_at()};
+  RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
+  ASSIGN_OR_RETURN(const RollbackResponse planned, PlanAllPages(client, wanted));
+  RETURN_IF_ERROR(CheckPlanned(client, wanted, planned));
+  KeysAtMoment present{planned.planned_at()};
   Plan plan(prefix, &present, /*owns_prefix=*/!undoes);
   std::vector<std::string> later;
-  for (const RollbackStep& step : planned->steps()) {
+  for (const RollbackStep& step : planned.steps()) {
     AddStep(step, &present, &plan);
     if (step.changed_again()) later.push_back(step.edit().key());
   }
@@ -130,7 +127,7 @@ int RunRollback(Command* command) {
     WarnOfScope(&plan);
   }
   const std::string title = undoes ? absl::StrCat("Undo revision ", wanted.undo)
-                                   : absl::StrCat("Rollback to revision ", planned->revision());
+                                   : absl::StrCat("Rollback to revision ", planned.revision());
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
   return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message, Asks::kAlways);
 }

@@ -52,29 +52,27 @@ absl::StatusOr<SearchResponse> FindHits(const Client& client, const SearchArgume
   return all;
 }
 
-int RunSearch(Command* command, const SearchArguments& wanted) {
-  const auto found = FindHits(*command->client, wanted);
-  if (!found.ok()) return Fail(found.status(), kFailed);
-  if (found->keys_searched() == 0) {
+Exit RunSearch(Command* command, const SearchArguments& wanted) {
+  ASSIGN_OR_RETURN(const auto found, FindHits(*command->client, wanted));
+  if (found.keys_searched() == 0) {
     const Surprises unused = IfUnused(*command->client, wanted.prefix);
-    const absl::Status confirmed = Confirm(command->arguments, unused, Asks::kNever);
-    if (!confirmed.ok()) return Fail(confirmed, kFailed);
+    RETURN_IF_ERROR(Confirm(command->arguments, unused, Asks::kNever));
   }
   const OutputFormat format = command->arguments.format;
   Rows rows;
-  for (const datum::config::Hit& hit : found->hits()) {
+  for (const datum::config::Hit& hit : found.hits()) {
     const std::string line = hit.line() == 0 ? "" : absl::StrCat(hit.line());
     rows.push_back({hit.key(), absl::StrCat(hit.mod_revision()), line, hit.excerpt()});
     if (format != OutputFormat::kSimple) continue;
     const std::string place = line.empty() ? "" : absl::StrCat(":", line, ": ", hit.excerpt());
     std::cout << base::Printable(hit.key() + place) << "\n";
   }
-  if (format == OutputFormat::kJson) std::cout << GoJson(*found) << "\n";
+  if (format == OutputFormat::kJson) std::cout << GoJson(found) << "\n";
   if (format == OutputFormat::kTable)
     PrintTable({"KEY", "REVISION", "LINE", "TEXT"}, rows, &std::cout);
-  if (!found->next().empty()) {
+  if (!found.next().empty()) {
     std::cerr << "There may be more keys. --limit=N shows more, and --page="
-              << absl::WebSafeBase64Escape(found->next()) << " continues here.\n";
+              << absl::WebSafeBase64Escape(found.next()) << " continues here.\n";
   }
   return kDone;
 }

@@ -121,21 +121,19 @@ absl::StatusOr<TokenResponse> RunDeviceFlow(const Client& client) {
   return absl::DeadlineExceededError("the code has expired before it was confirmed");
 }
 
-int RunLogin(Command* command) {
+Exit RunLogin(Command* command) {
   // Nobody should confirm a code whose token cannot be kept.
-  const absl::Status can_save = WithLoginsLocked([] { return absl::OkStatus(); });
-  if (!can_save.ok()) return Fail(can_save, kFailed);
-  const absl::StatusOr<TokenResponse> granted = RunDeviceFlow(*command->client);
-  if (!granted.ok()) return Fail(granted.status(), kFailed);
+  RETURN_IF_ERROR(WithLoginsLocked([] { return absl::OkStatus(); }));
+  ASSIGN_OR_RETURN(const TokenResponse granted, RunDeviceFlow(*command->client));
   const Arguments& arguments = command->arguments;
-  const SavedLogin login = LoginOf(ScopeOfLogin(arguments.options), *granted);
+  const SavedLogin login = LoginOf(ScopeOfLogin(arguments.options), granted);
   const absl::Status saved = WithLoginsLocked([&]() -> absl::Status {
     for (const SavedLogin& old : LoginsAt(login.endpoints)) RETURN_IF_ERROR(RemoveLogin(old));
     return SaveLogin(login);
   });
-  if (!saved.ok()) return Fail(saved, kFailed);
-  std::cout << "Logged in as " << base::Printable(granted->user())
-            << "\nRoles: " << base::Printable(absl::StrJoin(granted->roles(), " ")) << "\n";
+  RETURN_IF_ERROR(saved);
+  std::cout << "Logged in as " << base::Printable(granted.user())
+            << "\nRoles: " << base::Printable(absl::StrJoin(granted.roles(), " ")) << "\n";
   if (!arguments.login.user.empty() || !arguments.login.token_file.empty() ||
       !arguments.options.token.empty()) {
     std::cerr << "Warning: a flag or variable names a user or a token, which wins over the login\n";
@@ -143,7 +141,7 @@ int RunLogin(Command* command) {
   return kDone;
 }
 
-int RunLogout(Command* command) {
+Exit RunLogout(Command* command) {
   const std::set<std::string> endpoints = ScopeOfLogin(command->arguments.options);
   std::vector<SavedLogin> logins;
   const absl::Status removed = WithLoginsLocked([&]() -> absl::Status {
@@ -151,7 +149,7 @@ int RunLogout(Command* command) {
     for (const SavedLogin& login : logins) RETURN_IF_ERROR(RemoveLogin(login));
     return absl::OkStatus();
   });
-  if (!removed.ok()) return Fail(removed, kFailed);
+  RETURN_IF_ERROR(removed);
   for (const SavedLogin& login : logins) {
     if (login.refresh_token.empty()) continue;
     const absl::Status revoked =

@@ -81,11 +81,10 @@ absl::Status GrantEach(const Client& client, const std::string& role,
   return absl::OkStatus();
 }
 
-int RunNacosGrant(Command* command, const GrantArguments& wanted, decltype(&GrantEach) change) {
+Exit RunNacosGrant(Command* command, const GrantArguments& wanted, decltype(&GrantEach) change) {
   const auto permissions = NacosPermissions(wanted);
   if (!permissions.ok()) return Fail(permissions.status(), kBadUsage);
-  const absl::Status changed = change(*command->client, wanted.role, *permissions);
-  if (!changed.ok()) return Fail(changed, kFailed);
+  RETURN_IF_ERROR(change(*command->client, wanted.role, *permissions));
   std::cout << "Role " << wanted.role << " updated\n";
   return kDone;
 }

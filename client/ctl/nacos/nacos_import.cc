@@ -149,22 +149,21 @@ int Refuse(const absl::Status& reason) {
               kFailed);
 }
 
-int RunNacos(Command* command, const NacosArguments& wanted) {
+Exit RunNacos(Command* command, const NacosArguments& wanted) {
   if (const absl::Status legal = CheckNacosNamespace(wanted.namespace_id); !legal.ok()) {
     return Fail(legal, kBadUsage);
   }
   absl::StatusOr<NacosSource> import = NacosSource::Read(wanted);
   if (!import.ok()) return Refuse(import.status());
-  const absl::StatusOr<KeysAtMoment> present = ReadPresent(*command->client, &*import);
-  if (!present.ok()) return Fail(present.status(), kFailed);
-  Plan plan("", &*present, /*owns_prefix=*/false);
-  const auto kept = AddToPlan(&*import, wanted.policy, *present, &plan);
+  ASSIGN_OR_RETURN(const KeysAtMoment present, ReadPresent(*command->client, &*import));
+  Plan plan("", &present, /*owns_prefix=*/false);
+  const auto kept = AddToPlan(&*import, wanted.policy, present, &plan);
   if (!kept.ok()) return Refuse(kept.status());
   for (const std::string& gap : import->gaps) plan.Warn("this will not be copied: " + gap);
   const PrefixArguments& keys = command->arguments.keys;
-  const auto written =
-      plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways);
-  if (!written.ok()) return Fail(written.status(), kFailed);
+  RETURN_IF_ERROR(
+      plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways)
+          .status());
   if (keys.dry_run || keys.propose) return kDone;
   const absl::Status compared = CompareWithSource(*command, wanted, *import, *kept);
   return compared.ok() ? kDone : Fail(compared, kFailed);

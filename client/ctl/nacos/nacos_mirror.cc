@@ -62,7 +62,7 @@ absl::Status MirrorInstances(const Arguments& arguments, const NacosMirrorArgume
   }
 }
 
-int RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
+Exit RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
   return Fail(MirrorInstances(command->arguments, wanted), kFailed);
 }
 

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/calendar.h"
+#include "base/status.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 #include "client/ctl/snapshot.h"
@@ -120,21 +121,20 @@ class Work {
   }};
 };
 
-int ListWindows(const Arguments& arguments, archive::ObjectStore* store) {
-  const auto survey = archive::ListArchive(store);
-  if (!survey.ok()) return Fail(survey.status(), kFailed);
-  PrintWindows(*survey, arguments.format);
-  WarnOf(survey->faults);
+Exit ListWindows(const Arguments& arguments, archive::ObjectStore* store) {
+  ASSIGN_OR_RETURN(const auto survey, archive::ListArchive(store));
+  PrintWindows(survey, arguments.format);
+  WarnOf(survey.faults);
   return kDone;
 }
 
-int VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& options) {
+Exit VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& options) {
   Work work("archive verify", "percent");
   const auto survey = archive::VerifyArchive(options.store, options.identities, [&](double done) {
     return work.Count(static_cast<uint64_t>(100 * done), 100);
   });
   work.Finish();
-  if (!survey.ok()) return Fail(survey.status(), kFailed);
+  RETURN_IF_ERROR(survey.status());
   PrintWindows(*survey, arguments.format);
   for (const absl::Status& fault : survey->faults) Fail(fault, kFailed);
   if (!survey->faults.empty()) return kFailed;
@@ -191,16 +191,15 @@ absl::Status CheckOutput(const SnapshotArguments& wanted) {
   return absl::OkStatus();
 }
 
-int RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
-                  archive::RecoveryOptions options) {
+Exit RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
+                   archive::RecoveryOptions options) {
   const SnapshotArguments& wanted = arguments.snapshot;
   const auto target = TargetOf(moment);
   if (!target.ok()) return Fail(target.status(), kBadUsage);
   if (const absl::Status output = CheckOutput(wanted); !output.ok()) return Fail(output, kBadUsage);
   const auto directory = RestoreOptionsOf(wanted);
   if (!directory.ok()) return Fail(directory.status(), kBadUsage);
-  const auto recipients = age::ReadRecipients(wanted.recipients_file);
-  if (!recipients.ok()) return Fail(recipients.status(), kFailed);
+  ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(wanted.recipients_file));
 
   // Otherwise each thread that has read an object would keep its freed buffers.
   mallopt(M_ARENA_MAX, 1);
@@ -222,11 +221,11 @@ int RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
   const auto recovered =
       wanted.file.empty()
           ? archive::RestoreDirectory(options, *directory, &restored)
-          : archive::RestoreBackupFile(options, {wanted.file, *recipients}, on_saved);
+          : archive::RestoreBackupFile(options, {wanted.file, recipients}, on_saved);
   download.Finish();
   replay.Finish();
   save.Finish();
-  if (!recovered.ok()) return Fail(recovered.status(), kFailed);
+  RETURN_IF_ERROR(recovered.status());
   ReportMoment(arguments, *recovered, restored);
   if (target->time_ms.has_value() && wanted.initial_cluster.find(',') != std::string::npos) {
     std::cout << "Restore the other members with --to=" << archive::TimeText(*target->time_ms)
@@ -235,14 +234,13 @@ int RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
   return kDone;
 }
 
-int RunArchive(Command* command, const ArchiveArguments& wanted, ArchiveJob verb) {
+Exit RunArchive(Command* command, const ArchiveArguments& wanted, ArchiveJob verb) {
   const Arguments& arguments = command->arguments;
   const auto store = archive::OpenStore({wanted.url, wanted.instance_credentials});
   if (!store.ok()) return Fail(store.status(), kBadUsage);
   if (verb == ArchiveJob::kList) return ListWindows(arguments, store->get());
-  const auto identities = age::ReadIdentities(arguments.snapshot.identity_file);
-  if (!identities.ok()) return Fail(identities.status(), kFailed);
-  const archive::RecoveryOptions options = {.store = store->get(), .identities = *identities};
+  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(arguments.snapshot.identity_file));
+  const archive::RecoveryOptions options = {.store = store->get(), .identities = identities};
   return verb == ArchiveJob::kVerify ? VerifyObjects(arguments, options)
                                      : RestoreMoment(arguments, wanted, options);
 }

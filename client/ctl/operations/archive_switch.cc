@@ -124,21 +124,19 @@ void PrintSwitch(SwitchJob verb, const SwitchResponse& done) {
   }
 }
 
-int RunSwitch(Command* command, const SwitchArguments& wanted, SwitchJob verb) {
+Exit RunSwitch(Command* command, const SwitchArguments& wanted, SwitchJob verb) {
   const bool as_json = command->arguments.format == OutputFormat::kJson;
   if (verb == SwitchJob::kStatus) {
-    const auto status = command->client->ArchiveStatus();
-    if (!status.ok()) return Fail(status.status(), kFailed);
-    if (as_json) std::cout << GoJson(*status) << "\n";
-    if (!as_json) PrintArchiveStatus(*status);
-    const std::string problem = wanted.check ? ProblemOf(*status, wanted.max_lag) : "";
+    ASSIGN_OR_RETURN(const auto status, command->client->ArchiveStatus());
+    if (as_json) std::cout << GoJson(status) << "\n";
+    if (!as_json) PrintArchiveStatus(status);
+    const std::string problem = wanted.check ? ProblemOf(status, wanted.max_lag) : "";
     return problem.empty() ? kDone : Fail(absl::FailedPreconditionError(problem), kFailed);
   }
   if (verb == SwitchJob::kBackUp) {
-    const auto begun = command->client->ArchiveBackUp();
-    if (!begun.ok()) return Fail(begun.status(), kFailed);
+    ASSIGN_OR_RETURN(const auto begun, command->client->ArchiveBackUp());
     std::cout
-        << (as_json ? GoJson(*begun)
+        << (as_json ? GoJson(begun)
                     : "A full backup begins. `datumctl archive list` shows it when it is complete")
         << "\n";
     return kDone;
@@ -147,12 +145,10 @@ int RunSwitch(Command* command, const SwitchArguments& wanted, SwitchJob verb) {
     return Fail(absl::InvalidArgumentError("--endpoints must name the one standby to promote"),
                 kBadUsage);
   }
-  const auto done = Switch(*command, wanted, verb);
-  if (!done.ok()) return Fail(done.status(), kFailed);
-  if (!done->warning().empty())
-    std::cerr << "Warning: " << base::Printable(done->warning()) << "\n";
-  if (as_json) std::cout << GoJson(*done) << "\n";
-  if (!as_json) PrintSwitch(verb, *done);
+  ASSIGN_OR_RETURN(const auto done, Switch(*command, wanted, verb));
+  if (!done.warning().empty()) std::cerr << "Warning: " << base::Printable(done.warning()) << "\n";
+  if (as_json) std::cout << GoJson(done) << "\n";
+  if (!as_json) PrintSwitch(verb, done);
   const absl::Status serves =
       verb == SwitchJob::kPromote ? WaitUntilPromoted(*command->client) : absl::OkStatus();
   return serves.ok() ? kDone : Fail(serves, kFailed);

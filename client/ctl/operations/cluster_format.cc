@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/json.h"
@@ -55,13 +56,11 @@ int ShowFormat(Command* command) {
   return status.ok() ? kDone : FailWithAdvice(status.status());
 }
 
-int RaiseFormat(Command* command) {
+Exit RaiseFormat(Command* command) {
   const OutputFormat format = command->arguments.format;
   const auto status = command->client->ClusterStatus();
   if (!status.ok()) return FailWithAdvice(status.status());
-  const absl::Status confirmed =
-      Confirm(command->arguments, SurprisesOfUpgrade(*status), Asks::kIfSurprised);
-  if (!confirmed.ok()) return Fail(confirmed, kFailed);
+  RETURN_IF_ERROR(Confirm(command->arguments, SurprisesOfUpgrade(*status), Asks::kIfSurprised));
   const auto upgraded = command->client->ClusterUpgrade();
   if (!upgraded.ok()) {
     const int code = FailWithAdvice(upgraded.status());

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/table.h"
@@ -71,14 +72,13 @@ void PrintCopies(const std::vector<server::Copy>& copies,
         << "Each of these may have writes that the others lack. Choose by their last writes.\n";
 }
 
-int RunInspect(Command* command, const std::vector<std::string>& directories) {
+Exit RunInspect(Command* command, const std::vector<std::string>& directories) {
   std::vector<server::Copy> copies;
   for (const std::string& directory : directories) {
-    const auto found = server::FindCopies(directory);
-    if (!found.ok()) return Fail(found.status(), kFailed);
-    if (found->empty())
+    ASSIGN_OR_RETURN(const auto found, server::FindCopies(directory));
+    if (found.empty())
       std::cerr << "Warning: " << base::Printable(directory) << " has no data of Datum\n";
-    copies.insert(copies.end(), found->begin(), found->end());
+    copies.insert(copies.end(), found.begin(), found.end());
   }
   const std::vector<const server::Copy*> newest = server::NewestCopies(copies);
   if (command->arguments.format == OutputFormat::kJson) {

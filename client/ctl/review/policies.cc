@@ -180,15 +180,14 @@ absl::Status RemovePolicy(const Command& command, const PolicyArguments& wanted,
   return absl::OkStatus();
 }
 
-int RunPolicy(Command* command, const PolicyArguments& wanted, PolicyJob verb) {
-  const auto list = command->client->PolicyList({});
-  if (!list.ok()) return Fail(list.status(), kFailed);
+Exit RunPolicy(Command* command, const PolicyArguments& wanted, PolicyJob verb) {
+  ASSIGN_OR_RETURN(const auto list, command->client->PolicyList({}));
   if (verb == PolicyJob::kList) {
-    PrintPolicies(*list, command->arguments.format);
+    PrintPolicies(list, command->arguments.format);
     return kDone;
   }
-  const absl::Status done = verb == PolicyJob::kSet ? SetPolicy(*command, wanted, *list)
-                                                    : RemovePolicy(*command, wanted, *list);
+  const absl::Status done = verb == PolicyJob::kSet ? SetPolicy(*command, wanted, list)
+                                                    : RemovePolicy(*command, wanted, list);
   return done.ok() ? kDone : Fail(done, kFailed);
 }
 

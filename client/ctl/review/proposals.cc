@@ -173,12 +173,11 @@ absl::Status RunProposalVerb(const Command& command, const ProposalArguments& wa
   return absl::OkStatus();
 }
 
-int RunProposal(Command* command, const ProposalArguments& wanted, ProposalJob verb) {
+Exit RunProposal(Command* command, const ProposalArguments& wanted, ProposalJob verb) {
   const absl::Status done = RunProposalVerb(*command, wanted, verb);
   if (absl::IsDeadlineExceeded(done) || absl::IsUnavailable(done)) {
-    return Fail(absl::UnavailableError(
-                    absl::StrCat(done.message(), ". It is safe to run the command again")),
-                kFailed);
+    return absl::UnavailableError(
+        absl::StrCat(done.message(), ". It is safe to run the command again"));
   }
   if (absl::IsPermissionDenied(done) && verb == ProposalJob::kWithdraw) {
     std::cerr << "Only the author or an administrator can withdraw a proposal. Others reject it\n";

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "client/ctl/arguments.h"
+#include "client/ctl/json.h"
 #include "client/ctl/text.h"
 #include "gtest/gtest.h"
 
@@ -33,6 +34,12 @@ int CheckExamples(std::vector<std::string> words) {
 }
 
 TEST(CommandsTest, EachExampleIsAValidLine) { EXPECT_GT(CheckExamples({}), 25); }
+
+TEST(CommandsTest, JsonHasTheNumberOfApprovals) {
+  datum::policy::Policy policy;
+  policy.set_approvals(2);
+  EXPECT_EQ(GoJson(policy), R"({"approvals":2})");
+}
 
 TEST(CommandsTest, SizesAndDurationsTakeUnits) {
   EXPECT_EQ(ParseCommandLine({"limit", "set", "a", "--bytes=1GiB"}).arguments.limit.bytes_max(),
