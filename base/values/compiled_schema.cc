@@ -3,7 +3,6 @@
 #include "base/values/compiled_schema.h"
 
 #include <algorithm>
-#include <charconv>
 #include <exception>
 #include <map>
 #include <set>
@@ -14,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "base/values/keywords.h"
 #include "nlohmann/json.hpp"
@@ -52,19 +52,6 @@ Json JsonOfScalar(const TreeNode& node) {
   if (node.Is(TreeNode::kBoolean)) return node.truth;
   if (node.integer.has_value()) return *node.integer;
   return node.Is(TreeNode::kNumber) ? Json(node.number) : Json();
-}
-
-std::string PercentDecoded(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char* const at = text.data() + i;
-    uint8_t byte = 0;
-    const bool is_escape = *at == '%' && i + 2 < text.size() &&
-                           std::from_chars(at + 1, at + 3, byte, 16).ptr == at + 3;
-    decoded += is_escape ? static_cast<char>(byte) : *at;
-    if (is_escape) i += 2;
-  }
-  return decoded;
 }
 
 void AddChoice(std::vector<const TreeNode*> values, Outline* outline) {
@@ -161,7 +148,7 @@ class SchemaCompiler {
     if (!text.starts_with("#/"))
       return reference.Error("must point into this schema, as #/definitions/name does");
     SchemaPlace place = targets_[0].place;
-    for (const absl::string_view step : absl::StrSplit(PercentDecoded(text.substr(2)), '/')) {
+    for (const absl::string_view step : absl::StrSplit(base::PercentDecoded(text.substr(2)), '/')) {
       const TreeNode& node = *place.node;
       const TreeNode::Child* child =
           node.Find(absl::StrReplaceAll(step, {{"~1", "/"}, {"~0", "~"}}));

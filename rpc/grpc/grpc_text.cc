@@ -10,7 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/hex.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 
 namespace rpc {
@@ -45,17 +45,8 @@ std::optional<base::Duration> UnitOf(char unit) {
 bool IsPlain(char c) { return c >= 0x20 && c <= 0x7e && c != '%'; }
 
 void AppendEncoded(std::string_view sequence, std::string* encoded) {
-  constexpr char kHex[] = "0123456789ABCDEF";
-  for (const char c : sequence) {
-    if (IsPlain(c)) {
-      encoded->push_back(c);
-      continue;
-    }
-    const auto byte = static_cast<unsigned char>(c);
-    encoded->push_back('%');
-    encoded->push_back(kHex[byte >> 4]);
-    encoded->push_back(kHex[byte & 0xf]);
-  }
+  for (const char c : sequence)
+    *encoded += IsPlain(c) ? std::string(1, c) : base::PercentEncoded({&c, 1});
 }
 
 }  // namespace
@@ -101,19 +92,7 @@ std::string EncodeGrpcMessage(std::string_view message) {
   return encoded;
 }
 
-std::string DecodeGrpcMessage(std::string_view text) {
-  std::string message;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-        absl::ascii_isxdigit(text[i + 2])) {
-      message += base::BytesOfHex(std::string(text.substr(i + 1, 2)));
-      i += 2;
-    } else {
-      message.push_back(text[i]);
-    }
-  }
-  return message;
-}
+std::string DecodeGrpcMessage(std::string_view text) { return base::PercentDecoded(text); }
 
 std::optional<std::string> DecodeBinaryHeader(std::string_view text) {
   std::string all;

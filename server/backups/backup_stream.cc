@@ -3,7 +3,6 @@
 #include "server/backups/backup_stream.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"

@@ -21,6 +21,7 @@
 #include "server/disk/trail_file.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
+#include "store/format/read_record.h"
 #include "store/kv_machine.h"
 
 namespace server {
@@ -68,13 +69,8 @@ absl::Status ReadCopy(Copy* copy) {
     whole.set_term(copy->trail.term());
     whole.set_index(copy->trail.index());
     if (store::HasAllOf(whole, copy->trail)) copy->trail = std::move(whole);
-    const auto read_time = [&](std::string_view bytes) {
-      if (const auto change = store::DecodeChange(bytes); change.ok())
-        copy->time_ms = change->origin().time_ms;
-    };
-    return view->reader
-        ->Get(store::Family::kRevision, store::RevisionKey({copy->revision, 0}), read_time)
-        .status();
+    ASSIGN_OR_RETURN(copy->time_ms, store::ReadTimeOfRevision(*view->reader, copy->revision));
+    return absl::OkStatus();
   });
 }
 

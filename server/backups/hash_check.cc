@@ -3,32 +3,23 @@
 #include "server/backups/hash_check.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <memory>
 
 #include "base/sha256.h"
 #include "base/status.h"
+#include "server/backups/file_stream.h"
 
 namespace server {
 
 absl::StatusOr<bool> HashIsRight(const std::string& path, uint64_t database_bytes) {
-  constexpr uint64_t kReadBytes = 1 << 20;
-  // base::FileSystem would open it for writing.
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "re"), std::fclose);
-  if (file == nullptr) return absl::ErrnoToStatus(errno, "open " + path);
-  const auto read = [&](size_t wanted) -> absl::StatusOr<std::string> {
-    std::string bytes(wanted, '\0');
-    bytes.resize(std::fread(bytes.data(), 1, wanted, file.get()));
-    if (std::ferror(file.get()) != 0) return absl::ErrnoToStatus(errno, "read " + path);
-    return bytes;
-  };
   base::Sha256 hash;
-  for (uint64_t at = 0; at < database_bytes; at += kReadBytes) {
-    ASSIGN_OR_RETURN(const std::string bytes, read(std::min(kReadBytes, database_bytes - at)));
-    hash.Add(bytes);
-  }
-  ASSIGN_OR_RETURN(const std::string stated, read(base::kSha256Bytes));
+  std::string stated;
+  RETURN_IF_ERROR(StreamFile(path, [&](std::string_view bytes) {
+    const size_t hashed = std::min<uint64_t>(bytes.size(), database_bytes);
+    hash.Add(bytes.substr(0, hashed));
+    database_bytes -= hashed;
+    stated += bytes.substr(hashed, base::kSha256Bytes - stated.size());
+    return absl::OkStatus();
+  }));
   return stated == hash.Finish();
 }
 

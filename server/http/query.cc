@@ -6,27 +6,17 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "base/hex.h"
+#include "base/percent.h"
 
 namespace server {
 namespace {
 
 std::optional<std::string> Decode(absl::string_view text) {
-  std::string decoded;
-  for (size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '+') {
-      decoded += ' ';
-    } else if (text[at] != '%') {
-      decoded += text[at];
-    } else {
-      const bool complete = at + 2 < text.size() && absl::ascii_isxdigit(text[at + 1]) &&
-                            absl::ascii_isxdigit(text[at + 2]);
-      if (!complete) return std::nullopt;
-      decoded += base::BytesOfHex(text.substr(at + 1, 2));
-      at += 2;
-    }
-  }
+  std::string decoded = base::PercentDecoded(absl::StrReplaceAll(text, {{"+", " "}}));
+  // Each whole escape has lost two characters.
+  if (decoded.size() + 2 * std::ranges::count(text, '%') != text.size()) return std::nullopt;
   return decoded;
 }
 

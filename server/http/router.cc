@@ -7,9 +7,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/percent.h"
 #include "glog/logging.h"
 #include "server/http/added_fields.h"
 #include "server/http/json_messages.h"
@@ -57,15 +57,7 @@ std::string Clean(const std::string& path) {
 // "/\x" would send them to the host x.
 std::string Escaped(std::string_view url) {
   constexpr std::string_view kAllowed = "-._~!$&'()*+,;=:@/?%[]";
-  std::string escaped;
-  for (const char byte : url) {
-    if (absl::ascii_isalnum(byte) || kAllowed.find(byte) != kAllowed.npos) {
-      escaped += byte;
-    } else {
-      absl::StrAppendFormat(&escaped, "%%%02X", static_cast<unsigned char>(byte));
-    }
-  }
-  return escaped;
+  return base::PercentEncoded(url, kAllowed);
 }
 
 std::unique_ptr<rpc::StreamHandler> Redirect(rpc::HttpExchange* exchange, std::string path) {

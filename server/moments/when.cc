@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
-#include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"

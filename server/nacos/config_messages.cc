@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/status.h"
 #include "server/nacos/configs.h"
 #include "server/nacos/grpc_face.h"
 

@@ -12,8 +12,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "server/nacos/json.h"
@@ -72,17 +72,7 @@ absl::Status CheckName(std::string_view parameter, std::string_view name, size_t
                                                  " letters, digits or characters of _-.:"));
 }
 
-std::string UrlEncoded(std::string_view text) {
-  std::string encoded;
-  for (const char byte : text) {
-    if (absl::ascii_isalnum(byte) || absl::StrContains("_-.", byte)) {
-      encoded += byte;
-    } else {
-      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(byte));
-    }
-  }
-  return encoded;
-}
+std::string UrlEncoded(std::string_view text) { return base::PercentEncoded(text, "_-."); }
 
 std::string NamespaceOf(std::string_view tenant) {
   return tenant.empty() ? kDefaultNamespace : std::string(tenant);

@@ -2,7 +2,6 @@
 
 #include "server/parts/services.h"
 
-#include <span>
 #include <string>
 #include <utility>
 

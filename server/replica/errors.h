@@ -68,9 +68,6 @@ inline constexpr int kWireErrorCount = 49;
 
 absl::Status ErrorStatus(WireError error);
 
-// True if certainly nothing was written, so the same request may be sent again.
-bool MayRetryWrite(WireError error);
-
 // Turns an error of the store into the error for the client. Other errors pass unchanged.
 absl::Status FromStore(const absl::Status& status);
 // True if a policy asks for a review, so that a repeated request would be refused again.

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,7 +12,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/canary.h"
-#include "base/log_values.h"
 #include "base/version.h"
 #include "raft/core/joining.h"
 #include "server/members/introduction.h"

@@ -7,7 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "base/status.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -21,21 +21,8 @@ void AddOnce(Item item, List* list) {
 
 }  // namespace
 
-absl::Status ReadRecord(const Reader& state, std::string_view name,
-                        google::protobuf::MessageLite* record) {
-  bool is_valid = true;
-  const auto parse = [&](std::string_view bytes) {
-    is_valid = record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-  };
-  RETURN_IF_ERROR(state.Get(Family::kApplied, name, parse).status());
-  if (is_valid) return absl::OkStatus();
-  return absl::DataLossError("the record of the " + std::string(name) + " cannot be decoded");
-}
-
 absl::StatusOr<Ancestry> ReadAncestry(const Reader& state) {
-  Ancestry ancestry;
-  RETURN_IF_ERROR(ReadRecord(state, kAncestryName, &ancestry));
-  return ancestry;
+  return ReadMessage<Ancestry>(state, kAncestryName);
 }
 
 Ancestry SuccessorOf(const Ancestry& parent, const Ancestry& known) {

@@ -27,8 +27,6 @@ inline constexpr int kAncestryItemsMax = 256;
 
 // Empty if the state has none. Errors: those of the engine's reads; DataLoss.
 absl::StatusOr<Ancestry> ReadAncestry(const Reader& state);
-absl::Status ReadRecord(const Reader& state, std::string_view name,
-                        google::protobuf::MessageLite* record);
 
 // The ancestry of a history that begins with the data of `parent`. `known` has the origin, and
 // what is known from elsewhere.

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/status.h"
 #include "store/ancestry/ancestry.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -31,9 +31,7 @@ Trail Shortened(Trail trail) {
 }
 
 absl::StatusOr<Trail> ReadTrail(const Reader& state) {
-  Trail trail;
-  RETURN_IF_ERROR(ReadRecord(state, kTrailName, &trail));
-  return trail;
+  return ReadMessage<Trail>(state, kTrailName);
 }
 
 void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail) {

@@ -14,19 +14,11 @@
 #include "store/auth/auth_record.h"
 #include "store/format/errors.h"
 #include "store/format/keys.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
 
-// Calls `visit` with each name and value below the prefix.
-absl::Status ForEach(const Reader& state, std::string_view prefix,
-                     absl::FunctionRef<absl::Status(std::string_view, std::string_view)> visit) {
-  const std::unique_ptr<Cursor> cursor = state.NewCursor(Family::kAuth, {});
-  for (cursor->Seek(prefix); cursor->Valid() && cursor->key().starts_with(prefix); cursor->Next()) {
-    RETURN_IF_ERROR(visit(cursor->key().substr(prefix.size()), cursor->value()));
-  }
-  return cursor->status();
-}
 
 template <typename Record>
 absl::Status Parse(std::string_view bytes, Record* record) {
@@ -52,24 +44,28 @@ absl::Status AuthTable::Load(const Reader& state) {
     view->revision = std::max<uint64_t>(NumberIn(bytes), 1);
   }));
   RETURN_IF_ERROR(get(kAuthTokenKeyName, [&](std::string_view bytes) { view->token_key = bytes; }));
-  RETURN_IF_ERROR(ForEach(state, kAuthRolePrefix, [&](std::string_view name, std::string_view v) {
-    const auto role = std::make_shared<authpb::Role>();
-    view->roles.emplace(name, role);
-    return Parse(v, role.get());
-  }));
+  RETURN_IF_ERROR(ForEach(state, Family::kAuth, kAuthRolePrefix,
+                          [&](std::string_view name, std::string_view v) {
+                            const auto role = std::make_shared<authpb::Role>();
+                            view->roles.emplace(name, role);
+                            return Parse(v, role.get());
+                          }));
   std::map<std::string, AuthView::User, std::less<>> users;
-  RETURN_IF_ERROR(ForEach(state, kAuthUserPrefix, [&](std::string_view name, std::string_view v) {
-    return Parse(v, &users[std::string(name)].record);
-  }));
-  RETURN_IF_ERROR(ForEach(state, kAuthSincePrefix, [&](std::string_view name, std::string_view v) {
-    const auto user = users.find(name);
-    if (user != users.end()) user->second.since = NumberIn(v);
-    return absl::OkStatus();
-  }));
-  RETURN_IF_ERROR(ForEach(state, kAuthTokenUsePrefix, [&](std::string_view id, std::string_view v) {
-    view->token_uses.emplace(id, static_cast<int64_t>(NumberIn(v)));
-    return absl::OkStatus();
-  }));
+  RETURN_IF_ERROR(ForEach(state, Family::kAuth, kAuthUserPrefix,
+                          [&](std::string_view name, std::string_view v) {
+                            return Parse(v, &users[std::string(name)].record);
+                          }));
+  RETURN_IF_ERROR(ForEach(state, Family::kAuth, kAuthSincePrefix,
+                          [&](std::string_view name, std::string_view v) {
+                            const auto user = users.find(name);
+                            if (user != users.end()) user->second.since = NumberIn(v);
+                            return absl::OkStatus();
+                          }));
+  RETURN_IF_ERROR(ForEach(state, Family::kAuth, kAuthTokenUsePrefix,
+                          [&](std::string_view id, std::string_view v) {
+                            view->token_uses.emplace(id, static_cast<int64_t>(NumberIn(v)));
+                            return absl::OkStatus();
+                          }));
   if (base::Planted("token-uses-not-loaded")) view->token_uses.clear();
   for (auto& [name, user] : users) PutUser(name, std::move(user), view.get());
   Publish(std::move(view));

@@ -318,10 +318,6 @@ absl::Status MemoryEngine::damage() const {
 
 void MemoryEngine::Retire() { retired_.store(true); }
 
-std::string MemoryEngine::CheckpointBytes() {
-  Flush();
-  return disk_->Export();
-}
 
 absl::StatusOr<bool> MemoryEngine::GetPersisted(Family family, std::string_view key,
                                                 OnValue on_value) const {

@@ -103,8 +103,6 @@ class MemoryEngine final : public Engine {
   void Retire() override;
   // Errors: Unimplemented, because there is no directory to copy to.
   absl::Status Checkpoint(const std::string& directory) override;
-  // Flushes and returns the state as bytes for MemoryDisk::Import.
-  std::string CheckpointBytes();
   uint64_t PhysicalBytes() const override;
   uint64_t EstimateRecords(Family family) const override;
   uint64_t EstimateBytes(Family family, std::string_view begin,

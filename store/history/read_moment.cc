@@ -2,7 +2,6 @@
 
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "base/status.h"
 #include "store/history/moment.h"

@@ -7,20 +7,14 @@
 #include "base/canary.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "store/format/read_record.h"
 #include "store/versions/values.h"
 
 namespace store {
 
 absl::Status ChangeWriter::LoadTime() {
-  absl::Status decoded;
-  const auto take = [&](std::string_view bytes) {
-    const absl::StatusOr<Change> change = DecodeChange(bytes);
-    decoded = change.status();
-    if (change.ok()) time_ms_ = change->origin().time_ms;
-  };
-  RETURN_IF_ERROR(
-      pending_->Get(Family::kRevision, RevisionKey({numbers_->revision, 0}), take).status());
-  return decoded;
+  ASSIGN_OR_RETURN(time_ms_, ReadTimeOfRevision(*pending_, numbers_->revision));
+  return absl::OkStatus();
 }
 
 void ChangeWriter::Begin(const Origin& origin, std::string_view message) {

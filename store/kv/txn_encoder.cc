@@ -5,7 +5,6 @@
 #include <array>
 #include <cstdint>
 #include <string>
-#include <utility>
 
 #include "base/status.h"
 #include "google/protobuf/io/coded_stream.h"

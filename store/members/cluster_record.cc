@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/format/keys.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -32,16 +33,6 @@ std::string AlarmKey(Alarm alarm) {
   return key;
 }
 
-// Calls `visit(rest, value)` for each key with the prefix. `rest` is the key without the prefix.
-absl::Status ForEach(const Reader& state, std::string_view prefix,
-                     absl::FunctionRef<absl::Status(std::string_view, std::string_view)> visit) {
-  const std::unique_ptr<Cursor> cursor = state.NewCursor(Family::kApplied, {});
-  for (cursor->Seek(prefix); cursor->Valid(); cursor->Next()) {
-    if (!cursor->key().starts_with(prefix)) break;
-    RETURN_IF_ERROR(visit(cursor->key().substr(prefix.size()), cursor->value()));
-  }
-  return cursor->status();
-}
 
 }  // namespace
 
@@ -59,28 +50,34 @@ absl::Status ClusterRecord::Load(const Reader& state) {
 }
 
 absl::Status ClusterRecord::LoadMembers(const Reader& state) {
-  RETURN_IF_ERROR(ForEach(state, kMemberPrefix, [&](std::string_view rest, std::string_view value) {
-    Member member;
-    if (rest.size() != 8 || !member.ParseFromArray(value.data(), static_cast<int>(value.size())) ||
-        member.id() != DecodeFixed64(rest.data())) {
-      return absl::DataLossError("a member's record cannot be read");
-    }
-    members_[member.id()] = std::move(member);
-    return absl::OkStatus();
-  }));
-  return ForEach(state, kRemovedPrefix, [&](std::string_view rest, std::string_view) {
-    if (rest.size() != 8) return absl::DataLossError("a removed member's record is damaged");
-    removed_.insert(DecodeFixed64(rest.data()));
-    return absl::OkStatus();
-  });
+  RETURN_IF_ERROR(ForEach(
+      state, Family::kApplied, kMemberPrefix, [&](std::string_view rest, std::string_view value) {
+        Member member;
+        if (rest.size() != 8 ||
+            !member.ParseFromArray(value.data(), static_cast<int>(value.size())) ||
+            member.id() != DecodeFixed64(rest.data())) {
+          return absl::DataLossError("a member's record cannot be read");
+        }
+        members_[member.id()] = std::move(member);
+        return absl::OkStatus();
+      }));
+  return ForEach(state, Family::kApplied, kRemovedPrefix,
+                 [&](std::string_view rest, std::string_view) {
+                   if (rest.size() != 8)
+                     return absl::DataLossError("a removed member's record is damaged");
+                   removed_.insert(DecodeFixed64(rest.data()));
+                   return absl::OkStatus();
+                 });
 }
 
 absl::Status ClusterRecord::LoadAlarms(const Reader& state) {
-  return ForEach(state, kAlarmPrefix, [&](std::string_view rest, std::string_view) {
-    if (rest.size() != 9) return absl::DataLossError("an alarm's record has a wrong length");
-    alarms_.insert({DecodeFixed64(rest.data()), static_cast<AlarmKind>(rest[8])});
-    return absl::OkStatus();
-  });
+  return ForEach(state, Family::kApplied, kAlarmPrefix,
+                 [&](std::string_view rest, std::string_view) {
+                   if (rest.size() != 9)
+                     return absl::DataLossError("an alarm's record has a wrong length");
+                   alarms_.insert({DecodeFixed64(rest.data()), static_cast<AlarmKind>(rest[8])});
+                   return absl::OkStatus();
+                 });
 }
 
 absl::Status ClusterRecord::LoadConfiguration(const Reader& state) {

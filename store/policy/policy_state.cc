@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "store/format/keys.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -21,14 +22,6 @@ absl::Status DamagedRecord() {
 absl::Status ParseRecord(std::string_view bytes, google::protobuf::MessageLite* record) {
   return record->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ? absl::OkStatus()
                                                                               : DamagedRecord();
-}
-
-absl::Status ReadRecord(const Reader& state, const std::string& name,
-                        google::protobuf::MessageLite* record) {
-  absl::Status parsed = DamagedRecord();
-  const auto parse = [&](std::string_view bytes) { parsed = ParseRecord(bytes, record); };
-  RETURN_IF_ERROR(state.Get(Family::kApplied, name, parse).status());
-  return parsed;
 }
 
 }  // namespace
@@ -97,14 +90,12 @@ absl::StatusOr<PolicyState> ReadPolicyState(const Reader& state) {
 }
 
 absl::StatusOr<etcdserverpb::TxnRequest> ReadOutline(const Reader& state, int64_t id) {
-  etcdserverpb::TxnRequest outline;
-  RETURN_IF_ERROR(ReadRecord(state, PolicyRecordName(kOutlineRecords, id), &outline));
-  return outline;
+  return ReadMessage<etcdserverpb::TxnRequest>(state, PolicyRecordName(kOutlineRecords, id), true);
 }
 
 absl::Status AddProposedValues(const Reader& state, int64_t id, etcdserverpb::TxnRequest* outline) {
-  datum::policy::ProposedValues record;
-  RETURN_IF_ERROR(ReadRecord(state, PolicyRecordName(kValueRecords, id), &record));
+  ASSIGN_OR_RETURN(auto record, ReadMessage<datum::policy::ProposedValues>(
+                                    state, PolicyRecordName(kValueRecords, id), true));
   int next = 0;
   for (etcdserverpb::RequestOp& operation : *outline->mutable_success()) {
     if (!operation.has_request_put()) continue;

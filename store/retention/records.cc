@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "store/format/read_record.h"
 #include "store/format/review_note.h"
 
 namespace store {
@@ -163,13 +164,10 @@ absl::StatusOr<SharedNote> ReadNote(const Reader& state, int64_t revision) {
   ASSIGN_OR_RETURN(const bool exists,
                    state.Get(Family::kRetained, OfRevision("c", revision), count));
   if (!exists) return SharedNote{revision};
-  StoredRecord::Change texts;
-  bool is_valid = false;
-  const auto parse = [&](std::string_view bytes) {
-    is_valid = records > 0 && texts.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-  };
-  RETURN_IF_ERROR(state.Get(Family::kRetained, OfRevision("n", revision), parse).status());
-  if (!is_valid) return Damaged({revision});
+  if (records <= 0) return Damaged({revision});
+  ASSIGN_OR_RETURN(
+      const auto texts,
+      ReadMessage<StoredRecord::Change>(state, OfRevision("n", revision), true, Family::kRetained));
   return SharedNote{revision, records, texts.written_by(), texts.message()};
 }
 
@@ -197,14 +195,7 @@ absl::StatusOr<bool> HasRetained(const Reader& state, Revision revision) {
 }
 
 absl::StatusOr<StoredRecord> ReadStored(const Reader& state, Revision revision) {
-  StoredRecord record;
-  bool is_valid = false;
-  const auto parse = [&](std::string_view bytes) {
-    is_valid = record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-  };
-  RETURN_IF_ERROR(state.Get(Family::kRetained, ByRevision(revision), parse).status());
-  if (!is_valid) return Damaged(revision);
-  return record;
+  return ReadMessage<StoredRecord>(state, ByRevision(revision), true, Family::kRetained);
 }
 
 absl::StatusOr<RetainedRecord> ReadRetained(const Reader& state, Revision revision,

@@ -11,6 +11,7 @@
 #include "store/clock/ages.h"
 #include "store/clock/steps.h"
 #include "store/format/errors.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -126,12 +127,9 @@ absl::Status RetentionWriter::ApplyTick(const datum::clock::Tick& tick, int64_t 
                                         ClockRecord* clock) const {
   if (tick.has_sample()) AddSample(tick.sample(), time_ms, clock);
   if (!tick.has_step_from()) return absl::OkStatus();
-  absl::StatusOr<Change> change = Change();
   const int64_t revision = std::max(tick.step_from().position(), numbers_->compact_revision);
-  const auto take = [&](std::string_view bytes) { change = DecodeChange(bytes); };
-  RETURN_IF_ERROR(pending_->Get(Family::kRevision, RevisionKey({revision, 0}), take).status());
-  RETURN_IF_ERROR(change.status());
-  AddMeasuredStep(change->origin().time_ms, tick.step_from(), StampOf(numbers_->revision, time_ms),
+  ASSIGN_OR_RETURN(const int64_t written_ms, ReadTimeOfRevision(*pending_, revision));
+  AddMeasuredStep(written_ms, tick.step_from(), StampOf(numbers_->revision, time_ms),
                   clock->mutable_steps());
   return absl::OkStatus();
 }

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string>
 
-#include "base/status.h"
 #include "store/format/errors.h"
+#include "store/format/read_record.h"
 
 namespace store {
 namespace {
@@ -36,14 +36,7 @@ void BeginEdition(RetentionState* state) { state->set_edition(state->edition() +
 }  // namespace
 
 absl::StatusOr<RetentionState> ReadRetentionState(const Reader& state) {
-  RetentionState found;
-  bool is_valid = true;
-  const auto parse = [&](std::string_view bytes) {
-    is_valid = found.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-  };
-  RETURN_IF_ERROR(state.Get(Family::kApplied, kRetentionName, parse).status());
-  if (!is_valid) return absl::DataLossError("the retention rules cannot be read");
-  return found;
+  return ReadMessage<RetentionState>(state, kRetentionName);
 }
 
 const RuleState* RuleOf(const RetentionState& state, std::string_view key) {

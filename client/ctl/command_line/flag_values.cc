@@ -3,7 +3,6 @@
 #include "client/ctl/command_line/flag_values.h"
 
 #include <map>
-#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"

@@ -4,7 +4,6 @@
 
 #include <iostream>
 #include <string>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "base/status.h"

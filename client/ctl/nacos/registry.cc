@@ -3,10 +3,8 @@
 #include "client/ctl/nacos/registry.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "base/status.h"
 
 namespace client {

@@ -3,7 +3,6 @@
 #include "client/ctl/nacos/running_nacos.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <string>
-#include <vector>
 
 #include "client/ctl/commands.h"
 #include "client/ctl/flags.h"

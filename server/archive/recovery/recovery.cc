@@ -17,8 +17,7 @@
 #include "server/archive/recovery/time_cut.h"
 #include "server/backups/offline_state.h"
 #include "server/disk/data_dir.h"
-#include "store/format/datum.h"
-#include "store/format/keys.h"
+#include "store/format/read_record.h"
 
 namespace server::archive {
 namespace {
@@ -111,14 +110,11 @@ class Replay {
 
  private:
   absl::Status CheckHasNoLaterWrite(const store::View& view) const {
-    absl::StatusOr<store::Change> newest = store::Change();
-    const auto take = [&](std::string_view bytes) { newest = store::DecodeChange(bytes); };
-    const auto key = store::RevisionKey({view.numbers.revision, 0});
-    RETURN_IF_ERROR(view.reader->Get(store::Family::kRevision, key, take).status());
-    RETURN_IF_ERROR(newest.status());
-    if (newest->origin().time_ms <= target_.time_ms) return absl::OkStatus();
-    return absl::FailedPreconditionError(absl::StrCat(backup_.name(), " has a later write, of ",
-                                                      TimeText(newest->origin().time_ms)));
+    ASSIGN_OR_RETURN(const int64_t time_ms,
+                     store::ReadTimeOfRevision(*view.reader, view.numbers.revision));
+    if (time_ms <= target_.time_ms) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat(backup_.name(), " has a later write, of ", TimeText(time_ms)));
   }
 
   // OK at the target.

@@ -4,7 +4,6 @@
 // holds data, and a user with rights only on configurations sees their namespace.
 
 #include <map>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"

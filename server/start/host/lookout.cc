@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <utility>
 
 #include "server/config/same_address.h"
 #include "server/members/introduction.h"

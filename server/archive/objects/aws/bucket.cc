@@ -5,13 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "base/hex.h"
 #include "base/md5.h"
+#include "base/percent.h"
 #include "base/random.h"
 #include "base/sha256.h"
 #include "base/status.h"
@@ -34,17 +32,7 @@ std::string PayloadHash(const http_client::Request& request) {
 }
 
 // The form that the server signs. For S3, libcurl 7.88 and 8.14 sign a path as it is.
-std::string EncodePath(const std::string& path) {
-  std::string encoded;
-  for (const char letter : path) {
-    if (absl::ascii_isalnum(letter) || absl::StrContains("/-._~", letter)) {
-      encoded += letter;
-    } else {
-      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(letter));
-    }
-  }
-  return encoded;
-}
+std::string EncodePath(const std::string& path) { return base::PercentEncoded(path, "/-._~"); }
 
 // No credentials can read an object in cold storage.
 bool MayBlameCredentials(const absl::Status& status) {

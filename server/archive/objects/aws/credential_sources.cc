@@ -3,7 +3,6 @@
 #include "server/archive/objects/aws/credential_sources.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"

@@ -367,10 +367,6 @@ TEST(ErrorsTest, EveryRowHasATextAndOnlyCertainFailuresMayBeRetried) {
     EXPECT_FALSE(status.ok());
     EXPECT_TRUE(texts.insert(std::string(status.message())).second) << status;
   }
-  EXPECT_TRUE(MayRetryWrite(WireError::kLeaderChanged));
-  EXPECT_TRUE(MayRetryWrite(WireError::kTooManyRequests));
-  EXPECT_FALSE(MayRetryWrite(WireError::kTimeout));
-  EXPECT_FALSE(MayRetryWrite(WireError::kStopped));
 }
 
 TEST(ErrorsTest, EveryStoreErrorKeepsItsCodeAndText) {
