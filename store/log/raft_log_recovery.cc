@@ -41,6 +41,8 @@ bool IsSegmentName(std::string_view name) {
 
 // The offset after the last byte that is not zero.
 uint64_t UsedBytes(std::string_view bytes) {
+  const std::string zeros(4096, '\0');
+  while (bytes.ends_with(zeros)) bytes.remove_suffix(zeros.size());
   const size_t last = bytes.find_last_not_of('\0');
   return last == std::string_view::npos ? 0 : last + 1;
 }
