@@ -28,7 +28,7 @@ type Options struct {
 	// of the program and its host.
 	Name string
 	// Makes View.Decode refuse unknown and missing fields. A pointer may be missing, and so may a
-	// field whose tag has omitempty.
+	// field whose tag has omitempty. It also refuses the flaws of which it otherwise warns in the log.
 	Strict bool
 
 	TLS *tls.Config

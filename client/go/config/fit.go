@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/big"
 	"reflect"
 	"regexp"
 	"slices"
@@ -22,6 +23,14 @@ import (
 // Up to here, a float64 has each whole number.
 const exactFloatMax = 1 << 53
 
+// Flaws are errors only in the nodes that the program reads.
+type flaws map[*yaml.Node]string
+
+const (
+	notUTF8  = "is not valid UTF-8"
+	repeated = "occurs twice"
+)
+
 var (
 	durationType = reflect.TypeFor[time.Duration]()
 	longInteger  = regexp.MustCompile(`^-?\d{16,}$`)
@@ -33,6 +42,7 @@ type fit struct {
 	// "json" or "yaml".
 	tag    string
 	strict bool
+	flaws  flaws
 	// The strings that it has found in place of a time.Duration.
 	durations []*yaml.Node
 }
@@ -120,6 +130,8 @@ func (f *fit) check(node *yaml.Node, kind reflect.Type, path string) error {
 	}
 	node, kind = cmp.Or(node.Alias, node), withoutPointers(kind)
 	switch shape := kind.Kind(); {
+	case f.flaws[node] == notUTF8:
+		return misfit(path, notUTF8)
 	case readsItself(kind, f.tag):
 	case node.Kind == yaml.ScalarNode:
 		return f.checkScalar(node, kind, path)
@@ -158,7 +170,7 @@ func (f *fit) checkScalar(node *yaml.Node, kind reflect.Type, path string) error
 		f.durations = append(f.durations, node)
 	case (zero.CanInt() || zero.CanUint()) && tag == "!!float":
 		var number float64
-		if node.Decode(&number) != nil || number != math.Trunc(number) || math.Abs(number) >= exactFloatMax {
+		if node.Decode(&number) != nil || number != math.Trunc(number) || math.Abs(number) >= exactFloatMax && !isExact(node, kind) {
 			return misfit(path, "needs a whole number that fits its type")
 		}
 	case kind.Kind() == reflect.Interface && (f.tag == "json" || tag == "!!float") && tag != "!!str" && longInteger.MatchString(node.Value):
@@ -167,6 +179,13 @@ func (f *fit) checkScalar(node *yaml.Node, kind reflect.Type, path string) error
 		}
 	}
 	return nil
+}
+
+// isExact is true if a number such as 1e18 becomes an integer of this type without rounding.
+func isExact(node *yaml.Node, kind reflect.Type) bool {
+	written, isNumber := new(big.Rat).SetString(node.Value)
+	read := reflect.New(kind)
+	return isNumber && node.Decode(read.Interface()) == nil && written.RatString() == fmt.Sprintf("%d", read.Elem().Interface())
 }
 
 func (f *fit) checkItems(items []*yaml.Node, kind reflect.Type, path string) error {
@@ -184,7 +203,7 @@ func (f *fit) checkItems(items []*yaml.Node, kind reflect.Type, path string) err
 }
 
 func (f *fit) checkMapping(entries map[string]*yaml.Node, fields []field, rest reflect.Type, path string) error {
-	given := map[string]bool{}
+	given := map[string]*yaml.Node{}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		at := slices.IndexFunc(fields, func(known field) bool { return known.name == name })
 		if at < 0 && f.tag == "json" {
@@ -192,10 +211,13 @@ func (f *fit) checkMapping(entries map[string]*yaml.Node, fields []field, rest r
 		}
 		var err error
 		switch place := path + "." + name; {
-		case at >= 0 && given[fields[at].name]:
-			err = misfit(place, "occurs twice")
+		case at >= 0 && f.flaws[entries[name]] == repeated,
+			at >= 0 && given[fields[at].name] != nil && (f.strict || !reflect.DeepEqual(given[fields[at].name], entries[name])):
+			err = misfit(place, repeated)
 		case at >= 0:
-			given[fields[at].name] = !isNull(entries[name])
+			if !isNull(entries[name]) {
+				given[fields[at].name] = entries[name]
+			}
 			if !slices.Contains(fields[at].options, "string") {
 				err = f.check(entries[name], fields[at].kind, place)
 			}
@@ -210,7 +232,7 @@ func (f *fit) checkMapping(entries map[string]*yaml.Node, fields []field, rest r
 	}
 	for _, known := range fields {
 		isOptional := known.kind.Kind() == reflect.Pointer || slices.Contains(known.options, "omitempty")
-		if f.strict && !given[known.name] && !isOptional {
+		if f.strict && given[known.name] == nil && !isOptional {
 			return misfit(path+"."+known.name, "is missing")
 		}
 	}

@@ -4,12 +4,15 @@ package config
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"path"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -17,23 +20,46 @@ import (
 )
 
 // A document stores itself in what target points to.
-type document func(target any, strict bool) error
+type document func(target any) error
+
+// A reading is one call of Decode or DecodeAll.
+type reading struct {
+	name                 string
+	strict, takesSeveral bool
+}
+
+// The warnings so far. A program may decode a value for each of its requests.
+var warned sync.Map
+
+// tolerate is for a flaw that 0.2 has accepted. It logs, because a program may stop in OnError.
+func (r reading) tolerate(flaw error) error {
+	if r.strict {
+		return flaw
+	}
+	if _, isKnown := warned.LoadOrStore([2]string{r.name, flaw.Error()}, true); !isKnown {
+		slog.Warn("datum: Options.Strict would refuse a value", "name", r.name, "flaw", flaw)
+	}
+	return nil
+}
 
 // parse returns at least one document, or an error.
-func parse(name, value string) ([]document, error) {
-	ending := strings.ToLower(path.Ext(name))
+func (r reading) parse(value string) ([]document, error) {
+	ending := strings.ToLower(path.Ext(r.name))
 	text, err := textOf(value, ending == ".properties")
+	if err != nil && ending == ".json" && json.Valid([]byte(value)) {
+		text, err = value, r.tolerate(err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	var documents []document
 	switch ending {
 	case ".json":
-		documents, err = parseJSON(text)
+		documents, err = r.parseJSON(text)
 	case ".properties":
-		documents, err = parseProperties(text)
+		documents, err = r.parseProperties(text)
 	default:
-		documents, err = parseYAML(text)
+		documents, err = r.parseYAML(text)
 	}
 	if err == nil && len(documents) == 0 {
 		err = errors.New("the value is empty")
@@ -70,7 +96,7 @@ func textOf(value string, mayBeLatin1 bool) (string, error) {
 	return string(letters), nil
 }
 
-func parseYAML(text string) ([]document, error) {
+func (r reading) parseYAML(text string) ([]document, error) {
 	var documents []document
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var root yaml.Node
@@ -80,15 +106,26 @@ func parseYAML(text string) ([]document, error) {
 			return nil, err
 		}
 		if !isNull(root.Content[0]) {
-			documents = append(documents, func(target any, strict bool) error { return storeNode(&root, target, strict) })
+			documents = append(documents, func(target any) error { return r.storeNode(&root, target) })
 		}
 	}
 }
 
-func storeNode(node *yaml.Node, target any, strict bool) error {
+// firstSaysAll is true if the later documents would change nothing in a target of this type.
+func firstSaysAll(documents []document, kind reflect.Type) bool {
+	if kind == nil {
+		return false
+	}
+	first, all := reflect.New(kind).Interface(), reflect.New(kind).Interface()
+	return documents[0](first) == nil && !slices.ContainsFunc(documents, func(next document) bool {
+		return next(all) != nil || !reflect.DeepEqual(first, all)
+	})
+}
+
+func (r reading) storeNode(node *yaml.Node, target any) error {
 	// This comes first, because it refuses aliases that have no end.
 	if err := node.Decode(target); err != nil {
 		return err
 	}
-	return (&fit{tag: "yaml", strict: strict}).check(node, reflect.TypeOf(target), "")
+	return (&fit{tag: "yaml", strict: r.strict}).check(node, reflect.TypeOf(target), "")
 }

@@ -11,19 +11,22 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
 
 // A jsonTree has JSON as the nodes of YAML, so that one check serves all formats.
 type jsonTree struct {
+	reading
 	text    string
 	decoder *json.Decoder
 	// Where each string begins and ends in the text.
 	spans map[*yaml.Node][2]int
+	flaws flaws
 }
 
-func parseJSON(text string) ([]document, error) {
+func (r reading) parseJSON(text string) ([]document, error) {
 	if trimmed := strings.TrimSpace(text); trimmed == "" || trimmed == "null" {
 		return nil, nil
 	}
@@ -31,13 +34,13 @@ func parseJSON(text string) ([]document, error) {
 	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
 		return nil, err
 	}
-	tree := jsonTree{text, json.NewDecoder(strings.NewReader(text)), map[*yaml.Node][2]int{}}
+	tree := jsonTree{r, text, json.NewDecoder(strings.NewReader(text)), map[*yaml.Node][2]int{}, flaws{}}
 	tree.decoder.UseNumber()
 	root, err := tree.next()
 	if err != nil {
 		return nil, err
 	}
-	return []document{func(target any, strict bool) error { return tree.store(root, target, strict) }}, nil
+	return []document{func(target any) error { return tree.store(root, target) }}, nil
 }
 
 func (t *jsonTree) next() (*yaml.Node, error) {
@@ -50,6 +53,9 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 	case string:
 		node.Tag = "!!str"
 		t.spans[node] = [2]int{before + strings.IndexByte(t.text[before:], '"'), int(t.decoder.InputOffset())}
+		if !utf8.ValidString(t.text[before:t.spans[node][1]]) {
+			t.flaws[node] = notUTF8
+		}
 	case json.Delim:
 		node.Kind = yaml.SequenceNode
 		if token == '{' {
@@ -61,16 +67,26 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 }
 
 func (t *jsonTree) fill(node *yaml.Node) error {
-	for names := map[string]bool{}; t.decoder.More(); {
+	for values := map[string]*yaml.Node{}; t.decoder.More(); {
 		inner, err := t.next()
 		if err != nil {
 			return err
 		}
-		if node.Kind == yaml.MappingNode && len(node.Content)%2 == 0 {
-			if names[inner.Value] {
-				return fmt.Errorf("the field %s occurs twice", inner.Value)
+		if node.Kind == yaml.MappingNode && len(node.Content)%2 == 1 {
+			key := node.Content[len(node.Content)-1]
+			earlier := values[key.Value]
+			if earlier != nil {
+				if err := t.tolerate(misfit(key.Value, repeated)); err != nil {
+					return err
+				}
 			}
-			names[inner.Value] = true
+			if earlier != nil && !reflect.DeepEqual(earlier, inner) {
+				t.flaws[earlier] = repeated
+			}
+			if flaw := cmp.Or(t.flaws[inner], t.flaws[key], t.flaws[earlier]); flaw != "" {
+				t.flaws[inner] = flaw
+			}
+			values[key.Value] = inner
 		}
 		node.Content = append(node.Content, inner)
 	}
@@ -78,8 +94,8 @@ func (t *jsonTree) fill(node *yaml.Node) error {
 	return err
 }
 
-func (t *jsonTree) store(root *yaml.Node, target any, strict bool) error {
-	found := fit{tag: "json", strict: strict}
+func (t *jsonTree) store(root *yaml.Node, target any) error {
+	found := fit{tag: "json", strict: t.strict, flaws: t.flaws}
 	if err := found.check(root, reflect.TypeOf(target), ""); err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ const propertyDepthMax = 100
 type properties map[string]string
 
 // As in Spring, a line "#---" begins a new document.
-func parseProperties(text string) ([]document, error) {
+func (r reading) parseProperties(text string) ([]document, error) {
 	all := []properties{{}}
 	var line []byte
 	for _, part := range lineEnd.Split(text+"\n\n", -1) {
@@ -55,17 +55,45 @@ func parseProperties(text string) ([]document, error) {
 		all[len(all)-1]["."+escape.ReplaceAllStringFunc(found[1], unescape)] = escape.ReplaceAllStringFunc(found[2], unescape)
 		line = nil
 	}
-	var documents []document
-	for _, one := range all {
-		if len(one) > 0 {
-			documents = append(documents, one.store)
+	all = slices.DeleteFunc(all, func(one properties) bool { return len(one) == 0 })
+	// A file with only comments was not emptied by mistake.
+	if len(all) == 0 && strings.TrimSpace(text) != "" {
+		all = append(all, properties{})
+	}
+	if len(all) > 1 && !r.takesSeveral {
+		if whole := joined(all); whole != nil && r.tolerate(errors.New("#--- is read as a comment")) == nil {
+			all = []properties{whole}
 		}
 	}
-	// A file with only comments was not emptied by mistake.
-	if documents == nil && strings.TrimSpace(text) != "" {
-		documents = append(documents, all[0].store)
+	var documents []document
+	for _, one := range all {
+		documents = append(documents, func(target any) error {
+			node, err := one.node(reflect.TypeOf(target), "", 0)
+			if err != nil {
+				// 0.2 has read these files as YAML, which allows "ports: [1, 2]".
+				node = new(yaml.Node)
+				if len(all) > 1 || yaml.Unmarshal([]byte(text), node) != nil || node.Decode(map[string]any{}) != nil || r.tolerate(err) != nil {
+					return err
+				}
+			}
+			return r.storeNode(node, target)
+		})
 	}
 	return documents, nil
+}
+
+// joined returns nil if a document contradicts another, or is only for a profile of Spring.
+func joined(all []properties) properties {
+	whole := properties{}
+	for _, one := range all {
+		for key, value := range one {
+			if earlier, has := whole[key]; has && earlier != value || strings.HasPrefix(key, ".spring.config.activate.") {
+				return nil
+			}
+			whole[key] = value
+		}
+	}
+	return whole
 }
 
 func unescape(text string) string {
@@ -81,14 +109,6 @@ func unescape(text string) string {
 		units = append(units, uint16(unit))
 	}
 	return string(utf16.Decode(units))
-}
-
-func (p properties) store(target any, strict bool) error {
-	node, err := p.node(reflect.TypeOf(target), "", 0)
-	if err != nil {
-		return err
-	}
-	return storeNode(node, target, strict)
 }
 
 func hasParts(kind reflect.Type) bool {

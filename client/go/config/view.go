@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -50,14 +51,18 @@ func (v *View) Decode(name string, target any) error {
 			*raw = []byte(value)
 			return nil
 		}
-		documents, err := parse(name, value)
+		r := reading{name: name, strict: v.strict}
+		documents, err := r.parse(value)
 		if err != nil {
 			return err
 		}
 		if len(documents) > 1 {
-			return fmt.Errorf("it has %d documents, which only DecodeAll reads", len(documents))
+			flaw := fmt.Errorf("it has %d documents, which only DecodeAll reads", len(documents))
+			if !firstSaysAll(documents, reflect.TypeOf(target)) || r.tolerate(flaw) != nil {
+				return flaw
+			}
 		}
-		return v.store(documents[0], target)
+		return store(documents[0], target)
 	})
 }
 
@@ -65,10 +70,10 @@ func (v *View) Decode(name string, target any) error {
 func DecodeAll[T any](view *View, name string) ([]T, error) {
 	var all []T
 	err := view.read(name, func(value string) error {
-		documents, err := parse(name, value)
+		documents, err := reading{name: name, strict: view.strict, takesSeveral: true}.parse(value)
 		all = make([]T, len(documents))
 		for i, document := range documents {
-			if err := view.store(document, &all[i]); err != nil {
+			if err := store(document, &all[i]); err != nil {
 				return fmt.Errorf("document %d: %w", i+1, err)
 			}
 		}
@@ -88,11 +93,11 @@ func (v *View) read(name string, use func(value string) error) error {
 	return nil
 }
 
-func (v *View) store(from document, target any) error {
+func store(from document, target any) error {
 	if target == nil {
 		return errors.New("the target is nil")
 	}
-	err := from(target, v.strict)
+	err := from(target)
 	if validator, has := target.(interface{ Validate() error }); has && err == nil {
 		return validator.Validate()
 	}

@@ -43,6 +43,50 @@ final class Fields {
     return fields;
   }
 
+  /** Null if the type ignores this name. */
+  private static JavaType typeOf(JavaType type, String name) {
+    List<Field> fields = of(type);
+    for (Field field : fields) {
+      if (field.names.contains(name)) {
+        return field.type;
+      }
+    }
+    return type.isContainerType() ? type.getContentType() : fields.isEmpty() ? type : null;
+  }
+
+  /** True if these names lead to a field of a record or bean. */
+  static boolean has(JavaType type, Iterable<String> path) {
+    JavaType owner = type;
+    for (String name : path) {
+      owner = type;
+      while (owner.isContainerType() && !owner.isMapLikeType()) {
+        owner = owner.getContentType();
+      }
+      type = typeOf(owner, name);
+      if (type == null) {
+        return false;
+      }
+    }
+    return !of(owner).isEmpty();
+  }
+
+  /** Removes from the node what the type ignores, and returns the node. */
+  static JsonNode keepRead(JsonNode node, JavaType type) {
+    if (node.isArray() && type.isContainerType()) {
+      node.forEach(item -> keepRead(item, type.getContentType()));
+    }
+    for (Iterator<String> names = node.fieldNames(); names.hasNext(); ) {
+      String name = names.next();
+      JavaType inner = typeOf(type, name);
+      if (inner == null) {
+        names.remove();
+      } else {
+        keepRead(node.get(name), inner);
+      }
+    }
+    return node;
+  }
+
   static String named(String path) {
     return "the field " + path.replaceFirst("^\\.", "");
   }

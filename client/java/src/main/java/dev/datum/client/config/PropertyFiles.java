@@ -23,6 +23,7 @@ final class PropertyFiles {
   // As in Spring, this line begins a new document.
   private static final Pattern SEPARATOR = Pattern.compile("(?m)^[#!]---[ \\t]*$");
   private static final Pattern STEP = Pattern.compile("\\.([^.\\[]*)|\\[([^\\]]*)]?");
+  private static final String ONLY_FOR_PROFILE = ".spring.config.activate.";
   private static final int DEPTH_MAX = 100;
 
   /** Has values by what is left of their keys, such as ".db.hosts[0]", "[0]" or "". */
@@ -31,28 +32,58 @@ final class PropertyFiles {
   /** A key belongs to the part of this name and type. */
   private record Place(String name, JavaType type, String rest) {}
 
-  private PropertyFiles() {}
+  private final Flaws flaws;
 
-  /** Returns the documents that are not empty. */
-  static List<String> asJson(String text, JavaType type) throws IOException {
-    List<String> documents = new ArrayList<>();
-    for (String document : SEPARATOR.split(text)) {
-      Properties properties = new Properties();
-      properties.load(new StringReader(document));
-      Part all = new Part(type, new HashMap<>());
-      properties.forEach((key, value) -> all.values.put("." + key, (String) value));
-      if (!properties.isEmpty()) {
-        documents.add(Values.JSON.writeValueAsString(nest(all, "", 0)));
-      }
-    }
-    // A file with only comments was not emptied by mistake.
-    return documents.isEmpty() && !text.isBlank() ? List.of("{}") : documents;
+  PropertyFiles(Flaws flaws) {
+    this.flaws = flaws;
   }
 
-  private static Object nest(Part whole, String path, int depth) throws IOException {
+  /** Returns the documents that are not empty, or else one that is. */
+  List<String> asJson(String text, JavaType type, boolean takesSeveral) throws IOException {
+    // A file with only comments was not emptied by mistake.
+    if (text.isBlank()) {
+      flaws.found("the value is empty", !takesSeveral);
+    }
+    List<Map<String, String>> all = new ArrayList<>();
+    for (String document : SEPARATOR.split(text)) {
+      all.add(load(document));
+    }
+    all.removeIf(Map::isEmpty);
+    if (all.size() > 1 && !takesSeveral) {
+      Map<String, String> whole = load(text);
+      flaws.found(
+          Values.several(all),
+          all.stream().allMatch(one -> whole.entrySet().containsAll(one.entrySet()))
+              && whole.keySet().stream().noneMatch(key -> key.startsWith(ONLY_FOR_PROFILE)));
+      all = List.of(whole);
+    }
+    List<String> documents = new ArrayList<>();
+    for (Map<String, String> one : all) {
+      documents.add(Values.JSON.writeValueAsString(nest(new Part(type, one), "", 0)));
+    }
+    return documents.isEmpty() ? List.of("{}") : documents;
+  }
+
+  private static Map<String, String> load(String text) throws IOException {
+    Properties properties = new Properties();
+    properties.load(new StringReader(text));
+    Map<String, String> values = new HashMap<>();
+    properties.forEach((key, value) -> values.put("." + key, (String) value));
+    return values;
+  }
+
+  private static boolean takesItsValue(Part part) {
+    try {
+      return Values.JSON.convertValue(part.values.get(""), part.type) != null;
+    } catch (IllegalArgumentException needsParts) {
+      return false;
+    }
+  }
+
+  private Object nest(Part whole, String path, int depth) throws IOException {
     if (whole.values.containsKey("")) {
       if (whole.values.size() > 1) {
-        throw new IOException(Fields.named(path) + " has both a value and parts");
+        flaws.found(Fields.named(path) + " has both a value and parts", takesItsValue(whole));
       }
       return whole.values.get("");
     }

@@ -55,8 +55,8 @@ final class Scalars {
   }
 
   private static Float single(String text) {
-    Float number = Float.valueOf(text.replace("_", ""));
-    if (number.isInfinite() && !text.endsWith("Infinity")) {
+    Float number = Float.valueOf(text.replace("_", "").replace("INF", "Infinity"));
+    if (number.isInfinite() && !text.contains("I")) {
       throw new ArithmeticException();
     }
     return number;
@@ -73,7 +73,7 @@ final class Scalars {
             Object value = parser.isExpectedNumberIntToken() ? parser.getNumberValue() : null;
             String text = value == null ? parser.getText().strip() : value.toString();
             try {
-              return text.isEmpty() ? getNullValue(context) : parse.apply(text);
+              return text.matches("|null") ? getNullValue(context) : parse.apply(text);
             } catch (IllegalArgumentException | ArithmeticException | DateTimeException error) {
               return context.reportInputMismatch(type, "it needs " + wanted);
             }

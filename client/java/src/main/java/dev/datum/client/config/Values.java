@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
@@ -25,6 +26,7 @@ import org.yaml.snakeyaml.error.MarkedYAMLException;
 /** Converts a value to an application's type. The name of its key gives the format. */
 final class Values {
   static final ObjectMapper JSON = configured(new ObjectMapper());
+  private static final char BAD_BYTE = 0xfffd;
   private static final ObjectMapper YAML =
       configured(
           new YAMLMapper(
@@ -33,18 +35,20 @@ final class Values {
                   .enable(YAMLParser.Feature.EMPTY_STRING_AS_NULL)
                   .build()));
 
+  private final String name;
   private final boolean isJson;
   private final boolean isProperties;
   private final boolean strict;
 
   Values(String name, boolean strict) {
+    this.name = name;
     isJson = name.toLowerCase(Locale.ROOT).endsWith(".json");
     isProperties = name.toLowerCase(Locale.ROOT).endsWith(".properties");
     this.strict = strict;
   }
 
   /** Reads UTF-8, UTF-16 with a byte order mark, and properties in ISO 8859-1. */
-  String textOf(ByteString bytes) throws IOException {
+  private String textOf(ByteString bytes) throws IOException {
     if (bytes.isValidUtf8()) {
       return bytes.toStringUtf8();
     }
@@ -68,16 +72,41 @@ final class Values {
   }
 
   /** Returns at least one document. */
-  <T> List<T> convert(String text, Class<T> type, boolean takesSeveral) throws IOException {
-    JavaType target = JSON.constructType(type);
-    List<String> documents = split(text.startsWith("\uFEFF") ? text.substring(1) : text, target);
-    if (documents.size() > 1 && !takesSeveral) {
-      throw new IOException(
-          "it has " + documents.size() + " documents, which only decodeAll reads");
+  <T> List<T> convert(ByteString bytes, Class<T> type, boolean takesSeveral) throws IOException {
+    if (type == String.class) {
+      return List.of(type.cast(textOf(bytes)));
     }
+    JavaType target = JSON.constructType(type);
+    Flaws flaws = new Flaws(name, target, strict);
     ObjectReader reader = (isJson || isProperties ? JSON : YAML).readerFor(type);
     if (strict) {
       reader = reader.with(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+    }
+    String text;
+    String badEncoding = null;
+    try {
+      text = textOf(bytes);
+    } catch (IOException error) {
+      // The bad bytes may be in a comment, or in a field that the type ignores.
+      text = bytes.toStringUtf8();
+      badEncoding = error.getMessage();
+      if (text.indexOf(BAD_BYTE) == 0) {
+        throw error;
+      }
+    }
+    List<String> documents = split(text.replaceFirst("^\uFEFF", ""), target, takesSeveral, flaws);
+    for (String document : badEncoding == null ? List.<String>of() : documents) {
+      JsonNode read = Fields.keepRead(reader.readTree(document), target);
+      flaws.found(badEncoding, read.toString().indexOf(BAD_BYTE) < 0);
+    }
+    if (documents.size() > 1 && !takesSeveral) {
+      JsonNode first = reader.readTree(documents.get(0));
+      for (String document : documents.subList(1, documents.size())) {
+        JsonNode read = Fields.keepRead(reader.readTree(document), target);
+        boolean addsNothing = read.isObject() && first.properties().containsAll(read.properties());
+        flaws.found(several(documents), addsNothing);
+      }
+      documents = documents.subList(0, 1);
     }
     List<T> values = new ArrayList<>();
     for (String document : documents) {
@@ -112,11 +141,25 @@ final class Values {
         : Causes.messageOf(error);
   }
 
-  private List<String> split(String text, JavaType target) throws IOException {
-    if (isJson) {
-      return text.isBlank() ? List.of() : List.of(text);
+  static String several(List<?> documents) {
+    return "it has " + documents.size() + " documents, which only decodeAll reads";
+  }
+
+  private List<String> split(String text, JavaType target, boolean takesSeveral, Flaws flaws)
+      throws IOException {
+    if (isProperties) {
+      return new PropertyFiles(flaws).asJson(text, target, takesSeveral);
     }
-    return isProperties ? PropertyFiles.asJson(text, target) : YamlAliases.resolve(text);
+    if (!isJson) {
+      return new YamlAliases(flaws).resolve(text);
+    }
+    try (JsonParser parser = JSON.createParser(text)) {
+      if (parser.nextToken() == null) {
+        return List.of();
+      }
+      flaws.findRepeats(parser);
+      return List.of(text);
+    }
   }
 
   private static ObjectMapper configured(ObjectMapper mapper) {
@@ -125,7 +168,6 @@ final class Values {
         .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
         .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
         .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-        .enable(JsonParser.Feature.STRICT_DUPLICATE_DETECTION)
         .registerModule(Scalars.module());
   }
 }

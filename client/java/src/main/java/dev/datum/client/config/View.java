@@ -67,11 +67,7 @@ public final class View {
   private <T> List<T> convert(String name, Class<T> type, boolean takesSeveral) throws IOException {
     ByteString bytes = find(name).orElseThrow(() -> bad(name, "the key does not exist", null));
     try {
-      Values format = new Values(name, strict);
-      String text = format.textOf(bytes);
-      return type == String.class
-          ? List.of(type.cast(text))
-          : format.convert(text, type, takesSeveral);
+      return new Values(name, strict).convert(bytes, type, takesSeveral);
     } catch (IOException | RuntimeException error) {
       throw bad(name, Values.reasonOf(error), error);
     }

@@ -2,6 +2,7 @@
 
 package dev.datum.client.config;
 
+import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.util.ArrayList;
@@ -28,10 +29,14 @@ final class YamlAliases {
   private static final int CHARACTERS_MAX = 32 << 20;
   private static final int DEPTH_MAX = 100;
 
+  private final Yaml yaml = new Yaml(limits());
+  private final Flaws flaws;
   private int nodes;
   private long characters;
 
-  private YamlAliases() {}
+  YamlAliases(Flaws flaws) {
+    this.flaws = flaws;
+  }
 
   /** SnakeYAML's own limits refuse ordinary files, such as one with 51 aliases. */
   static LoaderOptions limits() {
@@ -43,21 +48,23 @@ final class YamlAliases {
   }
 
   /** Returns the documents that are not empty. Throws YAMLException if the text is not valid. */
-  static List<String> resolve(String text) {
-    Yaml yaml = new Yaml(limits());
-    YamlAliases aliases = new YamlAliases();
+  List<String> resolve(String text) throws IOException {
     List<String> documents = new ArrayList<>();
     for (Node document : yaml.composeAll(new StringReader(text))) {
       if (!Tag.NULL.equals(document.getTag())) {
-        StringWriter resolved = new StringWriter();
-        yaml.serialize(aliases.copy(document, 0), resolved);
-        documents.add(resolved.toString());
+        documents.add(textOf(copy(document, 0)));
       }
     }
     return documents;
   }
 
-  private Node copy(Node node, int depth) {
+  private String textOf(Node node) {
+    StringWriter text = new StringWriter();
+    yaml.serialize(node, text);
+    return text.toString();
+  }
+
+  private Node copy(Node node, int depth) throws IOException {
     characters += node instanceof ScalarNode text ? text.getValue().length() : 0;
     if (++nodes > NODES_MAX || depth > DEPTH_MAX || characters > CHARACTERS_MAX) {
       throw new YAMLException("its aliases make it too large");
@@ -80,12 +87,15 @@ final class YamlAliases {
     Map<String, NodeTuple> fields = new LinkedHashMap<>();
     Set<String> own = new HashSet<>();
     for (NodeTuple field : mapping.getValue()) {
-      Node value = copy(field.getValueNode(), depth + 1);
       if (Tag.MERGE.equals(field.getKeyNode().getTag())) {
-        merge(value, fields);
-      } else if (!own.add(nameOf(field))) {
-        throw new YAMLException(Fields.named(nameOf(field)) + " occurs twice");
+        merge(copy(field.getValueNode(), depth + 1), fields);
       } else {
+        flaws.path.addLast(nameOf(field));
+        Node value = copy(field.getValueNode(), depth + 1);
+        if (!own.add(nameOf(field))) {
+          flaws.foundRepeat(textOf(value).equals(textOf(fields.get(nameOf(field)).getValueNode())));
+        }
+        flaws.path.removeLast();
         characters += nameOf(field).length();
         Node key = new ScalarNode(Tag.STR, nameOf(field), null, null, ScalarStyle.DOUBLE_QUOTED);
         fields.put(nameOf(field), new NodeTuple(key, value));
