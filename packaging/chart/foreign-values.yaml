@@ -1,5 +1,4 @@
-# Values of other etcd charts, and what to use instead. A schema cannot give advice, so it lets
-# these pass, and templates/checks.yaml refuses them.
+# Values of other etcd charts, and what to use instead.
 replicaCount: members
 replicas: members
 fullnameOverride: clusterName, but only for a new release

@@ -1,5 +1,8 @@
 # docs/operations/kubernetes.md shows how to use these values.
 
+# Refuses values that the chart does not know, and otherwise only warns of.
+strict: false
+
 image:
   # Required: the repository to which you have copied the image.
   repository: ""

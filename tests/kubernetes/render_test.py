@@ -175,12 +175,41 @@ class RenderTest(unittest.TestCase):
     def test_values_of_other_charts_get_advice(self):
         for path, advice in yaml.safe_load((CHART / "foreign-values.yaml").read_text()).items():
             with refused(f"{path} is not a value of this chart. Use {advice}."):
-                render(f"{path}=false")
+                render(f"strict=true,{path}=false")
+
+    def test_unknown_values_get_a_warning(self):
+        for path in ("memebrs", "nameOverride", "image.digest", "auth.rbac"):
+            self.assertIn(f"# WARNING: {path} is not a value", run(
+                "helm", "template", "a", CHART, f"--set=image.repository=a,{path}=false"))
+        self.assertEqual(render("strict=true,x-anchor=a", EVERYTHING), render(EVERYTHING))
+        self.assertEqual(of_kind(render(EVERYTHING, "ingress.enabled=false"), "Ingress"), [])
+
+    def test_missing_alias_gets_a_warning(self):
+        chart = self.parent()["chart"]
+        for name in ("shop", "prod"):
+            text = run("helm", "template", name, chart, "--set=datum.image.repository=a")
+            self.assertEqual("WARNING" in text, name == "shop")
+
+    def test_known_values_are_those_of_the_schema(self):
+        schema = yaml.safe_load((CHART / "values.schema.json").read_text())
+        sections = {"": schema} | schema["properties"]
+        self.assertEqual(yaml.safe_load((CHART / "known-values.yaml").read_text()), {
+            name: list(one["properties"]) for name, one in sections.items()
+            if "properties" in one and "additionalProperties" not in one})
+
+    def test_sizes_and_ages_keep_their_units(self):
+        objects = render("backup.interval=7d,extraArgs[0]=--quota-backend-bytes=1GiB")
+        self.assertLess({"--backup-interval=7d", "--quota-backend-bytes=1GiB"},
+                        set(flags_of(objects["StatefulSet/datum"])))
 
     def test_wrong_values(self):
         for values, reason in (
                 ("image.repository=", "set image.repository"), ("members=0", "members"),
-                ("memebrs=5", "memebrs"), ("tls.secret=a", "secret"), ("restore.id=a", "Set both"),
+                ("strict=true,memebrs=5", "memebrs"), ("auth.rbac.create=true", "auth.rbac"),
+                ("atuh.rootPasswordSecret=a", "atuh"), ("networkPolicy.enable=true", "enable"),
+                ("encryption.recipient={age1a}", "recipient"), ("auth.rootPassword=a", "Secret"),
+                ("restore.id=a,restore.from=backups,restore.at=5", "restore.at"),
+                ("tls.secret=a", "secret"), ("restore.id=a", "Set both"),
                 ("restore.from=members", "Set both"), ("restore.id=a/b,restore.from=a", "pattern"),
                 ("restore.id=a,restore.from=members,restore.to=5", "only for backups"),
                 ("restore.id=a,restore.from=backup", "must be members"),

@@ -1,24 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-#
-# Runs render_test.py with Helm 3, because the scenarios use Helm 4. Debian has none, so conda's own
-# library installs conda-forge's once.
 set -euo pipefail
-version=3.14.4
-export HOME=${HOME:-$(getent passwd "$UID" | cut -d: -f6)}
-tools=$HOME/.cache/datum-helm-$version
-export PYTHONPATH=$tools/python PATH=$tools/helm/bin:$PATH KUBECONFIG=$tools/no-cluster
-mkdir -p "$tools"
-(
-  flock 9
-  [ ! -f "$tools/complete" ] || exit 0
-  python3 -m pip install --quiet --upgrade --target "$PYTHONPATH" py-rattler==0.30.0 PyYAML==6.0.3
-  python3 - "kubernetes-helm==$version" "$tools" <<'END'
-import asyncio, sys, rattler
-system = rattler.VirtualPackage.detect()
-packages = asyncio.run(rattler.solve(["conda-forge"], [sys.argv[1]], virtual_packages=system))
-asyncio.run(rattler.install(packages, f"{sys.argv[2]}/helm", show_progress=False))
-END
-  touch "$tools/complete"
-) 9>"$tools/lock"
+# shellcheck source=tests/kubernetes/find_helm.sh
+source tests/kubernetes/find_helm.sh
 exec python3 -B tests/kubernetes/render_test.py

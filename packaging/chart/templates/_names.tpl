@@ -62,7 +62,8 @@ readers:
 {{- $alias = true }}
 {{- /* A chart from `helm create` takes the bare name if that contains the chart's name. */}}
 {{- range splitList "/charts/" .Template.BasePath | initial }}
-{{- if contains . $.Release.Name }}
+{{- /* A parent with the name datum only wraps this chart. */}}
+{{- if and (contains . $.Release.Name) (ne . "datum") }}
 {{- $live := lookup "v1" "Service" $.Release.Namespace $.Release.Name }}
 {{- $alias = eq (dig "spec" "selector" "app.kubernetes.io/name" "" $live) "datum" }}
 {{- end }}

@@ -17,7 +17,7 @@ metadata:
 spec:
   {{- include "datum.podSettings" . | nindent 2 }}
   restartPolicy: Never
-  {{- with (.Values.affinity).nodeAffinity }}
+  {{- with (.Values.affinity | default dict).nodeAffinity }}
   affinity:
     nodeAffinity: {{- toYaml . | nindent 6 }}
   {{- end }}

@@ -1,17 +1,6 @@
 {{- /* Refuses values that would be ignored or do harm. It renders nothing. */}}
 {{- $cluster := include "datum.cluster" . | fromYaml }}
-{{- $faults := list }}
-
-{{- range $path, $advice := .Files.Get "foreign-values.yaml" | fromYaml }}
-{{- $keys := splitList "." $path }}
-{{- $parent := $.Values }}
-{{- range initial $keys }}
-{{- $parent = get $parent . | default dict }}
-{{- end }}
-{{- if not (kindIs "invalid" (index $parent (last $keys))) }}
-{{- $faults = append $faults (printf "%s is not a value of this chart. Use %s." $path $advice) }}
-{{- end }}
-{{- end }}
+{{- $faults := (include "datum.unknown" . | fromYaml).faults }}
 
 {{- $restore := .Values.restore | default dict }}
 {{- if ne (empty $cluster.restoreId) (empty $restore.from) }}
@@ -41,7 +30,7 @@
 {{- if and (.Values.standby).of (or (ne (int .Values.members) 1) .Values.readers $restore.from) }}
 {{- $faults = append $faults "standby.of needs members=1, no readers and no restore. Remove it after the promotion." }}
 {{- end }}
-{{- if and (.Values.ingress).host (not (or (.Values.auth).rootPasswordSecret (.Values.ingress).allowWithoutRootPassword)) }}
+{{- if and $cluster.hasIngress (not (or (.Values.auth).rootPasswordSecret (.Values.ingress).allowWithoutRootPassword)) }}
 {{- $faults = append $faults "ingress.host would let everybody edit. Set auth.rootPasswordSecret or ingress.allowWithoutRootPassword." }}
 {{- end }}
 {{- range $port := list "client" "peer" }}

@@ -4,6 +4,15 @@
 {{- /* The alias must not get a second load balancer. */}}
 {{- $settings := eq $index 0 | ternary $.Values.service dict | default dict }}
 ---
+{{- if and $group.votes (eq $index 0) }}
+{{- /* `helm template` prints no notes. */}}
+{{- range (include "datum.unknown" $ | fromYaml).warnings }}
+# WARNING: {{ . }}
+{{- end }}
+{{- if and (contains "/charts/" $.Template.BasePath) (not (or $.Values.clusterName (rest $group.services) (kindIs "bool" $settings.releaseAlias))) }}
+# WARNING: chart 0.2.0 named this Service {{ $.Release.Name }}. If clients use that name, set service.releaseAlias=true.
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata: {{- include "datum.metadata" (list $ $group.app $service) | nindent 2 }}

@@ -1,6 +1,6 @@
 {{- $cluster := include "datum.cluster" . | fromYaml }}
 {{- $ingress := .Values.ingress | default dict }}
-{{- if $ingress.host }}
+{{- if $cluster.hasIngress }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {{- include "datum.metadata" (list . "datum" $cluster.own) | nindent 2 }}
