@@ -10,7 +10,11 @@ from pathlib import Path
 import files
 from release import Release
 
+# The name and version of each package's source package.
+Sources = dict[str, tuple[str, str]]
+
 COMMON = Path("/usr/share/common-licenses")
+REVIEWED = files.PACKAGING / "reviewed_licences.txt"
 INTRODUCTION = """\
 Datum has the licence in LICENSE. This package also has code of the system packages below.
 PACKAGE.copyright has the authors and the licence of each. The licences to which these files refer
@@ -40,10 +44,22 @@ def owners(paths: Iterable[Path]) -> dict[Path, str]:
     return found
 
 
-def write(release: Release, bundled: Iterable[Path], directory: Path) -> None:
-    packages = sorted(set(owners(bundled).values()))
-    table = files.output_of("dpkg-query", "--show", "--showformat",
-                            "${Package;-32} ${source:Package}=${source:Version}\n", *packages)
+def reviewed_sources(paths: Iterable[Path]) -> Sources:
+    """Fails unless the licence of each file's source package is on the reviewed list."""
+    listed = files.output_of("dpkg-query", "--show", "--showformat",
+                             "${Package} ${source:Package} ${source:Version}\n",
+                             *sorted(set(owners(paths).values())))
+    found = {row[0]: (row[1], row[2]) for row in map(str.split, listed.splitlines())}
+    # These two have their version in their name.
+    names = {re.sub(r"^(boost|gcc)[-.\d]+$", r"\1", source) for source, _ in found.values()}
+    if others := names - set(re.findall(r"(?m)^(\w\S*) +\S", REVIEWED.read_text())):
+        sys.exit(f"these licences are not reviewed: {' '.join(sorted(others))}. See {REVIEWED}")
+    return found
+
+
+def write(release: Release, bundled: Iterable[Path], directory: Path) -> Sources:
+    packages = reviewed_sources(bundled)
+    table = "".join(f"{package:32} {'='.join(source)}\n" for package, source in packages.items())
     files.write(directory / "BUNDLED", f"{INTRODUCTION}{'PACKAGE':32} SOURCE=VERSION\n{table}")
     files.copy(files.CHECKOUT / "LICENSE", directory / "LICENSE")
     files.copy(release.console_licences, directory / "console.txt")
@@ -53,3 +69,4 @@ def write(release: Release, bundled: Iterable[Path], directory: Path) -> None:
         for name in re.findall(rf"{COMMON}/([\w.-]*\w)", notice.read_text(errors="replace")):
             if (COMMON / name).exists():
                 files.copy(COMMON / name, directory / COMMON.name / name)
+    return packages

@@ -34,31 +34,21 @@ def dependencies(programs: list[Path], work: Path) -> str:
     return said.strip().removeprefix("shlibs:Depends=")
 
 
-def built_using(release: Release) -> str:
-    """The source packages with code in the programs, also inline code of shared libraries."""
-    packages = licences.owners(linked.compiled_in(release.programs.values())).values()
-    listed = files.output_of("dpkg-query", "--show", "--showformat",
-                             "${source:Package} (= ${source:Version})\n", *set(packages))
-    return ", ".join(sorted(set(listed.splitlines())))
-
-
 def write_documents(release: Release, root: Path) -> None:
     for path, text in man_pages.pages(release).items():
         files.write(root / f"usr/share/man/{path}.gz", gzip.compress(text.encode(), mtime=0))
     files.write(root / "usr/share/doc/datum/changelog.gz",
                 gzip.compress((files.CHECKOUT / "CHANGELOG.md").read_bytes(), mtime=0))
-    licences.write(release, linked.compiled_in(release.programs.values()),
-                   root / "usr/share/doc/datum/licenses")
 
 
-def write_control(release: Release, root: Path, depends: str) -> None:
+def write_control(release: Release, root: Path, depends: str, sources: licences.Sources) -> None:
     installed = files.below(root / "lib") + files.below(root / "usr")
     files.write(root / "DEBIAN/md5sums", "".join(
         f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(root)}\n"
         for path in installed))
     files.write(root / "DEBIAN/control", Template((SOURCES / "control").read_text()).substitute(
         version=release.version, architecture=release.architecture, depends=depends,
-        built_using=built_using(release),
+        built_using=", ".join(sorted({f"{name} (= {at})" for name, at in sources.values()})),
         size=sum(path.stat().st_size for path in installed) // 1024))
     for script in ("postinst", "prerm", "postrm"):
         files.copy(SOURCES / script, root / "DEBIAN" / script, 0o755)
@@ -76,7 +66,9 @@ def build(release: Release, work: Path) -> Path:
             script = f'#compdef datumctl\n{script}_datumctl "$@"\n'
         files.write(root / path, script)
     write_documents(release, root)
-    write_control(release, root, dependencies(programs, work))
+    sources = licences.write(release, linked.compiled_in(release.programs.values()),
+                             root / "usr/share/doc/datum/licenses")
+    write_control(release, root, dependencies(programs, work), sources)
     package = work / f"datum_{release.version}_{release.architecture}.deb"
     compression = ["-Zgzip", "-z1"] if release.quick else ["-Zxz"]
     files.output_of("dpkg-deb", "--root-owner-group", *compression, "--build", root, package)
