@@ -127,6 +127,7 @@ usage: tools/dev record-release COMMIT
   Builds and runs COMMIT, and writes what //tests/upgrade:all checks in all later builds:
   tests/go/olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
   tests/go/surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
+  tests/go/surface/testdata/COMMIT/      what datumctl, the libraries and the chart do (from 0.2 on)
   A commit from before the first release gets no such list. Needs user namespaces, or root.
 END
 }
@@ -144,6 +145,11 @@ run_record-release() {
   go run ./cmd/record_release data "$directory" "olddata/testdata/${commit:0:7}"
   if is_released "$commit"; then
     go run ./cmd/record_release surface "$directory" "surface/testdata/${commit:0:7}.txt"
+  fi
+  if [ -d "$directory/source/packaging/chart" ]; then
+    # shellcheck source=tests/kubernetes/find_helm.sh
+    source ../kubernetes/find_helm.sh
+    go run ./cmd/record_release behaviour "$directory" "surface/testdata/${commit:0:7}"
   fi
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package surface lists what users and other members can rely on in a build: flags, commands, gRPC
-// methods, HTTP routes, metrics and proto fields. Each item is one line of text.
+// methods, HTTP routes, metrics and proto fields. Each item is one line of text. It also records
+// behaviour: what datumctl prints, what the libraries decode, and what the chart renders.
 package surface
 
 import (

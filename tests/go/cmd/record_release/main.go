@@ -4,6 +4,7 @@
 //
 //	record_release data BUILD DIRECTORY   archives of data directories and of a backup
 //	record_release surface BUILD FILE     the list of flags, routes, metrics and proto fields
+//	record_release behaviour BUILD DIRECTORY   what datumctl, the libraries and the chart do
 //
 // BUILD is an absolute path to a directory with server, datumctl and source/.
 package main
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"datum.dev/tests/olddata"
@@ -21,8 +23,8 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 4 || os.Args[1] != "data" && os.Args[1] != "surface" {
-		fmt.Fprintln(os.Stderr, "usage: record_release data|surface BUILD OUTPUT")
+	if len(os.Args) != 4 || !slices.Contains([]string{"data", "surface", "behaviour"}, os.Args[1]) {
+		fmt.Fprintln(os.Stderr, "usage: record_release data|surface|behaviour BUILD OUTPUT")
 		os.Exit(2)
 	}
 	if err := record(os.Args[1], os.Args[2], os.Args[3]); err != nil {
@@ -34,6 +36,9 @@ func main() {
 func record(what, build, output string) error {
 	if what == "surface" {
 		return surface.Record(release.In(build), filepath.Join(build, "source"), output)
+	}
+	if what == "behaviour" {
+		return surface.RecordBehaviour(release.In(build), filepath.Join(build, "source"), output)
 	}
 	if err := os.MkdirAll(output, 0o755); err != nil {
 		return err
