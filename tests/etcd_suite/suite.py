@@ -145,12 +145,16 @@ def old_rows(path):
     return {row[1]: row[2:4] for row in rows}
 
 
+def depends_on_speed(name, known):
+    return reason(name, known).startswith("depends on the speed")
+
+
 def outdated_rows(path, results, known):
     """Leaves out what depends on the machine, also whether a test fails or times out."""
     rows = old_rows(path)
     return [name for name, result in results.items()
             if (rows.get(name, ["-"])[0] == "pass") != (result == "PASS")
-            and not reason(name, known).startswith("depends on the speed")]
+            and not depends_on_speed(name, known)]
 
 
 def write_table(path, suite, column, results, known):
@@ -203,7 +207,7 @@ def main():
         write_table(options.table, options.suite, int(options.reference), results, known)
     wrong = [n for n in names if results[n] in FAILED and not reason(n, excused)]
     better = [n for n in names if results[n] == "PASS" and reason(n, excused)
-              and not reason(n, excused).startswith("depends on the speed")]
+              and not depends_on_speed(n, excused)]
     passed = sum(1 for n in names if results[n] == "PASS")
     print(f"{passed} of {len(names)} pass; outputs of those that do not are in {logs}")
     if better:
