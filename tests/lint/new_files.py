@@ -14,7 +14,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import lint
@@ -25,6 +27,7 @@ CHECKSTYLE_VERSION = "12.3.1"
 MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
 WEB = Path(__file__).resolve().parents[2] / "server/console/web"
+NPM_LOCK = threading.Lock()
 CHECKSTYLE_POM = f"""<project><modelVersion>4.0.0</modelVersion>
 <groupId>dev.datum</groupId><artifactId>lint</artifactId><version>1</version>
 <dependencies><dependency><groupId>com.puppycrawl.tools</groupId><artifactId>checkstyle</artifactId>
@@ -68,7 +71,8 @@ def go_vet(root: Path, paths: list[str]) -> str:
     output = ""
     for module, files in modules.items():
         # With -json, the exit code tells only whether go vet could do its work.
-        done = run(module, "go", "vet", "-json", *sorted({file.parent for file in files}))
+        done = run(module, "go", "vet", "-json", *sorted({file.parent for file in files}),
+                   GOGC="400")
         output += complaint(done)
         output += "".join(f"{file}:1: go vet may leave out a file with a build constraint\n"
                           for file in files if re.search("(?m)^//go:build", file.read_text()))
@@ -160,7 +164,8 @@ def run_npm_tool(root: Path, paths: list[str], tool: str, *arguments: str) -> st
         options = json.loads((WEB / "tsconfig.json").read_text())["compilerOptions"]
         settings = {"compilerOptions": options, "files": paths}
         (work / "tsconfig.json").write_text(json.dumps(settings))
-        (work / "node_modules").symlink_to(from_npm())
+        with NPM_LOCK:
+            (work / "node_modules").symlink_to(from_npm())
         return complaint(run(work, "node", f"node_modules/.bin/{tool}", *arguments))
 
 
@@ -219,7 +224,11 @@ def check(root: Path, old: set[str]) -> dict[str, str]:
     for path in sorted(set(lint.files_of(str(root))) - old):
         for linter in LINTERS.get(kind_of(root / path), []):
             files.setdefault(linter, []).append(path)
-    return {linter.__name__: findings_of(linter, root, paths) for linter, paths in files.items()}
+    # Most linters use one core.
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        runs = {linter.__name__: pool.submit(findings_of, linter, root, paths)
+                for linter, paths in files.items()}
+    return {name: one.result() for name, one in runs.items()}
 
 
 def main() -> int:

@@ -86,6 +86,32 @@ class NewFilesTest(unittest.TestCase):
         (self.root / paths[2]).write_text("int Good() { return 1; }\n")
         self.assertRegex(new_files.clang_tidy(self.root, paths), r"base/b\.cc:1:.*nullptr")
 
+    def test_clang_tidy_leaves_only_unchanged_files_to_ci(self):
+        def is_checked(path, everything=""):
+            with (mock.patch.dict(os.environ, DATUM_TIDY_ALL=everything),
+                  mock.patch.object(tidy.Tidy, "findings", return_value="found")):
+                return bool(tidy.check(self.root, [path], self.root / "cache"))
+
+        def git(*arguments):
+            done = new_files.run(self.root, "git", "-c", "user.name=test", "-c", "commit.gpgsign=0",
+                                 "-c", "user.email=test@example.com", *arguments)
+            self.assertEqual(new_files.complaint(done), "")
+
+        (self.root / "base/a.cc").write_text('#include "base/fresh.h"\n#include "library.h"\n')
+        git("init")
+        git("add", ".")
+        git("commit", "-m", "first")
+        self.assertTrue(is_checked("base/a.cc"))
+        git("update-ref", "refs/remotes/origin/main", "HEAD")
+        self.assertFalse(is_checked("base/a.cc"))
+        self.assertTrue(is_checked("base/a.cc", everything="1"))
+        (self.root / "base/untracked.cc").write_text(CPP)
+        self.assertTrue(is_checked("base/untracked.cc"))
+        (self.root / "base/fresh.h").write_text("// changed\n")
+        self.assertTrue(is_checked("base/a.cc"))
+        git("commit", "-am", "second")
+        self.assertTrue(is_checked("base/a.cc"))
+
     def test_clang_tidy_remembers_a_file_that_includes_a_generated_header(self):
         (self.root / "proto").mkdir()
         (self.root / "proto/a.proto").write_text('syntax = "proto3"; message A { int32 b = 1; }')

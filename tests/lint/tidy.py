@@ -3,6 +3,9 @@
 
 A file takes many seconds. So a pass is remembered, until the file or a header of ours changes.
 Most of that time goes to library headers, so files are first checked together.
+
+CI sets DATUM_TIDY_ALL=1 and checks all files. So other runs leave out a file that, with its
+headers, is as on origin/main.
 """
 
 import hashlib
@@ -22,6 +25,8 @@ import units
 
 FLAGS = ["-xc++", "-std=c++20", "-I.", "-w"]
 BATCH_FILES_MAX = 24
+# A change to one of these may bring findings in any file.
+SETTINGS = {"tests/lint/old_files.txt", "tests/lint/tidy.py"}
 
 
 def program() -> str:
@@ -37,6 +42,23 @@ def generate_headers(root: Path, directory: str) -> None:
                         f"--grpc_out={directory}", *protos], cwd=root, check=True)
 
 
+def checked_by_ci(root: Path) -> set[str]:
+    """The files that are unchanged since HEAD left origin/main. Empty if git cannot tell."""
+    def git(*arguments: str) -> str:
+        return subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True,
+                              check=True).stdout
+
+    if os.environ.get("DATUM_TIDY_ALL") == "1":
+        return set()
+    try:
+        base = git("merge-base", "HEAD", "origin/main").strip()
+        files = git("ls-tree", "-r", "--name-only", base).splitlines()
+        changed = git("diff", "--name-only", "--no-renames", "--relative", base).splitlines()
+    except (OSError, subprocess.CalledProcessError):
+        return set()
+    return set() if SETTINGS.intersection(changed) else set(files) - set(changed)
+
+
 @dataclass
 class Tidy:
     root: Path
@@ -48,12 +70,20 @@ class Tidy:
         files = [folder / path for folder in (self.root, self.generated)]
         return next((file.read_text() for file in files if file.is_file()), "")
 
-    def mark_of(self, path: str) -> Path:
-        """The file that exists if `path` has passed as it is now."""
+    def inputs_of(self, path: str) -> list[str]:
         paths = [".clang-tidy", path]
         for including in paths:
             included = re.findall(r'(?m)^#include "(.*)"', self.text_of(including))
             paths += [header for header in included if header not in paths]
+        return paths
+
+    def reads_only(self, path: str, files: set[str]) -> bool:
+        sources = {re.sub(r"(\.grpc)?\.pb\.h$", ".proto", name) for name in self.inputs_of(path)}
+        return not any((self.root / name).exists() for name in sources - files)
+
+    def mark_of(self, path: str) -> Path:
+        """The file that exists if `path` has passed as it is now."""
+        paths = self.inputs_of(path)
         parts = [program(), *paths, *map(self.text_of, paths)]
         return self.marks / hashlib.sha256("\0".join(parts).encode()).hexdigest()
 
@@ -114,4 +144,6 @@ def check(root: Path, paths: list[str], cache: Path) -> str:
         generate_headers(root, generated)
         header_filter = r"^(\./)?(" + "|".join(map(re.escape, paths)) + ")$"
         tidy = Tidy(root, Path(generated), header_filter, cache)
+        if checked := checked_by_ci(root):
+            sources = [path for path in sources if not tidy.reads_only(path, checked)]
         return "".join(pool.map(tidy.check_batch, tidy.batches_of(sources)))
