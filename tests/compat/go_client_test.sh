@@ -19,7 +19,8 @@ cp -R "$work/root/client/go" "$work/committed"
 diff -r "$work/committed" "$work/root/client/go"
 
 build_with_cluster
-(cd "$work/root/client/go" && go vet ./... && go build -o "$work/example" ./example)
+go_in_turn -C "$work/root/client/go" build -o "$work/example" ./example
+GOGC=400 go -C "$work/root/client/go" vet ./...
 # shellcheck disable=SC2016
 "$work/with_cluster" -members 3 -server "$server" -- \
   bash -c '"$0" --endpoints="$ENDPOINTS"' "$work/example" | tee "$work/output"

@@ -3,7 +3,7 @@
 #
 # maven_test.sh SERVER PROJECT [CLASS RIGHTS_CLASS...]:
 # builds the Maven project and runs its main class on three members.
-# If CLASS is given, the main class also runs on one member and with TLS, and CLASS runs
+# If CLASS is given, the main class also runs on one member with TLS, and CLASS runs
 # while members are killed and restarted: once as a user with a password, and once with TLS.
 # Each RIGHTS_CLASS runs with tokens that last 5 seconds.
 set -euo pipefail
@@ -45,9 +45,11 @@ main_class() { # FLAG...
 main_class -members 3
 flock --unlock 9
 [ $# -ge 3 ] || exit 0
-main_class -members 1
 main_class -members 1 -tls
-main_class -members 3 -tls
+if [ "${DATUM_LONG:-}" = 1 ]; then
+  main_class -members 1
+  main_class -members 3 -tls
+fi
 
 for class in "${@:4}"; do
   "$work/with_cluster" -members 1 -users -flags=--auth-token-ttl=5 -server "$server" -- \

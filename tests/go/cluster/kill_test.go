@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // How long the leader is killed repeatedly. DATUM_KILL_SECONDS overrides it.
@@ -17,7 +18,7 @@ func killTime() time.Duration {
 	if seconds, err := time.ParseDuration(os.Getenv("DATUM_KILL_SECONDS") + "s"); err == nil {
 		return seconds
 	}
-	return 60 * time.Second
+	return must.Repetitions(40*time.Second, time.Minute)
 }
 
 func deadline(t *testing.T, after time.Duration) context.Context {
@@ -72,7 +73,7 @@ func TestAllMembersAreKilledAtOnce(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	w := newTraffic(t, cluster)
-	for round := 0; round < 3; round++ {
+	for round := 0; round < must.Repetitions(2, 3); round++ {
 		ctx, stop := context.WithTimeout(context.Background(), 5*time.Second)
 		done := make(chan struct{})
 		go func() { defer close(done); w.run(ctx, 16) }()
@@ -99,7 +100,8 @@ func TestTermAndVoteAreLoadedAgain(t *testing.T) {
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, 2*time.Minute)
 	voted := map[string]map[string]string{}
-	for round := 0; round < 4; round++ {
+	rounds := must.Repetitions(2, 4)
+	for range rounds {
 		leader, err := cluster.Leader(ctx)
 		if err != nil {
 			t.Fatal(err)
@@ -119,7 +121,7 @@ func TestTermAndVoteAreLoadedAgain(t *testing.T) {
 	for _, member := range cluster.Members {
 		voted[member.Name] = map[string]string{}
 		found := loaded.FindAllStringSubmatch(member.Log(), -1)
-		if len(found) < 5 {
+		if len(found) < 1+rounds {
 			t.Fatalf("the log of %s has only %d lines about its loaded term", member.Name, len(found))
 		}
 		lastTerm := 0

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // world is a client of one member, with a key prefix that no other test uses.
@@ -41,7 +42,7 @@ func (k kind) String() string {
 	return fmt.Sprintf("of%d", k.size)
 }
 
-// onEachMember runs the check on a cluster of one member, and on each member of a cluster of three.
+// onEachMember runs the check on a cluster of one member, and on each role in a cluster of three.
 // Then it does the same over TLS. Command line clients find the certificates in the environment.
 func onEachMember(t *testing.T, check func(w world)) {
 	for _, kind := range []kind{{1, false}, {3, false}, {1, true}, {3, true}} {
@@ -52,11 +53,17 @@ func onEachMember(t *testing.T, check func(w world)) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		checked := map[string]bool{}
 		for _, member := range cluster.Members {
 			role := "follower"
 			if member == leader {
 				role = "leader"
 			}
+			// A second follower only repeats the first.
+			if checked[role] && !must.RunLong() {
+				continue
+			}
+			checked[role] = true
 			name := fmt.Sprintf("%s/%s-%s", kind, member.Name, role)
 			t.Run(name, func(t *testing.T) {
 				if kind.tls {

@@ -171,9 +171,10 @@ func TestSigtermEndsTheProcessCleanly(t *testing.T) {
 	load, err := StartLoad(d.Cluster, 4, 5*time.Millisecond)
 	must.Succeed(d.t, err)
 	defer load.Stop()
-	for round := 0; round < 9; round++ {
+	rounds := must.Repetitions(6, 9)
+	for round := range rounds {
 		member := d.Member(round % 3)
-		if round < 6 {
+		if round < rounds-3 {
 			time.Sleep(300 * time.Millisecond)
 		}
 		must.Succeed(d.t, member.Stop())

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 const (
@@ -178,7 +179,7 @@ func killTime() time.Duration {
 	if seconds, err := time.ParseDuration(os.Getenv("DATUM_KILL_SECONDS") + "s"); err == nil {
 		return seconds
 	}
-	return 45 * time.Second
+	return must.Repetitions(20*time.Second, 45*time.Second)
 }
 
 func TestNoKeyIsDeletedEarlyOrLate(t *testing.T) {

@@ -33,7 +33,7 @@ func TestRandomJobsWithKillsLoseNoWrite(t *testing.T) {
 		}
 	}
 	s.underWrites(func() {
-		for step := range numberIn("DATUM_STEPS", 6) {
+		for step := range numberIn("DATUM_STEPS", must.Repetitions(3, 6)) {
 			switch step % 3 {
 			case 0:
 				s.order(fmt.Sprint(step), "members")

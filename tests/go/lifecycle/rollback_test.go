@@ -87,6 +87,10 @@ func TestAMemberKeepsTheWritesThatItsQuorumHasLost(t *testing.T) {
 	t.Parallel()
 	for _, restarts := range []bool{false, true} {
 		for _, absence := range []string{"killed", "paused", "removed"} {
+			// The usual run has each absence once, and both kinds of snapshots.
+			if restarts != (absence == "killed") && !must.RunLong() {
+				continue
+			}
 			t.Run(fmt.Sprint(absence, "/restarts=", restarts), func(t *testing.T) {
 				s := startSet(t, 3, auto)
 				s.snapshot(restarts)

@@ -34,7 +34,9 @@ func TestTwoBuildsShareTheirData(t *testing.T) {
 	other := release.Build{Server: release.Path(t, "DATUM_OTHER_SERVER"),
 		Datumctl: cmp.Or(os.Getenv("DATUM_OTHER_DATUMCTL"), this.Datumctl)}
 	t.Run("from this build to the other", func(t *testing.T) { handOver(t, this, other) })
-	t.Run("from the other build to this", func(t *testing.T) { handOver(t, other, this) })
+	if other != this {
+		t.Run("from the other build to this", func(t *testing.T) { handOver(t, other, this) })
+	}
 }
 
 // handOver gives the data of one build to the other: as a backup, a snapshot and a directory.

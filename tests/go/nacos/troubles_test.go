@@ -52,13 +52,15 @@ func TestAReadAfterAWriteIsCurrentOnEachMember(t *testing.T) {
 	callers, config := callersOf(t, cluster), Named("app")
 	var killer sync.WaitGroup
 	defer killer.Wait()
-	for i := range 1000 {
-		if i == 300 {
+	writes := must.Repetitions(300, 1000)
+	firstKill, secondKill := writes*3/10, writes*7/10
+	for i := range writes {
+		if i == firstKill {
 			for member, both := range callers {
 				callers[member] = [2]Client{acrossFault{t, both[0]}, acrossFault{t, both[1]}}
 			}
 		}
-		if i == 300 || i == 700 {
+		if i == firstKill || i == secondKill {
 			killer.Wait()
 			leader := leaderOf(t, cluster)
 			killer.Go(func() {

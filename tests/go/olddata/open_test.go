@@ -42,6 +42,10 @@ func TestOldFilesOpenWhole(t *testing.T) {
 	}
 	for _, directory := range releases {
 		for _, one := range samples {
+			// The other samples of each release cover a clean stop, and three members.
+			if one.archive == "three-stopped.tar.xz" && !must.RunLong() {
+				continue
+			}
 			t.Run(filepath.Base(directory)+"/"+one.archive, func(t *testing.T) {
 				open(t, filepath.Join(directory, one.archive), one.members).goOn()
 			})

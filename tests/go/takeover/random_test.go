@@ -209,7 +209,7 @@ func TestRandomRequestsAreTakenOverWithEtcdsResult(t *testing.T) {
 	t.Parallel()
 	seeds, err := strconv.ParseUint(os.Getenv("DATUM_SEEDS"), 10, 64)
 	if err != nil {
-		seeds = 3
+		seeds = must.Repetitions[uint64](1, 3)
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
