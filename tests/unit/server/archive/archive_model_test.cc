@@ -21,6 +21,7 @@
 #include "server/archive/recovery/survey.h"
 #include "server/backups/offline_state.h"
 #include "store/format/state_format.h"
+#include "tests/unit/repetitions.h"
 #include "tests/unit/server/archive/test_cluster.h"
 #include "tests/unit/store/guard_model.h"
 #include "tests/unit/store/random_requests.h"
@@ -185,7 +186,9 @@ TEST_P(ArchiveModelTest, ARestoreEqualsTheClusterAtThatMoment) {
   EXPECT_FALSE(world_.store.objects.contains(LinkName(1))) << "nothing has expired";
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveModelTest, testing::Range<uint64_t>(1, 7));
+// Seeds 2 to 4 take both sides of each choice that depends on GetParam.
+INSTANTIATE_TEST_SUITE_P(Seeds, ArchiveModelTest,
+                         testing::Range(tests::Repetitions(2, 1), tests::Repetitions(5, 7)));
 
 }  // namespace
 }  // namespace server::archive

@@ -31,6 +31,7 @@
 #include "gtest/gtest.h"
 #include "server/archive/recovery/restore.h"
 #include "store/format/state_format.h"
+#include "tests/unit/repetitions.h"
 #include "tests/unit/server/archive/test_cluster.h"
 
 namespace server::archive {
@@ -296,10 +297,12 @@ class Story {
   std::string broken_;
 };
 
-std::string FirstBrokenRule() {
+constexpr uint64_t kAllSeeds = 20;
+
+std::string FirstBrokenRule(uint64_t default_seeds) {
   const char* const wanted = std::getenv("DATUM_SEEDS");
   uint64_t seeds = 0;
-  if (wanted == nullptr || !absl::SimpleAtoi(wanted, &seeds)) seeds = 20;
+  if (wanted == nullptr || !absl::SimpleAtoi(wanted, &seeds)) seeds = default_seeds;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     if (const std::string broken = Story(seed).Run(); !broken.empty())
       return absl::StrCat("seed ", seed, ": ", broken);
@@ -307,7 +310,9 @@ std::string FirstBrokenRule() {
   return "";
 }
 
-TEST(OperatorModelTest, NoSlipBreaksARule) { EXPECT_EQ(FirstBrokenRule(), ""); }
+TEST(OperatorModelTest, NoSlipBreaksARule) {
+  EXPECT_EQ(FirstBrokenRule(tests::Repetitions(6, kAllSeeds)), "");
+}
 
 TEST(OperatorModelTest, PlantedBugsAreFound) {
   for (const auto& [bug, rule] : {std::pair("silence-is-consent", "without consent"),
@@ -315,7 +320,7 @@ TEST(OperatorModelTest, PlantedBugsAreFound) {
                                   std::pair("clone-is-owner", "two clusters write"),
                                   std::pair("bump-from-the-moment", "a bump is too low")}) {
     base::PlantedCanary() = bug;
-    EXPECT_THAT(FirstBrokenRule(), testing::HasSubstr(rule)) << bug;
+    EXPECT_THAT(FirstBrokenRule(kAllSeeds), testing::HasSubstr(rule)) << bug;
   }
   base::PlantedCanary().clear();
 }

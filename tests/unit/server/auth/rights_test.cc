@@ -5,6 +5,7 @@
 #include "store/auth/rights.h"
 #include "base/canary.h"
 #include "gtest/gtest.h"
+#include "tests/unit/repetitions.h"
 #include "tests/unit/server/auth/random_clients.h"
 
 namespace server {
@@ -14,7 +15,7 @@ constexpr int kSteps = 1'000'000;
 constexpr int kSeeds = 10;
 
 TEST(RightsTest, RequestsAreAnsweredAsTheModelSays) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (uint64_t seed = 1; seed <= tests::Repetitions(2, kSeeds); ++seed) {
     RandomClients clients(seed);
     for (int step = 0; step < kSteps / kSeeds; ++step) {
       ASSERT_TRUE(clients.Step()) << "seed " << seed << " step " << step << ": "
