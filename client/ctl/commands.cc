@@ -25,6 +25,8 @@ class Overview final : public CLI::Formatter {
 };
 
 int RunHelp(Command* /*command*/, std::vector<std::string> words) {
+  if (!words.empty() && ParseCommandLine({"__complete", words[0]}).out.empty())
+    return Fail(absl::InvalidArgumentError("unknown command " + words[0]), kBadUsage);
   words.emplace_back("--help");
   const ParsedLine parsed = ParseCommandLine(words);
   std::cout << parsed.out;

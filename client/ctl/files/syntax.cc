@@ -22,6 +22,7 @@ constexpr std::pair<const char*, const char*> kNewerYaml[] = {
     {"tab character|any token", R"([ :?-]\t|^\t([\[{"]|[^:\n]*$))"},
     // An empty key.
     {"expected key", R"(^[ ?-]*:(\s|$))"},
+    {"mapping values", R"(:( &\S+)? :(\s|$))"},
     {"twice", R"(""|''|<<|\*|^[ -]*[?:])"},
     // &db.main
     {"anchor|alias|mapping|any token", R"((^|[\s\[{,])[&*][\w-]*[^\w\s,\[\]{}-])"},
@@ -42,6 +43,10 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   if (!Has(mistake.reason, "^not valid (UTF|YAML: [^<])| twice$")) return false;
   // A block of text as a whole document needs no indentation.
   if (Has(content, R"(^(--- .*)?[|>][-+\d]*\s*(#.*)?$)")) return false;
+  // Some parsers take the last value without its indentation.
+  if (Has(mistake.reason, "find expected ':'") &&
+      Has(content, R"((:|-|[&!]\S*)\s*\n([\[{].*|[^:]*)\s*\z)"))
+    return false;
   std::string place;
   size_t number = 0;
   for (const absl::string_view line :

@@ -28,6 +28,7 @@ TEST(SyntaxTest, FilesAsPeopleSaveThemPass) {
            {"a.yaml", "a: 1\n<<: 2\n"},
            {"a.yaml", "a: 1\n\t\nb: {c:}\n"},
            {"a.properties", "a=\\u12"},
+           {"a.yaml", "a:\n[b, c]\n"},
            {"a.txt", "{"}}) {
     const SyntaxVerdict verdict = CheckSyntax(name, content);
     EXPECT_FALSE(verdict.is_fatal) << verdict.problem;
