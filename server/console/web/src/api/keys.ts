@@ -90,7 +90,9 @@ export interface Snapshot {
 export function checkSize(range: KeyRange, keys: number, bytes: number): void {
   if (!range.end || (keys <= KEYS_MAX && bytes <= READ_BYTES_MAX)) return;
   const limits = { keys: KEYS_MAX, size: size(READ_BYTES_MAX) };
-  throw new Error(t("This prefix has more than {keys} keys or {size}. Choose a longer one.", limits));
+  throw new Error(
+    t("This prefix has more than {keys} keys or {size}. Choose a longer one.", limits),
+  );
 }
 
 export async function readKeys(range: KeyRange, moment?: Moment): Promise<Snapshot> {

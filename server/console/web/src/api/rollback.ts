@@ -25,7 +25,11 @@ interface WirePlan {
 }
 
 /** With `without_lease`, a key whose lease has ended comes back without one. */
-export async function planRollback(range: KeyRange, to: Moment, without_lease: boolean): Promise<Plan> {
+export async function planRollback(
+  range: KeyRange,
+  to: Moment,
+  without_lease: boolean,
+): Promise<Plan> {
   const plan: Plan = { steps: [], unchanged: 0, incomplete: false, edits: [] };
   const datums = new Map<Bytes, { lease: string }>();
   const request = { ...toWire(range), without_lease, with_present_values: true };
