@@ -101,9 +101,11 @@ export function FormDialog(props: FormDialogProps): ReactNode {
   );
 }
 
+type Opener = Omit<Parameters<typeof Button>[0], "onClick">;
+
 /** A button that opens a dialog. */
 export function Opens(props: {
-  button: Omit<Parameters<typeof Button>[0], "onClick">;
+  button: Opener;
   /** Leaves out the button. An open dialog stays, because it may have a refusal to show. */
   withdrawn?: boolean;
   children: (close: () => void) => ReactNode;
@@ -122,6 +124,13 @@ export function Change(props: Parameters<typeof Opens>[0]): ReactNode {
   return <Opens {...props} withdrawn={!offersEditing(useSession())} />;
 }
 
+type ChangeFormProps = Omit<FormDialogProps, "onClose"> & { button: Opener };
+
+/** The same for a form that has no state of its own. */
+export function ChangeForm({ button, ...form }: ChangeFormProps): ReactNode {
+  return <Change button={button}>{(close) => <FormDialog {...form} onClose={close} />}</Change>;
+}
+
 /** A button that removes something, after it has said what follows from that. */
 export function Remove(props: {
   title: string;
@@ -129,18 +138,14 @@ export function Remove(props: {
   onConfirm: () => Promise<void>;
 }): ReactNode {
   return (
-    <Change button={{ kind: "quiet", icon: Trash2, label: props.title }}>
-      {(close) => (
-        <FormDialog
-          danger
-          title={props.title}
-          verb={t("Remove")}
-          onSubmit={props.onConfirm}
-          onClose={close}
-        >
-          <p>{props.consequence}</p>
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm
+      button={{ kind: "quiet", icon: Trash2, label: props.title }}
+      danger
+      title={props.title}
+      verb={t("Remove")}
+      onSubmit={props.onConfirm}
+    >
+      <p>{props.consequence}</p>
+    </ChangeForm>
   );
 }

@@ -8,7 +8,7 @@ import { setPassword } from "../api/administration";
 import { renewAt } from "../api/credentials";
 import { authenticate, logIn, useSession } from "../api/session";
 import { Field } from "../components/basics";
-import { Change, type Fields, FormDialog } from "../components/dialog";
+import { ChangeForm, type Fields } from "../components/dialog";
 import { toast } from "../components/toast";
 import { t } from "../language/translate";
 import { PasswordFields, passwordOf } from "./users/users";
@@ -27,25 +27,21 @@ export function OwnPassword(): ReactNode {
   const isOutside = renewAt.get() !== null;
   if (!user || isOutside) return null;
   return (
-    <Change button={{ kind: "quiet", icon: KeyRound, label: t("Change your password") }}>
-      {(close) => (
-        <FormDialog
-          title={t("Change your password")}
-          verb={t("Save")}
-          onSubmit={(fields) => changePassword(user, fields)}
-          onClose={close}
-        >
-          <Field
-            label={t("Current password")}
-            name="current"
-            type="password"
-            autoComplete="current-password"
-            required
-          />
-          <p>{t("Choose a new one. This ends your other sessions and watches.")}</p>
-          <PasswordFields />
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm
+      button={{ kind: "quiet", icon: KeyRound, label: t("Change your password") }}
+      title={t("Change your password")}
+      verb={t("Save")}
+      onSubmit={(fields) => changePassword(user, fields)}
+    >
+      <Field
+        label={t("Current password")}
+        name="current"
+        type="password"
+        autoComplete="current-password"
+        required
+      />
+      <p>{t("Choose a new one. This ends your other sessions and watches.")}</p>
+      <PasswordFields />
+    </ChangeForm>
   );
 }

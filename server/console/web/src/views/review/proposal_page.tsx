@@ -14,7 +14,7 @@ import {
   showProposal,
 } from "../../api/proposals";
 import { Badge, Card, Field, Notice, Page, type Tone } from "../../components/basics";
-import { Change, FormDialog } from "../../components/dialog";
+import { Change, ChangeForm, FormDialog } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
 import { StepLinks, Steps } from "../../components/steps";
 import { toast } from "../../components/toast";
@@ -83,20 +83,16 @@ function ApproveDialog(props: { proposal: Proposal; onClose: () => void }): Reac
 function Actions({ proposal, conflict }: ProposalContent): ReactNode {
   const { id } = proposal;
   const closing = (verb: "reject" | "withdraw", name: string, isOffered = false): ReactNode => (
-    <Change button={{ children: name, hidden: !isOffered }}>
-      {(close) => (
-        <FormDialog
-          danger
-          title={t("Proposal {id}", { id })}
-          verb={name}
-          onSubmit={(fields) => closeProposal(verb, id, fields("reason"))}
-          onClose={close}
-        >
-          <p>{t("This closes the proposal, and drops its values.")}</p>
-          <Field label={t("Reason")} name="reason" maxLength={1024} autoFocus />
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm
+      button={{ children: name, hidden: !isOffered }}
+      danger
+      title={t("Proposal {id}", { id })}
+      verb={name}
+      onSubmit={(fields) => closeProposal(verb, id, fields("reason"))}
+    >
+      <p>{t("This closes the proposal, and drops its values.")}</p>
+      <Field label={t("Reason")} name="reason" maxLength={1024} autoFocus />
+    </ChangeForm>
   );
   return (
     <div className="row">

@@ -14,7 +14,7 @@ import {
   revokePermission,
 } from "../../api/administration";
 import { Badge, Choice, Empty, Field } from "../../components/basics";
-import { Change, type Fields, FormDialog, Remove } from "../../components/dialog";
+import { ChangeForm, type Fields, Remove } from "../../components/dialog";
 import { Failure } from "../../components/failure";
 import { fromText, visible } from "../../data/bytes";
 import { oneKey, shownRange, withPrefix } from "../../data/range";
@@ -27,15 +27,8 @@ const ACCESS: Record<Access, Phrase> = {
   WRITE: "Write",
 };
 
-function GrantDialog({
-  role,
-  title,
-  onClose,
-}: {
-  role: string;
-  title: string;
-  onClose: () => void;
-}): ReactNode {
+function Grant({ role }: { role: string }): ReactNode {
+  const title = t("Give {name} a permission", { name: visible(role) });
   const grant = (fields: Fields): Promise<void> => {
     const key = fromText(fields("key"));
     if (!key && fields("scope") !== "all") throw new Error(t("Give a key or a prefix."));
@@ -44,7 +37,12 @@ function GrantDialog({
     return grantPermission(role, { access: fields("access") as Access, range });
   };
   return (
-    <FormDialog title={title} verb={t("Save")} onSubmit={grant} onClose={onClose}>
+    <ChangeForm
+      button={{ kind: "quiet", icon: Plus, label: title }}
+      title={title}
+      verb={t("Save")}
+      onSubmit={grant}
+    >
       <Field label={t("Key or prefix")} name="key" className="mono" placeholder="/payments/" />
       <Choice label={t("Applies to")} name="scope">
         <option value="prefix">{t("All keys with this prefix")}</option>
@@ -58,7 +56,7 @@ function GrantDialog({
           </option>
         ))}
       </Choice>
-    </FormDialog>
+    </ChangeForm>
   );
 }
 
@@ -69,8 +67,6 @@ function RoleRow({ name }: { name: string }): ReactNode {
     queryFn: () => permissionsOf(name),
     enabled: !isRoot,
   });
-  const role = { name: visible(name) };
-  const grant = t("Give {name} a permission", role);
   return (
     <tr>
       <td className="name">{visible(name)}</td>
@@ -93,11 +89,9 @@ function RoleRow({ name }: { name: string }): ReactNode {
       <td className="actions">
         {!isRoot && (
           <>
-            <Change button={{ kind: "quiet", icon: Plus, label: grant }}>
-              {(close) => <GrantDialog role={name} title={grant} onClose={close} />}
-            </Change>
+            <Grant role={name} />
             <Remove
-              title={t("Remove the role {name}", role)}
+              title={t("Remove the role {name}", { name: visible(name) })}
               consequence={t("Users with this role lose the right at once.")}
               onConfirm={() => deleteRole(name)}
             />
@@ -110,18 +104,14 @@ function RoleRow({ name }: { name: string }): ReactNode {
 
 export function Roles(): ReactNode {
   const add = (
-    <Change button={{ icon: Plus, children: t("Add a role") }}>
-      {(close) => (
-        <FormDialog
-          title={t("Add a role")}
-          verb={t("Save")}
-          onSubmit={(fields) => addRole(fields("name"))}
-          onClose={close}
-        >
-          <Field label={t("Name")} name="name" required />
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm
+      button={{ icon: Plus, children: t("Add a role") }}
+      title={t("Add a role")}
+      verb={t("Save")}
+      onSubmit={(fields) => addRole(fields("name"))}
+    >
+      <Field label={t("Name")} name="name" required />
+    </ChangeForm>
   );
   const empty = (
     <Empty

@@ -16,7 +16,7 @@ import {
 } from "../../api/administration";
 import { FIXED } from "../../api/queries";
 import { Badge, Checkbox, Empty, Field } from "../../components/basics";
-import { Change, type Fields, FormDialog, Remove } from "../../components/dialog";
+import { Change, ChangeForm, type Fields, FormDialog, Remove } from "../../components/dialog";
 import { Failure, Loaded } from "../../components/failure";
 import { visible } from "../../data/bytes";
 import { t } from "../../language/translate";
@@ -121,21 +121,15 @@ function UserRow({ name }: { name: string }): ReactNode {
         >
           {(close) => <RolesDialog name={name} held={roles ?? []} onClose={close} />}
         </Change>
-        <Change
+        <ChangeForm
           button={{ kind: "quiet", icon: KeyRound, label: t("New password for {name}", who) }}
+          title={t("New password for {name}", who)}
+          verb={t("Save")}
+          onSubmit={(fields) => setPassword(name, passwordOf(fields))}
         >
-          {(close) => (
-            <FormDialog
-              title={t("New password for {name}", who)}
-              verb={t("Save")}
-              onSubmit={(fields) => setPassword(name, passwordOf(fields))}
-              onClose={close}
-            >
-              <p>{t("This ends the user's sessions and watches.")}</p>
-              <PasswordFields />
-            </FormDialog>
-          )}
-        </Change>
+          <p>{t("This ends the user's sessions and watches.")}</p>
+          <PasswordFields />
+        </ChangeForm>
         <Remove
           title={t("Remove the user {name}", who)}
           consequence={t("Its clients stop working at once.")}
@@ -148,19 +142,15 @@ function UserRow({ name }: { name: string }): ReactNode {
 
 export function Users(): ReactNode {
   const add = (
-    <Change button={{ icon: Plus, children: t("Add a user") }}>
-      {(close) => (
-        <FormDialog
-          title={t("Add a user")}
-          verb={t("Save")}
-          onSubmit={(fields) => addUser(fields("name"), passwordOf(fields))}
-          onClose={close}
-        >
-          <Field label={t("User name")} name="name" required />
-          <PasswordFields />
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm
+      button={{ icon: Plus, children: t("Add a user") }}
+      title={t("Add a user")}
+      verb={t("Save")}
+      onSubmit={(fields) => addUser(fields("name"), passwordOf(fields))}
+    >
+      <Field label={t("User name")} name="name" required />
+      <PasswordFields />
+    </ChangeForm>
   );
   const empty = (
     <Empty

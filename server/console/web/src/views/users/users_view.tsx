@@ -4,7 +4,7 @@ import { type ReactNode } from "react";
 import { ROOT, enableAuthentication } from "../../api/administration";
 import { logIn, useSession } from "../../api/session";
 import { Notice, Page } from "../../components/basics";
-import { type Fields, FormDialog, Change } from "../../components/dialog";
+import { ChangeForm, type Fields } from "../../components/dialog";
 import { Tabs } from "../../components/tabs";
 import { t } from "../../language/translate";
 import { goTo, useRoute } from "../../route";
@@ -21,15 +21,11 @@ async function turnOn(fields: Fields): Promise<void> {
 function OpenCluster(): ReactNode {
   const title = t("Turn authentication on");
   const action = (
-    <Change button={{ children: title }}>
-      {(close) => (
-        <FormDialog danger title={title} verb={title} onSubmit={turnOn} onClose={close}>
-          <Notice tone="warn" title={t("Clients without a user stop working at once.")} />
-          <p>{t("The user root may do everything. Choose its password.")}</p>
-          <PasswordFields />
-        </FormDialog>
-      )}
-    </Change>
+    <ChangeForm button={{ children: title }} danger title={title} verb={title} onSubmit={turnOn}>
+      <Notice tone="warn" title={t("Clients without a user stop working at once.")} />
+      <p>{t("The user root may do everything. Choose its password.")}</p>
+      <PasswordFields />
+    </ChangeForm>
   );
   return (
     <Notice tone="warn" title={t("Authentication is off")} action={action}>
