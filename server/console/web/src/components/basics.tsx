@@ -4,7 +4,9 @@
 
 import { CircleAlert, CircleCheck, Info, type LucideIcon, TriangleAlert } from "lucide-react";
 import { type ComponentProps, type ReactNode, useId, useRef } from "react";
+import { type Bytes, shown } from "../data/bytes";
 import { t } from "../language/translate";
+import { linkTo } from "../route";
 
 export type Tone = "plain" | "good" | "warn" | "bad" | "info";
 
@@ -115,6 +117,14 @@ export function Empty(props: {
   );
 }
 
+export function KeyLink({ name, tab }: { name: Bytes; tab?: string }): ReactNode {
+  return (
+    <a className="key" href={linkTo("keys", { key: name, tab })}>
+      {shown(name)}
+    </a>
+  );
+}
+
 export function Loading(): ReactNode {
   return (
     <p className="loading" role="status">
@@ -196,7 +206,9 @@ export function Fact({ name, children }: { name: string; children: ReactNode }):
   );
 }
 
-interface FieldProps extends ComponentProps<"input"> {
+type InputProps = ComponentProps<"input">;
+
+interface FieldProps extends InputProps {
   label: string;
   hint?: string;
 }
@@ -219,6 +231,10 @@ export function Field({ label, hint, ...input }: FieldProps): ReactNode {
   );
 }
 
+export function PasswordField(props: FieldProps): ReactNode {
+  return <Field type="password" required {...props} />;
+}
+
 export function Choice({
   label,
   ...select
@@ -232,7 +248,7 @@ export function Choice({
   );
 }
 
-export function Checkbox({ label, ...input }: FieldProps): ReactNode {
+export function Checkbox({ label, ...input }: InputProps & { label: ReactNode }): ReactNode {
   return (
     <label className="checkbox">
       <input type="checkbox" {...input} />

@@ -7,8 +7,7 @@ import { shown } from "../data/bytes";
 import { type Step } from "../data/plan";
 import { Difference } from "../editor/lazy";
 import { type Phrase, t } from "../language/translate";
-import { linkTo } from "../route";
-import { Badge, Button, type Tone } from "./basics";
+import { Badge, Button, KeyLink, type Tone } from "./basics";
 
 const STEPS_AT_ONCE = 100;
 
@@ -88,9 +87,7 @@ export function StepLinks({ steps }: { steps: Step[] }): ReactNode {
     return (
       <li key={key} className="skipped">
         <Badge tone={tone}>{t(name)}</Badge>
-        <a className="key" href={linkTo("keys", { key, tab: "history" })}>
-          {shown(key)}
-        </a>
+        <KeyLink name={key} tab="history" />
       </li>
     );
   };

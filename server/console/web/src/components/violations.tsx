@@ -8,8 +8,7 @@ import { type Write } from "../api/keys";
 import { type Verdict, type Violation, checkWrite } from "../api/policies";
 import { shown, visible } from "../data/bytes";
 import { t } from "../language/translate";
-import { linkTo } from "../route";
-import { Notice } from "./basics";
+import { KeyLink, Notice } from "./basics";
 
 const TYPING_PAUSE_MS = 400;
 const NO_OBJECTION: Verdict = { violations: [], approvals: 0, mayBypass: false };
@@ -45,13 +44,7 @@ export function ViolationList({ all, linked }: { all: Violation[]; linked?: bool
         const message = visible(path ? `${path} ${reason}` : reason);
         return (
           <li key={key}>
-            {linked ? (
-              <a className="key" href={linkTo("keys", { key })}>
-                {shown(key)}
-              </a>
-            ) : (
-              <span className="key">{shown(key)}</span>
-            )}
+            {linked ? <KeyLink name={key} /> : <span className="key">{shown(key)}</span>}
             <span>{line ? t("Line {line}: {message}", { line, message }) : message}</span>
           </li>
         );

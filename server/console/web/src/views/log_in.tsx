@@ -6,7 +6,7 @@ import { Code, hasCode } from "../api/call";
 import { token } from "../api/credentials";
 import { logIn } from "../api/session";
 import { beginSignOn, readProvider, signOnFailure } from "../api/sign_on";
-import { Button, Field, Notice } from "../components/basics";
+import { Button, Field, Notice, PasswordField } from "../components/basics";
 import { type Fields, fieldsOf } from "../components/dialog";
 import { Failure } from "../components/failure";
 import { useStore } from "../data/store";
@@ -64,13 +64,7 @@ export function LogIn(): ReactNode {
         )}
         {provider && <SignOn provider={provider} hasDrafts={hasDrafts} />}
         <Field label={t("User name")} name="name" autoComplete="username" required autoFocus />
-        <Field
-          label={t("Password")}
-          name="password"
-          type="password"
-          autoComplete="current-password"
-          required
-        />
+        <PasswordField label={t("Password")} name="password" autoComplete="current-password" />
         {hasCode(error, Code.unavailable) ? (
           <Notice tone="bad" title={t("This member has no quorum")}>
             {t(

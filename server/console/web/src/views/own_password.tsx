@@ -7,7 +7,7 @@ import { type ReactNode } from "react";
 import { setPassword } from "../api/administration";
 import { renewAt } from "../api/credentials";
 import { authenticate, logIn, useSession } from "../api/session";
-import { Field } from "../components/basics";
+import { PasswordField } from "../components/basics";
 import { ChangeForm, type Fields } from "../components/dialog";
 import { toast } from "../components/toast";
 import { t } from "../language/translate";
@@ -33,13 +33,7 @@ export function OwnPassword(): ReactNode {
       verb={t("Save")}
       onSubmit={(fields) => changePassword(user, fields)}
     >
-      <Field
-        label={t("Current password")}
-        name="current"
-        type="password"
-        autoComplete="current-password"
-        required
-      />
+      <PasswordField label={t("Current password")} name="current" autoComplete="current-password" />
       <p>{t("Choose a new one. This ends your other sessions and watches.")}</p>
       <PasswordFields />
     </ChangeForm>

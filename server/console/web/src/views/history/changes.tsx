@@ -7,13 +7,12 @@ import { GitCompareArrows, History, Trash2, Undo2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { type Datum, PAGES, readHistory } from "../../api/keys";
 import { mayEdit, useSession } from "../../api/session";
-import { Badge, Button, Empty, Table } from "../../components/basics";
+import { Badge, Button, Checkbox, Empty, KeyLink, Table } from "../../components/basics";
 import { Loaded } from "../../components/failure";
-import { type Bytes, shown, visible } from "../../data/bytes";
+import { type Bytes, visible } from "../../data/bytes";
 import { type KeyRange, oneKey, prefixOf } from "../../data/range";
 import { dateAndTime } from "../../language/format";
 import { t } from "../../language/translate";
-import { linkTo } from "../../route";
 import { Comparison, revisionBefore } from "./comparison";
 import { Rollback } from "./rollback";
 
@@ -55,14 +54,6 @@ function WithHistory(props: {
         </p>
       )}
     </>
-  );
-}
-
-function KeyLink({ name }: { name: Bytes }): ReactNode {
-  return (
-    <a className="key" href={linkTo("keys", { key: name })}>
-      {shown(name)}
-    </a>
   );
 }
 
@@ -149,14 +140,11 @@ export function Changes({ range }: { range: KeyRange }): ReactNode {
   );
 
   const boxOf = (change: Datum, label: ReactNode): ReactNode => (
-    <label className="checkbox">
-      <input
-        type="checkbox"
-        checked={picked.some((one) => isSame(one, change))}
-        onChange={({ target }) => pick(change, target.checked)}
-      />
-      {label}
-    </label>
+    <Checkbox
+      label={label}
+      checked={picked.some((one) => isSame(one, change))}
+      onChange={({ target }) => pick(change, target.checked)}
+    />
   );
   const differenceOf = (change: Datum): ReactNode => (
     <Button

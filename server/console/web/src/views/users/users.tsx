@@ -15,7 +15,7 @@ import {
   setPassword,
 } from "../../api/administration";
 import { FIXED } from "../../api/queries";
-import { Badge, Checkbox, Empty, Field } from "../../components/basics";
+import { Badge, Checkbox, Empty, Field, PasswordField } from "../../components/basics";
 import { Change, ChangeForm, type Fields, FormDialog, Remove } from "../../components/dialog";
 import { Failure, Loaded } from "../../components/failure";
 import { visible } from "../../data/bytes";
@@ -25,20 +25,8 @@ import { NameList } from "./name_list";
 export function PasswordFields(): ReactNode {
   return (
     <>
-      <Field
-        label={t("Password")}
-        name="password"
-        type="password"
-        autoComplete="new-password"
-        required
-      />
-      <Field
-        label={t("Repeat it")}
-        name="again"
-        type="password"
-        autoComplete="new-password"
-        required
-      />
+      <PasswordField label={t("Password")} name="password" autoComplete="new-password" />
+      <PasswordField label={t("Repeat it")} name="again" autoComplete="new-password" />
     </>
   );
 }
