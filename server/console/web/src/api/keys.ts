@@ -77,6 +77,10 @@ export const PAGES = {
   getNextPageParam: (last: { next?: string }): string | undefined => last.next,
 };
 
+export function rowsOf<Row>(query: { data?: { pages: Page<Row>[] } }): Row[] {
+  return query.data?.pages.flatMap((page) => page.rows) ?? [];
+}
+
 export type Moment = { revision: string } | { time_ms: number };
 
 /** Keys as they were at one revision. */

@@ -3,7 +3,7 @@
 // The small parts that all views use.
 
 import { CircleAlert, CircleCheck, Info, type LucideIcon, TriangleAlert } from "lucide-react";
-import { type ComponentProps, type ReactNode, useId, useRef } from "react";
+import { type ComponentProps, type ReactNode, useId, useRef, useState } from "react";
 import { type Bytes, shown } from "../data/bytes";
 import { t } from "../language/translate";
 import { linkTo } from "../route";
@@ -186,6 +186,13 @@ export function Table(props: { label: string; columns: string[]; children: React
       </table>
     </div>
   );
+}
+
+/** Returns the first `step` items, and a button that adds as many. */
+export function useFirst<Item>(all: Item[], step: number): [first: Item[], more: ReactNode] {
+  const [limit, setLimit] = useState(step);
+  const more = <Button onClick={() => setLimit(limit + step)}>{t("Show more")}</Button>;
+  return [all.slice(0, limit), all.length > limit && more];
 }
 
 export function Meter(props: { used: number; of: number; warns?: boolean }): ReactNode {

@@ -7,7 +7,7 @@ import { shown } from "../data/bytes";
 import { type Step } from "../data/plan";
 import { Difference } from "../editor/lazy";
 import { type Phrase, t } from "../language/translate";
-import { Badge, Button, KeyLink, type Tone } from "./basics";
+import { Badge, KeyLink, type Tone, useFirst } from "./basics";
 
 const STEPS_AT_ONCE = 100;
 
@@ -61,13 +61,11 @@ function StepList({
   steps: Step[];
   rowOf: (step: Step) => ReactNode;
 }): ReactNode {
-  const [limit, setLimit] = useState(STEPS_AT_ONCE);
+  const [first, more] = useFirst(steps, STEPS_AT_ONCE);
   return (
     <>
-      <ul className="steps">{steps.slice(0, limit).map(rowOf)}</ul>
-      {steps.length > limit && (
-        <Button onClick={() => setLimit(limit + STEPS_AT_ONCE)}>{t("Show more")}</Button>
-      )}
+      <ul className="steps">{first.map(rowOf)}</ul>
+      {more}
     </>
   );
 }

@@ -14,12 +14,15 @@ const TYPING_PAUSE_MS = 400;
 const NO_OBJECTION: Verdict = { violations: [], approvals: 0, mayBypass: false };
 
 /** The text as it was at the last pause in typing. */
-export function useSettled<Text extends string | undefined>(text: Text): Text {
+export function useSettled<Text extends string | undefined>(
+  text: Text,
+  ms = TYPING_PAUSE_MS,
+): Text {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), TYPING_PAUSE_MS);
+    const timer = setTimeout(() => setSettled(text), ms);
     return () => clearTimeout(timer);
-  }, [text]);
+  }, [text, ms]);
   return settled;
 }
 

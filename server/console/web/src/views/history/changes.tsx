@@ -5,7 +5,7 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { GitCompareArrows, History, Trash2, Undo2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { type Datum, PAGES, readHistory } from "../../api/keys";
+import { type Datum, PAGES, readHistory, rowsOf } from "../../api/keys";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Button, Checkbox, Empty, KeyLink, Table } from "../../components/basics";
 import { Loaded } from "../../components/failure";
@@ -32,14 +32,7 @@ function WithHistory(props: {
   const compactedAt = query.data?.pages.at(-1)?.compactedAt;
   return (
     <>
-      <Loaded query={query}>
-        {({ pages }) =>
-          props.children(
-            pages.flatMap((page) => page.rows),
-            !query.hasNextPage,
-          )
-        }
-      </Loaded>
+      <Loaded query={query}>{() => props.children(rowsOf(query), !query.hasNextPage)}</Loaded>
       {query.hasNextPage && (
         <Button disabled={query.isFetchingNextPage} onClick={() => void query.fetchNextPage()}>
           {t("Look further back")}

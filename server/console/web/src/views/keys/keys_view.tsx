@@ -3,13 +3,14 @@
 // The view Configuration: the tree or the search on one side, and one key on the other.
 
 import { FileText, Plus, Search } from "lucide-react";
-import { type ReactNode, useEffect, useState } from "react";
+import { type ReactNode, useState } from "react";
 import { readKey } from "../../api/keys";
 import { useLiveKeys } from "../../api/live";
 import { mayEdit, offersEditing, useSession } from "../../api/session";
 import { Empty, Field } from "../../components/basics";
 import { FormDialog, Opens } from "../../components/dialog";
 import { typedKey, usualPrefix } from "../../components/prefix_field";
+import { useSettled } from "../../components/violations";
 import { type Bytes, fromText, shown, slice } from "../../data/bytes";
 import { oneKey } from "../../data/range";
 import { keptStore, useStore } from "../../data/store";
@@ -76,11 +77,7 @@ export function KeysView(): ReactNode {
   const separator = useStore(chosenSeparator) ?? "/";
   const [typed, setTyped] = useState("");
   const [clicked, setClicked] = useState<Bytes>();
-  const [wanted, setWanted] = useState("");
-  useEffect(() => {
-    const timer = setTimeout(() => setWanted(typed), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [typed]);
+  const wanted = useSettled(typed, TYPING_PAUSE_MS);
   useLiveKeys(session.readable);
   const cut = key && separator ? key.lastIndexOf(fromText(separator)) : -1;
   const folder =

@@ -6,7 +6,7 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { SearchX } from "lucide-react";
 import { type ReactNode } from "react";
-import { PAGES, search } from "../../api/keys";
+import { PAGES, rowsOf, search } from "../../api/keys";
 import { Button, Empty } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { type Bytes, fromText, shown, toArray, visible } from "../../data/bytes";
@@ -41,7 +41,7 @@ export function SearchResults(props: {
     queryFn: ({ pageParam, signal }) => search(text, pageParam, signal),
     gcTime: 0,
   });
-  const hits = query.data?.pages.flatMap((page) => page.rows) ?? [];
+  const hits = rowsOf(query);
   return (
     <div className="listing">
       {begins && (

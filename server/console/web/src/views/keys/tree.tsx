@@ -13,7 +13,7 @@ import {
   useId,
   useState,
 } from "react";
-import { type Entry, PAGES, readFolder } from "../../api/keys";
+import { type Entry, PAGES, readFolder, rowsOf } from "../../api/keys";
 import { useSession } from "../../api/session";
 import { Empty } from "../../components/basics";
 import { Loaded } from "../../components/failure";
@@ -149,7 +149,7 @@ function KeyItem({ entry, label }: { entry: Entry; label: string }): ReactNode {
 /** Labels leave out the first `cut` bytes of a key. */
 function Level({ prefix, cut, depth }: { prefix: Bytes; cut: number; depth: number }): ReactNode {
   const query = useFolder(prefix, useContext(Context).separator);
-  const entries = query.data?.pages.flatMap((page) => page.rows) ?? [];
+  const entries = rowsOf(query);
   const more = query.error
     ? t("Could not be read. Try again")
     : query.data

@@ -3,10 +3,10 @@
 // The instances of one service. An operator's changes go into an overlay, which their clients do not write.
 
 import { useQuery } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import { type ReactNode } from "react";
 import { type Write, readKey, readKeys } from "../../api/keys";
 import { mayEdit, useSession } from "../../api/session";
-import { Badge, Button, Field, Notice, Table } from "../../components/basics";
+import { Badge, Field, Notice, Table, useFirst } from "../../components/basics";
 import { Change, type DialogProps, type Fields } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
 import { useVerdict } from "../../components/violations";
@@ -139,11 +139,11 @@ function Row({ instance, isLast }: { instance: Instance; isLast: boolean }): Rea
 }
 
 export function Instances({ service }: { service: Bytes }): ReactNode {
-  const [rows, setRows] = useState(ROWS);
   const query = useQuery({
     queryKey: ["keys", "instances", service],
     queryFn: async () => instancesOf(service, (await readKeys(withPrefix(service))).datums),
   });
+  const [first, more] = useFirst(query.data ?? [], ROWS);
   return (
     <Loaded query={query}>
       {(all) => {
@@ -163,7 +163,7 @@ export function Instances({ service }: { service: Bytes }): ReactNode {
               label={t("Instances")}
               columns={[t("Address"), t("State"), t("Weight"), t("Metadata"), ""]}
             >
-              {all.slice(0, rows).map((instance, index) => (
+              {first.map((instance, index) => (
                 <Row
                   key={idOf(instance, index)}
                   instance={instance}
@@ -171,9 +171,7 @@ export function Instances({ service }: { service: Bytes }): ReactNode {
                 />
               ))}
             </Table>
-            {all.length > rows && (
-              <Button onClick={() => setRows(rows + ROWS)}>{t("Show more")}</Button>
-            )}
+            {more}
           </>
         );
       }}

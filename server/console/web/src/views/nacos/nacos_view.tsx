@@ -5,7 +5,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Boxes } from "lucide-react";
 import { type ReactNode } from "react";
-import { readKey } from "../../api/keys";
+import { readKey, rowsOf } from "../../api/keys";
 import { useLiveKeys } from "../../api/live";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Empty, Page, Table } from "../../components/basics";
@@ -30,8 +30,7 @@ function namesIn(
   prefix: Bytes,
   kind: "folders" | "keys",
 ): Bytes[] {
-  const entries = query.data?.pages.flatMap((page) => page.rows) ?? [];
-  return entries
+  return rowsOf(query)
     .filter(({ isFolder }) => isFolder === (kind === "folders"))
     .map(({ key, isFolder }) => slice(key, prefix.length, isFolder ? -1 : undefined))
     .filter((name) => LEGAL_NAME.test(toText(name)?.split("+")[0] ?? ""));
@@ -54,9 +53,9 @@ function Configs({ group }: { group: Bytes }): ReactNode {
     suffixes.set(dataId, [...(suffixes.get(dataId) ?? []), name.slice(dataId.length)]);
   }
   const empty = new Set(
-    query.data?.pages.flatMap(({ rows }) =>
-      rows.filter((row) => !row.hasContent).map((row) => row.key),
-    ),
+    rowsOf(query)
+      .filter((row) => !row.hasContent)
+      .map((row) => row.key),
   );
   const rowOf = ([dataId, present]: [Bytes, string[]]): ReactNode => {
     const key = join(group, dataId);

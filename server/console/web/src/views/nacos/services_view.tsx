@@ -5,6 +5,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Waypoints } from "lucide-react";
 import { type ReactNode } from "react";
+import { rowsOf } from "../../api/keys";
 import { useLiveKeys } from "../../api/live";
 import { readWatchers } from "../../api/reports";
 import { useSession } from "../../api/session";
@@ -27,7 +28,7 @@ function prefixOf(...names: string[]): Bytes {
 
 function useNames(prefix: Bytes): [Bytes[], ReturnType<typeof useFolder>] {
   const query = useFolder(prefix, "/");
-  const folders = query.data?.pages.flatMap(({ rows }) => rows.filter((row) => row.isFolder)) ?? [];
+  const folders = rowsOf(query).filter((row) => row.isFolder);
   return [folders.map(({ key }) => slice(key, prefix.length, -1)), query];
 }
 

@@ -4,10 +4,10 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { Inbox } from "lucide-react";
-import { type ReactNode, useState } from "react";
+import { type ReactNode } from "react";
 import { POLLED, type Proposal, listProposals } from "../../api/proposals";
 import { useSession } from "../../api/session";
-import { Button, Empty, Page, Table } from "../../components/basics";
+import { Empty, Page, Table, useFirst } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { type Tab, Tabs } from "../../components/tabs";
 import { fromBase64, shown, visible } from "../../data/bytes";
@@ -46,7 +46,7 @@ function Row({ proposal }: { proposal: Proposal }): ReactNode {
 }
 
 function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode {
-  const [rows, setRows] = useState(ROWS);
+  const [first, more] = useFirst(all, ROWS);
   if (all.length === 0)
     return (
       <Empty
@@ -61,11 +61,11 @@ function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode 
         label={t("Proposals")}
         columns={[t("Proposal"), t("Message"), t("Keys"), t("User"), t("State")]}
       >
-        {all.slice(0, rows).map((one) => (
+        {first.map((one) => (
           <Row key={one.id} proposal={one} />
         ))}
       </Table>
-      {all.length > rows && <Button onClick={() => setRows(rows + ROWS)}>{t("Show more")}</Button>}
+      {more}
     </>
   );
 }

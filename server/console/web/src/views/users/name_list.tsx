@@ -4,7 +4,7 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { Button, Table } from "../../components/basics";
+import { Table, useFirst } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { t } from "../../language/translate";
 
@@ -20,9 +20,9 @@ export function NameList(props: {
 }): ReactNode {
   const query = useQuery({ queryKey: ["names", props.label], queryFn: props.read });
   const [filter, setFilter] = useState("");
-  const [limit, setLimit] = useState(ROWS_AT_ONCE);
   const names =
     query.data?.filter((name) => name.toLowerCase().includes(filter.toLowerCase())) ?? [];
+  const [first, more] = useFirst(names, ROWS_AT_ONCE);
   return (
     <>
       <div className="toolbar">
@@ -40,16 +40,14 @@ export function NameList(props: {
             props.empty
           ) : (
             <Table label={props.label} columns={props.columns}>
-              {names.slice(0, limit).map((name) => (
+              {first.map((name) => (
                 <props.Row key={name} name={name} />
               ))}
             </Table>
           )
         }
       </Loaded>
-      {names.length > limit && (
-        <Button onClick={() => setLimit(limit + ROWS_AT_ONCE)}>{t("Show more")}</Button>
-      )}
+      {more}
     </>
   );
 }
