@@ -2,7 +2,7 @@
 //
 // What only administrators see: users, roles, limits and retention rules.
 
-import { type Bytes, fromBase64, toBase64 } from "../data/bytes";
+import { type Bytes, NO_BYTES, fromBase64, toBase64 } from "../data/bytes";
 import { type KeyRange } from "../data/range";
 import { type WireRange, call, fromWire, toWire } from "./call";
 
@@ -89,6 +89,15 @@ export interface Limit {
   requests_per_second: string;
 }
 
+export const NO_LIMIT: Limit = {
+  name: "",
+  user: "",
+  prefix: NO_BYTES,
+  keys_max: "0",
+  bytes_max: "0",
+  requests_per_second: "0",
+};
+
 export interface LimitInUse extends Limit {
   keys: string;
   bytes: string;
@@ -98,9 +107,8 @@ export async function listLimits(): Promise<LimitInUse[]> {
   const { limits = [] } = await call<{
     limits?: { limit: Partial<Record<keyof Limit, string>>; keys?: string; bytes?: string }[];
   }>("/datum/v1/limits/list");
-  const none = { name: "", user: "", keys_max: "0", bytes_max: "0", requests_per_second: "0" };
   return limits.map(({ limit, keys = "0", bytes = "0" }) => {
-    return { ...none, ...limit, prefix: fromBase64(limit.prefix), keys, bytes };
+    return { ...NO_LIMIT, ...limit, prefix: fromBase64(limit.prefix), keys, bytes };
   });
 }
 

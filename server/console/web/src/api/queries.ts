@@ -3,7 +3,7 @@
 // The cache of answers. A query whose name begins with "keys" is repeated after each change.
 
 import { MutationCache, type Query, QueryCache, QueryClient } from "@tanstack/react-query";
-import { ApiError, Code, hasCode } from "./call";
+import { Code, hasCode } from "./call";
 
 function checkSession(error: Error): void {
   const rightsHaveChanged =
@@ -14,9 +14,7 @@ function checkSession(error: Error): void {
 }
 
 export function mayPass(error: unknown): boolean {
-  return (
-    error instanceof ApiError && [Code.noAnswer, Code.unavailable].some((c) => c === error.code)
-  );
+  return hasCode(error, Code.noAnswer) || hasCode(error, Code.unavailable);
 }
 
 async function readAllAgain(): Promise<void> {

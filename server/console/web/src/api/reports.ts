@@ -30,9 +30,12 @@ export interface MemberWatchers {
   count?: string;
 }
 
-export async function readWatchers(key: Bytes): Promise<MemberWatchers[]> {
-  const request = { key: toBase64(key) };
-  return (await call<{ members?: MemberWatchers[] }>("/datum/v1/watchers", request)).members ?? [];
+async function askMembers<Member>(path: string, key: Bytes): Promise<Member[]> {
+  return (await call<{ members?: Member[] }>(path, { key: toBase64(key) })).members ?? [];
+}
+
+export function readWatchers(key: Bytes): Promise<MemberWatchers[]> {
+  return askMembers("/datum/v1/watchers", key);
 }
 
 export interface Application {
@@ -52,12 +55,8 @@ export interface MemberApplications extends Source {
   left_out?: string;
 }
 
-export async function readApplications(key: Bytes): Promise<MemberApplications[]> {
-  const request = { key: toBase64(key) };
-  return (
-    (await call<{ members?: MemberApplications[] }>("/datum/v1/applications/list", request))
-      .members ?? []
-  );
+export function readApplications(key: Bytes): Promise<MemberApplications[]> {
+  return askMembers("/datum/v1/applications/list", key);
 }
 
 export interface RaftState {

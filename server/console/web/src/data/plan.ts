@@ -2,7 +2,7 @@
 //
 // A plan is a change of many keys that a person sees before it is written as one revision.
 
-import { type Datum, type Edit, type Guard, type Snapshot } from "../api/keys";
+import { type Datum, type Edit, type Snapshot, type Write } from "../api/keys";
 import { size } from "../language/format";
 import { t } from "../language/translate";
 import { type Bytes, shown } from "./bytes";
@@ -19,14 +19,12 @@ export interface Step {
   after?: Bytes;
 }
 
-export interface Plan {
+export interface Plan extends Write {
   /** Sorted by key. */
   steps: Step[];
   unchanged: number;
   /** Keys that were deleted long ago may be missing. */
   incomplete: boolean;
-  edits: Edit[];
-  guard?: Guard;
   /** See surprises.ts. */
   surprises?: string[];
 }

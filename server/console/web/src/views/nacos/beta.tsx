@@ -6,7 +6,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { FlaskConical } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { ApiError, Code } from "../../api/call";
+import { Code, hasCode } from "../../api/call";
 import { type Datum, type Snapshot, type Write, readKeys } from "../../api/keys";
 import { FIXED } from "../../api/queries";
 import { Button, Field, Notice } from "../../components/basics";
@@ -126,8 +126,7 @@ function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): Re
       verdict={verdict}
       writeOf={writeOf}
       remedy={(error, reset) =>
-        error instanceof ApiError &&
-        error.code === Code.aborted && (
+        hasCode(error, Code.aborted) && (
           <Button onClick={() => void showOther().then(reset)}>{t("Show their edit")}</Button>
         )
       }

@@ -3,25 +3,17 @@
 import { useQuery } from "@tanstack/react-query";
 import { Gauge, Pencil, Plus } from "lucide-react";
 import { type ReactNode } from "react";
-import { type Limit, listLimits, removeLimit, setLimit } from "../../api/administration";
+import { type Limit, NO_LIMIT, listLimits, removeLimit, setLimit } from "../../api/administration";
 import { AmountField, amountOf } from "../../components/amount_field";
 import { Empty, Field, Meter, Table } from "../../components/basics";
 import { Change, type Fields, FormDialog, Remove } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
 import { typedKey } from "../../components/prefix_field";
-import { NO_BYTES, shown, visible } from "../../data/bytes";
+import { shown, visible } from "../../data/bytes";
 import { shownRange, withPrefix } from "../../data/range";
 import { count, size } from "../../language/format";
 import { t } from "../../language/translate";
 
-const NEW: Limit = {
-  name: "",
-  user: "",
-  prefix: NO_BYTES,
-  keys_max: "0",
-  bytes_max: "0",
-  requests_per_second: "0",
-};
 const BYTE_UNITS = [
   ["MiB", 1 << 20],
   ["KiB", 1 << 10],
@@ -44,7 +36,7 @@ function LimitDialog({ limit, onClose }: { limit: Limit; onClose: () => void }):
         label={t("Name")}
         name="name"
         defaultValue={limit.name}
-        readOnly={limit !== NEW}
+        readOnly={limit !== NO_LIMIT}
         required
       />
       <Field label={t("User")} name="user" defaultValue={limit.user} placeholder={t("All users")} />
@@ -108,7 +100,7 @@ export function Limits(): ReactNode {
           {t("A limit keeps one user or prefix from using up the cluster.")}
         </span>
         <Change button={{ icon: Plus, children: t("Add a limit") }}>
-          {(close) => <LimitDialog limit={NEW} onClose={close} />}
+          {(close) => <LimitDialog limit={NO_LIMIT} onClose={close} />}
         </Change>
       </div>
       <Loaded query={query}>
