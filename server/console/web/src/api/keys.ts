@@ -278,7 +278,6 @@ export async function apply(write: Write, message: string, bypassReason: string)
 }
 
 export interface Lease {
-  id: string;
   /** Negative if the lease has ended. */
   secondsLeft: number;
   secondsGranted: number;
@@ -289,7 +288,6 @@ export async function readLease(id: string): Promise<Lease> {
     ID: id,
   });
   return {
-    id,
     secondsLeft: Number(answer.TTL ?? 0),
     secondsGranted: Number(answer.grantedTTL ?? 0),
   };
