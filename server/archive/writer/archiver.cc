@@ -249,7 +249,13 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
 absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
   const std::lock_guard lock(log_mutex_);
   // First, so that no standby counts on a hand-over that has ended.
-  const absl::Status claimed = UntilNotAborted([&] { return log_.Claim(force); });
+  const absl::Status claimed = UntilNotAborted([&] {
+    absl::Status tried = log_.Claim(force);
+    // The leader of a restored cluster asks too. Each new question would end the other one.
+    if (absl::IsAborted(tried) && log_.head().is_question())
+      parts_.source.wait(std::chrono::seconds(8));
+    return tried;
+  });
   ShareHead();
   if (!force || log_.standing() == Standing::kFormerOwner) RETURN_IF_ERROR(claimed);
   SwitchResponse response = Switched();

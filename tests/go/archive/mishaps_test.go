@@ -313,3 +313,23 @@ func testIdleRequests(t *testing.T, b *bucketed) {
 		return b.proxy.Requests.Load()-before <= 10
 	})
 }
+
+func TestAClaimAtAFollowerWaitsForTheQuestionOfItsLeader(t *testing.T) {
+	l := startLone(t)
+	l.put("value")
+	must.Succeed(t, l.member.Stop())
+	restored := must.Return[*launcher.Cluster](t)(l.StartRestored(patient(t), l.Command("restore"), 2, l.Flags()...))
+	t.Cleanup(restored.Close)
+	for _, member := range restored.Members {
+		status := call[struct {
+			Leader string
+			Header struct {
+				Member string `json:"member_id"`
+			}
+		}](t, GatewayOf(member), "/v3/maintenance/status", object{})
+		if status.Leader != status.Header.Member {
+			l.member = member
+		}
+	}
+	l.expect("takes writes", "archive", "claim")
+}
