@@ -41,8 +41,10 @@ absl::StatusOr<Target> TargetOf(const std::string& endpoint, bool tls_given) {
 
 grpc::ChannelArguments ArgumentsOf(const Options& options) {
   grpc::ChannelArguments arguments;
-  arguments.SetMaxSendMessageSize(static_cast<int>(options.request_bytes_max));
-  arguments.SetMaxReceiveMessageSize(static_cast<int>(options.response_bytes_max));
+  arguments.SetMaxSendMessageSize(
+      static_cast<int>(std::min<size_t>(options.request_bytes_max, INT32_MAX)));
+  arguments.SetMaxReceiveMessageSize(
+      static_cast<int>(std::min<size_t>(options.response_bytes_max, INT32_MAX)));
   const int pause_longest_ms = static_cast<int>(absl::ToInt64Milliseconds(options.pause_longest));
   const int dial_timeout_ms = static_cast<int>(absl::ToInt64Milliseconds(options.dial_timeout));
   // By default, gRPC's pauses between connection attempts grow to two minutes.

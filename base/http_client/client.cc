@@ -34,12 +34,12 @@ class Client::Line {
   }
 
   absl::StatusOr<Response> Send(const Request& request) {
-    for (;;) {
+    for (const Trust first = trust_;;) {
       absl::StatusOr<Response> response = SendOnce(request);
       // Nothing was sent to a server that is not trusted.
-      if (!call_.is_untrusted || !client_->ca_file_.empty() || trust_ == Trust::kBoth)
-        return response;
-      trust_ = trust_ == Trust::kFolder ? Trust::kBundle : Trust::kBoth;
+      if (!call_.is_untrusted || !client_->ca_file_.empty()) return response;
+      trust_ = static_cast<Trust>((static_cast<int>(trust_) + 1) % 3);
+      if (trust_ == first) return response;
     }
   }
 
@@ -118,12 +118,16 @@ class Client::Line {
       Set<const char*>(CURLOPT_CAPATH, nullptr);
     } else if (trust_ != Trust::kBoth) {
       Set<const char*>(trust_ == Trust::kFolder ? CURLOPT_CAINFO : CURLOPT_CAPATH, nullptr);
+    } else {
+      if (const char* const file = getenv("SSL_CERT_FILE")) Set(CURLOPT_CAINFO, file);
+      if (const char* const folder = getenv("SSL_CERT_DIR")) Set(CURLOPT_CAPATH, folder);
     }
   }
 
   void SetOptionsOf(const Request& request) {
     Set(CURLOPT_URL, request.url.c_str());
     Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+    if (request.decompresses) Set(CURLOPT_ACCEPT_ENCODING, "identity");
     if (!request.may_use_proxy) Set(CURLOPT_PROXY, "");
     if (request.method == "PUT" || request.method == "POST") {
       Set<curl_off_t>(CURLOPT_POSTFIELDSIZE_LARGE, request.body.size());

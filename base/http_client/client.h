@@ -41,6 +41,8 @@ struct Request {
   std::string_view body;
   std::optional<Signature> signature;
   bool may_use_proxy = true;
+  // For gateways that compress without being asked.
+  bool decompresses = false;
   // The request fails if it neither ends nor moves 64 KiB in this time. `take` is not counted.
   base::Duration patience = std::chrono::seconds(10);
   size_t response_bytes_max = 1 << 20;

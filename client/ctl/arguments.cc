@@ -15,7 +15,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
-#include "base/units.h"
 #include "client/ctl/command_line/completion.h"
 #include "client/ctl/command_line/flag_values.h"
 #include "client/ctl/commands.h"
@@ -118,10 +117,10 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
               "close a connection if a ping gets no response in this time");
   app->add_option("--max-request-bytes", options->request_bytes_max,
                   "the maximum size of a request")
-      ->transform(base::InBytes)
+      ->transform(SizeInBytes)
       ->capture_default_str();
   app->add_option("--max-recv-bytes", options->response_bytes_max, "the maximum size of a response")
-      ->transform(base::InBytes)
+      ->transform(SizeInBytes)
       ->capture_default_str();
   app->add_option("--cacert", options->tls.ca_file, "the CA that signed the members' certificates")
       ->envname("ETCDCTL_CACERT");
@@ -243,6 +242,8 @@ ParsedLine ParseWords(const std::vector<std::string>& line, bool allows_space = 
     app.parse(std::vector<std::string>(paired->words.rbegin(), paired->words.rend()));
   } catch (const CLI::ParseError& error) {
     if (!paired->spaced_flag.empty()) return ParseWords(line, /*allows_space=*/false);
+    if (app.get_subcommands().empty() && app.remaining() == std::vector<std::string>{"--version"})
+      return ParseWords({"version"});
     if (error.get_exit_code() != 0) return BadLine(ReasonOf(app, error));
     std::ostringstream help;
     app.exit(error, help, help);
@@ -310,7 +311,6 @@ void AddKeyVerbs(CLI::App* app, Arguments* arguments) {
 }
 
 ParsedLine ParseCommandLine(const std::vector<std::string>& line) {
-  if (line.size() == 1 && line[0] == "--version") return ParseWords({"version"});
   // For watch and lock, the words after "--" are a command to run. For all other verbs they are
   // arguments that may begin with '-'. The words before "--" tell which verb it is.
   const auto separator = std::find(line.begin(), line.end(), "--");

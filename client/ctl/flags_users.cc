@@ -6,7 +6,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "base/units.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/flags.h"
 #include "client/request.h"
@@ -167,7 +166,7 @@ void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* argume
   using datum::limits::Limit;
   add_maximum("--keys", "the maximum number of keys", &Limit::set_keys_max);
   add_maximum("--bytes", "the maximum size of all keys and values", &Limit::set_bytes_max)
-      ->transform(base::InBytes);
+      ->transform(SizeInBytes);
   add_maximum("--requests", "the maximum number of requests a second",
               &Limit::set_requests_per_second);
   AddNote(set,

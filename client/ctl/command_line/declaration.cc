@@ -174,6 +174,12 @@ std::string CheckNotBlank(const std::string& text) {
   return absl::StripAsciiWhitespace(text).empty() ? "it must not be empty" : "";
 }
 
+std::string SizeInBytes(const std::string& text) {
+  std::string bytes = base::InBytes(text);
+  if (double number = 0; CLI::detail::lexical_cast(bytes, number)) return bytes;
+  throw CLI::ValidationError("'" + text + "' is not a size like 1000, 8GB or 8GiB");
+}
+
 std::string InSeconds(const std::string& text) { return base::InUnitsOf(absl::Seconds(1), text); }
 
 }  // namespace client

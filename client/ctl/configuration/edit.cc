@@ -3,6 +3,7 @@
 // datumctl edit.
 
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -27,8 +28,16 @@ absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string
   if (!(std::ofstream(path, std::ios::binary) << old).flush())
     return absl::ErrnoToStatus(errno, "cannot write " + path);
   // The variables may have flags and quotes.
-  const std::string script = R"(eval "${VISUAL:-${EDITOR:-vi}}" '"$1"')";
+  const std::string script = R"(trap : INT QUIT; eval "${VISUAL:-${EDITOR:-vi}}" '"$1"')";
+  // Ctrl-C belongs to the editor. The other signals must not leave a secret in the file unnoticed.
+  static volatile std::sig_atomic_t must_end = 0;
+  const auto note = [](int number) {
+    must_end = must_end || number == SIGTERM || number == SIGHUP;
+  };
+  for (const int number : {SIGINT, SIGQUIT, SIGTERM, SIGHUP}) std::signal(number, note);
   ASSIGN_OR_RETURN(const int code, RunProgram({"/bin/sh", "-c", script, "sh", path}, {}));
+  for (const int number : {SIGINT, SIGQUIT, SIGTERM, SIGHUP}) std::signal(number, SIG_DFL);
+  if (must_end != 0) return absl::CancelledError("interrupted");
   if (code != 0) return absl::AbortedError(absl::StrCat("the editor has exited with ", code));
   ASSIGN_OR_RETURN(std::string value,
                    base::ReadSmallFile(path, datum::config::ApplyRequest::BYTES_MAX));
@@ -51,7 +60,11 @@ int EditInFile(const Command& command, const std::string& key, const KeysAtMomen
     if (is_fatal) return Fail(absl::InvalidArgumentError(problem), kFailed);
     if (!problem.empty()) plan.Warn(base::Printable(problem));
     if (value->empty()) plan.Warn("this empties the key");
+    if (present.datums.empty() && key.ends_with('/'))
+      plan.Warn("the new key is named like a folder");
     plan.Put(key, *value, old.lease());
+  } else {
+    std::cerr << "The file is unchanged. An editor with a window needs a flag such as --wait\n";
   }
   return RollOut(command, &plan, command.arguments.keys.message, Asks::kIfSurprised);
 }

@@ -11,6 +11,7 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/files/folder.h"
+#include "client/ctl/text.h"
 #include "client/request.h"
 
 namespace client {
@@ -47,7 +48,8 @@ Exit RunList(Command* command, const ListArguments& wanted) {
   size_t count = 0;
   const auto print = [&](const std::string& name) {
     if (is_json) std::cout << (count == 0 ? "[\"" : ",\"") << absl::Base64Escape(name) << '"';
-    if (!is_json) std::cout << base::Printable(name) << "\n";
+    if (!is_json)
+      std::cout << (command->arguments.hex ? HexEscaped(name) : base::Printable(name)) << "\n";
     ++count;
   };
   const std::string folder = FolderPrefix(wanted.prefix);
@@ -57,7 +59,9 @@ Exit RunList(Command* command, const ListArguments& wanted) {
   if (folder != wanted.prefix)
     ListNames(client, RangeOf(wanted.prefix), SIZE_MAX, print).IgnoreError();
   absl::Status listed = ListNames(client, PrefixOf(folder), from, print);
-  if (count == 1 && absl::IsPermissionDenied(listed)) listed = absl::OkStatus();
+  if (count == 1 && absl::IsPermissionDenied(listed))
+    listed =
+        Confirm(command->arguments, {"this user may not list " + GoQuoted(folder)}, Asks::kNever);
   if (listed.ok() && is_json) std::cout << (count == 0 ? "[]\n" : "]\n");
   if (listed.ok() && count == 0)
     listed = Confirm(command->arguments, IfUnused(client, folder), Asks::kNever);

@@ -40,6 +40,7 @@ absl::StatusOr<RollbackResponse> PlanAllPages(const Client& client, const Prefix
   *request.mutable_at() = wanted.to.value_or(Moment());
   request.set_undo(wanted.undo);
   request.set_without_lease(wanted.without_lease);
+  request.set_with_present_values(wanted.rollback_on_refusal);
   RollbackResponse all;
   LateProgress progress("Read", 0, "keys");
   for (size_t bytes = 0; bytes <= size_t{1} << 30;) {
@@ -78,6 +79,8 @@ absl::Status CheckPlanned(const Client& client, const PrefixArguments& wanted,
 void AddStep(const RollbackStep& step, KeysAtMoment* present, Plan* plan) {
   const std::string& key = step.edit().key();
   if (step.edit().mod_revision() != 0) {
+    present->datums[key].set_key(key);
+    present->datums[key].set_value(step.present_value());
     present->datums[key].set_mod_revision(step.edit().mod_revision());
     present->datums[key].set_lease(step.present_lease());
   }

@@ -59,6 +59,7 @@ absl::StatusOr<std::string> NacosHttp::CallWith(const std::string& token, const 
       .method = route.method,
       .body = route.form,
       .may_use_proxy = server_.may_use_proxy,
+      .decompresses = true,
       .patience = absl::ToChronoMilliseconds(std::min(server_.timeout, absl::Hours(24))),
       .response_bytes_max = server::nacos::kZipBytesMax};
   if (!token.empty()) request.headers.push_back("Authorization: Bearer " + token);

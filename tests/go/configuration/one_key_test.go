@@ -42,7 +42,7 @@ func TestEditLosesNeitherTheTextNorAnotherWrite(t *testing.T) {
 	for _, each := range []struct{ editor, says, value, kept string }{
 		{"true", "Nothing was written", "1", ""},
 		{"false", "exited with 1", "1", ""},
-		{"echo 2 >", "Written as revision", "2", ""},
+		{"kill -INT $PPID $$; echo 2 >", "Written as revision", "2", ""},
 		{"echo { >", "not valid JSON", "2", "{\n"},
 		{other + "; echo 4 >", "keys have changed", "3", "4\n"},
 	} {

@@ -157,6 +157,19 @@ func TestAChangeThatKillsItsApplicationIsRolledBack(t *testing.T) {
 	r.holds("/p/", files{"a": "good"})
 }
 
+func TestEachCommandTakesARefusedChangeBack(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "bad")
+	r.write("/p/a", "good", "/p/b", "kept", "/q/a", "bad")
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--check", `grep good "$DATUM_DIR/a"`)).await("Switched")
+	r.awaitApplications("/p/", 1)
+	for _, line := range []string{"rollback /p/ --to=2", "rollback /p/ --undo=3", "copy /q /p --prune"} {
+		r.has(r.says(1, append(strings.Fields(line), "--rollback-on-refusal")...), "It was rolled back")
+		r.holds("/p/", files{"a": "good", "b": "kept"})
+	}
+}
+
 func TestReportsAreBoundedAndStayOutOfTheLog(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
