@@ -17,6 +17,7 @@
 #include "base/utf8.h"
 #include "client/ctl/advice.h"
 #include "client/ctl/files/child.h"
+#include "client/ctl/json.h"
 
 namespace client {
 namespace {
@@ -48,6 +49,13 @@ int Fail(const absl::Status& status, int code) {
   const absl::string_view advice = AdviceFor(status.message());
   if (!advice.empty()) std::cerr << advice << "\n";
   return code;
+}
+
+void PrintList(OutputFormat format, const google::protobuf::Message& list,
+               const std::vector<std::string>& titles, const Rows& rows) {
+  if (format == OutputFormat::kTable) return PrintTable(titles, rows, &std::cout);
+  if (format != OutputFormat::kJson) return PrintLines(rows, &std::cout);
+  std::cout << GoJson(list) << "\n";
 }
 
 int RefuseEmptyPrefix() {

@@ -20,6 +20,7 @@
 #include "client/client.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/print.h"
+#include "client/ctl/table.h"
 
 namespace client {
 
@@ -55,6 +56,10 @@ absl::Status CompleteUser(const LoginArguments& login, Options* options);
 
 // Prints the error to stderr without its code, as etcdctl does. Returns `code`.
 int Fail(const absl::Status& status, int code);
+
+// Prints `list` as JSON, or else the rows.
+void PrintList(OutputFormat format, const google::protobuf::Message& list,
+               const std::vector<std::string>& titles, const Rows& rows);
 
 // For commands that destroy. An unset variable in a script must not mean the whole store.
 int RefuseEmptyPrefix();

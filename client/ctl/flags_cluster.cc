@@ -84,7 +84,7 @@ void AddMemberVerbs(CLI::App* app, Arguments* arguments) {
 
 void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* defrag = AddVerb(app, "defrag", "Defragments each endpoint. Only etcd needs this",
-                             {RunDefrag, 0, Verb::kDefrag}, arguments);
+                             {RunDefrag}, arguments);
   defrag->add_flag("--cluster", arguments->whole_cluster, kWholeCluster);
   CLI::App* alarm = AddGroup(app, "alarm", "Lists or clears alarms");
   AddVerb(alarm, "list", "Lists the active alarms", {RunAlarm, kNoTable, Verb::kAlarmList},
@@ -95,7 +95,7 @@ void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* check = AddGroup(app, "check", "Measures the performance of the cluster");
   CLI::App* perf =
       AddVerb(check, "perf", "Writes at a given rate, and checks throughput and latency",
-              {RunCheckPerf, kTakesSignals, Verb::kCheckPerf}, arguments);
+              {RunCheckPerf, kTakesSignals}, arguments);
   CheckArguments* wanted = &arguments->check;
   perf->add_option("--load", wanted->load,
                    "s, m, l or xl: 150, 1000, 8000 or 15000 writes per second")

@@ -77,7 +77,7 @@ void AddSessionVerbs(CLI::App* app, Arguments* arguments) {
       "check in a Txn that the key still exists, or send the revision to a system that refuses\n"
       "smaller ones. datumctl exits with the exit code of the command.");
   CLI::App* elect = AddVerb(app, "elect", "Waits to become the leader, and leads until ctrl-C",
-                            {RunElect, kKeepsTrying | kTakesSignals, Verb::kElect}, arguments);
+                            {RunElect, kKeepsTrying | kTakesSignals}, arguments);
   elect->add_option("name", session->name, "the name of the election")->required();
   AddGiven(elect, "value", &session->value, &session->has_value, "the value to publish as leader");
   elect->add_flag("-l,--listen", session->listen,
@@ -88,7 +88,7 @@ void AddMirrorVerb(CLI::App* app, Arguments* arguments) {
   MirrorArguments* mirror = &arguments->mirror;
   CLI::App* added =
       AddVerb(app, "make-mirror", "Copies keys to another cluster, and then each change",
-              {RunMakeMirror, kKeepsTrying, Verb::kMakeMirror}, arguments);
+              {RunMakeMirror, kKeepsTrying}, arguments);
   added
       ->add_option("destination", mirror->destination,
                    "the endpoints of the other cluster, separated by commas")

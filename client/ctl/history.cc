@@ -208,8 +208,8 @@ int RunHistory(Command* command) {
 
 void AddHistory(CLI::App* parent, Arguments* arguments) {
   HistoryArguments* const history = &arguments->history;
-  CLI::App* const app = AddVerb(parent, "history", "Lists the changes of a key or prefix",
-                                {RunHistory, 0, Verb::kHistory}, arguments);
+  CLI::App* const app =
+      AddVerb(parent, "history", "Lists the changes of a key or prefix", {RunHistory}, arguments);
   app->add_option("key", history->key, "the key")->required();
   app->add_flag("--prefix", history->prefix, "all keys with this prefix");
   AddPaging(app, "changes", &history->limit, &history->page);

@@ -2,8 +2,6 @@
 
 #include "client/ctl/applications/applications.h"
 
-#include <iostream>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
@@ -38,14 +36,8 @@ Exit RunApplications(Command* command) {
     }
   }
   if (rows.empty() && surprises.empty()) surprises = IfUnused(*command->client, prefix);
-  if (arguments.format == OutputFormat::kJson) {
-    std::cout << GoJson(listing) << "\n";
-  } else if (arguments.format == OutputFormat::kTable) {
-    PrintTable({"APPLICATION", "MEMBER", "PREFIXES", "ACCEPTED", "REFUSED", "REASON"}, rows,
-               &std::cout);
-  } else {
-    PrintLines(rows, &std::cout);
-  }
+  PrintList(arguments.format, listing,
+            {"APPLICATION", "MEMBER", "PREFIXES", "ACCEPTED", "REFUSED", "REASON"}, rows);
   const absl::Status confirmed = Confirm(arguments, surprises, Asks::kNever);
   return confirmed.ok() ? kDone : Fail(confirmed, kFailed);
 }

@@ -82,11 +82,7 @@ void PrintRules(const RetentionResponse& response, OutputFormat format) {
                     rule.versions() == 0 ? "-" : absl::StrCat(rule.versions()),
                     rule.age_seconds() == 0 ? "-" : server::FormatAge(rule.age_seconds())});
   }
-  if (format == OutputFormat::kTable) {
-    PrintTable({"PREFIX", "VERSIONS", "AGE"}, rows, &std::cout);
-  } else {
-    PrintLines(rows, &std::cout);
-  }
+  PrintList(format, response, {"PREFIX", "VERSIONS", "AGE"}, rows);
   std::cerr << "Retained history: " << SizeOf(response)
             << (response.unfinished() ? ". A change is not carried out yet\n" : "\n");
 }

@@ -63,13 +63,7 @@ void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format)
     rows.push_back({GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(),
                     checks, absl::StrCat(policy.approvals())});
   }
-  if (format == OutputFormat::kJson) {
-    std::cout << GoJson(list) << "\n";
-  } else if (format == OutputFormat::kTable) {
-    PrintTable({"PREFIX", "MATCH", "CHECKS", "APPROVALS"}, rows, &std::cout);
-  } else {
-    PrintLines(rows, &std::cout);
-  }
+  PrintList(format, list, {"PREFIX", "MATCH", "CHECKS", "APPROVALS"}, rows);
 }
 
 absl::StatusOr<std::string> ReadSchema(const std::string& path) {

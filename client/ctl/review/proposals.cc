@@ -73,14 +73,8 @@ absl::Status ListProposals(const Command& command, const ProposalArguments& want
                     UtcSecond(each.proposed_at_ms()), ApprovalsOf(each),
                     absl::StrCat(each.change_count()), each.common_prefix(), each.message()});
   }
-  if (command.arguments.format == OutputFormat::kJson) {
-    std::cout << GoJson(list) << "\n";
-  } else if (command.arguments.format == OutputFormat::kTable) {
-    PrintTable({"ID", "STATE", "AUTHOR", "TIME", "APPROVALS", "KEYS", "PREFIX", "MESSAGE"}, rows,
-               &std::cout);
-  } else {
-    PrintLines(rows, &std::cout);
-  }
+  PrintList(command.arguments.format, list,
+            {"ID", "STATE", "AUTHOR", "TIME", "APPROVALS", "KEYS", "PREFIX", "MESSAGE"}, rows);
   return absl::OkStatus();
 }
 
