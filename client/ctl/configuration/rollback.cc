@@ -114,8 +114,13 @@ Exit RunRollback(Command* command) {
   }
   if (prefix.empty() && !undoes) return RefuseEmptyPrefix();
   RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
-  ASSIGN_OR_RETURN(const RollbackResponse planned, PlanAllPages(client, wanted));
+  ASSIGN_OR_RETURN(RollbackResponse planned, PlanAllPages(client, wanted));
   RETURN_IF_ERROR(CheckPlanned(client, wanted, planned));
+  // Watchers and the history of earlier releases have seen the puts before the deletions.
+  std::stable_partition(planned.mutable_steps()->pointer_begin(),
+                        planned.mutable_steps()->pointer_end(), [](const RollbackStep* step) {
+                          return step->edit().action() != datum::config::Edit::DELETE;
+                        });
   KeysAtMoment present{planned.planned_at()};
   Plan plan(prefix, &present, /*owns_prefix=*/!undoes);
   std::vector<std::string> later;
