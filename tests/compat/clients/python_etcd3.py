@@ -112,11 +112,12 @@ def restart_member(endpoint):
     while True:
         try:
             client.put("etcd3/restart", "2")
+            # The client may give a new watch the error of its last attempt during the outage.
+            events = watch_key(client, "etcd3/restart", start_revision=revision + 1)
             break
         except (etcd3.exceptions.ConnectionFailedError, etcd3.exceptions.ConnectionTimeoutError):
             assert time.monotonic() < deadline, "the member has not come back"
             time.sleep(0.2)
-    events = watch_key(client, "etcd3/restart", start_revision=revision + 1)
     assert events.get(timeout=30).events[0].value == b"2"
     use(client, "etcd3/restarted/")
 

@@ -35,6 +35,10 @@ func TestARefusalHasAReasonAndChangesNothing(t *testing.T) {
 	member := cluster.Member(0)
 	put(t, member, "a value in the middle of the log")
 	put(t, member, "etcd")
+	must.Happen(t, "etcd stores its version, some seconds after its start", func() bool {
+		database, _ := os.ReadFile(filepath.Join(member.DataDir(), "member/snap/db"))
+		return regexp.MustCompile(`storageVersion3|clusterVersion3\.[45]`).Match(database)
+	})
 
 	beside := launcher.Program(member.Name, datum(), t.TempDir(), []string{"--data-dir=" + member.DataDir()}, nil)
 	requireRefusal(t, beside, "etcd is still running")

@@ -91,8 +91,11 @@ TEST(SettingsTest, EachSizeAndDurationTakesUnits) {
         flag.takes.starts_with("duration") || flag.takes == "seconds" || flag.takes == "ms";
     if (!is_time && flag.takes != "bytes") continue;
     const auto line = ParseCommandLine({"--" + flag.name + (is_time ? "=7d" : "=1GiB")}, {});
-    EXPECT_TRUE(line.ok()) << flag.name << ": " << line.status();
+    // Some flags have a lower maximum.
+    const bool is_too_high = line.status().message().find("it must be") != std::string::npos;
+    EXPECT_TRUE(line.ok() || is_too_high) << flag.name << ": " << line.status();
   }
+  EXPECT_TRUE(ParseCommandLine({"--election-timeout=2s", "--heartbeat-interval=0.1s"}, {}).ok());
   EXPECT_EQ(Parse({"--archive-window=1w2d"}).config.archive.window, std::chrono::hours(216));
 }
 
