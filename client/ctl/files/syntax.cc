@@ -52,7 +52,8 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   for (const absl::string_view line :
        absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"),
                       content.find('\n') == content.npos ? '\r' : '\n')) {
-    if (++number + 1 >= mistake.line && number <= mistake.line) absl::StrAppend(&place, line, "\n");
+    ++number;
+    if (number + 1 >= mistake.line && number <= mistake.line) absl::StrAppend(&place, line, "\n");
   }
   return std::ranges::none_of(kNewerYaml, [&](const auto& form) {
     return Has(mistake.reason, form.first) && Has(place, form.second);

@@ -197,7 +197,7 @@ absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& optio
     *cut = unused;
     if (!cut->Confirm(backup, options.store)) continue;
     Replay replay(options, backup, last_link, pin, cut);
-    const absl::Status loaded = replay.Load(directory);
+    absl::Status loaded = replay.Load(directory);
     if (IsFaultOfObject(loaded) || absl::IsFailedPrecondition(loaded)) {
       faults.push_back(absl::IsNotFound(loaded) ? absl::DataLossError(loaded.message()) : loaded);
       continue;

@@ -63,12 +63,8 @@ WatchersReport::WatchersReport(const Survey::Parts& parts, const Gate* gate, sto
               [this](const std::string& question, const rpc::UnaryDone& done) {
                 ListOwn(question, done);
               }) {
-  registry->AddUnary(
-      kWatchersMethod,
-      rpc::TypedUnary<console::WatchersRequest>(
-          [this](const rpc::Call& call, console::WatchersRequest request, rpc::UnaryDone done) {
-            Serve(call, std::move(request), std::move(done));
-          }));
+  registry->AddUnary(kWatchersMethod, rpc::TypedUnary<console::WatchersRequest>(
+                                          std::bind_front(&WatchersReport::Serve, this)));
 }
 
 void WatchersReport::Serve(const rpc::Call& call, console::WatchersRequest request,

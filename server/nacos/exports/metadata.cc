@@ -48,7 +48,8 @@ struct MetadataParser {
     if (event.kind == YamlEvent::kOther) return "";
     if (!is_in_entry) {
       is_in_entry = place == kInList && event.kind == YamlEvent::kMapping;
-      const bool fits = is_in_entry || (place < kFrame.size() && event.kind == kFrame[place++]);
+      const bool fits = is_in_entry || (place < kFrame.size() && event.kind == kFrame[place]);
+      if (!is_in_entry) ++place;
       return fits && (event.kind != YamlEvent::kScalar || event.value == "metadata") ? ""
                                                                                      : kWrongShape;
     }
