@@ -87,8 +87,11 @@ absl::Status RaftLog::Load(RaftLogContents* contents) {
   next_batch_ = recovery.next_batch;
   next_sequence_ = recovery.next_sequence;
   if (map_.segments().empty()) {
-    RETURN_IF_ERROR(PrepareSegment());
+    RETURN_IF_ERROR(MakeFirstSegment());
     StartSegment({}, /*anew=*/false);
+  } else {
+    ASSIGN_OR_RETURN(const uint64_t size, map_.segments().back()->file->Size());
+    last_segment_bytes_ = size == first_bytes() ? size : options_.segment_bytes;
   }
   contents->base = map_.base();
   contents->last_index = map_.last().index;
@@ -113,8 +116,9 @@ void RaftLog::Append(std::span<const EntryRef> entries) {
     bytes += raft_log_format::kRecordHeaderBytes + entry->command.size();
   }
   bytes = raft_log_format::Padded(bytes);
-  if (map_.segments().back()->end + bytes >
-      std::max(options_.segment_bytes, kSectorBytes + bytes)) {
+  // A short segment grows until the zeros of the next one are written.
+  const uint64_t room = spare_ == Spare::kZeroing ? options_.segment_bytes : last_segment_bytes_;
+  if (map_.segments().back()->end + bytes > std::max(room, kSectorBytes + bytes)) {
     StartSegment(map_.last(), /*anew=*/false);
   }
   const RaftLogSegment& segment = *map_.segments().back();
@@ -187,6 +191,7 @@ void RaftLog::Restart(LogPosition base) {
     map_.Restart(base);
   }
   unsynced_ = false;
+  MakeFirstSegment().IgnoreError();  // the file then grows
   StartSegment(base, /*anew=*/true);
   for (const auto& segment : old_segments) RemoveSegment(*segment);
 }
@@ -200,28 +205,46 @@ std::string RaftLog::SegmentPath(uint64_t sequence) const {
   return absl::StrFormat("%s/%016x%s", options_.directory, sequence, kSegmentSuffix);
 }
 
+uint64_t RaftLog::first_bytes() const {
+  return std::min(options_.first_segment_bytes, options_.segment_bytes);
+}
+
+// Recovery drops this file as long as it has no header.
+absl::Status RaftLog::MakeFirstSegment() {
+  const std::string path = SegmentPath(next_sequence_);
+  ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
+  const absl::Status status =
+      FillWithZeros(file.get(), first_bytes(), kSmallZeroWriteBytes, first_bytes());
+  if (!status.ok()) files_->Remove(path).IgnoreError();
+  return status;
+}
+
 absl::Status RaftLog::PrepareSegment() {
+  const Spare wanted = bytes() < first_bytes() / 4 ? Spare::kReserved : Spare::kZeroed;
   {
     std::lock_guard lock(spare_mutex_);
-    if (spare_ready_ || !spare_wanted_) return absl::OkStatus();
+    if (spare_ >= wanted || !spare_wanted_) return absl::OkStatus();
+    spare_ = wanted == Spare::kZeroed ? Spare::kZeroing : Spare::kNone;
   }
   // The lock is not held here, so that the log thread need not wait. Meanwhile, the log thread can
   // begin a segment with a file that grows.
-  const absl::Status made = MakeSpare();
+  const absl::Status made = MakeSpare(wanted);
   std::lock_guard lock(spare_mutex_);
-  spare_ready_ = made.ok();
+  spare_ = made.ok() ? wanted : Spare::kNone;
   spare_wanted_ = made.ok();
   return made;
 }
 
-absl::Status RaftLog::MakeSpare() {
+absl::Status RaftLog::MakeSpare(Spare wanted) {
   const std::string path = absl::StrCat(options_.directory, "/", kSpareName);
+  // After a crash, the spare of the last boot may have any bytes.
+  if (wanted == Spare::kReserved) files_->Remove(path).IgnoreError();
   ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
-  // The first start waits for these syncs, and no write does.
-  const uint64_t sync_bytes = last_path().empty() ? options_.segment_bytes : kZeroChunkBytes;
+  file->Reserve(options_.segment_bytes);
+  if (wanted == Spare::kReserved) return absl::OkStatus();
   const absl::Status status =
       FillWithZeros(file.get(), options_.segment_bytes,
-                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes, sync_bytes);
+                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes, kZeroChunkBytes);
   // Delete the partial file, which only uses space on a disk that is probably full.
   if (!status.ok()) files_->Remove(path).IgnoreError();
   return status;
@@ -231,11 +254,12 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   auto segment = std::make_shared<RaftLogSegment>();
   segment->path = SegmentPath(next_sequence_);
   segment->sequence = next_sequence_;
+  const bool is_first = map_.segments().empty();
   {
     std::lock_guard lock(spare_mutex_);
-    if (spare_ready_) {
+    if (!is_first && (spare_ == Spare::kReserved || spare_ == Spare::kZeroed)) {
       OrDie(files_->Rename(absl::StrCat(options_.directory, "/", kSpareName), segment->path));
-      spare_ready_ = false;
+      spare_ = Spare::kNone;
     }
     spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes;
     batches_are_small_ = written_.bytes <= written_.batches * kZeroWriteBytes / 2;
@@ -244,9 +268,10 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   auto file = files_->Open(segment->path, true);
   OrDie(file.status());
   segment->file = *std::move(file);
+  last_segment_bytes_ = is_first ? first_bytes() : options_.segment_bytes;
   // A spare has its space already. A new file must be able to grow after another program has
   // filled the disk, because deletes and alarms still need the log.
-  segment->file->Reserve(options_.segment_bytes);
+  segment->file->Reserve(last_segment_bytes_);
   segment->generation = raft_log_format::GenerationOf(options_.owner, random_.Next());
   segment->base = base;
   segment->end = kSectorBytes;

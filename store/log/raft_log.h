@@ -37,6 +37,8 @@ struct RaftLogOptions {
   // The size of a segment. It is filled with zeros before it is used, because a sync takes half as
   // long if the file does not grow. A batch larger than this gets a larger segment for itself.
   uint64_t segment_bytes = 64 << 20;
+  // A start waits for the zeros of a new log's first segment, so that one is short.
+  uint64_t first_segment_bytes = 4 << 20;
   // Release keeps at least this much of the log for slow followers.
   uint64_t log_reserve_bytes = 256 << 20;
   // Release also keeps at least this many entries.
@@ -115,12 +117,14 @@ class RaftLog final : public raft::LogStore {
   // The file that takes the next entries. Empty during Restart. Threads: any.
   std::string last_path() const;
 
-  // Prepares the next segment file, unless it exists. Without it, Append uses a file that grows
-  // while it is written. So an error here (for example a full disk) is harmless, and the next
-  // attempt is made only after the next segment has begun. Does nothing while batches are large.
+  // Reserves the next segment file, and fills it with zeros once the log is in real use. Without
+  // zeros, Append uses a file that grows. So an error here (for example a full disk) is harmless,
+  // and the next attempt waits for the next segment. Does nothing while batches are large.
   absl::Status PrepareSegment();
 
  private:
+  enum class Spare { kNone, kReserved, kZeroing, kZeroed };
+
   RaftLog(base::FileSystem* files, const RaftLogOptions& options)
       : files_(files), options_(options), random_(options.random_seed) {}
 
@@ -130,7 +134,9 @@ class RaftLog final : public raft::LogStore {
   absl::StatusOr<bool> ReadPlace(const RaftLogMap::Place& place, size_t bytes_max,
                                  raft::Index* from, size_t* bytes,
                                  std::vector<raft::EntryRef>* entries) const;
-  absl::Status MakeSpare();
+  absl::Status MakeFirstSegment();
+  absl::Status MakeSpare(Spare wanted);
+  uint64_t first_bytes() const;
   void StartSegment(raft::LogPosition base, bool anew);
   void RemoveSegment(const RaftLogSegment& segment);
   std::string SegmentPath(uint64_t sequence) const;
@@ -152,6 +158,7 @@ class RaftLog final : public raft::LogStore {
   uint64_t next_batch_ = 1;  // number of the next batch
   uint64_t next_sequence_ = 1;
   bool unsynced_ = false;
+  uint64_t last_segment_bytes_ = 0;
   // What this boot has written to the last segment.
   struct Written {
     uint64_t batches = 0;
@@ -160,7 +167,7 @@ class RaftLog final : public raft::LogStore {
   } written_;
 
   std::mutex spare_mutex_;
-  bool spare_ready_ = false;
+  std::atomic<Spare> spare_ = Spare::kNone;
   bool spare_wanted_ = true;
   std::atomic<bool> batches_are_small_ = true;
 };

@@ -67,6 +67,7 @@ raft::NodeStart SimNode::StartMember(Running* running) {
   if (founder_) options.founders = settings_.founders;
   options.log.directory = kLogDirectory;
   options.log.segment_bytes = settings_.segment_bytes;
+  options.log.first_segment_bytes = settings_.segment_bytes / 2;
   options.log.log_reserve_bytes = settings_.log_reserve_bytes;
   options.log.random_seed = world_->random()->Next();
   options.log.on_refusal = [](const absl::Status& status) {

@@ -133,13 +133,13 @@ func (d *Disk) fillMost(free int64, filler string) error {
 	}
 }
 
-// WaitForSpare waits until the member on this disk has prepared its next log segment. If the disk
-// is filled earlier, the member deletes the unfinished file, and the disk has space again.
+// WaitForSpare waits until the member on this disk has reserved its next log segment, so
+// that the free space stays as it is.
 func (d *Disk) WaitForSpare() error {
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		spares, _ := filepath.Glob(filepath.Join(d.Path, "*", "log", "spare"))
 		for _, spare := range spares {
-			if file, err := os.Stat(spare); err == nil && file.Size() == 64<<20 {
+			if file, err := os.Stat(spare); err == nil && file.Sys().(*syscall.Stat_t).Blocks*512 >= 64<<20 {
 				return nil
 			}
 		}

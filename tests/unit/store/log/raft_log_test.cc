@@ -41,10 +41,49 @@ TEST(RaftLogOnDiskTest, ASegmentWithoutASpareHasItsDiskSpaceFromTheStart) {
   options.directory = std::string(std::getenv("TEST_TMPDIR")) + "/log";
   options.segment_bytes = 1 << 20;
   RaftLogContents contents;
-  RaftLog::Open(&files, options, &contents).value()->Restart({Term(1), Index(5)});
+  const auto log = RaftLog::Open(&files, options, &contents).value();
+  for (uint64_t index = 1; index <= 2; ++index) {
+    log->Append(std::vector<EntryRef>{MakeEntry(1, index, std::string(600 << 10, 'x'))});
+    log->Sync();
+  }
   struct stat segment = {};
   ASSERT_EQ(stat((options.directory + "/0000000000000002.log").c_str(), &segment), 0);
   EXPECT_GE(segment.st_blocks * 512, 1 << 20);
+}
+
+TEST(RaftLogOnDiskTest, ALogThatIsHardlyUsedReservesItsSpareAndWritesFewZeros) {
+  base::PosixFileSystem files;
+  RaftLogOptions options;
+  options.directory = std::string(std::getenv("TEST_TMPDIR")) + "/young";
+  options.segment_bytes = 1 << 20;
+  options.first_segment_bytes = 64 << 10;
+  const auto file = [&](const std::string& name) {
+    struct stat found = {};
+    EXPECT_EQ(stat((options.directory + "/" + name).c_str(), &found), 0) << name;
+    return found;
+  };
+  RaftLogContents contents;
+  auto log = RaftLog::Open(&files, options, &contents).value();
+  uint64_t index = 0;
+  const auto write = [&](int batches) {
+    for (int i = 0; i < batches; ++i) {
+      log->Append(std::vector<EntryRef>{MakeEntry(1, ++index, std::string(4000, 'x'))});
+      log->Sync();
+      ASSERT_TRUE(log->PrepareSegment().ok());
+    }
+  };
+  write(1);
+  EXPECT_EQ(file("0000000000000001.log").st_size, 64 << 10);
+  EXPECT_EQ(file("spare").st_size, 0);
+  EXPECT_GE(file("spare").st_blocks * 512, 1 << 20);
+
+  // No write has to make a file grow, also after a restart.
+  log = RaftLog::Open(&files, options, &contents).value();
+  write(20);
+  EXPECT_EQ(file("0000000000000001.log").st_size, 64 << 10);
+  EXPECT_EQ(file("0000000000000002.log").st_size, 1 << 20);
+  log->Restart({Term(1), Index(100)});
+  EXPECT_EQ(file("0000000000000003.log").st_size, 64 << 10);
 }
 
 TEST(RaftLogOnDiskTest, ZerosAreWrittenOnlyWhileBatchesAreSmall) {
