@@ -117,6 +117,13 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
   return verdict;
 }
 
+std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value) {
+  const std::unique_lock turn = TurnToCheck(value);
+  const auto mistake = values::CheckValue(value, values::LanguageOfName(name), nullptr);
+  if (!mistake.has_value()) return std::nullopt;
+  return ViolationOf(name, *mistake);
+}
+
 absl::Status CheckPolicy(const Policy& policy) {
   if (policy.prefix().size() > kPrefixBytesMax) {
     return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");

@@ -53,6 +53,9 @@ class Judge {
   mutable size_t schema_bytes_ = 0;
 };
 
+// By the language that the ending of `name` gives.
+std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value);
+
 // Errors: InvalidArgument with the cause, also for a schema that cannot be checked in full.
 absl::Status CheckPolicy(const store::Policy& policy);
 

@@ -76,6 +76,14 @@ constexpr Method kCheckPolicy = {
     .load = MethodLoad::kRead,
 };
 
+constexpr Method kCheckSyntax = {
+    .path = "/datum.policy.Policies/CheckSyntax",
+    .routes = {"/datum/v1/policy/syntax"},
+    .right = MethodRight::kUser,
+    .keys = kNoKeys,
+    .audited_by_default = false,
+};
+
 }  // namespace
 
 void PolicyService::Register(MethodRegistry* registry) const {
@@ -87,6 +95,8 @@ void PolicyService::Register(MethodRegistry* registry) const {
       kScanPolicy, rpc::TypedUnary<api::ScanRequest>(std::bind_front(&PolicyService::Scan, this)));
   registry->AddUnary(kCheckPolicy, rpc::TypedUnary<api::CheckRequest>(
                                        std::bind_front(&PolicyService::Check, this)));
+  registry->AddUnary(kCheckSyntax, rpc::TypedUnary<api::SyntaxRequest>(
+                                       std::bind_front(&PolicyService::Syntax, this)));
   const auto list = [this](const store::View& view, const store::Caller& caller,
                            const api::ListRequest&, api::ListResponse* response) {
     FillHeader(*gate_, view.numbers.revision, response->mutable_header());
@@ -168,6 +178,18 @@ void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
     return absl::OkStatus();
   };
   ReadInQueue<api::CheckResponse>(call, command->ByteSizeLong(), check, std::move(done));
+}
+
+void PolicyService::Syntax(const rpc::Call& call, api::SyntaxRequest request,
+                           const rpc::UnaryDone& done) const {
+  const auto file = std::make_shared<api::SyntaxRequest>(std::move(request));
+  trials_->Run(call, file->ByteSizeLong(), [file, done](const absl::Status& ready) {
+    if (!ready.ok()) return done(ready, "");
+    api::SyntaxResponse response;
+    if (auto found = CheckSyntax(file->name(), file->value()))
+      response.mutable_violation()->Swap(&*found);
+    rpc::Reply(done, ready, response);
+  });
 }
 
 }  // namespace server::policy

@@ -34,6 +34,8 @@ class PolicyService {
   void Scan(const rpc::Call& call, const datum::policy::ScanRequest& request,
             rpc::UnaryDone done) const;
   void Check(const rpc::Call& call, datum::policy::CheckRequest request, rpc::UnaryDone done) const;
+  void Syntax(const rpc::Call& call, datum::policy::SyntaxRequest request,
+              const rpc::UnaryDone& done) const;
   // Responds with what `read(view, caller, Response*)` finds in the current state. It runs in the
   // queue of trials, and keeps `bytes`.
   template <typename Response, typename Read>

@@ -16,7 +16,6 @@ import { readArchive } from "../../server/console/web/src/data/archive";
 import { ignoredBy } from "../../server/console/web/src/data/ignored";
 import { covers, oneKey, prefixOf, withPrefix } from "../../server/console/web/src/data/range";
 import { editorText, merge, valueOf } from "../../server/console/web/src/data/text";
-import { mistakeInFile, mistakesIn } from "../../server/console/web/src/editor/syntax";
 import { CHINESE } from "../../server/console/web/src/language/chinese";
 
 Object.defineProperty(globalThis, "navigator", { value: { language: "en" } });
@@ -82,15 +81,6 @@ void test("a merge has each line that either edit has added", () => {
   }
 });
 
-void test("syntax errors have their place", () => {
-  const places = (...check: Parameters<typeof mistakesIn>) =>
-    mistakesIn(...check).map(({ from }) => from);
-  assert.deepEqual(places('{"a": 1,\n "b" 2}', "json"), [14]);
-  assert.deepEqual(places("a: 1\na: 2", "yaml"), [5]);
-  assert.deepEqual(places("a: &x 1\n---\na: !custom 2\n", "yaml"), []);
-  assert.deepEqual(places("# \\u\na=x\\\n  a=\\\\u\nb=\\u12", "properties"), [20]);
-});
-
 void test("Chinese phrases have the same blanks", () => {
   const blanks = (text: string) => text.match(/\{\w+\}/g)?.sort();
   for (const [english, chinese] of Object.entries(CHINESE))
@@ -151,19 +141,6 @@ void test("a bad archive is refused with the reason", async () => {
     [Buffer.from('{"kvs":[{"key":"YQ=="}]}'), /only keys/],
   ];
   for (const [content, reason] of cases) await assert.rejects(read(content), reason);
-});
-
-void test("an imported file is judged as by apply", () => {
-  const judge = (name: string, value: string) => mistakeInFile(name as Bytes, value as Bytes);
-  for (const value of [
-    "",
-    "\xef\xbb\xbfa: &a {}\r\n<<: *a\r\n<<: *a\r\n---\r\nb: !Ref c",
-    "\xff\xfea\0:\0",
-  ])
-    assert.equal(judge("a.yaml", value), undefined);
-  for (const value of ["a: *b", "a: 1\n'a': 2", "a: \xfc", "a: \0", "a: [b"])
-    assert(judge("a.YML", value), value);
-  assert(judge("a.json", " ") && !judge("a.json", "\xef\xbb\xbf{}") && !judge("a.txt", "{"));
 });
 
 void test("the patterns of an inner folder concern only that, and win there", () => {

@@ -127,7 +127,7 @@ scene(
     await ann.visit("keys?key=/kept/a.properties");
     await ann.sees("Lease 20000000000001");
     await ann.append(2, "文\na=\\u12");
-    await ann.sees("Line 3: a occurs twice.");
+    await ann.sees("Line 3: not valid properties: \\u needs four hex digits");
     await ann.save();
     const stored = await cluster.get("/kept/a.properties");
     assert.equal(stored?.value.toString(), "\ufeffa=1\r\nb=中文\r\na=\\u12\r\n");

@@ -109,6 +109,7 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.policy.Policies/List", "", admin},
       {"/datum.policy.Policies/Scan", "", admin},
       {"/datum.policy.Policies/Check", "", user},
+      {"/datum.policy.Policies/CheckSyntax", "", user},
       {"/datum.policy.Proposals/Propose", "", user},
       {"/datum.policy.Proposals/List", "", user},
       {"/datum.policy.Proposals/Show", "", user},

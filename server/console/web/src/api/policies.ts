@@ -78,6 +78,15 @@ export async function scanKeys(policy: Policy, signal: AbortSignal): Promise<Sca
   return scan;
 }
 
+/** The ending of the name gives the language. */
+export async function checkSyntax(name: Bytes, value: Bytes): Promise<Violation | undefined> {
+  const { violation } = await call<{ violation?: WireViolation }>("/datum/v1/policy/syntax", {
+    name: toBase64(name),
+    value: toBase64(value),
+  });
+  return violation && violationsOf([violation])[0];
+}
+
 export interface Verdict {
   violations: Violation[];
   /** 0: it may be written directly. */

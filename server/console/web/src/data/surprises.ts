@@ -11,15 +11,6 @@ interface Present {
   datums: ReadonlyMap<Bytes, { lease: string }>;
 }
 
-export async function surprisesOfFiles({ steps }: Plan): Promise<string[]> {
-  // The parsers are large, so they load when they are needed.
-  const { mistakeInFile } = await import("../editor/syntax");
-  return steps.flatMap(({ key, before, after }) => {
-    if (before && after === "") return t("{key} becomes empty.", { key: shown(key) });
-    return (after && mistakeInFile(key, after)) || [];
-  });
-}
-
 export function surprisesOfLeases({ steps }: Plan, present: Present): string[] {
   return steps
     .filter(({ key, kind }) => kind === "delete" && present.datums.get(key)?.lease !== "0")

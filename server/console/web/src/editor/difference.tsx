@@ -5,7 +5,9 @@
 import { MergeView, unifiedMergeView } from "@codemirror/merge";
 import { EditorState, type Extension } from "@codemirror/state";
 import { EditorView, lineNumbers } from "@codemirror/view";
+import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useRef } from "react";
+import { FIXED } from "../api/queries";
 import { Notice } from "../components/basics";
 import { type Bytes, NO_BYTES, hexDump } from "../data/bytes";
 import { editorText, lineEndsOf } from "../data/text";
@@ -13,7 +15,7 @@ import { size } from "../language/format";
 import { t } from "../language/translate";
 import { type Format, formatOf } from "./formats";
 import { setup } from "./setup";
-import { mistakesIn } from "./syntax";
+import { mistakeIn } from "./syntax";
 
 export interface Side {
   title: string;
@@ -57,10 +59,11 @@ export default function Difference({ name, left, right, checkAs }: DifferencePro
     const [a = "", b = ""] = isText ? texts : values.map(hexDump);
     return { a, b, isText };
   }, [left.value, right.value]);
-  const mistake = useMemo(
-    () => checkAs && isText && mistakesIn(b, checkAs)[0],
-    [b, checkAs, isText],
-  );
+  const { data: mistake } = useQuery({
+    queryKey: ["syntax", checkAs, b],
+    queryFn: () => (checkAs && isText ? mistakeIn(b, checkAs) : null),
+    ...FIXED,
+  });
 
   useEffect(() => {
     if (!parent.current) return;
@@ -95,10 +98,7 @@ export default function Difference({ name, left, right, checkAs }: DifferencePro
     <>
       {mistake && (
         <Notice tone="warn" title={t("The new value has a syntax error")}>
-          {t("Line {line}: {message}", {
-            line: b.slice(0, mistake.from).split("\n").length,
-            message: mistake.message,
-          })}
+          {t("Line {line}: {message}", { ...mistake })}
         </Notice>
       )}
       {differsUnseen && (

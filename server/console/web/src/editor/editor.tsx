@@ -4,7 +4,7 @@
 
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, indentOnInput } from "@codemirror/language";
-import { lintGutter, lintKeymap, linter } from "@codemirror/lint";
+import { type Diagnostic, lintGutter, lintKeymap, linter } from "@codemirror/lint";
 import { diff } from "@codemirror/merge";
 import { searchKeymap } from "@codemirror/search";
 import { Compartment, EditorState, type Extension, Transaction } from "@codemirror/state";
@@ -20,7 +20,7 @@ import {
 import { t } from "../language/translate";
 import { type Format } from "./formats";
 import { setup } from "./setup";
-import { type Mistake, mistakesIn } from "./syntax";
+import { mistakeIn } from "./syntax";
 
 export interface EditorProps {
   text: string;
@@ -44,12 +44,14 @@ const typeOverSelection = EditorView.domEventHandlers({
 
 function settingsOf(format: Format | "hex", report: (first: string) => void): Extension {
   if (format === "hex") return setup(t("Value"), "text");
-  const check = ({ state }: EditorView): (Mistake & { severity: "error" })[] => {
-    const mistakes = mistakesIn(state.doc.toString(), format);
-    const [first] = mistakes;
-    const line = state.doc.lineAt(first?.from ?? 0).number;
-    report(first ? t("Line {line}: {message}", { line, message: first.message }) : "");
-    return mistakes.map((mistake) => ({ ...mistake, severity: "error" }));
+  const check = async (view: EditorView): Promise<Diagnostic[]> => {
+    const { doc } = view.state;
+    const mistake = await mistakeIn(doc.toString(), format);
+    // The answer about an earlier text may come last.
+    if (view.state.doc === doc) report(mistake ? t("Line {line}: {message}", { ...mistake }) : "");
+    if (!mistake) return [];
+    const { from, to } = doc.line(Math.min(mistake.line, doc.lines));
+    return [{ from, to, message: mistake.message, severity: "error" }];
   };
   return [
     setup(t("Value"), format),

@@ -453,6 +453,7 @@ export const CHINESE = {
   "The standby cannot follow the archive.": "备用节点无法同步归档。",
   "The standby is behind": "备用节点已落后",
   "The state of {name} is damaged": "{name} 的状态数据已损坏",
+  "The syntax of {key} was not checked: {cause}": "未能检查 {key} 的语法：{cause}",
   "The two passwords differ.": "两次输入的密码不一致。",
   "The user name or the password is wrong": "用户名或密码错误",
   "The user root may do everything. Choose its password.":
@@ -466,7 +467,6 @@ export const CHINESE = {
   "These keys have a policy already. Edit that one.": "这些键已有策略，请编辑该策略。",
   "They keep their values. Their next change must follow the policy.":
     "这些键的值保持不变，但下次修改必须符合策略。",
-  "This alias has no anchor.": "此别名没有对应的锚点。",
   "This change is too large. One revision can write {size}.":
     "此次变更太大。一个修订版本最多写入 {size}。",
   "This change needs a review": "此变更需要审批",
@@ -483,7 +483,6 @@ export const CHINESE = {
   "This file is neither a ZIP archive nor an export in JSON. To import it as one key, choose “Files”.":
     "此文件既不是 ZIP 压缩包，也不是 JSON 导出文件。若要将其作为单个键导入，请选择“文件”。",
   "This file is too large for a value.": "此文件太大，不能作为值。",
-  "This is a control character.": "这是控制字符。",
   "This is the report of {time}": "以下是 {time} 的报告",
   "This is too large for a proxy": "请求超出了代理的大小限制",
   "This key does not exist": "此键不存在",
@@ -576,7 +575,6 @@ export const CHINESE = {
   "Yours is the last approval, so the change is written at once.":
     "你是最后一位审批人，批准后变更将立即写入。",
   "ZIP or JSON export": "ZIP 或 JSON 导出文件",
-  "\\u needs four hex digits.": "\\u 后需要四位十六进制数字。",
   "a wider range": "更大的范围",
   "By the ending of the key": "按键的后缀判断",
   "by {user}": "修改人 {user}",
@@ -616,7 +614,6 @@ export const CHINESE = {
     "{key} 不能用作文件名，因此只能导出为 JSON。",
   "{key} exists, and is replaced.": "{key} 已存在，将被覆盖。",
   "{key} has a syntax error in line {line}: {cause}": "{key} 第 {line} 行有语法错误：{cause}",
-  "{key} is not valid UTF-8.": "{key} 不是有效的 UTF-8。",
   "{key} is outside of the prefix. An export in JSON has whole keys, so choose their prefix.":
     "{key} 不在此前缀下。JSON 导出文件包含完整的键名，请选择它们的前缀。",
   "{key} is too large. A key with its value can have {size} (--max-request-bytes).":

@@ -5,6 +5,7 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Download, FileArchive, Files, FolderUp } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { surprisesOfFiles } from "../api/files";
 import { type Snapshot, readKeys } from "../api/keys";
 import { FIXED } from "../api/queries";
 import { mayEdit, mayRead, offersEditing, useSession } from "../api/session";
@@ -34,7 +35,7 @@ import { type Bytes, join, shown, slice } from "../data/bytes";
 import { ignoredBy } from "../data/ignored";
 import { type Plan, type Wish, planOf } from "../data/plan";
 import { asFolder, withPrefix } from "../data/range";
-import { surprisesOfFiles, surprisesOfPrefix } from "../data/surprises";
+import { surprisesOfPrefix } from "../data/surprises";
 import { size } from "../language/format";
 import { t } from "../language/translate";
 import { goTo, useRoute } from "../route";

@@ -5,6 +5,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { ArrowLeft, Download, Lock, Trash2, Upload } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { surprisesOfFiles } from "../../api/files";
 import { type Datum, READ_BYTES_MAX, readKey, readKeys } from "../../api/keys";
 import { mayEdit, mayRead, useSession } from "../../api/session";
 import { Badge, Button, Empty, FileButton, download } from "../../components/basics";
@@ -15,7 +16,6 @@ import { Tabs } from "../../components/tabs";
 import { type Bytes, fromArray, shown, toArray, visible } from "../../data/bytes";
 import { type Plan, type Wish, planOf } from "../../data/plan";
 import { oneKey } from "../../data/range";
-import { surprisesOfFiles } from "../../data/surprises";
 import { useEditorParts } from "../../editor/lazy";
 import { dateAndTime, hexId, size } from "../../language/format";
 import { t } from "../../language/translate";
