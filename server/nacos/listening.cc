@@ -33,6 +33,14 @@ constexpr Method kListen = {
     .audited_fields = "keys",
 };
 
+constexpr Method kBeat = {
+    .path = kBeatMethod,
+    .right = MethodRight::kUser,
+    .keys = kListen.keys,
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "keys",
+};
+
 }  // namespace
 
 void Interests::Add(const ConfigId& id, std::string md5) {
@@ -51,16 +59,16 @@ absl::StatusOr<std::vector<Interest>> Interests::Take() {
 
 Listening::Listening(const Gate* gate, const State* state, MethodRegistry* registry)
     : gate_(gate), state_(state) {
-  registry->AddUnary(kListen,
-                     [this](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-                       // `call` is valid until `done` is called.
-                       gate_->Read(call, /*serializable=*/false,
-                                   [this, &call, request = std::move(request),
-                                    done = std::move(done)](const absl::Status& ready) {
-                                     if (!ready.ok()) return done(ready, "");
-                                     CheckRights(call, request, done);
-                                   });
-                     });
+  const auto permit = [this](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
+    // `call` is valid until `done` is called.
+    gate_->Read(call, /*serializable=*/false,
+                [this, &call, request = std::move(request),
+                 done = std::move(done)](const absl::Status& ready) {
+                  if (!ready.ok()) return done(ready, "");
+                  CheckRights(call, request, done);
+                });
+  };
+  for (const Method* method : {&kListen, &kBeat}) registry->AddUnary(*method, permit);
   thread_.Start("nacos listeners", [this] { Run(); });
 }
 

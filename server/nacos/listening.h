@@ -30,6 +30,7 @@
 namespace server::nacos {
 
 inline constexpr char kListenMethod[] = "/datum.nacos.Nacos/Listen";
+inline constexpr char kBeatMethod[] = "/datum.nacos.Nacos/Beat";
 inline constexpr size_t kInterestsMax = 10'000;
 
 // Collects the configurations of one listen. Clients put those of all their listeners into one

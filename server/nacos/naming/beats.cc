@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,7 +13,6 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "base/status.h"
-#include "proto/console.pb.h"
 #include "server/nacos/configs.h"
 #include "server/nacos/naming/service_cache.h"
 #include "server/replica/errors.h"
@@ -42,20 +42,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   void Begin() {
     if (++attempts_ > kAttemptsMax)
       return done_(absl::AbortedError("datum: others keep changing this instance"));
-    PermitRead(*client_, service_.Prefix(), [self = shared_from_this()](const auto& caller) {
-      if (!absl::IsResourceExhausted(caller.status()) || self->kind_ == BeatKind::kRegister)
-        return self->GoOn(caller);
-      // As for all leases, a limit of requests must not stop a renewal. This method has none.
-      self->client_->Call<datum::console::SessionResponse>(
-          kSessionMethod, datum::console::SessionRequest(), [self](const auto& session) {
-            if (!session.ok()) return self->GoOn(session.status());
-            self->parts_.gate->replica().LocalRead(
-                [self, user = session->user()](raft::ReadOutcome outcome) {
-                  if (outcome != raft::ReadOutcome::kReady) return self->GoOn(FromRead(outcome));
-                  self->GoOn(store::Caller{.user = user});
-                });
-          });
-    });
+    PermitRead(*client_, service_.Prefix(), std::bind_front(&BeatCall::GoOn, shared_from_this()),
+               /*is_beat=*/kind_ != BeatKind::kRegister);
   }
 
  private:

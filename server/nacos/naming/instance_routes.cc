@@ -30,23 +30,20 @@ constexpr int kInstanceUnknown = 21'003;
 void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, const Instance& named,
                  const std::function<void(const Instance&)>& go_on) {
   if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on(named);
-  naming->cache.Read(request->client(), id,
-                     [request, named, go_on](const absl::StatusOr<ServiceRef>& service) {
-                       // The user may have only the right to write, and no limit may stop a beat.
-                       const bool is_limited_beat = absl::IsResourceExhausted(service.status()) &&
-                                                    request->exchange().request().method == "PUT";
-                       if (!service.ok() && !IsRefusal(service.status()) && !is_limited_beat)
-                         return request->Answer(service.status());
-                       Instance found = named;
-                       if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
-                         const std::string ending = named.Address().substr(named.cluster.size());
-                         for (const auto& place : (*service)->places) {
-                           if (place->address.ends_with(ending))
-                             found.cluster = place->hosts.front().cluster;
-                         }
-                       }
-                       go_on(found);
-                     });
+  const auto find = [request, named, go_on](const absl::StatusOr<ServiceRef>& service) {
+    // The user may have only the right to write.
+    if (!service.ok() && !IsRefusal(service.status())) return request->Answer(service.status());
+    Instance found = named;
+    if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
+      const std::string ending = named.Address().substr(named.cluster.size());
+      for (const auto& place : (*service)->places) {
+        if (place->address.ends_with(ending)) found.cluster = place->hosts.front().cluster;
+      }
+    }
+    go_on(found);
+  };
+  naming->cache.Read(request->client(), id, find,
+                     /*is_beat=*/request->exchange().request().method == "PUT");
 }
 
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {

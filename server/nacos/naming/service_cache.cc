@@ -16,10 +16,11 @@
 namespace server::nacos {
 
 void PermitRead(const Client& client, const std::string& prefix,
-                const Client::Done<store::Caller>& done) {
+                const Client::Done<store::Caller>& done, bool is_beat) {
   datum::nacos::ListenRequest request;
   request.add_keys(prefix);
-  client.Call<datum::nacos::ListenResponse>(kListenMethod, request, [done](const auto& allowed) {
+  const char* const method = is_beat ? kBeatMethod : kListenMethod;
+  client.Call<datum::nacos::ListenResponse>(method, request, [done](const auto& allowed) {
     if (!allowed.ok()) return done(allowed.status());
     done(store::Caller{.user = allowed->user(), .token_revision = allowed->token_revision()});
   });
@@ -86,11 +87,12 @@ absl::StatusOr<ServiceRef> ServiceCache::Get(const std::string& prefix) {
 }
 
 void ServiceCache::Read(const Client& client, const ServiceId& id,
-                        const Client::Done<ServiceRef>& done) {
+                        const Client::Done<ServiceRef>& done, bool is_beat) {
   const std::string prefix = id.Prefix();
-  PermitRead(client, prefix, [this, prefix, done](const auto& caller) {
+  const auto get = [this, prefix, done](const auto& caller) {
     done(caller.ok() ? Get(prefix) : caller.status());
-  });
+  };
+  PermitRead(client, prefix, get, is_beat);
 }
 
 absl::StatusOr<ServiceRef> ServiceCache::Ask(const Client& client, const ServiceId& id) {

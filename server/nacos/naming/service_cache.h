@@ -26,7 +26,7 @@ using ServiceRef = std::shared_ptr<const Service>;
 // Checks that the client may read the service, and waits until this member has all committed
 // changes. `done` may wait for the disk.
 void PermitRead(const Client& client, const std::string& prefix,
-                const Client::Done<store::Caller>& done);
+                const Client::Done<store::Caller>& done, bool is_beat = false);
 
 class ServiceCache {
  public:
@@ -36,7 +36,8 @@ class ServiceCache {
   // Checks no right. A later call never gets an older revision. Errors: those of the state.
   absl::StatusOr<ServiceRef> Get(const std::string& prefix);
   // PermitRead, and then Get.
-  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done);
+  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
+            bool is_beat = false);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 
