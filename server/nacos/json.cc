@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/utf8.h"
 #include "nlohmann/json.hpp"
 
 namespace server::nacos {
@@ -69,8 +70,7 @@ void AppendText(std::string_view text, std::string* json) {
     ((*json += '"') += text) += '"';
     return;
   }
-  *json += nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false,
-                                     nlohmann::json::error_handler_t::replace);
+  *json += nlohmann::json(base::AsUtf8(text)).dump();
 }
 
 }  // namespace

@@ -103,7 +103,6 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   if (!parts_.auth->enabled) return ErrorStatus(Error::kReviewWithoutUsers);
   const etcdserverpb::TxnRequest& plan = request.txn();
   const datum::policy::Command::Propose& wanted = request.policy().propose();
-  RETURN_IF_ERROR(CheckMayWrite(plan, access_));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan, *parts_.keys));
   if (!branches.front()) return ErrorStatus(Error::kPlanOutdated);
   RETURN_IF_ERROR(CheckPuts(plan, request.checked_edition()));

@@ -42,7 +42,8 @@ class Review {
 
   explicit Review(const Parts& parts) : parts_(parts), access_(*parts.auth, *parts.caller) {}
 
-  // Each returns the proposal as it is afterwards.
+  // Each returns the proposal as it is afterwards. Propose requires that the caller has passed the
+  // rights and limits of the plan's Txn.
   absl::StatusOr<Proposal> Propose(const etcdserverpb::InternalRaftRequest& request);
   absl::StatusOr<Proposal> Approve(const datum::policy::ApproveRequest& request,
                                    int64_t checked_edition, WritePlan write);

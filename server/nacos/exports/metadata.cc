@@ -83,11 +83,11 @@ struct MetadataParser {
 };
 
 // JSON's quoting would not do: YAML has no surrogate pairs, and forbids more characters.
-std::string YamlText(std::string_view text) {
+std::string YamlText(std::string_view bytes) {
+  const std::string valid = base::AsUtf8(bytes);
   std::string quoted = "\"";
-  while (!text.empty()) {
-    base::Character next = base::FirstCharacter(text);
-    if (next.length == 0) next = {.code_point = 0xfffd, .length = 1};
+  for (std::string_view text = valid; !text.empty();) {
+    const base::Character next = base::FirstCharacter(text);
     if (next.code_point == '"' || next.code_point == '\\') quoted += '\\';
     if (base::IsControl(next.code_point) || next.code_point >= 0xfeff) {
       absl::StrAppendFormat(&quoted, "\\U%08X", next.code_point);
