@@ -112,8 +112,10 @@ class Agreement {
       }
       lines.push_back(absl::StrCat(party.name, ": ", text));
     }
-    return {Action::kWait, "waiting to restore id=" + facts_.flags.restore.id,
-            "it needs " + awaited, help.empty() ? "" : absl::StrCat(help, "; ", kHowToCancel),
+    const std::string& id = facts_.flags.restore.id;
+    const char* const doubt = HasConsented(facts_, id) ? ", unless a member has restored" : "";
+    return {Action::kWait, "waiting to restore id=" + id, "it needs " + awaited,
+            help.empty() ? "" : absl::StrCat(help, "; ", kHowToCancel, doubt),
             absl::StrJoin(lines, "; ")};
   }
 

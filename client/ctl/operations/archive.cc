@@ -188,6 +188,8 @@ absl::Status CheckOutput(const SnapshotArguments& wanted) {
     if (std::filesystem::equivalent(wanted.file, keys, missing))
       return absl::InvalidArgumentError("--output would replace the keys in " + keys);
   }
+  if (wanted.file != "-" && std::filesystem::is_regular_file(wanted.file, missing))
+    std::cerr << "Warning: the backup will replace " << wanted.file << "\n";
   return absl::OkStatus();
 }
 
