@@ -87,6 +87,13 @@ UnaryHandler TypedUnary(Handler handler) {
   };
 }
 
+// The same for a method of `service`, whose second parameter gives the type of the request.
+template <typename Service, typename Request, typename Done>
+UnaryHandler TypedUnary(const Service* service,
+                        void (Service::*method)(const Call&, Request, Done) const) {
+  return TypedUnary<std::decay_t<Request>>(std::bind_front(method, service));
+}
+
 // `handler` is called with (stream, request message).
 template <typename Request, typename Handler>
 ServerStreamHandler TypedServerStream(Handler handler) {

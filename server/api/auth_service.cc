@@ -167,11 +167,7 @@ constexpr Method kRoleRevokePermission = {
 void AuthService::Register(MethodRegistry* registry) const {
   AddChanges(registry);
   AddReads(registry);
-  registry->AddUnary(
-      kAuthenticate,
-      rpc::TypedUnary<etcdserverpb::AuthenticateRequest>(
-          [this](const rpc::Call& call, const etcdserverpb::AuthenticateRequest& request,
-                 rpc::UnaryDone done) { Authenticate(call, request, done); }));
+  registry->AddUnary(kAuthenticate, rpc::TypedUnary(this, &AuthService::Authenticate));
 }
 
 void AuthService::AddChanges(MethodRegistry* registry) const {
@@ -195,18 +191,8 @@ void AuthService::AddChanges(MethodRegistry* registry) const {
   add(kRoleDelete, &InternalRaftRequest::mutable_auth_role_delete);
   add(kRoleGrantPermission, &InternalRaftRequest::mutable_auth_role_grant_permission);
   add(kRoleRevokePermission, &InternalRaftRequest::mutable_auth_role_revoke_permission);
-  registry->AddUnary(
-      kUserAdd,
-      rpc::TypedUnary<etcdserverpb::AuthUserAddRequest>(
-          [this](const rpc::Call& call, etcdserverpb::AuthUserAddRequest request,
-                 rpc::UnaryDone done) { AddUser(call, std::move(request), std::move(done)); }));
-  registry->AddUnary(
-      kUserChangePassword,
-      rpc::TypedUnary<etcdserverpb::AuthUserChangePasswordRequest>(
-          [this](const rpc::Call& call, etcdserverpb::AuthUserChangePasswordRequest request,
-                 rpc::UnaryDone done) {
-            ChangePassword(call, std::move(request), std::move(done));
-          }));
+  registry->AddUnary(kUserAdd, rpc::TypedUnary(this, &AuthService::AddUser));
+  registry->AddUnary(kUserChangePassword, rpc::TypedUnary(this, &AuthService::ChangePassword));
 }
 
 void AuthService::AddReads(MethodRegistry* registry) const {

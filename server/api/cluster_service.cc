@@ -75,10 +75,7 @@ void ClusterService::Register(MethodRegistry* registry) const {
                           rpc::Reply(done, absl::OkStatus(), List());
                         });
           }));
-  registry->AddUnary(
-      kMemberAdd, rpc::TypedUnary<etcdserverpb::MemberAddRequest>(
-                      [this](const rpc::Call& call, const etcdserverpb::MemberAddRequest& request,
-                             rpc::UnaryDone done) { Add(call, request, std::move(done)); }));
+  registry->AddUnary(kMemberAdd, rpc::TypedUnary(this, &ClusterService::Add));
   registry->AddUnary(
       kMemberRemove,
       rpc::TypedUnary<etcdserverpb::MemberRemoveRequest>(

@@ -82,24 +82,11 @@ constexpr Method kResign = {
 }  // namespace
 
 void ElectionService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(
-      kCampaign, rpc::TypedUnary<v3electionpb::CampaignRequest>(
-                     [this](const rpc::Call& call, const v3electionpb::CampaignRequest& request,
-                            rpc::UnaryDone done) { Campaign(call, request, std::move(done)); }));
-  registry->AddUnary(
-      kProclaim, rpc::TypedUnary<v3electionpb::ProclaimRequest>(
-                     [this](const rpc::Call& call, const v3electionpb::ProclaimRequest& request,
-                            rpc::UnaryDone done) { Proclaim(call, request, std::move(done)); }));
-  registry->AddUnary(
-      kLeader,
-      BoundedRead(memory_, &session_queue_->gate(),
-                  rpc::TypedUnary<v3electionpb::LeaderRequest>(
-                      [this](const rpc::Call& call, const v3electionpb::LeaderRequest& request,
-                             rpc::UnaryDone done) { Leader(call, request, std::move(done)); })));
-  registry->AddUnary(kResign,
-                     rpc::TypedUnary<v3electionpb::ResignRequest>(
-                         [this](const rpc::Call& call, const v3electionpb::ResignRequest& request,
-                                rpc::UnaryDone done) { Resign(call, request, std::move(done)); }));
+  registry->AddUnary(kCampaign, rpc::TypedUnary(this, &ElectionService::Campaign));
+  registry->AddUnary(kProclaim, rpc::TypedUnary(this, &ElectionService::Proclaim));
+  registry->AddUnary(kLeader, BoundedRead(memory_, &session_queue_->gate(),
+                                          rpc::TypedUnary(this, &ElectionService::Leader)));
+  registry->AddUnary(kResign, rpc::TypedUnary(this, &ElectionService::Resign));
   registry->AddStream(kObserve, [this](std::shared_ptr<rpc::Stream> stream) {
     return std::make_unique<ElectionObserver>(session_queue_, memory_, std::move(stream));
   });

@@ -102,29 +102,11 @@ constexpr Method kCompact = {
 using etcdserverpb::InternalRaftRequest;
 
 void KvService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(kRange, rpc::TypedUnary<etcdserverpb::RangeRequest>(
-                                 [this](const rpc::Call& call, etcdserverpb::RangeRequest request,
-                                        rpc::UnaryDone done) {
-                                   Range(call, std::move(request), std::move(done));
-                                 }));
-  registry->AddUnary(
-      kPut, rpc::TypedUnary<etcdserverpb::PutRequest>(
-                [this](const rpc::Call& call, etcdserverpb::PutRequest request,
-                       rpc::UnaryDone done) { Put(call, std::move(request), std::move(done)); }));
-  registry->AddUnary(
-      kDeleteRange,
-      rpc::TypedUnary<etcdserverpb::DeleteRangeRequest>(
-          [this](const rpc::Call& call, etcdserverpb::DeleteRangeRequest request,
-                 rpc::UnaryDone done) { DeleteRange(call, std::move(request), std::move(done)); }));
-  registry->AddUnary(
-      kTxn, rpc::TypedUnary<etcdserverpb::TxnRequest>(
-                [this](const rpc::Call& call, etcdserverpb::TxnRequest request,
-                       rpc::UnaryDone done) { Txn(call, std::move(request), std::move(done)); }));
-  registry->AddUnary(
-      kCompact,
-      rpc::TypedUnary<etcdserverpb::CompactionRequest>(
-          [this](const rpc::Call& call, etcdserverpb::CompactionRequest request,
-                 rpc::UnaryDone done) { Compact(call, std::move(request), std::move(done)); }));
+  registry->AddUnary(kRange, rpc::TypedUnary(this, &KvService::Range));
+  registry->AddUnary(kPut, rpc::TypedUnary(this, &KvService::Put));
+  registry->AddUnary(kDeleteRange, rpc::TypedUnary(this, &KvService::DeleteRange));
+  registry->AddUnary(kTxn, rpc::TypedUnary(this, &KvService::Txn));
+  registry->AddUnary(kCompact, rpc::TypedUnary(this, &KvService::Compact));
 }
 
 void KvService::Range(const rpc::Call& call, etcdserverpb::RangeRequest request,

@@ -228,22 +228,12 @@ std::string LeaseService::AnswerOf(int64_t lease, int64_t ttl) const {
 }
 
 void LeaseService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(kLeaseGrant,
-                     rpc::TypedUnary<etcdserverpb::LeaseGrantRequest>(
-                         [this](const rpc::Call& call, etcdserverpb::LeaseGrantRequest request,
-                                rpc::UnaryDone done) { Grant(call, request, std::move(done)); }));
-  registry->AddUnary(
-      kLeaseRevoke,
-      rpc::TypedUnary<etcdserverpb::LeaseRevokeRequest>(
-          [this](const rpc::Call& call, const etcdserverpb::LeaseRevokeRequest& request,
-                 rpc::UnaryDone done) { Revoke(call, request, std::move(done)); }));
+  registry->AddUnary(kLeaseGrant, rpc::TypedUnary(this, &LeaseService::Grant));
+  registry->AddUnary(kLeaseRevoke, rpc::TypedUnary(this, &LeaseService::Revoke));
   const auto add_read = [&](const Method& method, rpc::UnaryHandler read) {
     registry->AddUnary(method, BoundedRead(memory_, gate_, std::move(read)));
   };
-  add_read(kLeaseTimeToLive,
-           rpc::TypedUnary<etcdserverpb::LeaseTimeToLiveRequest>(
-               [this](const rpc::Call& call, const etcdserverpb::LeaseTimeToLiveRequest& request,
-                      rpc::UnaryDone done) { TimeToLive(call, request, std::move(done)); }));
+  add_read(kLeaseTimeToLive, rpc::TypedUnary(this, &LeaseService::TimeToLive));
   add_read(kLeaseLeases, rpc::TypedUnary<etcdserverpb::LeaseLeasesRequest>(
                              [this](const rpc::Call& call, const etcdserverpb::LeaseLeasesRequest&,
                                     rpc::UnaryDone done) { Leases(call, std::move(done)); }));

@@ -42,14 +42,8 @@ constexpr Method kUnlock = {
 }  // namespace
 
 void LockService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(kLock,
-                     rpc::TypedUnary<v3lockpb::LockRequest>(
-                         [this](const rpc::Call& call, const v3lockpb::LockRequest& request,
-                                rpc::UnaryDone done) { Lock(call, request, std::move(done)); }));
-  registry->AddUnary(kUnlock,
-                     rpc::TypedUnary<v3lockpb::UnlockRequest>(
-                         [this](const rpc::Call& call, const v3lockpb::UnlockRequest& request,
-                                rpc::UnaryDone done) { Unlock(call, request, std::move(done)); }));
+  registry->AddUnary(kLock, rpc::TypedUnary(this, &LockService::Lock));
+  registry->AddUnary(kUnlock, rpc::TypedUnary(this, &LockService::Unlock));
 }
 
 void LockService::Lock(const rpc::Call& call, const v3lockpb::LockRequest& request,

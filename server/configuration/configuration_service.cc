@@ -123,11 +123,7 @@ void ConfigurationService::Register(MethodRegistry* registry) const {
                                         check_keys_at, PlanInView));
   registry->AddUnary(
       kSearch, Reading<config::SearchRequest, config::SearchResponse>(CheckSearch, store::Search));
-  registry->AddUnary(
-      kApply, rpc::TypedUnary<config::ApplyRequest>(
-                  [this](const rpc::Call& call, config::ApplyRequest request, rpc::UnaryDone done) {
-                    Apply(call, std::move(request), std::move(done));
-                  }));
+  registry->AddUnary(kApply, rpc::TypedUnary(this, &ConfigurationService::Apply));
 }
 
 absl::Status ConfigurationService::Resolve(config::Moment* moment) const {

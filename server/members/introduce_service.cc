@@ -21,10 +21,7 @@ constexpr base::Duration kDecisionTimeout = std::chrono::seconds(5);
 
 void IntroduceService::Register(rpc::Registry* registry) const {
   registry->AddUnary(kIntroduceMethod,
-                     WithIntroductionLimit(rpc::TypedUnary<Request>(
-                         [this](const rpc::Call& call, Request request, rpc::UnaryDone done) {
-                           Introduce(call, std::move(request), std::move(done));
-                         })));
+                     WithIntroductionLimit(rpc::TypedUnary(this, &IntroduceService::Introduce)));
 }
 
 IntroduceService::Response IntroduceService::Base() const {

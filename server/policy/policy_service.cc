@@ -87,16 +87,11 @@ constexpr Method kCheckSyntax = {
 }  // namespace
 
 void PolicyService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(kSetPolicy,
-                     rpc::TypedUnary<api::SetRequest>(std::bind_front(&PolicyService::Set, this)));
-  registry->AddUnary(kRemovePolicy, rpc::TypedUnary<api::RemoveRequest>(
-                                        std::bind_front(&PolicyService::Remove, this)));
-  registry->AddUnary(
-      kScanPolicy, rpc::TypedUnary<api::ScanRequest>(std::bind_front(&PolicyService::Scan, this)));
-  registry->AddUnary(kCheckPolicy, rpc::TypedUnary<api::CheckRequest>(
-                                       std::bind_front(&PolicyService::Check, this)));
-  registry->AddUnary(kCheckSyntax, rpc::TypedUnary<api::SyntaxRequest>(
-                                       std::bind_front(&PolicyService::Syntax, this)));
+  registry->AddUnary(kSetPolicy, rpc::TypedUnary(this, &PolicyService::Set));
+  registry->AddUnary(kRemovePolicy, rpc::TypedUnary(this, &PolicyService::Remove));
+  registry->AddUnary(kScanPolicy, rpc::TypedUnary(this, &PolicyService::Scan));
+  registry->AddUnary(kCheckPolicy, rpc::TypedUnary(this, &PolicyService::Check));
+  registry->AddUnary(kCheckSyntax, rpc::TypedUnary(this, &PolicyService::Syntax));
   const auto list = [this](const store::View& view, const store::Caller& caller,
                            const api::ListRequest&, api::ListResponse* response) {
     FillHeader(*gate_, view.numbers.revision, response->mutable_header());

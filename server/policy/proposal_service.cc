@@ -130,13 +130,11 @@ rpc::UnaryHandler ProposalService::Reading(Read read) const {
 }
 
 void ProposalService::Register(MethodRegistry* registry) const {
-  registry->AddUnary(kPropose, rpc::TypedUnary<api::ProposeRequest>(
-                                   std::bind_front(&ProposalService::Propose, this)));
+  registry->AddUnary(kPropose, rpc::TypedUnary(this, &ProposalService::Propose));
   registry->AddUnary(kListProposals,
                      Reading<api::ProposalListRequest, api::ProposalListResponse>(ListProposals));
   registry->AddUnary(kShowProposal, Reading<api::ShowRequest, api::ShowResponse>(ShowProposal));
-  registry->AddUnary(kApproveProposal, rpc::TypedUnary<api::ApproveRequest>(
-                                           std::bind_front(&ProposalService::Approve, this)));
+  registry->AddUnary(kApproveProposal, rpc::TypedUnary(this, &ProposalService::Approve));
   for (const bool rejects : {true, false}) {
     registry->AddUnary(rejects ? kRejectProposal : kWithdrawProposal,
                        rpc::TypedUnary<api::CloseRequest>(
