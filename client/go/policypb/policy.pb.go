@@ -137,7 +137,7 @@ func (x Proposal_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Proposal_State.Descriptor instead.
 func (Proposal_State) EnumDescriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{12, 0}
+	return file_proto_policy_proto_rawDescGZIP(), []int{14, 0}
 }
 
 type ProposeRequest_Limit int32
@@ -184,7 +184,7 @@ func (x ProposeRequest_Limit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ProposeRequest_Limit.Descriptor instead.
 func (ProposeRequest_Limit) EnumDescriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{13, 0}
+	return file_proto_policy_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // A key follows all policies that cover it.
@@ -866,6 +866,103 @@ func (x *CheckResponse) GetMayBypass() bool {
 	return false
 }
 
+type SyntaxRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only its ending counts, which gives the language.
+	Name          []byte `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SyntaxRequest) Reset() {
+	*x = SyntaxRequest{}
+	mi := &file_proto_policy_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SyntaxRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SyntaxRequest) ProtoMessage() {}
+
+func (x *SyntaxRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SyntaxRequest.ProtoReflect.Descriptor instead.
+func (*SyntaxRequest) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SyntaxRequest) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *SyntaxRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+type SyntaxResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Violation     *Violation             `protobuf:"bytes,1,opt,name=violation,proto3" json:"violation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SyntaxResponse) Reset() {
+	*x = SyntaxResponse{}
+	mi := &file_proto_policy_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SyntaxResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SyntaxResponse) ProtoMessage() {}
+
+func (x *SyntaxResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SyntaxResponse.ProtoReflect.Descriptor instead.
+func (*SyntaxResponse) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SyntaxResponse) GetViolation() *Violation {
+	if x != nil {
+		return x.Violation
+	}
+	return nil
+}
+
 type Proposal struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -897,7 +994,7 @@ type Proposal struct {
 
 func (x *Proposal) Reset() {
 	*x = Proposal{}
-	mi := &file_proto_policy_proto_msgTypes[12]
+	mi := &file_proto_policy_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1006,7 @@ func (x *Proposal) String() string {
 func (*Proposal) ProtoMessage() {}
 
 func (x *Proposal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[12]
+	mi := &file_proto_policy_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1019,7 @@ func (x *Proposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposal.ProtoReflect.Descriptor instead.
 func (*Proposal) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{12}
+	return file_proto_policy_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Proposal) GetId() int64 {
@@ -1070,7 +1167,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_proto_policy_proto_msgTypes[13]
+	mi := &file_proto_policy_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1179,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[13]
+	mi := &file_proto_policy_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1192,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{13}
+	return file_proto_policy_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposeRequest) GetPlan() *configpb.ApplyRequest {
@@ -1122,7 +1219,7 @@ type ProposalResponse struct {
 
 func (x *ProposalResponse) Reset() {
 	*x = ProposalResponse{}
-	mi := &file_proto_policy_proto_msgTypes[14]
+	mi := &file_proto_policy_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1231,7 @@ func (x *ProposalResponse) String() string {
 func (*ProposalResponse) ProtoMessage() {}
 
 func (x *ProposalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[14]
+	mi := &file_proto_policy_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1244,7 @@ func (x *ProposalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalResponse.ProtoReflect.Descriptor instead.
 func (*ProposalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{14}
+	return file_proto_policy_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProposalResponse) GetHeader() *configpb.Header {
@@ -1173,7 +1270,7 @@ type ProposalListRequest struct {
 
 func (x *ProposalListRequest) Reset() {
 	*x = ProposalListRequest{}
-	mi := &file_proto_policy_proto_msgTypes[15]
+	mi := &file_proto_policy_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1282,7 @@ func (x *ProposalListRequest) String() string {
 func (*ProposalListRequest) ProtoMessage() {}
 
 func (x *ProposalListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[15]
+	mi := &file_proto_policy_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1295,7 @@ func (x *ProposalListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalListRequest.ProtoReflect.Descriptor instead.
 func (*ProposalListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{15}
+	return file_proto_policy_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ProposalListRequest) GetWithClosed() bool {
@@ -1218,7 +1315,7 @@ type ProposalListResponse struct {
 
 func (x *ProposalListResponse) Reset() {
 	*x = ProposalListResponse{}
-	mi := &file_proto_policy_proto_msgTypes[16]
+	mi := &file_proto_policy_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1327,7 @@ func (x *ProposalListResponse) String() string {
 func (*ProposalListResponse) ProtoMessage() {}
 
 func (x *ProposalListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[16]
+	mi := &file_proto_policy_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1340,7 @@ func (x *ProposalListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalListResponse.ProtoReflect.Descriptor instead.
 func (*ProposalListResponse) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{16}
+	return file_proto_policy_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ProposalListResponse) GetHeader() *configpb.Header {
@@ -1269,7 +1366,7 @@ type ShowRequest struct {
 
 func (x *ShowRequest) Reset() {
 	*x = ShowRequest{}
-	mi := &file_proto_policy_proto_msgTypes[17]
+	mi := &file_proto_policy_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1378,7 @@ func (x *ShowRequest) String() string {
 func (*ShowRequest) ProtoMessage() {}
 
 func (x *ShowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[17]
+	mi := &file_proto_policy_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1391,7 @@ func (x *ShowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRequest.ProtoReflect.Descriptor instead.
 func (*ShowRequest) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{17}
+	return file_proto_policy_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ShowRequest) GetId() int64 {
@@ -1317,7 +1414,7 @@ type ProposedChange struct {
 
 func (x *ProposedChange) Reset() {
 	*x = ProposedChange{}
-	mi := &file_proto_policy_proto_msgTypes[18]
+	mi := &file_proto_policy_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1426,7 @@ func (x *ProposedChange) String() string {
 func (*ProposedChange) ProtoMessage() {}
 
 func (x *ProposedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[18]
+	mi := &file_proto_policy_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1439,7 @@ func (x *ProposedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedChange.ProtoReflect.Descriptor instead.
 func (*ProposedChange) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{18}
+	return file_proto_policy_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ProposedChange) GetEdit() *configpb.Edit {
@@ -1379,7 +1476,7 @@ type ShowResponse struct {
 
 func (x *ShowResponse) Reset() {
 	*x = ShowResponse{}
-	mi := &file_proto_policy_proto_msgTypes[19]
+	mi := &file_proto_policy_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1488,7 @@ func (x *ShowResponse) String() string {
 func (*ShowResponse) ProtoMessage() {}
 
 func (x *ShowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[19]
+	mi := &file_proto_policy_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1501,7 @@ func (x *ShowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowResponse.ProtoReflect.Descriptor instead.
 func (*ShowResponse) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{19}
+	return file_proto_policy_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ShowResponse) GetHeader() *configpb.Header {
@@ -1446,7 +1543,7 @@ type ApproveRequest struct {
 
 func (x *ApproveRequest) Reset() {
 	*x = ApproveRequest{}
-	mi := &file_proto_policy_proto_msgTypes[20]
+	mi := &file_proto_policy_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1555,7 @@ func (x *ApproveRequest) String() string {
 func (*ApproveRequest) ProtoMessage() {}
 
 func (x *ApproveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[20]
+	mi := &file_proto_policy_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1568,7 @@ func (x *ApproveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveRequest.ProtoReflect.Descriptor instead.
 func (*ApproveRequest) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{20}
+	return file_proto_policy_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ApproveRequest) GetId() int64 {
@@ -1499,7 +1596,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_proto_policy_proto_msgTypes[21]
+	mi := &file_proto_policy_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1608,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_policy_proto_msgTypes[21]
+	mi := &file_proto_policy_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1621,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_proto_policy_proto_rawDescGZIP(), []int{21}
+	return file_proto_policy_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CloseRequest) GetId() int64 {
@@ -1598,7 +1695,12 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x10approvals_needed\x18\x03 \x01(\x05R\x0fapprovalsNeeded\x12\x1b\n" +
 	"\tmay_write\x18\x04 \x01(\bR\bmayWrite\x12\x1d\n" +
 	"\n" +
-	"may_bypass\x18\x05 \x01(\bR\tmayBypass\"\xbb\x05\n" +
+	"may_bypass\x18\x05 \x01(\bR\tmayBypass\"9\n" +
+	"\rSyntaxRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"G\n" +
+	"\x0eSyntaxResponse\x125\n" +
+	"\tviolation\x18\x01 \x01(\v2\x17.datum.policy.ViolationR\tviolation\"\xbb\x05\n" +
 	"\bProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x122\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1c.datum.policy.Proposal.StateR\x05state\x12\x16\n" +
@@ -1662,13 +1764,14 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\"6\n" +
 	"\fCloseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason2\xcb\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason2\x95\x03\n" +
 	"\bPolicies\x12:\n" +
 	"\x03Set\x12\x18.datum.policy.SetRequest\x1a\x19.datum.policy.SetResponse\x12C\n" +
 	"\x06Remove\x12\x1b.datum.policy.RemoveRequest\x1a\x1c.datum.policy.RemoveResponse\x12=\n" +
 	"\x04List\x12\x19.datum.policy.ListRequest\x1a\x1a.datum.policy.ListResponse\x12=\n" +
 	"\x04Scan\x12\x19.datum.policy.ScanRequest\x1a\x1a.datum.policy.ScanResponse\x12@\n" +
-	"\x05Check\x12\x1a.datum.policy.CheckRequest\x1a\x1b.datum.policy.CheckResponse2\xb9\x03\n" +
+	"\x05Check\x12\x1a.datum.policy.CheckRequest\x1a\x1b.datum.policy.CheckResponse\x12H\n" +
+	"\vCheckSyntax\x12\x1b.datum.policy.SyntaxRequest\x1a\x1c.datum.policy.SyntaxResponse2\xb9\x03\n" +
 	"\tProposals\x12G\n" +
 	"\aPropose\x12\x1c.datum.policy.ProposeRequest\x1a\x1e.datum.policy.ProposalResponse\x12M\n" +
 	"\x04List\x12!.datum.policy.ProposalListRequest\x1a\".datum.policy.ProposalListResponse\x12=\n" +
@@ -1691,7 +1794,7 @@ func file_proto_policy_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_proto_policy_proto_goTypes = []any{
 	(Policy_Language)(0),          // 0: datum.policy.Policy.Language
 	(Proposal_State)(0),           // 1: datum.policy.Proposal.State
@@ -1708,68 +1811,73 @@ var file_proto_policy_proto_goTypes = []any{
 	(*ScanResponse)(nil),          // 12: datum.policy.ScanResponse
 	(*CheckRequest)(nil),          // 13: datum.policy.CheckRequest
 	(*CheckResponse)(nil),         // 14: datum.policy.CheckResponse
-	(*Proposal)(nil),              // 15: datum.policy.Proposal
-	(*ProposeRequest)(nil),        // 16: datum.policy.ProposeRequest
-	(*ProposalResponse)(nil),      // 17: datum.policy.ProposalResponse
-	(*ProposalListRequest)(nil),   // 18: datum.policy.ProposalListRequest
-	(*ProposalListResponse)(nil),  // 19: datum.policy.ProposalListResponse
-	(*ShowRequest)(nil),           // 20: datum.policy.ShowRequest
-	(*ProposedChange)(nil),        // 21: datum.policy.ProposedChange
-	(*ShowResponse)(nil),          // 22: datum.policy.ShowResponse
-	(*ApproveRequest)(nil),        // 23: datum.policy.ApproveRequest
-	(*CloseRequest)(nil),          // 24: datum.policy.CloseRequest
-	(*configpb.Header)(nil),       // 25: datum.config.Header
-	(*configpb.ApplyRequest)(nil), // 26: datum.config.ApplyRequest
-	(*configpb.Edit)(nil),         // 27: datum.config.Edit
+	(*SyntaxRequest)(nil),         // 15: datum.policy.SyntaxRequest
+	(*SyntaxResponse)(nil),        // 16: datum.policy.SyntaxResponse
+	(*Proposal)(nil),              // 17: datum.policy.Proposal
+	(*ProposeRequest)(nil),        // 18: datum.policy.ProposeRequest
+	(*ProposalResponse)(nil),      // 19: datum.policy.ProposalResponse
+	(*ProposalListRequest)(nil),   // 20: datum.policy.ProposalListRequest
+	(*ProposalListResponse)(nil),  // 21: datum.policy.ProposalListResponse
+	(*ShowRequest)(nil),           // 22: datum.policy.ShowRequest
+	(*ProposedChange)(nil),        // 23: datum.policy.ProposedChange
+	(*ShowResponse)(nil),          // 24: datum.policy.ShowResponse
+	(*ApproveRequest)(nil),        // 25: datum.policy.ApproveRequest
+	(*CloseRequest)(nil),          // 26: datum.policy.CloseRequest
+	(*configpb.Header)(nil),       // 27: datum.config.Header
+	(*configpb.ApplyRequest)(nil), // 28: datum.config.ApplyRequest
+	(*configpb.Edit)(nil),         // 29: datum.config.Edit
 }
 var file_proto_policy_proto_depIdxs = []int32{
 	0,  // 0: datum.policy.Policy.language:type_name -> datum.policy.Policy.Language
 	3,  // 1: datum.policy.SetRequest.policy:type_name -> datum.policy.Policy
-	25, // 2: datum.policy.ListResponse.header:type_name -> datum.config.Header
+	27, // 2: datum.policy.ListResponse.header:type_name -> datum.config.Header
 	3,  // 3: datum.policy.ListResponse.policies:type_name -> datum.policy.Policy
 	3,  // 4: datum.policy.ScanRequest.policy:type_name -> datum.policy.Policy
-	25, // 5: datum.policy.ScanResponse.header:type_name -> datum.config.Header
+	27, // 5: datum.policy.ScanResponse.header:type_name -> datum.config.Header
 	4,  // 6: datum.policy.ScanResponse.violations:type_name -> datum.policy.Violation
-	26, // 7: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
-	25, // 8: datum.policy.CheckResponse.header:type_name -> datum.config.Header
+	28, // 7: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
+	27, // 8: datum.policy.CheckResponse.header:type_name -> datum.config.Header
 	4,  // 9: datum.policy.CheckResponse.violations:type_name -> datum.policy.Violation
-	1,  // 10: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
-	26, // 11: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
-	25, // 12: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
-	15, // 13: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
-	25, // 14: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
-	15, // 15: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
-	27, // 16: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
-	25, // 17: datum.policy.ShowResponse.header:type_name -> datum.config.Header
-	15, // 18: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
-	21, // 19: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
-	5,  // 20: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
-	7,  // 21: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
-	9,  // 22: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
-	11, // 23: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
-	13, // 24: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
-	16, // 25: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
-	18, // 26: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
-	20, // 27: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
-	23, // 28: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
-	24, // 29: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
-	24, // 30: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
-	6,  // 31: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
-	8,  // 32: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
-	10, // 33: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
-	12, // 34: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
-	14, // 35: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
-	17, // 36: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
-	19, // 37: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
-	22, // 38: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
-	17, // 39: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
-	17, // 40: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
-	17, // 41: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
-	31, // [31:42] is the sub-list for method output_type
-	20, // [20:31] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	4,  // 10: datum.policy.SyntaxResponse.violation:type_name -> datum.policy.Violation
+	1,  // 11: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
+	28, // 12: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
+	27, // 13: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
+	17, // 14: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
+	27, // 15: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
+	17, // 16: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
+	29, // 17: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
+	27, // 18: datum.policy.ShowResponse.header:type_name -> datum.config.Header
+	17, // 19: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
+	23, // 20: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
+	5,  // 21: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
+	7,  // 22: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
+	9,  // 23: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
+	11, // 24: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
+	13, // 25: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
+	15, // 26: datum.policy.Policies.CheckSyntax:input_type -> datum.policy.SyntaxRequest
+	18, // 27: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
+	20, // 28: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
+	22, // 29: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
+	25, // 30: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
+	26, // 31: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
+	26, // 32: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
+	6,  // 33: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
+	8,  // 34: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
+	10, // 35: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
+	12, // 36: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
+	14, // 37: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
+	16, // 38: datum.policy.Policies.CheckSyntax:output_type -> datum.policy.SyntaxResponse
+	19, // 39: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
+	21, // 40: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
+	24, // 41: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
+	19, // 42: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
+	19, // 43: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
+	19, // 44: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
+	33, // [33:45] is the sub-list for method output_type
+	21, // [21:33] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_proto_policy_proto_init() }
@@ -1783,7 +1891,7 @@ func file_proto_policy_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_policy_proto_rawDesc), len(file_proto_policy_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -24,18 +24,19 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Policies_Set_FullMethodName    = "/datum.policy.Policies/Set"
-	Policies_Remove_FullMethodName = "/datum.policy.Policies/Remove"
-	Policies_List_FullMethodName   = "/datum.policy.Policies/List"
-	Policies_Scan_FullMethodName   = "/datum.policy.Policies/Scan"
-	Policies_Check_FullMethodName  = "/datum.policy.Policies/Check"
+	Policies_Set_FullMethodName         = "/datum.policy.Policies/Set"
+	Policies_Remove_FullMethodName      = "/datum.policy.Policies/Remove"
+	Policies_List_FullMethodName        = "/datum.policy.Policies/List"
+	Policies_Scan_FullMethodName        = "/datum.policy.Policies/Scan"
+	Policies_Check_FullMethodName       = "/datum.policy.Policies/Check"
+	Policies_CheckSyntax_FullMethodName = "/datum.policy.Policies/CheckSyntax"
 )
 
 // PoliciesClient is the client API for Policies service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The routes are /datum/v1/policy/set, and so on. All but Check are for administrators.
+// The routes are /datum/v1/policy/set, and so on. All but the checks are for administrators.
 type PoliciesClient interface {
 	// Adds a policy, or replaces the one with the same prefix and match.
 	Set(ctx context.Context, in *SetRequest, opts ...grpc.CallOption) (*SetResponse, error)
@@ -46,6 +47,8 @@ type PoliciesClient interface {
 	// Tells what the policies say about a plan, and writes nothing. It needs the right to read the
 	// keys, and compares no revisions.
 	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckResponse, error)
+	// Tells what a policy for the syntax would say about a value. It needs no quorum.
+	CheckSyntax(ctx context.Context, in *SyntaxRequest, opts ...grpc.CallOption) (*SyntaxResponse, error)
 }
 
 type policiesClient struct {
@@ -106,11 +109,21 @@ func (c *policiesClient) Check(ctx context.Context, in *CheckRequest, opts ...gr
 	return out, nil
 }
 
+func (c *policiesClient) CheckSyntax(ctx context.Context, in *SyntaxRequest, opts ...grpc.CallOption) (*SyntaxResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SyntaxResponse)
+	err := c.cc.Invoke(ctx, Policies_CheckSyntax_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PoliciesServer is the server API for Policies service.
 // All implementations must embed UnimplementedPoliciesServer
 // for forward compatibility.
 //
-// The routes are /datum/v1/policy/set, and so on. All but Check are for administrators.
+// The routes are /datum/v1/policy/set, and so on. All but the checks are for administrators.
 type PoliciesServer interface {
 	// Adds a policy, or replaces the one with the same prefix and match.
 	Set(context.Context, *SetRequest) (*SetResponse, error)
@@ -121,6 +134,8 @@ type PoliciesServer interface {
 	// Tells what the policies say about a plan, and writes nothing. It needs the right to read the
 	// keys, and compares no revisions.
 	Check(context.Context, *CheckRequest) (*CheckResponse, error)
+	// Tells what a policy for the syntax would say about a value. It needs no quorum.
+	CheckSyntax(context.Context, *SyntaxRequest) (*SyntaxResponse, error)
 	mustEmbedUnimplementedPoliciesServer()
 }
 
@@ -145,6 +160,9 @@ func (UnimplementedPoliciesServer) Scan(context.Context, *ScanRequest) (*ScanRes
 }
 func (UnimplementedPoliciesServer) Check(context.Context, *CheckRequest) (*CheckResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
+}
+func (UnimplementedPoliciesServer) CheckSyntax(context.Context, *SyntaxRequest) (*SyntaxResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckSyntax not implemented")
 }
 func (UnimplementedPoliciesServer) mustEmbedUnimplementedPoliciesServer() {}
 func (UnimplementedPoliciesServer) testEmbeddedByValue()                  {}
@@ -257,6 +275,24 @@ func _Policies_Check_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Policies_CheckSyntax_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SyntaxRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PoliciesServer).CheckSyntax(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Policies_CheckSyntax_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PoliciesServer).CheckSyntax(ctx, req.(*SyntaxRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Policies_ServiceDesc is the grpc.ServiceDesc for Policies service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -283,6 +319,10 @@ var Policies_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Check",
 			Handler:    _Policies_Check_Handler,
+		},
+		{
+			MethodName: "CheckSyntax",
+			Handler:    _Policies_CheckSyntax_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
