@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/values/check.h"
+#include "base/values/yaml_events.h"
+#include "nlohmann/json.hpp"
 #include "re2/re2.h"
 
 namespace client {
@@ -23,7 +25,12 @@ constexpr std::pair<const char*, const char*> kNewerYaml[] = {
     // An empty key.
     {"expected key", R"(^[ ?-]*:(\s|$))"},
     {"mapping values", R"(:( &\S+)? :(\s|$))"},
-    {"twice", R"(""|''|<<|\*|^[ -]*[?:])"},
+    // Keys that name no setting: empty ones, merges, aliases and collections.
+    {"property (<<)? twice", ""},
+    {"twice", R"((^|[{,])[ -]*[*?])"},
+    // JSON's way to write an emoji, and a key of more than 1,024 characters.
+    {"Unicode character escape", R"(\\u[dD][89abAB])"},
+    {"mapping values|or '}'|find expected ':'", R"([^:\n]{1000}:)"},
     // &db.main
     {"anchor|alias|mapping|any token", R"((^|[\s\[{,])[&*][\w-]*[^\w\s,\[\]{}-])"},
     // [::1] and {a:}
@@ -38,39 +45,67 @@ bool Has(const std::string& text, const char* pattern) {
   return RE2::PartialMatch(text, absl::StrCat("(?m)", pattern));
 }
 
+// Lines count from 1.
+std::string LinesOf(const std::string& content, size_t first, size_t last) {
+  std::string lines;
+  size_t number = 0;
+  for (const absl::string_view line :
+       absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"),
+                      content.find('\n') == content.npos ? '\r' : '\n')) {
+    if (++number >= first && number <= last) absl::StrAppend(&lines, line, "\n");
+  }
+  return lines;
+}
+
 bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   // The other mistakes are limits of a policy.
   if (!Has(mistake.reason, "^not valid (UTF|YAML: [^<])| twice$")) return false;
   // A block of text as a whole document needs no indentation.
   if (Has(content, R"(^(--- .*)?[|>][-+\d]*\s*(#.*)?$)")) return false;
   // Some parsers take the last value without its indentation.
-  if (Has(mistake.reason, "find expected ':'") &&
-      Has(content, R"((:|-|[&!]\S*)\s*\n([\[{].*|[^:]*)\s*\z)"))
+  if (size_t key = 0; RE2::PartialMatch(mistake.reason, R"(expected ':'.* line (\d+))", &key) &&
+                      Has(LinesOf(content, 1, key - 1), R"((:|-|[&!]\S*)\s*\z)") &&
+                      Has(LinesOf(content, key, SIZE_MAX), R"(\A([\[{].*|[^:]*)\s*\z)"))
     return false;
-  std::string place;
-  size_t number = 0;
-  for (const absl::string_view line :
-       absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"),
-                      content.find('\n') == content.npos ? '\r' : '\n')) {
-    ++number;
-    if (number + 1 >= mistake.line && number <= mistake.line) absl::StrAppend(&place, line, "\n");
-  }
+  const std::string place = LinesOf(content, std::max<size_t>(mistake.line, 1) - 1, mistake.line);
   return std::ranges::none_of(kNewerYaml, [&](const auto& form) {
     return Has(mistake.reason, form.first) && Has(place, form.second);
   });
+}
+
+// The judge stops at its first mistake, which may be harmless. This looks for a later one.
+std::optional<values::Mistake> FindUnreadableYaml(const std::string& content) {
+  constexpr int kDepthMax = 1000;
+  int depth = 0;
+  auto mistake = values::ReadYamlEvents(content, [&](const values::YamlEvent& event) {
+    if (event.kind == event.kSequence || event.kind == event.kMapping) ++depth;
+    if (event.kind == event.kEnd) --depth;
+    return depth <= kDepthMax;
+  });
+  if (mistake.has_value()) mistake->reason.insert(0, "not valid YAML: ");
+  return mistake;
 }
 
 }  // namespace
 
 SyntaxVerdict CheckSyntax(const std::string& path, const std::string& content) {
   const values::Language language = values::LanguageOfName(path);
-  const std::optional<values::Mistake> mistake = values::CheckValue(content, language, nullptr);
+  std::optional<values::Mistake> mistake = values::CheckValue(content, language, nullptr);
   if (!mistake.has_value()) return {};
-  const bool is_json = language == values::Language::kJson && !content.empty();
+  bool is_fatal = false;
+  if (language == values::Language::kYaml && !(is_fatal = IsBrokenYaml(content, *mistake))) {
+    const std::optional<values::Mistake> later = FindUnreadableYaml(content);
+    is_fatal = later.has_value() && IsBrokenYaml(content, *later);
+    if (is_fatal) mistake = later;
+  } else if (language == values::Language::kJson && !content.empty()) {
+    is_fatal = Has(mistake->reason, "^(not valid|is empty|has a number)");
+    if (!is_fatal && !nlohmann::json::accept(content)) {
+      mistake->reason += ", and is not valid JSON";
+      is_fatal = true;
+    }
+  }
   return {absl::StrCat(path, ":", std::max<size_t>(mistake->line, 1), ": ", mistake->reason),
-          language == values::Language::kYaml
-              ? IsBrokenYaml(content, *mistake)
-              : is_json && Has(mistake->reason, "^(not valid|is empty|has a number)")};
+          is_fatal};
 }
 
 }  // namespace client

@@ -29,6 +29,9 @@ TEST(SyntaxTest, FilesAsPeopleSaveThemPass) {
            {"a.yaml", "a: 1\n\t\nb: {c:}\n"},
            {"a.properties", "a=\\u12"},
            {"a.yaml", "a:\n[b, c]\n"},
+           {"a.yaml", R"(a: "\ud83d\ude00")"},
+           {"a.yaml", "{\"" + std::string(1100, 'k') + "\": 1}"},
+           {"a.yaml", "'': 1\n'': 2\n"},
            {"a.txt", "{"}}) {
     const SyntaxVerdict verdict = CheckSyntax(name, content);
     EXPECT_FALSE(verdict.is_fatal) << verdict.problem;
@@ -51,6 +54,14 @@ TEST(SyntaxTest, AnErrorNamesFileAndLineButNoContent) {
            {"a.yaml:2:", std::string("a: 1\n\0secret", 12)},
            {"a.yml:2:", "a: 1\nb: *secret\n"},
            {"a.yaml:2:", "a: 1\nb: secret\xff\n"},
+           // The forms that only some parsers read excuse no mistake at another place.
+           {"a.yaml:3:", "a: 1\nb secret\nc:\n  - d\n"},
+           {"a.yaml:3:", "a: 1\n<<<<<<< secret\nb:\n"},
+           {"a.yaml:2:", "a: \"\"\na: secret\n"},
+           {"a.yaml:2:", "a: '0 * *'\na: secret\n"},
+           {"a.yaml:3:", "a:\n  b: 1\n\tc: secret\nd:\n  |\n  text\n"},
+           {"a.yaml:4:", "a:\n  <<: secret\nb: [1\n"},
+           {"a.json:1:", std::string(200, '[') + "secret"},
        }) {
     const auto [error, is_fatal] = CheckSyntax(place.substr(0, place.find(':')), content);
     EXPECT_TRUE(is_fatal) << error;
