@@ -25,7 +25,8 @@ class Overview final : public CLI::Formatter {
 };
 
 int RunHelp(Command* /*command*/, std::vector<std::string> words) {
-  if (!words.empty() && ParseCommandLine({"__complete", words[0]}).out.empty())
+  if (!words.empty() &&
+      !ParseCommandLine({"__complete", words[0]}).out.starts_with(words[0] + "\n"))
     return Fail(absl::InvalidArgumentError("unknown command " + words[0]), kBadUsage);
   words.emplace_back("--help");
   const ParsedLine parsed = ParseCommandLine(words);

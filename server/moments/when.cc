@@ -68,7 +68,8 @@ absl::StatusOr<absl::Duration> ParseAge(const std::string& text) {
   absl::Duration age;
   if (!base::ParseDuration(text, &age)) {
     return Bad(text,
-               text.find_first_of("My") != text.npos || absl::StrContains(text, "mo")
+               absl::StrContains(text, "mo") || absl::StrContains(text, 'M') ||
+                       (absl::StrContains(text, 'y') && !absl::StrContains(text, "ay"))
                    ? "is ambiguous, because months and years differ in length. Write days: 30d"
                    : "is not a duration like 90s, 10m, 2h or 30d");
   }

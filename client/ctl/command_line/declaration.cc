@@ -135,6 +135,12 @@ void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* 
                                         "continue where an earlier run has ended");
 }
 
+void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file) {
+  app->add_option("--nacos-user", *user,
+                  "NAME[:PASSWORD] in Nacos. A missing password is asked for");
+  app->add_option("--nacos-cacert", *ca_file, "the CA of Nacos's certificate, for https");
+}
+
 void AddReviewFlags(CLI::App* app, PrefixArguments* keys) {
   app->add_option("-m,--message", keys->message, "the reason, for the history")
       ->check(CheckShortText);

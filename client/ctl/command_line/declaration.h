@@ -49,6 +49,7 @@ void AddGiven(CLI::App* app, const char* name, std::string* text, bool* given, c
 void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
                  const std::string& help);
 void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page);
+void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file);
 // --message, --propose and --bypass. The next one adds --dry-run to them, and the last one --wait
 // too.
 void AddReviewFlags(CLI::App* app, PrefixArguments* keys);

@@ -44,7 +44,16 @@ absl::StatusOr<RollbackResponse> PlanAllPages(const Client& client, const Prefix
   RollbackResponse all;
   LateProgress progress("Read", 0, "keys");
   for (size_t bytes = 0; bytes <= size_t{1} << 30;) {
-    ASSIGN_OR_RETURN(const RollbackResponse page, PlanPage(client, request));
+    absl::StatusOr<RollbackResponse> planned = PlanPage(client, request);
+    // The undo that `edit` prints must work for a user with rights on only that key.
+    if (absl::IsPermissionDenied(planned.status()) && wanted.undo > 0 && bytes == 0) {
+      request.clear_range_end();
+      if (auto one = PlanPage(client, request); one.ok() && one->steps_size() == 1) {
+        std::cerr << "Note: you may not read all keys with this prefix, so this undoes one key\n";
+        return one;
+      }
+    }
+    ASSIGN_OR_RETURN(const RollbackResponse page, std::move(planned));
     all.MergeFrom(page);
     if (page.next().empty()) return all;
     bytes += page.SpaceUsedLong();

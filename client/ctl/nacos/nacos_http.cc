@@ -75,7 +75,7 @@ absl::StatusOr<std::string> NacosHttp::CallWith(const std::string& token, const 
       asked = path.substr(0, path.find('?'));
       if (*status != 404 && *status != 410) break;
     }
-    if (known != nullptr || *status != 404) break;
+    if (known != nullptr || *status != 404 || !server_.may_try_root) break;
   }
   // The body is left out, because an error page may repeat the request.
   const std::string text =

@@ -22,14 +22,15 @@ namespace client {
 
 struct NacosServer {
   std::string name = "Nacos";
-  // Like http://host:8848. Without a path, /nacos is tried before the root. After a failure the
-  // next URL is used.
+  // Like http://host:8848. Without a path, it means /nacos. After a failure the next URL is used.
   std::vector<std::string> urls;
   std::string user;
   std::string password;
   std::string ca_file;
   absl::Duration timeout = absl::Seconds(5);
   bool may_use_proxy = true;
+  // If /nacos is not found. A gateway's front page may pass for Nacos, so only a single run may.
+  bool may_try_root = false;
 
   // Splits a `user` of the form NAME:PASSWORD, or asks for the password.
   absl::Status CompleteUser();

@@ -193,10 +193,8 @@ void AddNacos(CLI::App* parent, Arguments* arguments) {
   in->add_option("--policy", wanted->policy, "what to do if Datum has a configuration that differs")
       ->check(CLI::IsMember({"abort", "skip", "overwrite"}))
       ->capture_default_str();
-  in->add_option("--nacos-user", wanted->user,
-                 "NAME[:PASSWORD] in Nacos. A missing password is asked for");
-  in->add_option("--nacos-cacert", wanted->ca_file, "the CA of Nacos's certificate, for https");
-  AddDuration(in, "--nacos-timeout", &wanted->timeout, "the time limit of each call to Nacos");
+  AddNacosLogin(in, &wanted->nacos.user, &wanted->nacos.ca_file);
+  AddDuration(in, "--nacos-timeout", &wanted->nacos.timeout, "how long Nacos may send nothing");
   AddWriteFlags(in, &arguments->keys);
   AddNote(
       in,

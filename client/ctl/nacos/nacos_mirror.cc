@@ -20,21 +20,19 @@ namespace client {
 namespace {
 
 struct NacosMirrorArguments {
-  std::string source;
+  NacosServer nacos = {.urls = {""}};
   std::vector<std::string> datum_urls;
   std::string namespace_id = "public";
   std::vector<std::string> groups = {"DEFAULT_GROUP"};
-  std::string user;
-  std::string ca_file;
 };
 
 constexpr base::Duration kMirrorPause = std::chrono::milliseconds(500);
 constexpr base::Duration kMirrorBeatPause = std::chrono::seconds(10);
 
-absl::Status MirrorInstances(const Arguments& arguments, const NacosMirrorArguments& wanted) {
-  NacosServer nacos = {.urls = {wanted.source}, .user = wanted.user, .ca_file = wanted.ca_file};
+Exit RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
+  NacosServer nacos = wanted.nacos;
   RETURN_IF_ERROR(nacos.CompleteUser());
-  const Options& own = arguments.options;
+  const Options& own = command->arguments.options;
   Registry old_side(nacos, wanted.namespace_id);
   Registry new_side({"Datum", wanted.datum_urls, own.username, own.password, own.tls.ca_file},
                     wanted.namespace_id);
@@ -62,10 +60,6 @@ absl::Status MirrorInstances(const Arguments& arguments, const NacosMirrorArgume
   }
 }
 
-Exit RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
-  return Fail(MirrorInstances(command->arguments, wanted), kFailed);
-}
-
 }  // namespace
 
 void AddNacosMirror(CLI::App* parent, Arguments* arguments) {
@@ -73,7 +67,7 @@ void AddNacosMirror(CLI::App* parent, Arguments* arguments) {
   CLI::App* const mirror =
       AddVerb(parent, "mirror", "Shows Nacos and Datum each other's instances, until it is stopped",
               {With(RunNacosMirror, wanted), 0}, arguments);
-  mirror->add_option("source", wanted->source, "the URL of Nacos, such as http://host:8848")
+  mirror->add_option("source", wanted->nacos.urls[0], "the URL of Nacos, such as http://host:8848")
       ->check(ProblemOfNacosUrl)
       ->required();
   mirror->add_option("--datum", wanted->datum_urls, "the members' URLs for Nacos's clients")
@@ -87,9 +81,7 @@ void AddNacosMirror(CLI::App* parent, Arguments* arguments) {
   mirror->add_option("--group", wanted->groups, "the groups (default: DEFAULT_GROUP)")
       ->delimiter(',')
       ->allow_extra_args(false);
-  mirror->add_option("--nacos-user", wanted->user,
-                     "NAME[:PASSWORD] in Nacos. A missing password is asked for");
-  mirror->add_option("--nacos-cacert", wanted->ca_file, "the CA of Nacos's certificate, for https");
+  AddNacosLogin(mirror, &wanted->nacos.user, &wanted->nacos.ca_file);
   AddNote(mirror,
           "Compares both sides every half second. --user and --cacert are for Datum.\nExits with 1 "
           "if its first round is refused. Later failures are printed, and tried again.");

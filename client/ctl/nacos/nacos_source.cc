@@ -131,12 +131,8 @@ absl::Status AddWithDetails(nacos::ArchivedConfig config, NacosSource* import) {
 absl::StatusOr<NacosSource> ReadRunningNacos(const NacosArguments& wanted) {
   if (const std::string problem = ProblemOfNacosUrl(wanted.source); !problem.empty())
     return absl::InvalidArgumentError(problem);
-  // Earlier releases have imported past the proxy of the environment.
-  NacosServer address = {.urls = {wanted.source},
-                         .user = wanted.user,
-                         .ca_file = wanted.ca_file,
-                         .timeout = wanted.timeout,
-                         .may_use_proxy = false};
+  NacosServer address = wanted.nacos;
+  address.urls = {wanted.source};
   RETURN_IF_ERROR(address.CompleteUser());
   auto server = std::make_unique<RunningNacos>(std::move(address));
   ASSIGN_OR_RETURN(auto namespaces, server->Namespaces());

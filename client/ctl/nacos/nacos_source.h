@@ -28,10 +28,8 @@ struct NacosArguments {
   std::string group;
   std::string data_id;
   std::string policy = "abort";
-  // NAME or NAME:PASSWORD.
-  std::string user;
-  std::string ca_file;
-  absl::Duration timeout = absl::Seconds(60);
+  // Earlier releases have imported past the proxy of the environment.
+  NacosServer nacos = {.timeout = absl::Seconds(60), .may_use_proxy = false, .may_try_root = true};
 };
 
 struct NacosSource {
