@@ -143,6 +143,15 @@ void AddGlobal(CLI::App* app, Arguments* arguments) {
 
 absl::Status BadUsage(const std::string& text) { return absl::InvalidArgumentError(text); }
 
+template <typename Id>
+absl::StatusOr<Id> ParseId(const std::string& hex, const char* kind) {
+  Id id = 0;
+  const char* end = hex.data() + hex.size();
+  const auto [rest, failure] = std::from_chars(hex.data(), end, id, 16);
+  if (failure == std::errc() && rest == end) return id;
+  return BadUsage(absl::StrCat("'", hex, "' is not a ", kind, " id in hexadecimal"));
+}
+
 absl::StatusOr<bool> IsSerializable(const std::string& consistency) {
   if (consistency == "s") return true;
   if (consistency == "l") return false;
@@ -450,23 +459,11 @@ absl::StatusOr<WatchLine> ParseWatchLine(const std::vector<std::string>& words) 
 }
 
 absl::StatusOr<int64_t> ParseLeaseId(const std::string& hex) {
-  int64_t id = 0;
-  const char* end = hex.data() + hex.size();
-  const auto [rest, failure] = std::from_chars(hex.data(), end, id, 16);
-  if (failure != std::errc() || rest != end) {
-    return BadUsage(absl::StrCat("'", hex, "' is not a lease id in hexadecimal"));
-  }
-  return id;
+  return ParseId<int64_t>(hex, "lease");
 }
 
 absl::StatusOr<uint64_t> ParseMemberId(const std::string& hex) {
-  uint64_t id = 0;
-  const char* end = hex.data() + hex.size();
-  const auto [rest, failure] = std::from_chars(hex.data(), end, id, 16);
-  if (failure != std::errc() || rest != end) {
-    return BadUsage(absl::StrCat("'", hex, "' is not a member id in hexadecimal"));
-  }
-  return id;
+  return ParseId<uint64_t>(hex, "member");
 }
 
 }  // namespace client

@@ -35,21 +35,21 @@ struct Command {
   std::unique_ptr<Printer> printer;
 };
 
-int RunEndpoint(Command* command);    // endpoint.cc
-int RunAlarm(Command* command);       // endpoint.cc
-int RunDefrag(Command* command);      // endpoint.cc
-int RunLease(Command* command);       // lease.cc
+Exit RunEndpoint(Command* command);   // endpoint.cc
+Exit RunAlarm(Command* command);      // endpoint.cc
+Exit RunDefrag(Command* command);     // endpoint.cc
+Exit RunLease(Command* command);      // lease.cc
 int RunLock(Command* command);        // lock.cc
 int RunElect(Command* command);       // lock.cc
 int RunWatch(Command* command);       // watch.cc
 int RunMakeMirror(Command* command);  // mirror.cc
 int RunCheckPerf(Command* command);   // check.cc
-int RunSnapshot(Command* command);    // snapshot.cc
+Exit RunSnapshot(Command* command);   // snapshot.cc
 int RunAuth(Command* command);        // users.cc
 int RunUser(Command* command);        // users.cc
 int RunRole(Command* command);        // users.cc
 int RunHistory(Command* command);     // history.cc
-int RunLimit(Command* command);       // limits.cc
+Exit RunLimit(Command* command);      // limits.cc
 
 // Puts --user and --password into the options. Asks for the password if it is missing.
 absl::Status CompleteUser(const LoginArguments& login, Options* options);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/commit.h"
+#include "base/status.h"
 #include "base/version.h"
 #include "client/client.h"
 #include "client/ctl/arguments.h"
@@ -48,7 +49,7 @@ class PlainVerbs {
         client_(*command->client),
         printer_(*command->printer) {}
 
-  int Run() {
+  Exit Run() {
     switch (arguments_.verb) {
       case Verb::kGet:
         return Get();
@@ -78,7 +79,7 @@ class PlainVerbs {
   }
 
  private:
-  int Get() {
+  Exit Get() {
     const bool simple = arguments_.format == OutputFormat::kSimple;
     if (arguments_.get.count_only && simple) {
       return Fail(absl::InvalidArgumentError("--count-only needs --write-out=fields or json"),
@@ -90,26 +91,24 @@ class PlainVerbs {
     }
     const auto request = RequestOf(arguments_.get);
     if (!request.ok()) return Fail(request.status(), kBadUsage);
-    const auto response = arguments_.get.at.has_value()
-                              ? RangeAt(client_, *request, *arguments_.get.at)
-                              : client_.Range(*request);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    printer_.Get(*response);
+    ASSIGN_OR_RETURN(const auto response, arguments_.get.at.has_value()
+                                              ? RangeAt(client_, *request, *arguments_.get.at)
+                                              : client_.Range(*request));
+    printer_.Get(response);
     return kDone;
   }
 
-  int Put() {
+  Exit Put() {
     const bool from_stdin = !arguments_.put.has_value && !arguments_.put.ignore_value;
     const auto request = RequestOf(arguments_.put, from_stdin ? ReadStdin() : "");
     if (!request.ok()) return Fail(request.status(), kBadUsage);
     if (NeedsPlan(arguments_)) return PutByPlan(command_, *request);
-    const auto response = client_.Put(*request);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    printer_.Put(*response);
+    ASSIGN_OR_RETURN(const auto response, client_.Put(*request));
+    printer_.Put(response);
     return kDone;
   }
 
-  int Delete() {
+  Exit Delete() {
     const auto request = RequestOf(arguments_.del);
     if (!request.ok()) return Fail(request.status(), kBadUsage);
     if (arguments_.keys.propose) return DeleteByPlan(command_, *request);
@@ -121,58 +120,53 @@ class PlainVerbs {
       absl::SleepFor(absl::Seconds(2));
     }
     if (NeedsPlan(arguments_)) return DeleteByPlan(command_, *request);
-    const auto response = client_.DeleteRange(*request);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    printer_.Delete(*response);
+    ASSIGN_OR_RETURN(const auto response, client_.DeleteRange(*request));
+    printer_.Delete(response);
     return kDone;
   }
 
-  int Txn() {
+  Exit Txn() {
     const auto request = ReadTxn(&std::cin, [this](std::string_view what) {
       if (arguments_.txn_interactive) std::cout << what << std::endl;
     });
     if (!request.ok()) return Fail(request.status(), kBadUsage);
-    const auto response = client_.Txn(*request);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    printer_.Txn(*response);
+    ASSIGN_OR_RETURN(const auto response, client_.Txn(*request));
+    printer_.Txn(response);
     return kDone;
   }
 
-  int Compact() {
-    const auto response =
-        client_.Compact(arguments_.compaction_revision, arguments_.compaction_physical);
-    if (!response.ok()) return Fail(response.status(), kFailed);
+  Exit Compact() {
+    ASSIGN_OR_RETURN(const auto response, client_.Compact(arguments_.compaction_revision,
+                                                          arguments_.compaction_physical));
     std::cout << "compacted revision " << arguments_.compaction_revision << "\n";
     return kDone;
   }
 
-  int Members() {
+  Exit Members() {
     const std::string& consistency = arguments_.member_consistency;
     if (consistency != "l" && consistency != "s") {
       return Fail(absl::InvalidArgumentError(
                       absl::StrCat("--consistency is '", consistency, "'; it must be l or s")),
                   kBadUsage);
     }
-    const auto response = client_.MemberList(consistency == "l");
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    printer_.Members(*response);
+    ASSIGN_OR_RETURN(const auto response, client_.MemberList(consistency == "l"));
+    printer_.Members(response);
     return kDone;
   }
 
-  int MemberAdd() {
+  Exit MemberAdd() {
     const MemberArguments& wanted = arguments_.member;
-    const auto response = client_.MemberAdd(wanted.peer_urls, wanted.is_learner);
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    const std::string id = HexOf(response->member().id());
+    ASSIGN_OR_RETURN(const auto response, client_.MemberAdd(wanted.peer_urls, wanted.is_learner));
+    const std::string id = HexOf(response.member().id());
     printer_.Changed(
         absl::StrCat("Member ", id, " added", wanted.is_learner ? " as learner" : "",
-                     " to cluster ", absl::Hex(response->header().cluster_id(), absl::kZeroPad16)),
-        *response);
+                     " to cluster ", absl::Hex(response.header().cluster_id(), absl::kZeroPad16)),
+        response);
     if (arguments_.format != OutputFormat::kSimple) return kDone;
     // The settings with which the new member must be started.
     std::vector<std::string> cluster;
-    for (const etcdserverpb::Member& member : response->members()) {
-      const bool is_new = member.id() == response->member().id();
+    for (const etcdserverpb::Member& member : response.members()) {
+      const bool is_new = member.id() == response.member().id();
       for (const std::string& url : member.peerurls()) {
         cluster.push_back(absl::StrCat(is_new ? wanted.name : member.name(), "=", url));
       }
@@ -185,7 +179,7 @@ class PlainVerbs {
   }
 
   template <typename Response>
-  int Changed(const absl::StatusOr<Response>& response, const std::string& what) {
+  Exit Changed(const absl::StatusOr<Response>& response, const std::string& what) {
     if (!response.ok()) return Fail(response.status(), kFailed);
     printer_.Changed(absl::StrCat("Member ", arguments_.member.id, " ", what, " cluster ",
                                   absl::Hex(response->header().cluster_id(), absl::kZeroPad16)),
@@ -193,7 +187,7 @@ class PlainVerbs {
     return kDone;
   }
 
-  int ChangeMember() {
+  Exit ChangeMember() {
     const auto id = ParseMemberId(arguments_.member.id);
     if (!id.ok()) return Fail(id.status(), kBadUsage);
     switch (arguments_.verb) {
@@ -209,12 +203,11 @@ class PlainVerbs {
   }
 
   // Only the leader accepts the request, so this looks for the leader among the endpoints.
-  int MoveLeader(uint64_t to) {
+  Exit MoveLeader(uint64_t to) {
     for (const std::string& endpoint : client_.endpoints()) {
       const auto status = client_.Status(endpoint);
       if (!status.ok() || status->leader() != status->header().member_id()) continue;
-      const absl::Status moved = client_.MoveLeader(endpoint, to);
-      if (!moved.ok()) return Fail(moved, kFailed);
+      RETURN_IF_ERROR(client_.MoveLeader(endpoint, to));
       std::cout << "Leadership transferred from " << HexOf(status->leader()) << " to " << HexOf(to)
                 << "\n";
       return kDone;
@@ -229,9 +222,6 @@ class PlainVerbs {
   const Client& client_;
   Printer& printer_;
 };
-
-
-
 
 int Main(const std::vector<std::string>& line) {
   ParsedLine parsed = ParseCommandLine(line);

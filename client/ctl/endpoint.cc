@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "client/ctl/command.h"
 #include "client/ctl/text.h"
@@ -95,9 +96,8 @@ int HashKv(Command* command) {
 
 }  // namespace
 
-int RunEndpoint(Command* command) {
-  const absl::Status found = FindEndpoints(command);
-  if (!found.ok()) return Fail(found, kFailed);
+Exit RunEndpoint(Command* command) {
+  RETURN_IF_ERROR(FindEndpoints(command));
   switch (command->arguments.verb) {
     case Verb::kEndpointStatus:
       return Status(command);
@@ -108,27 +108,25 @@ int RunEndpoint(Command* command) {
   }
 }
 
-int RunAlarm(Command* command) {
-  const auto alarms = command->client->Alarms();
-  if (!alarms.ok()) return Fail(alarms.status(), kFailed);
+Exit RunAlarm(Command* command) {
+  ASSIGN_OR_RETURN(const auto alarms, command->client->Alarms());
   if (command->arguments.verb == Verb::kAlarmList) {
-    command->printer->Alarms(*alarms);
+    command->printer->Alarms(alarms);
     return kDone;
   }
   // Like clientv3, clears one alarm per request. The output lists the alarms that were active.
   etcdserverpb::AlarmResponse disarmed;
-  for (const etcdserverpb::AlarmMember& alarm : alarms->alarms()) {
-    const auto response = command->client->AlarmDisarm(alarm.memberid(), alarm.alarm());
-    if (!response.ok()) return Fail(response.status(), kFailed);
-    disarmed.mutable_alarms()->MergeFrom(response->alarms());
+  for (const etcdserverpb::AlarmMember& alarm : alarms.alarms()) {
+    ASSIGN_OR_RETURN(const auto response,
+                     command->client->AlarmDisarm(alarm.memberid(), alarm.alarm()));
+    disarmed.mutable_alarms()->MergeFrom(response.alarms());
   }
   command->printer->Alarms(disarmed);
   return kDone;
 }
 
-int RunDefrag(Command* command) {
-  const absl::Status found = FindEndpoints(command);
-  if (!found.ok()) return Fail(found, kFailed);
+Exit RunDefrag(Command* command) {
+  RETURN_IF_ERROR(FindEndpoints(command));
   const base::SystemClock clock;
   int code = kDone;
   for (const std::string& endpoint : command->client->endpoints()) {

@@ -81,12 +81,7 @@ void AddAuthVerbs(CLI::App* app, Arguments* arguments) {
 void AddUserVerbs(CLI::App* app, Arguments* arguments) {
   UserArguments* wanted = &arguments->user;
   CLI::App* user = AddGroup(app, "user", "Adds, changes, shows and deletes users");
-  const auto of_one = [&](const std::string& name, const std::string& help,
-                          const Handler& handler) {
-    CLI::App* added = AddVerb(user, name, help, handler, arguments);
-    added->add_option("name", wanted->name, "the name of the user")->required();
-    return added;
-  };
+  const auto of_one = VerbsOfOne(user, "name", &wanted->name, "the name of the user", arguments);
   CLI::App* add = of_one("add", "Adds a user", {RunUser, kNoTable, Verb::kUserAdd});
   add->add_option("--new-user-password", wanted->password, "the password of the new user");
   add->add_flag("--no-password", wanted->no_password,
@@ -123,12 +118,7 @@ void AddRange(CLI::App* app, RoleArguments* role) {
 void AddRoleVerbs(CLI::App* app, Arguments* arguments) {
   RoleArguments* wanted = &arguments->role;
   CLI::App* role = AddGroup(app, "role", "Adds, changes, shows and deletes roles");
-  const auto of_one = [&](const std::string& name, const std::string& help,
-                          const Handler& handler) {
-    CLI::App* added = AddVerb(role, name, help, handler, arguments);
-    added->add_option("name", wanted->name, "the name of the role")->required();
-    return added;
-  };
+  const auto of_one = VerbsOfOne(role, "name", &wanted->name, "the name of the role", arguments);
   of_one("add", "Adds a role", {RunRole, kNoTable, Verb::kRoleAdd});
   of_one("delete", "Deletes a role, and takes it from all users",
          {RunRole, kNoTable, Verb::kRoleDelete});
@@ -146,12 +136,8 @@ void AddRoleVerbs(CLI::App* app, Arguments* arguments) {
 
 void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* arguments) {
   CLI::App* group = AddGroup(app, "limit", "Limits what users may store and send. Only for Datum");
-  const auto of_one = [&](const std::string& name, const std::string& help,
-                          const Handler& handler) {
-    CLI::App* added = AddVerb(group, name, help, handler, arguments);
-    added->add_option("name", *limit->mutable_name(), "the name of the limit")->required();
-    return added;
-  };
+  const auto of_one =
+      VerbsOfOne(group, "name", limit->mutable_name(), "the name of the limit", arguments);
   CLI::App* set = of_one("set", "Adds a limit, or replaces the one with this name",
                          {RunLimit, kCautious, Verb::kLimitSet});
   set->add_option("--user", *limit->mutable_user(), "the user whom it limits (default: all users)");

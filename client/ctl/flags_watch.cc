@@ -42,12 +42,8 @@ void AddLeaseVerbs(CLI::App* app, Arguments* arguments) {
   grant->add_option("ttl", wanted->ttl_seconds, "the time to live: seconds, or a duration like 2h")
       ->transform(InSeconds)
       ->required();
-  const auto of_one = [&](const std::string& name, const std::string& help,
-                          const Handler& handler) {
-    CLI::App* added = AddVerb(lease, name, help, handler, arguments);
-    added->add_option("id", wanted->id, "the id of the lease, in hexadecimal")->required();
-    return added;
-  };
+  const auto of_one =
+      VerbsOfOne(lease, "id", &wanted->id, "the id of the lease, in hexadecimal", arguments);
   of_one("revoke", "Revokes a lease and deletes its keys",
          {RunLease, kNoTable, Verb::kLeaseRevoke});
   of_one("timetolive", "Shows the remaining time of a lease",

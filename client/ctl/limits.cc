@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "client/ctl/command.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/json.h"
@@ -69,18 +70,17 @@ Surprises SurprisesOfLimit(const Client& client, const datum::limits::Limit& wan
 
 }  // namespace
 
-int RunLimit(Command* command) {
+Exit RunLimit(Command* command) {
   const Arguments& arguments = command->arguments;
   const Client& client = *command->client;
   const std::string& name = arguments.limit.name();
-  const auto before = client.LimitList();
-  if (!before.ok()) return Fail(before.status(), kFailed);
+  ASSIGN_OR_RETURN(const auto before, client.LimitList());
   if (arguments.verb == Verb::kLimitList) {
-    Print(*before, arguments.format);
+    Print(before, arguments.format);
     return kDone;
   }
   std::map<std::string, std::string> old_flags;
-  for (const datum::limits::LimitState& state : before->limits()) {
+  for (const datum::limits::LimitState& state : before.limits()) {
     if (state.limit().name() == name) old_flags = FlagsOfLimit(state.limit());
   }
   const bool sets = arguments.verb == Verb::kLimitSet;

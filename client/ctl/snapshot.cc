@@ -30,7 +30,7 @@ std::ostream& ReportSaved(const server::BackupTarget& target) {
   return std::cout << "Snapshot saved at " << target.path << "\n";
 }
 
-int SaveDirectory(const std::string& data_dir, const server::BackupTarget& target) {
+Exit SaveDirectory(const std::string& data_dir, const server::BackupTarget& target) {
   FileProgress progress("snapshot save");
   const auto saved =
       server::SaveStoppedMember(data_dir, target, [&](uint64_t bytes, uint64_t all_bytes) {
@@ -47,20 +47,18 @@ int SaveDirectory(const std::string& data_dir, const server::BackupTarget& targe
               kFailed);
 }
 
-int Save(Command* command) {
+Exit Save(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
-  const auto recipients = age::ReadRecipients(wanted.recipients_file);
-  if (!recipients.ok()) return Fail(recipients.status(), kFailed);
-  const server::BackupTarget target = {wanted.file, *recipients};
+  ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(wanted.recipients_file));
+  const server::BackupTarget target = {wanted.file, recipients};
   if (!wanted.data_dir.empty()) return SaveDirectory(wanted.data_dir, target);
   if (command->client->endpoints().size() != 1) {
     return Fail(
         absl::InvalidArgumentError("snapshot must be requested to one selected node, not multiple"),
         kBadUsage);
   }
-  const auto created = server::OpenBackupOutput(target);
-  if (!created.ok()) return Fail(created.status(), kFailed);
-  server::BackupOutput& file = **created;
+  ASSIGN_OR_RETURN(const auto created, server::OpenBackupOutput(target));
+  server::BackupOutput& file = *created;
   uint64_t bytes = 0;
   FileProgress progress("snapshot save");
   std::string version;
@@ -85,30 +83,27 @@ int Save(Command* command) {
   return kDone;
 }
 
-int ShowStatus(Command* command) {
+Exit ShowStatus(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
-  const auto identities = age::ReadIdentities(wanted.identity_file);
-  if (!identities.ok()) return Fail(identities.status(), kFailed);
-  const auto status = server::ReadSnapshotStatus(wanted.file, *identities);
-  if (!status.ok()) return Fail(status.status(), kFailed);
+  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(wanted.identity_file));
+  ASSIGN_OR_RETURN(const auto status, server::ReadSnapshotStatus(wanted.file, identities));
   command->printer->Snapshot(
-      {.hash = status->summary.hash,
-       .revision = status->summary.revision,
-       .total_keys = status->summary.total_keys,
+      {.hash = status.summary.hash,
+       .revision = status.summary.revision,
+       .total_keys = status.summary.total_keys,
        // The size of the database, without the SHA-256 after it.
-       .bytes = status->bytes - (status->hash_checked ? base::kSha256Bytes : 0),
-       .version = status->summary.version});
+       .bytes = status.bytes - (status.hash_checked ? base::kSha256Bytes : 0),
+       .version = status.summary.version});
   return kDone;
 }
 
-int Restore(Command* command) {
+Exit Restore(Command* command) {
   const SnapshotArguments& wanted = command->arguments.snapshot;
   auto checked = RestoreOptionsOf(wanted);
   if (!checked.ok()) return Fail(checked.status(), kBadUsage);
-  const auto identities = age::ReadIdentities(wanted.identity_file);
-  if (!identities.ok()) return Fail(identities.status(), kFailed);
+  ASSIGN_OR_RETURN(const auto identities, age::ReadIdentities(wanted.identity_file));
   server::RestoreOptions& options = *checked;
-  options.identities = *identities;
+  options.identities = identities;
   FileProgress progress("snapshot restore");
   std::error_code missing;
   const uint64_t bytes = std::filesystem::file_size(wanted.file, missing);
@@ -172,7 +167,7 @@ absl::StatusOr<server::RestoreOptions> RestoreOptionsOf(const SnapshotArguments&
   return options;
 }
 
-int RunSnapshot(Command* command) {
+Exit RunSnapshot(Command* command) {
   switch (command->arguments.verb) {
     case Verb::kSnapshotSave:
       return Save(command);

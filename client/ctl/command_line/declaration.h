@@ -23,6 +23,16 @@ CLI::App* AddVerb(CLI::App* parent, const std::string& name, const std::string& 
 // Adds a word that other commands follow, such as "lease" in "lease grant".
 CLI::App* AddGroup(CLI::App* app, const std::string& name, const std::string& help);
 
+// Returns a function like AddVerb, for commands that all begin with the required word `what`.
+inline auto VerbsOfOne(CLI::App* group, const char* what, std::string* word, const char* its_help,
+                       Arguments* arguments) {
+  return [=](const std::string& name, const std::string& help, const Handler& handler) {
+    CLI::App* const added = AddVerb(group, name, help, handler, arguments);
+    added->add_option(what, *word, its_help)->required();
+    return added;
+  };
+}
+
 // For a handler with flags of its own, which fill `wanted`.
 template <typename Run, typename Wanted, typename... More>
 auto With(Run run, const std::shared_ptr<Wanted>& wanted, More... more) {

@@ -37,26 +37,24 @@ bool NeedsPlan(const Arguments& arguments) {
   return wanted.propose || !wanted.bypass_reason.empty() || !wanted.message.empty();
 }
 
-int PutByPlan(const Command& command, const etcdserverpb::PutRequest& put) {
+Exit PutByPlan(const Command& command, const etcdserverpb::PutRequest& put) {
   if (put.prev_kv() || put.ignore_value() || put.ignore_lease()) return RefuseEtcdFlags();
-  const auto present = ReadTargets(*command.client, RangeOf(put.key()));
-  if (!present.ok()) return Fail(present.status(), kFailed);
-  Plan plan("", &*present, /*owns_prefix=*/false);
+  ASSIGN_OR_RETURN(const auto present, ReadTargets(*command.client, RangeOf(put.key())));
+  Plan plan("", &present, /*owns_prefix=*/false);
   plan.Put(put.key(), put.value(), put.lease());
   return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
 }
 
-int DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request) {
+Exit DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request) {
   if (request.prev_kv()) return RefuseEtcdFlags();
   etcdserverpb::RangeRequest range = RangeOf(request.key());
   range.set_range_end(request.range_end());
   range.set_keys_only(true);
   // The plan refuses the one key too many.
   range.set_limit(datum::config::ApplyRequest::EDITS_MAX + 1);
-  const auto present = ReadTargets(*command.client, range);
-  if (!present.ok()) return Fail(present.status(), kFailed);
-  Plan plan("", &*present, /*owns_prefix=*/false);
-  for (const auto& [key, datum] : present->datums) plan.Delete(key);
+  ASSIGN_OR_RETURN(const auto present, ReadTargets(*command.client, range));
+  Plan plan("", &present, /*owns_prefix=*/false);
+  for (const auto& [key, datum] : present.datums) plan.Delete(key);
   return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
 }
 

@@ -15,8 +15,8 @@ namespace client {
 bool NeedsPlan(const Arguments& arguments);
 
 // Both return the exit code.
-int PutByPlan(const Command& command, const etcdserverpb::PutRequest& put);
-int DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request);
+Exit PutByPlan(const Command& command, const etcdserverpb::PutRequest& put);
+Exit DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request);
 
 // The present keys of a range, for a Plan.
 absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
