@@ -23,19 +23,16 @@ absl::Status NotKnownAlone() {
       "datum: there is no leader, and this member does not know this user and password");
 }
 
-constexpr Method kAuthEnable = {
-    .path = "/etcdserverpb.Auth/AuthEnable",
-    .routes = {"/v3/auth/enable"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-};
+constexpr Method JudgedByState(const char* path, const char* route, const char* audited = "") {
+  return {.path = path,
+          .routes = {route},
+          .right = MethodRight::kState,
+          .keys = kNoKeys,
+          .audited_fields = audited};
+}
 
-constexpr Method kAuthDisable = {
-    .path = "/etcdserverpb.Auth/AuthDisable",
-    .routes = {"/v3/auth/disable"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-};
+constexpr Method kAuthEnable = JudgedByState("/etcdserverpb.Auth/AuthEnable", "/v3/auth/enable");
+constexpr Method kAuthDisable = JudgedByState("/etcdserverpb.Auth/AuthDisable", "/v3/auth/disable");
 
 constexpr Method kAuthStatus = {
     .path = "/etcdserverpb.Auth/AuthStatus",
@@ -61,28 +58,11 @@ constexpr Method kUserAdd = {
     .audited_fields = "name options no_password",
 };
 
-constexpr Method kUserGet = {
-    .path = "/etcdserverpb.Auth/UserGet",
-    .routes = {"/v3/auth/user/get"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "name",
-};
-
-constexpr Method kUserList = {
-    .path = "/etcdserverpb.Auth/UserList",
-    .routes = {"/v3/auth/user/list"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-};
-
-constexpr Method kUserDelete = {
-    .path = "/etcdserverpb.Auth/UserDelete",
-    .routes = {"/v3/auth/user/delete"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "name",
-};
+constexpr Method kUserGet =
+    JudgedByState("/etcdserverpb.Auth/UserGet", "/v3/auth/user/get", "name");
+constexpr Method kUserList = JudgedByState("/etcdserverpb.Auth/UserList", "/v3/auth/user/list");
+constexpr Method kUserDelete =
+    JudgedByState("/etcdserverpb.Auth/UserDelete", "/v3/auth/user/delete", "name");
 
 constexpr Method kUserChangePassword = {
     .path = "/etcdserverpb.Auth/UserChangePassword",
@@ -92,52 +72,17 @@ constexpr Method kUserChangePassword = {
     .audited_fields = "name",
 };
 
-constexpr Method kUserGrantRole = {
-    .path = "/etcdserverpb.Auth/UserGrantRole",
-    .routes = {"/v3/auth/user/grant"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "user role",
-};
-
-constexpr Method kUserRevokeRole = {
-    .path = "/etcdserverpb.Auth/UserRevokeRole",
-    .routes = {"/v3/auth/user/revoke"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "name role",
-};
-
-constexpr Method kRoleAdd = {
-    .path = "/etcdserverpb.Auth/RoleAdd",
-    .routes = {"/v3/auth/role/add"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "name",
-};
-
-constexpr Method kRoleGet = {
-    .path = "/etcdserverpb.Auth/RoleGet",
-    .routes = {"/v3/auth/role/get"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "role",
-};
-
-constexpr Method kRoleList = {
-    .path = "/etcdserverpb.Auth/RoleList",
-    .routes = {"/v3/auth/role/list"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-};
-
-constexpr Method kRoleDelete = {
-    .path = "/etcdserverpb.Auth/RoleDelete",
-    .routes = {"/v3/auth/role/delete"},
-    .right = MethodRight::kState,
-    .keys = kNoKeys,
-    .audited_fields = "role",
-};
+constexpr Method kUserGrantRole =
+    JudgedByState("/etcdserverpb.Auth/UserGrantRole", "/v3/auth/user/grant", "user role");
+constexpr Method kUserRevokeRole =
+    JudgedByState("/etcdserverpb.Auth/UserRevokeRole", "/v3/auth/user/revoke", "name role");
+constexpr Method kRoleAdd =
+    JudgedByState("/etcdserverpb.Auth/RoleAdd", "/v3/auth/role/add", "name");
+constexpr Method kRoleGet =
+    JudgedByState("/etcdserverpb.Auth/RoleGet", "/v3/auth/role/get", "role");
+constexpr Method kRoleList = JudgedByState("/etcdserverpb.Auth/RoleList", "/v3/auth/role/list");
+constexpr Method kRoleDelete =
+    JudgedByState("/etcdserverpb.Auth/RoleDelete", "/v3/auth/role/delete", "role");
 
 void KeysOfRoleGrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                RequestKeys* keys) {

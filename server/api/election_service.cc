@@ -28,56 +28,19 @@ void AddLeaderKey(const auto& request, RequestKeys* keys) { keys->AddKey(request
 template <typename Request>
 constexpr KeyFinder kLeaderKeyOf = kKeysBy<Request, AddLeaderKey<Request>>;
 
-constexpr Method kCampaign = {
-    .path = "/v3electionpb.Election/Campaign",
-    .routes = {"/v3/election/campaign"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kQueueOf<v3electionpb::CampaignRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "name lease",
-    .waits_for_others = true,
-};
-
-constexpr Method kProclaim = {
-    .path = "/v3electionpb.Election/Proclaim",
-    .routes = {"/v3/election/proclaim"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kLeaderKeyOf<v3electionpb::ProclaimRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "leader name key rev lease",
-};
-
-constexpr Method kLeader = {
-    .path = "/v3electionpb.Election/Leader",
-    .routes = {"/v3/election/leader"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kQueueOf<v3electionpb::LeaderRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "name",
-};
-
-constexpr Method kObserve = {
-    .path = "/v3electionpb.Election/Observe",
-    .routes = {"/v3/election/observe"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kQueueOf<v3electionpb::LeaderRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "name",
-};
-
-constexpr Method kResign = {
-    .path = "/v3electionpb.Election/Resign",
-    .routes = {"/v3/election/resign"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kLeaderKeyOf<v3electionpb::ResignRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "leader name key rev lease",
-};
+constexpr Method kCampaign =
+    QueueMethod("/v3electionpb.Election/Campaign", "/v3/election/campaign",
+                kQueueOf<v3electionpb::CampaignRequest>, "name lease", /*waits=*/true);
+constexpr Method kProclaim =
+    QueueMethod("/v3electionpb.Election/Proclaim", "/v3/election/proclaim",
+                kLeaderKeyOf<v3electionpb::ProclaimRequest>, "leader name key rev lease");
+constexpr Method kLeader = QueueMethod("/v3electionpb.Election/Leader", "/v3/election/leader",
+                                       kQueueOf<v3electionpb::LeaderRequest>, "name");
+constexpr Method kObserve = QueueMethod("/v3electionpb.Election/Observe", "/v3/election/observe",
+                                        kQueueOf<v3electionpb::LeaderRequest>, "name");
+constexpr Method kResign =
+    QueueMethod("/v3electionpb.Election/Resign", "/v3/election/resign",
+                kLeaderKeyOf<v3electionpb::ResignRequest>, "leader name key rev lease");
 
 }  // namespace
 

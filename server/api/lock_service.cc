@@ -18,26 +18,10 @@ void Answer(const rpc::UnaryDone& done, const SessionQueue::Place& place,
   rpc::Reply(done, absl::OkStatus(), response);
 }
 
-constexpr Method kLock = {
-    .path = "/v3lockpb.Lock/Lock",
-    .routes = {"/v3/lock/lock"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kQueueOf<v3lockpb::LockRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "name lease",
-    .waits_for_others = true,
-};
-
-constexpr Method kUnlock = {
-    .path = "/v3lockpb.Lock/Unlock",
-    .routes = {"/v3/lock/unlock"},
-    .right = MethodRight::kUser,
-    .hides_refusal_code = true,
-    .keys = kKeyOf<v3lockpb::UnlockRequest>,
-    .rate_limit = RateLimit::kNever,
-    .audited_fields = "key",
-};
+constexpr Method kLock = QueueMethod("/v3lockpb.Lock/Lock", "/v3/lock/lock",
+                                     kQueueOf<v3lockpb::LockRequest>, "name lease", /*waits=*/true);
+constexpr Method kUnlock =
+    QueueMethod("/v3lockpb.Lock/Unlock", "/v3/lock/unlock", kKeyOf<v3lockpb::UnlockRequest>, "key");
 
 }  // namespace
 

@@ -34,6 +34,19 @@ void AddQueue(const auto& request, RequestKeys* keys) { keys->AddPrefix(request.
 template <typename Request>
 inline constexpr KeyFinder kQueueOf = kKeysBy<Request, AddQueue<Request>>;
 
+// Declares a method of locks or elections.
+constexpr Method QueueMethod(const char* path, const char* route, KeyFinder keys,
+                             const char* audited, bool waits = false) {
+  return {.path = path,
+          .routes = {route},
+          .right = MethodRight::kUser,
+          .hides_refusal_code = true,
+          .keys = keys,
+          .rate_limit = RateLimit::kNever,
+          .audited_fields = audited,
+          .waits_for_others = waits};
+}
+
 // Changes the code of an error to Unknown, unless it is Cancelled.
 absl::Status AsUnknown(const absl::Status& status);
 

@@ -42,53 +42,30 @@ constexpr Method kPropose = {
     .load = MethodLoad::kWrite,
 };
 
-constexpr Method kListProposals = {
-    .path = "/datum.policy.Proposals/List",
-    .routes = {"/datum/v1/proposal/list"},
-    .right = MethodRight::kUser,
-    .keys = kNoKeys,
-    .rate_limit = RateLimit::kAlways,
-};
+// These requests name no keys, but count towards the limits of their users.
+constexpr Method OnProposals(const char* path, const char* route, const char* audited,
+                             MethodLoad load) {
+  return {.path = path,
+          .routes = {route},
+          .right = MethodRight::kUser,
+          .keys = kNoKeys,
+          .rate_limit = RateLimit::kAlways,
+          .audited_fields = audited,
+          .load = load};
+}
 
-constexpr Method kShowProposal = {
-    .path = "/datum.policy.Proposals/Show",
-    .routes = {"/datum/v1/proposal/show"},
-    .right = MethodRight::kUser,
-    .keys = kNoKeys,
-    .rate_limit = RateLimit::kAlways,
-    .audited_fields = "id",
-    .load = MethodLoad::kRead,
-};
-
-constexpr Method kApproveProposal = {
-    .path = "/datum.policy.Proposals/Approve",
-    .routes = {"/datum/v1/proposal/approve"},
-    .right = MethodRight::kUser,
-    .keys = kNoKeys,
-    .rate_limit = RateLimit::kAlways,
-    .audited_fields = "id digest",
-    .load = MethodLoad::kWrite,
-};
-
-constexpr Method kRejectProposal = {
-    .path = "/datum.policy.Proposals/Reject",
-    .routes = {"/datum/v1/proposal/reject"},
-    .right = MethodRight::kUser,
-    .keys = kNoKeys,
-    .rate_limit = RateLimit::kAlways,
-    .audited_fields = "id reason",
-    .load = MethodLoad::kWrite,
-};
-
-constexpr Method kWithdrawProposal = {
-    .path = "/datum.policy.Proposals/Withdraw",
-    .routes = {"/datum/v1/proposal/withdraw"},
-    .right = MethodRight::kUser,
-    .keys = kNoKeys,
-    .rate_limit = RateLimit::kAlways,
-    .audited_fields = "id reason",
-    .load = MethodLoad::kWrite,
-};
+constexpr Method kListProposals =
+    OnProposals("/datum.policy.Proposals/List", "/datum/v1/proposal/list", "", MethodLoad::kNone);
+constexpr Method kShowProposal =
+    OnProposals("/datum.policy.Proposals/Show", "/datum/v1/proposal/show", "id", MethodLoad::kRead);
+constexpr Method kApproveProposal =
+    OnProposals("/datum.policy.Proposals/Approve", "/datum/v1/proposal/approve", "id digest",
+                MethodLoad::kWrite);
+constexpr Method kRejectProposal = OnProposals(
+    "/datum.policy.Proposals/Reject", "/datum/v1/proposal/reject", "id reason", MethodLoad::kWrite);
+constexpr Method kWithdrawProposal =
+    OnProposals("/datum.policy.Proposals/Withdraw", "/datum/v1/proposal/withdraw", "id reason",
+                MethodLoad::kWrite);
 
 template <typename... Parts>
 absl::Status NotProposed(const Parts&... parts) {
