@@ -64,9 +64,17 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   if (Has(content, R"(^(--- .*)?[|>][-+\d]*\s*(#.*)?$)")) return false;
   // Some parsers take the last value without its indentation.
   if (size_t key = 0; RE2::PartialMatch(mistake.reason, R"(expected ':'.* line (\d+))", &key) &&
-                      Has(LinesOf(content, 1, key - 1), R"((:|-|[&!]\S*)\s*\z)") &&
-                      Has(LinesOf(content, key, SIZE_MAX), R"(\A([\[{].*|[^:]*)\s*\z)"))
+                      Has(LinesOf(content, 1, key - 1), R"((:|(^|\s)(-+|[&!]\S*))\s*\z)") &&
+                      Has(LinesOf(content, key, SIZE_MAX), R"(\A([\[{].*|[^:<=>][^:]*)\s*\z)"))
     return false;
+  const std::string line = LinesOf(content, mistake.line, mistake.line);
+  // No version of YAML indents with tabs, or takes *.example.com for a text.
+  if (Has(mistake.reason, "any token|violates") && Has(line, R"(^ *\t\s*(- |[\w.-]+:\s))"))
+    return true;
+  if (std::string name; Has(mistake.reason, "scanning an alias") &&
+                        RE2::PartialMatch(line, R"((?:^|[\s\[{,])\*([^\s,\[\]{}]+))", &name) &&
+                        !absl::StrContains(content, "&" + name))
+    return true;
   const std::string place = LinesOf(content, std::max<size_t>(mistake.line, 1) - 1, mistake.line);
   return std::ranges::none_of(kNewerYaml, [&](const auto& form) {
     return Has(mistake.reason, form.first) && Has(place, form.second);
