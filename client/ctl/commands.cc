@@ -25,9 +25,12 @@ class Overview final : public CLI::Formatter {
 };
 
 int RunHelp(Command* /*command*/, std::vector<std::string> words) {
-  if (!words.empty() &&
-      !ParseCommandLine({"__complete", words[0]}).out.starts_with(words[0] + "\n"))
-    return Fail(absl::InvalidArgumentError("unknown command " + words[0]), kBadUsage);
+  std::vector<std::string> line = {"__complete"};
+  for (const std::string& word : words) {
+    line.push_back(word);
+    if (!ParseCommandLine(line).out.starts_with(word + "\n"))
+      return Fail(absl::InvalidArgumentError("unknown command " + word), kBadUsage);
+  }
   words.emplace_back("--help");
   const ParsedLine parsed = ParseCommandLine(words);
   std::cout << parsed.out;

@@ -147,7 +147,7 @@ void AddLimitVerbs(CLI::App* app, datum::limits::Limit* limit, Arguments* argume
     return set
         ->add_option_function<int64_t>(
             name, [limit, setter](int64_t maximum) { (limit->*setter)(maximum); }, help)
-        ->check(CLI::PositiveNumber);
+        ->check(CheckAboveZero, "POSITIVE");
   };
   using datum::limits::Limit;
   add_maximum("--keys", "the maximum number of keys", &Limit::set_keys_max);

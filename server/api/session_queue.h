@@ -22,6 +22,7 @@
 #include "rpc/handler.h"
 #include "server/api/key_waiters.h"
 #include "server/api/lease_service.h"
+#include "server/methods/method.h"
 #include "server/methods/request_keys.h"
 #include "server/replica/gate.h"
 #include "server/replica/replica.h"

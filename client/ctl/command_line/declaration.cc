@@ -124,7 +124,7 @@ void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string
 
 void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page) {
   app->add_option("--limit", *limit, "the maximum number of " + what)
-      ->check(CLI::PositiveNumber)
+      ->check(CheckAboveZero, "POSITIVE")
       ->capture_default_str();
   const auto decode = [page](const std::string& text) {
     if (!absl::WebSafeBase64Unescape(text, page)) {
@@ -178,6 +178,11 @@ std::string CheckShortText(const std::string& text) {
 // An unset variable in a script must not switch a flag off.
 std::string CheckNotBlank(const std::string& text) {
   return absl::StripAsciiWhitespace(text).empty() ? "it must not be empty" : "";
+}
+
+std::string CheckAboveZero(const std::string& text) {
+  double number = 0;
+  return CLI::detail::lexical_cast(text, number) && number > 0 ? "" : "it must be a number above 0";
 }
 
 std::string SizeInBytes(const std::string& text) {

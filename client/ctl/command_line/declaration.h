@@ -69,6 +69,7 @@ void AddRolloutFlags(CLI::App* app, PrefixArguments* keys);
 // For CLI::Option::check and transform.
 std::string CheckShortText(const std::string& text);
 std::string CheckNotBlank(const std::string& text);
+std::string CheckAboveZero(const std::string& text);
 std::string SizeInBytes(const std::string& text);
 std::string InSeconds(const std::string& text);
 

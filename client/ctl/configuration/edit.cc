@@ -24,6 +24,13 @@
 namespace client {
 namespace {
 
+// CR and LF in the encoding of `text`.
+std::pair<std::string, std::string> LineEndsLike(const std::string& text) {
+  if (text.starts_with("\xff\xfe")) return {std::string("\r\0", 2), std::string("\n\0", 2)};
+  if (text.starts_with("\xfe\xff")) return {std::string("\0\r", 2), std::string("\0\n", 2)};
+  return {"\r", "\n"};
+}
+
 absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string& old) {
   if (!(std::ofstream(path, std::ios::binary) << old).flush())
     return absl::ErrnoToStatus(errno, "cannot write " + path);
@@ -42,11 +49,23 @@ absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string
   ASSIGN_OR_RETURN(std::string value,
                    base::ReadSmallFile(path, datum::config::ApplyRequest::BYTES_MAX));
   // Editors end the last line. That would change a password or a number.
+  const auto [cr, lf] = LineEndsLike(old);
   const bool is_new_file = old.empty() && value.find('\n') + 1 != value.size();
-  if (value.ends_with('\n') && !old.ends_with('\n') && !is_new_file) {
-    value.resize(value.size() - (value.ends_with("\r\n") && !old.ends_with('\r') ? 2 : 1));
+  if (value.ends_with(lf) && !old.ends_with(lf) && !is_new_file) {
+    value.resize(value.size() - lf.size());
+    if (value.ends_with(cr) && !old.ends_with(cr)) value.resize(value.size() - cr.size());
   }
   return value;
+}
+
+void WarnOfNewKey(const Client& client, const std::string& key, Plan* plan) {
+  etcdserverpb::RangeRequest first = PrefixOf(key + "/");
+  first.set_limit(1);
+  const auto below = ReadTargets(client, first);
+  if (key.ends_with('/') || (below.ok() && !below->datums.empty()))
+    plan->Warn("the new key is named like a folder");
+  for (const std::string& slip : IfMistyped(client, key.substr(0, key.rfind('/') + 1)))
+    plan->Warn(slip);
 }
 
 int EditInFile(const Command& command, const std::string& key, const KeysAtMoment& present,
@@ -60,8 +79,7 @@ int EditInFile(const Command& command, const std::string& key, const KeysAtMomen
     if (is_fatal) return Fail(absl::InvalidArgumentError(problem), kFailed);
     if (!problem.empty()) plan.Warn(base::Printable(problem));
     if (value->empty()) plan.Warn("this empties the key");
-    if (present.datums.empty() && key.ends_with('/'))
-      plan.Warn("the new key is named like a folder");
+    if (present.datums.empty()) WarnOfNewKey(*command.client, key, &plan);
     plan.Put(key, *value, old.lease());
   } else {
     std::cerr << "The file is unchanged. An editor with a window needs a flag such as --wait\n";
@@ -81,10 +99,15 @@ int RunEdit(Command* command, const std::string& key) {
   const std::string name = key.substr(key.rfind('/') + 1);
   const std::string path = folder + "/" + (WhyNoFileName(name).empty() ? name : "value");
   const int code = EditInFile(*command, key, *present, old, path);
-  if ((code == kDone && !command->arguments.keys.dry_run) || FileHas(path, old.value())) {
+  if (code == kDone && !command->arguments.keys.dry_run) {
     std::filesystem::remove_all(folder, error);
-  } else {
+  } else if (std::filesystem::exists(path, error) && !FileHas(path, old.value())) {
     std::cerr << "Your text is in " << base::Printable(path) << "\n";
+  } else {
+    // An editor that was killed keeps unsaved text in a file of its own.
+    std::filesystem::remove(path, error);
+    if (!std::filesystem::remove(folder, error))
+      std::cerr << "The editor has left files in " << base::Printable(folder) << "\n";
   }
   return code;
 }

@@ -222,7 +222,7 @@ void AddRetention(CLI::App* parent, Arguments* arguments) {
                           {With(RunRetention, wanted, RetentionJob::kSet), kCautious}, arguments);
   set->add_option("prefix", wanted->key, "the prefix of the keys")->required();
   set->add_option("--versions", wanted->versions, "keep so many newest values of each key")
-      ->check(CLI::PositiveNumber);
+      ->check(CheckAboveZero, "POSITIVE");
   AddAge(set, "--age", &wanted->age, "keep a value so long after it was replaced, such as 30d");
   AddNote(set,
           "With both flags, a version stays while either one keeps it. A deleted key loses all\n"

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "client/ctl/applications/rollout.h"
@@ -158,7 +159,12 @@ void AddRollback(CLI::App* parent, Arguments* arguments) {
   AddText(app, "prefix", &keys->prefix, "the prefix of the keys")->required();
   CLI::Option* const to = AddWhen(app, "--to", &keys->to, "the moment to go back to");
   app->add_option("--undo", keys->undo, "in place of --to: take back only this revision's changes")
-      ->check(CLI::PositiveNumber)
+      ->check(CheckAboveZero, "POSITIVE")
+      // As for --to, 010 is ten.
+      ->transform([](const std::string& text) {
+        int64_t number = 0;
+        return absl::SimpleAtoi(text, &number) ? absl::StrCat(number) : text;
+      })
       ->excludes(to);
   AddRolloutFlags(app, keys);
   app->add_flag("--without-lease", keys->without_lease,

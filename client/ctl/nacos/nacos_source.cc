@@ -118,10 +118,8 @@ absl::Status AddWithDetails(nacos::ArchivedConfig config, NacosSource* import) {
         key + ": Nacos gives it out only decrypted. Publish it with a client that encrypts");
     return absl::OkStatus();
   }
-  const absl::StatusOr<bool> has_beta = import->running->HasBeta(config.id);
-  // Nacos 3 answers with an error if there is none.
-  if (!absl::IsFailedPrecondition(has_beta.status())) RETURN_IF_ERROR(has_beta.status());
-  if (has_beta.value_or(false)) import->gaps.push_back(key + ": its beta release");
+  ASSIGN_OR_RETURN(const bool has_beta, import->running->HasBeta(config.id));
+  if (has_beta) import->gaps.push_back(key + ": its beta release");
   config.meta = details->meta;
   import->shown.insert(key);
   import->configs.push_back(std::move(config));

@@ -123,9 +123,14 @@ absl::StatusOr<RunningNacos::Config> RunningNacos::Show(const ConfigId& id) {
 }
 
 absl::StatusOr<bool> RunningNacos::HasBeta(const ConfigId& id) {
-  ASSIGN_OR_RETURN(const std::string body, Call("/v1/cs/configs?beta=true&" + NamesInV1(id),
-                                                "/v3/admin/cs/config/beta?" + NamesInV3(id)));
-  return !JsonOf(body)["data"].children.empty();
+  int status = 0;
+  const auto body = http_.Call(
+      {"/v1/cs/configs?beta=true&" + NamesInV1(id), "/v3/admin/cs/config/beta?" + NamesInV3(id)},
+      &status);
+  // Nacos 3 answers with an error if there is none. The statuses above 501 are a gateway's.
+  if (absl::IsFailedPrecondition(body.status()) && status <= 501) return false;
+  RETURN_IF_ERROR(body.status());
+  return !JsonOf(*body)["data"].children.empty();
 }
 
 }  // namespace client

@@ -5,6 +5,7 @@ package configuration
 import (
 	"fmt"
 	"os"
+	"path"
 	"strings"
 	"testing"
 )
@@ -44,6 +45,7 @@ func TestEditLosesNeitherTheTextNorAnotherWrite(t *testing.T) {
 		{"false", "exited with 1", "1", ""},
 		{"kill -INT $PPID $$; echo 2 >", "Written as revision", "2", ""},
 		{"echo { >", "not valid JSON", "2", "{\n"},
+		{`swap() { echo 5 >"$1.swp"; false; }; swap`, "has left files", "2", "5\n"},
 		{other + "; echo 4 >", "keys have changed", "3", "4\n"},
 	} {
 		temporary := t.TempDir()
@@ -54,7 +56,7 @@ func TestEditLosesNeitherTheTextNorAnotherWrite(t *testing.T) {
 		r.holds("", files{"/a.json": each.value})
 		kept := ""
 		for name, text := range filesIn(t, temporary) {
-			r.has(string(output), name)
+			r.has(string(output), path.Dir(name))
 			kept += text
 		}
 		if kept != each.kept {
