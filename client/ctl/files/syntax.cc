@@ -19,7 +19,7 @@ namespace {
 // of YAML 1.2 that causes them in the line of the mistake, or in the line before.
 constexpr std::pair<const char*, const char*> kNewerYaml[] = {
     // A document without ---, a blank line with a tab, and characters that need no escape.
-    {"", R"(^\.\.\.|^ *\t\s*($|#)|[\x7f-\x{9f}\x{2028}\x{2029}\x{feff}\x{fffe}\x{ffff}])"},
+    {"", R"(^\.\.\.|^ *\t\s*($|#)|[\x7f-\x{9f}\x{feff}\x{fffe}\x{ffff}])"},
     {"directive|document", "^%"},
     {"tab character|any token", R"([ :?-]\t|^\t([\[{"]|[^:\n]*$))"},
     // An empty key.
@@ -62,10 +62,13 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   if (!Has(mistake.reason, "^not valid (UTF|YAML: [^<])| twice$")) return false;
   // A block of text as a whole document needs no indentation.
   if (Has(content, R"(^(--- .*)?[|>][-+\d]*\s*(#.*)?$)")) return false;
+  // These end a line only in YAML 1.1, so the mistake may be none, and its line is unknown.
+  if (Has(content, R"([\x{85}\x{2028}\x{2029}])") && Has(mistake.reason, "YAML")) return false;
   // Some parsers take the last value without its indentation.
-  if (size_t key = 0; RE2::PartialMatch(mistake.reason, R"(expected ':'.* line (\d+))", &key) &&
-                      Has(LinesOf(content, 1, key - 1), R"((:|(^|\s)(-+|[&!]\S*))\s*\z)") &&
-                      Has(LinesOf(content, key, SIZE_MAX), R"(\A([\[{].*|[^:<=>][^:]*)\s*\z)"))
+  if (size_t key = 0;
+      RE2::PartialMatch(mistake.reason, R"(expected ':'.* line (\d+))", &key) &&
+      Has(LinesOf(content, 1, key - 1), R"((:|(^|\s)(-+|[&!]\S*))\s*\z)") &&
+      Has(LinesOf(content, key, SIZE_MAX), R"(\A([\[{].*|[^:<=>](:\S|[^:])*)\s*\z)"))
     return false;
   const std::string line = LinesOf(content, mistake.line, mistake.line);
   // No version of YAML indents with tabs, or takes *.example.com for a text.

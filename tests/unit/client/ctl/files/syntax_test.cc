@@ -32,6 +32,7 @@ TEST(SyntaxTest, FilesAsPeopleSaveThemPass) {
            {"a.yaml", R"(a: "\ud83d\ude00")"},
            {"a.yaml", "{\"" + std::string(1100, 'k') + "\": 1}"},
            {"a.yaml", "'': 1\n'': 2\n"},
+           {"a.yaml", "a: b\u0085c\nd: 1\n"},
            {"a.txt", "{"}}) {
     const SyntaxVerdict verdict = CheckSyntax(name, content);
     EXPECT_FALSE(verdict.is_fatal) << verdict.problem;
