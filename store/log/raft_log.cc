@@ -28,7 +28,6 @@ using raft_log_format::EncodeBatch;
 using raft_log_format::EncodeHeader;
 using raft_log_format::kSectorBytes;
 
-constexpr char kSpareName[] = "spare";
 // Zeros double the bytes that the log writes. For large batches, that costs more
 // than it saves.
 constexpr uint64_t kLargeBatchBytes = 32 << 10;
@@ -38,6 +37,8 @@ constexpr size_t kZeroChunkBytes = 1 << 20;
 // of a part of it.
 constexpr size_t kSmallZeroWriteBytes = 4 << 10;
 constexpr size_t kZeroWriteBytes = 32 << 10;
+
+std::string SparePath(const RaftLogOptions& options) { return options.directory + "/spare"; }
 
 absl::Status FillWithZeros(base::File* file, uint64_t to, size_t write_bytes, uint64_t sync_bytes) {
   const std::string zeros(write_bytes, '\0');
@@ -92,6 +93,13 @@ absl::Status RaftLog::Load(RaftLogContents* contents) {
   } else {
     ASSIGN_OR_RETURN(const uint64_t size, map_.segments().back()->file->Size());
     last_segment_bytes_ = size == first_bytes() ? size : options_.segment_bytes;
+  }
+  // On a full disk, the spare of the last boot may be the only room. After a crash it can have the
+  // header of a segment that never began.
+  if (const auto spare = files_->Open(SparePath(options_), false); spare.ok()) {
+    if ((*spare)->ReadAt(0, kSectorBytes).value_or("?").find_first_not_of('\0') ==
+        std::string::npos)
+      spare_ = Spare::kReserved;
   }
   contents->base = map_.base();
   contents->last_index = map_.last().index;
@@ -236,8 +244,7 @@ absl::Status RaftLog::PrepareSegment() {
 }
 
 absl::Status RaftLog::MakeSpare(Spare wanted) {
-  const std::string path = absl::StrCat(options_.directory, "/", kSpareName);
-  // After a crash, the spare of the last boot may have any bytes.
+  const std::string path = SparePath(options_);
   if (wanted == Spare::kReserved) files_->Remove(path).IgnoreError();
   ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
   file->Reserve(options_.segment_bytes);
@@ -258,7 +265,7 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   {
     std::lock_guard lock(spare_mutex_);
     if (!is_first && (spare_ == Spare::kReserved || spare_ == Spare::kZeroed)) {
-      OrDie(files_->Rename(absl::StrCat(options_.directory, "/", kSpareName), segment->path));
+      OrDie(files_->Rename(SparePath(options_), segment->path));
       spare_ = Spare::kNone;
     }
     spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes;

@@ -106,6 +106,18 @@ TEST(RaftLogOnDiskTest, ZerosAreWrittenOnlyWhileBatchesAreSmall) {
   EXPECT_TRUE(has_spare_after(10'000));
 }
 
+TEST_F(RaftLogTest, UsesTheSpareOfTheLastBootUnlessThatHasAHeader) {
+  for (const std::string content : {"", "DATUMLOG"}) {
+    files_ = base::SimulatedFileSystem();
+    segment_bytes_ = 1024;
+    Open();
+    ASSERT_TRUE(files_.Open("log/spare", true).value()->WriteAt(0, content).ok());
+    Open();
+    for (uint64_t index = 1; index <= 2; ++index) Append({MakeEntry(1, index, "a")});
+    EXPECT_EQ(files_.Open("log/spare", false).ok(), !content.empty());
+  }
+}
+
 TEST_F(RaftLogTest, CutsUnsyncedEntries) {
   for (uint64_t seed = 1; seed < 60; ++seed) {
     files_ = base::SimulatedFileSystem();
