@@ -30,6 +30,7 @@ void KeysOfPolicy(const auto& request, RequestKeys* keys) {
 void KeysOfCheck(const api::CheckRequest& request, RequestKeys* keys) {
   KeysOfApply(request.plan(), keys);
 }
+void KeysOfSyntax(const api::SyntaxRequest& file, RequestKeys* keys) { keys->AddKey(file.name()); }
 
 constexpr Method kSetPolicy = {
     .path = "/datum.policy.Policies/Set",
@@ -80,7 +81,9 @@ constexpr Method kCheckSyntax = {
     .path = "/datum.policy.Policies/CheckSyntax",
     .routes = {"/datum/v1/policy/syntax"},
     .right = MethodRight::kUser,
-    .keys = kNoKeys,
+    .keys = kKeysBy<api::SyntaxRequest, KeysOfSyntax>,
+    .rate_limit = RateLimit::kAlways,
+    .audited_fields = "name",
     .audited_by_default = false,
 };
 

@@ -72,7 +72,8 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
     return false;
   const std::string line = LinesOf(content, mistake.line, mistake.line);
   // No version of YAML indents with tabs, or takes *.example.com for a text.
-  if (Has(mistake.reason, "any token|violates") && Has(line, R"(^ *\t\s*(- |[\w.-]+:\s))"))
+  if (Has(mistake.reason, "any token|violates") &&
+      Has(line, R"(^ *\t\s*(- |([\w.-]+|"[^"]*"):\s))") && !Has(content, R"(\A\s*[\[{])"))
     return true;
   if (std::string name; Has(mistake.reason, "scanning an alias") &&
                         RE2::PartialMatch(line, R"((?:^|[\s\[{,])\*([^\s,\[\]{}]+))", &name) &&

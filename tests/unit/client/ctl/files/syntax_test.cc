@@ -62,9 +62,10 @@ TEST(SyntaxTest, AnErrorNamesFileAndLineButNoContent) {
            {"a.yaml:2:", "a: '0 * *'\na: secret\n"},
            {"a.yaml:3:", "a:\n  b: 1\n\tc: secret\nd:\n  |\n  text\n"},
            {"a.yaml:2:", "a:\n\t- secret\n"},
+           {"a.yaml:2:", "a:\n\t\"b\": secret\n"},
            {"a.yaml:1:", "a: *.secret\n"},
            {"a.yaml:3:", "a: b!\nsecret=1\n"},
-           {"a.yaml:4:", "a:\n  - b\n<<<<<<< secret\n  - c\n"},
+           {"a.yaml:5:", "a:\n  - b\n<<<<<<< secret\n  - c\n"},
            {"a.yaml:4:", "a:\n  <<: secret\nb: [1\n"},
            {"a.json:1:", std::string(200, '[') + "secret"},
        }) {
