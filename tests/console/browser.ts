@@ -17,9 +17,14 @@ import {
 import { Cluster, type Member, type Options, PATIENCE_MS, eventually } from "./cluster";
 
 export function launch(): Promise<Browser> {
-  const executablePath =
-    process.env.CHROMIUM ?? execFileSync("which", ["chromium"]).toString().trim();
-  const args = ["--host-resolver-rules=MAP proxy.test 127.0.0.1", "--no-proxy-server"];
+  // The shell is the same engine without a browser's windows, and needs a third less CPU time.
+  const find = "command -v chromium-headless-shell || command -v chromium";
+  const executablePath = process.env.CHROMIUM ?? execFileSync("sh", ["-c", find]).toString().trim();
+  const args = [
+    "--host-resolver-rules=MAP proxy.test 127.0.0.1",
+    "--no-proxy-server",
+    "--disable-gpu",
+  ];
   return chromium.launch({ executablePath, args, timeout: 3 * PATIENCE_MS });
 }
 

@@ -32,7 +32,7 @@ scene(
     await ann.confirm("Continue");
     await ann.append(1, '{"port": 80,}');
     await ann.sees(/^Line 1: /);
-    await ann.page.locator(".cm-lintRange-error").waitFor();
+    await ann.page.locator(".cm-lintRange-error").first().waitFor();
     await ann.press("Review and save");
     await ann.sees("The new value has a syntax error");
     await ann.confirm("Cancel");
