@@ -48,7 +48,10 @@ bool ParseRecord(std::string_view rest, const std::optional<Frame>& frame, Recor
          record->ParseFromArray(rest.data() + kLengthBytes, static_cast<int>(frame->record_bytes));
 }
 
-bool IsZero(std::string_view bytes) { return bytes.find_first_not_of('\0') == std::string::npos; }
+// A comparison with itself, shifted by a byte, is many times faster than a search.
+bool IsZero(std::string_view bytes) {
+  return bytes.empty() || (bytes[0] == 0 && bytes.starts_with(bytes.substr(1)));
+}
 
 // True if a part of the record at `offset` has not reached the disk. etcd fills its files with
 // zeros in advance, and a disk writes whole sectors.

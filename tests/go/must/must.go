@@ -54,7 +54,7 @@ func Poll(ctx context.Context, try func(context.Context) error) error {
 		case <-ctx.Done():
 			return err
 		// A cheap call sees the change soon, and a costly one leaves the CPU to the servers.
-		case <-time.After(min(5*time.Millisecond+10*time.Since(began), 100*time.Millisecond)):
+		case <-time.After(min(5*time.Millisecond+10*time.Since(began), 400*time.Millisecond)):
 		}
 	}
 }
