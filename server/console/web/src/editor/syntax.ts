@@ -17,7 +17,9 @@ export interface Mistake {
 export async function mistakeIn(text: string, format: Format): Promise<Mistake | null> {
   const line = text.split("\n").findIndex((one) => one.startsWith(CONFLICT_START)) + 1;
   if (line > 0) {
-    const message = t("Both edits changed these lines. Keep what is right, and delete the markers.");
+    const message = t(
+      "Both edits changed these lines. Keep what is right, and delete the markers.",
+    );
     return { line, message };
   }
   if (format === "text" || !text.trim()) return null;
