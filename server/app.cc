@@ -102,6 +102,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   ServerMetrics::Parts measured =
       MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_);
   measured.history_conflict = [this] { return history_.hears_rival(); };
+  measured.applications = [this] { return reports_.applications().counts(); };
   member_.metrics.Serve(std::move(measured));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));

@@ -158,6 +158,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} and a peer have different data. Look for `member does not serve` in the logs."
+      - alert: DatumApplicationsBehind
+        expr: datum_applications{job="datum", state=~"refusing|lagging"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} applications on {{ $labels.instance }} are {{ $labels.state }}. Run `datumctl applications`."
       - alert: DatumDescriptorsNearlyUsed
         expr: process_open_fds{job="datum"} / process_max_fds{job="datum"} > 0.5
         for: 10m

@@ -20,6 +20,10 @@ constexpr size_t kListedBytesMax = 2 << 20;
 constexpr int kAcceptedIdsMax = 100'000;
 constexpr std::string_view kWithoutEnd("\0", 1);
 
+bool IsSilent(const ApplicationTable::Entry& entry, base::TimePoint now) {
+  return now - entry.heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX});
+}
+
 }  // namespace
 
 bool Concerns(const ListRequest& request, std::string_view prefix) {
@@ -102,11 +106,12 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   size_t bytes = 0;
   for (const auto& entry : found) {
     const ReportRequest& report = entry->application.report();
-    if (now - entry->heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX}) ||
+    if (IsSilent(*entry, now) ||
         !CheckPrefixes(store::Access(rights, entry->caller), report).ok()) {
       continue;
     }
-    if (request.revision() > 0 && report.accepted_revision() >= request.revision()) {
+    if (request.revision() > 0 && report.accepted_revision() >= request.revision() &&
+        report.needs_restart().empty()) {
       if (list.accepted_ids_size() < kAcceptedIdsMax) list.add_accepted_ids(report.id());
       continue;
     }
@@ -118,6 +123,36 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
     }
   }
   return list;
+}
+
+ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
+                                                 base::TimePoint now) const {
+  std::vector<std::shared_ptr<const Entry>> all;
+  {
+    const std::lock_guard lock(mutex_);
+    all.reserve(entries_.size());
+    for (const auto& [owner, entry] : entries_) all.push_back(entry);
+  }
+  Counts counts = {{"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}};
+  std::map<std::string, int64_t> changed_at;
+  for (const auto& entry : all) {
+    if (IsSilent(*entry, now)) continue;
+    const ReportRequest& report = entry->application.report();
+    const auto is_ahead = [&](const std::string& prefix) {
+      const auto [known, is_new] = changed_at.emplace(prefix, 0);
+      if (is_new) known->second = last_change(prefix);
+      return known->second > report.accepted_revision();
+    };
+    if (report.refused_revision() != 0) {
+      ++counts["refusing"];
+    } else if (report.accepted_revision() == 0 ||
+               std::ranges::any_of(report.prefixes(), is_ahead)) {
+      ++counts["lagging"];
+    } else {
+      ++counts[report.needs_restart().empty() ? "current" : "needs_restart"];
+    }
+  }
+  return counts;
 }
 
 }  // namespace server

@@ -31,6 +31,11 @@ absl::Status CheckPrefixes(const store::Access& access,
 
 class ApplicationTable {
  public:
+  // By what the application uses: current, lagging, needs_restart or refusing.
+  using Counts = std::map<std::string, int64_t>;
+  // The revision of the last change of a prefix, or 0 if that is not known.
+  using LastChange = std::function<int64_t(const std::string& prefix)>;
+
   struct Entry {
     datum::applications::Application application;
     store::Caller caller;
@@ -47,6 +52,8 @@ class ApplicationTable {
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
                                                const store::AuthView& rights,
                                                base::TimePoint now) const;
+  // Leaves out those who are silent. It asks once for each prefix.
+  Counts Count(const LastChange& last_change, base::TimePoint now) const;
 
  private:
   std::vector<std::shared_ptr<const Entry>> Find(

@@ -13,6 +13,7 @@
 #include "rpc/typed.h"
 #include "server/console/reports/valid_text.h"
 #include "server/replica/errors.h"
+#include "store/history/reads.h"
 
 namespace server {
 namespace {
@@ -23,8 +24,10 @@ using datum::applications::MemberApplications;
 using datum::applications::ReportRequest;
 
 // The two copies of an entry with its longest texts, and its nodes in the table.
-constexpr size_t kApplicationBytes = 5 << 10;
+constexpr size_t kApplicationBytes = 7 << 10;
 constexpr size_t kFollowedPrefixBytes = 256;
+constexpr base::Duration kCountPause = std::chrono::seconds(2);
+constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
 
 // The reports of one application.
 class ReportCall final : public rpc::StreamHandler {
@@ -58,6 +61,7 @@ class ReportCall final : public rpc::StreamHandler {
     report->set_accepted_revision(sent.accepted_revision());
     report->set_refused_revision(sent.refused_revision());
     report->set_refusal(base::AsUtf8(sent.refusal(), ReportRequest::REFUSAL_BYTES_MAX));
+    report->set_needs_restart(base::AsUtf8(sent.needs_restart(), ReportRequest::REFUSAL_BYTES_MAX));
     entry_.heard_at = gate_->Now();
     table_->Set(stream_, entry_);
     if (is_first) stream_->Write("");
@@ -111,6 +115,7 @@ void HideUnreadable(const ListRequest& request, const store::Access& access,
   if (CheckPrefixes(access, *report).ok()) return;
   application->set_is_partial(true);
   report->clear_refusal();
+  if (!report->needs_restart().empty()) report->set_needs_restart("...");
   for (const std::string& prefix : std::exchange(*report->mutable_prefixes(), {})) {
     if (Concerns(request, prefix)) report->add_prefixes(prefix);
   }
@@ -153,6 +158,33 @@ ApplicationsReport::ApplicationsReport(const Survey::Parts& parts, const Gate* g
 
 void ApplicationsReport::EndReports() const {
   for (const auto& stream : table_->Owners()) stream->Abort(ErrorStatus(WireError::kStopped));
+}
+
+base::Duration ApplicationsReport::Recount() {
+  const base::TimePoint began = gate_->Now();
+  const auto last_change = [&](const std::string& prefix) -> int64_t {
+    datum::config::HistoryRequest request;
+    request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
+    const std::string end = store::EndOfPrefix(prefix);
+    request.set_range_end(end.empty() ? std::string(1, '\0') : end);
+    request.set_limit(1);
+    datum::config::HistoryResponse history;
+    const auto read = [&](const std::shared_ptr<const store::View>& view) {
+      return store::ReadHistory(*view, store::Caller::Server(), request, &history);
+    };
+    // A stop of the server waits for this function.
+    if (gate_->Now() - began > kCountTimeMax || !state_->WithView(read).ok()) return 0;
+    return history.changes().empty() ? 0 : history.changes(0).mod_revision();
+  };
+  ApplicationTable::Counts counts = table_->Count(last_change, began);
+  const std::lock_guard lock(mutex_);
+  counts_ = std::move(counts);
+  return kCountPause + 20 * (gate_->Now() - began);
+}
+
+ApplicationTable::Counts ApplicationsReport::counts() const {
+  const std::lock_guard lock(mutex_);
+  return counts_;
 }
 
 void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,

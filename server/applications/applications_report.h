@@ -9,6 +9,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 
 #include "proto/applications.pb.h"
 #include "rpc/handler.h"
@@ -50,6 +51,9 @@ class ApplicationsReport {
   Survey& survey() { return survey_; }
   // Open calls would delay the stop of the server.
   void EndReports() const;
+  // Counts the applications again, and returns the pause until the next call. It reads the disk.
+  base::Duration Recount();
+  ApplicationTable::Counts counts() const;
 
  private:
   void Serve(const rpc::Call& call, datum::applications::ListRequest request,
@@ -61,6 +65,9 @@ class ApplicationsReport {
   // Shared, because a call that has waited for its rights may end after this object.
   const std::shared_ptr<ApplicationTable> table_ = std::make_shared<ApplicationTable>();
   Survey survey_;
+  mutable std::mutex mutex_;
+  // Guarded by mutex_.
+  ApplicationTable::Counts counts_;
 };
 
 }  // namespace server

@@ -79,6 +79,14 @@ MetricsPage ServerMetrics::Page() const {
   page.Gauge("datum_history_conflict",
              "1 if this member or a peer does not serve, because their histories differ.")
       .Add(parts_.history_conflict && parts_.history_conflict() ? 1 : 0);
+  MetricsPage::Metric applications =
+      page.Gauge("datum_applications",
+                 "The applications that report to this member, by their `state`: current, lagging, "
+                 "needs_restart or refusing.");
+  if (parts_.applications) {
+    for (const auto& [state, count] : parts_.applications())
+      applications.Add(static_cast<double>(count), {{"state", state}});
+  }
   received_snapshots_.WriteTo(&page);
   WriteLeases(&page);
   WriteLimits(&page);

@@ -96,6 +96,8 @@ class ServerMetrics {
     std::function<std::vector<Issuer>()> issuers;
     // This member or one of its peers does not serve, because their histories differ.
     std::function<bool()> history_conflict;
+    // By their state.
+    std::function<std::map<std::string, int64_t>()> applications;
   };
 
   struct Options {

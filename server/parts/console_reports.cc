@@ -84,16 +84,19 @@ std::array<Survey*, 4> ConsoleReports::Surveys() {
 
 void ConsoleReports::Start() {
   sampler_.Repeat("load", [this] { return load_.Sample(clock_->Now()); });
+  counter_.Repeat("reports", [this] { return applications_.Recount(); });
 }
 
 void ConsoleReports::BeginStop() {
   sampler_.Stop();
+  counter_.Stop();
   applications_.EndReports();
   for (Survey* survey : Surveys()) survey->BeginStop();
 }
 
 void ConsoleReports::FinishStop() {
   sampler_.Join();
+  counter_.Join();
   for (Survey* survey : Surveys()) survey->FinishStop();
 }
 

@@ -34,6 +34,8 @@ class ConsoleReports {
   // Requires: no call comes any more.
   void FinishStop();
 
+  const ApplicationsReport& applications() const { return applications_; }
+
  private:
   std::array<Survey*, 4> Surveys();
 
@@ -44,6 +46,7 @@ class ConsoleReports {
   WatchersReport watchers_;
   ApplicationsReport applications_;
   base::Worker sampler_;
+  base::Worker counter_;
 };
 
 }  // namespace server

@@ -219,3 +219,19 @@ tests:
         exp_alerts:
           - exp_labels: {job: datum, instance: n1, severity: warning}
             exp_annotations: {summary: "The archive of n1 has not passed its last verifications."}
+
+  - name: applications that stay behind
+    interval: 1m
+    input_series:
+      - series: datum_applications{job="datum", instance="n1", state="refusing"}
+        values: 2x20
+      - series: datum_applications{job="datum", instance="n1", state="lagging"}
+        values: 0x10 5x3 0x6
+      - series: datum_applications{job="datum", instance="n1", state="needs_restart"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: DatumApplicationsBehind
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, state: refusing, severity: warning}
+            exp_annotations: {summary: "2 applications on n1 are refusing. Run `datumctl applications`."}

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "client/ctl/applications/verdicts.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
@@ -14,6 +15,13 @@
 
 namespace client {
 namespace {
+
+std::string ReasonOf(const datum::applications::Application& application) {
+  const auto& report = application.report();
+  if (report.refused_revision() != 0) return RefusalOf(application);
+  if (report.needs_restart().empty()) return "-";
+  return "needs a restart: " + base::Printable(report.needs_restart());
+}
 
 Exit RunApplications(Command* command) {
   const Arguments& arguments = command->arguments;
@@ -32,7 +40,7 @@ Exit RunApplications(Command* command) {
       const auto& report = application.report();
       rows.push_back({Who(application), member.name(), absl::StrJoin(report.prefixes(), " "),
                       cell(report.accepted_revision()), cell(report.refused_revision()),
-                      report.refused_revision() == 0 ? "-" : RefusalOf(application)});
+                      ReasonOf(application)});
     }
   }
   if (rows.empty() && surprises.empty()) surprises = IfUnused(*command->client, prefix);

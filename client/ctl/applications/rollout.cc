@@ -88,8 +88,11 @@ class Rollout {
     absl::Status polled = Poll(revision, &verdicts);
     const std::vector<std::string> refusals = verdicts.Lines(Verdicts::kRefused);
     const std::vector<std::string> gone = verdicts.Lines(Verdicts::kGone);
-    const size_t accepted = verdicts.Lines(Verdicts::kAccepted).size();
+    std::vector<std::string> restarts = verdicts.Lines(Verdicts::kAccepted);
+    const size_t accepted = restarts.size();
+    std::erase(restarts, "");
     out_ << "Revision " << revision << " is accepted by " << CountOfApplications(accepted) << "\n";
+    PrintVerdicts("Needs a restart: ", restarts);
     PrintVerdicts("Refused by ", refusals);
     PrintVerdicts("No answer from ", verdicts.Lines(Verdicts::kPending));
     PrintVerdicts("Gone without an answer: ", gone);

@@ -41,7 +41,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) Judge(application);
-    for (const uint64_t id : member.accepted_ids()) by_id_[id].state = kAccepted;
+    for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted, ""};
   }
   for (const auto& [id, verdict] : by_id_) {
     if (verdict.state == kGone) lose(id);
@@ -65,7 +65,9 @@ void Verdicts::Judge(const Application& application) {
       (!has_accepted || report.refused_revision() <= revision_)) {
     verdict = {kRefused, absl::StrCat(Who(application), ": ", RefusalOf(application))};
   } else if (has_accepted) {
-    verdict.state = kAccepted;
+    verdict = {kAccepted, ""};
+    if (!report.needs_restart().empty())
+      verdict.line = absl::StrCat(Who(application), ": ", base::Printable(report.needs_restart()));
   } else if (verdict.state == kPending || verdict.state == kGone) {
     // The member that an application has left may still list its older report.
     verdict = {kPending, Who(application)};

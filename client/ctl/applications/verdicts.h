@@ -39,7 +39,8 @@ class Verdicts {
   // `revision`.
   bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
 
-  // One line for each application in this state. Those of kAccepted may be empty.
+  // One line for each application in this state. Those of kAccepted are empty, unless the
+  // application needs a restart.
   std::vector<std::string> Lines(State state) const;
   // The members whose applications the last listing lacks.
   const std::vector<std::string>& silent_members() const { return silent_members_; }

@@ -35,7 +35,7 @@ const (
 	ReportRequest_PREFIXES_MAX   ReportRequest_Limit = 16
 	// After this time without a report, it is not listed. Its host may be gone.
 	ReportRequest_SILENT_SECONDS_MAX ReportRequest_Limit = 30
-	// A longer name or refusal is cut.
+	// A longer name is cut. So are a longer refusal and a longer `needs_restart`.
 	ReportRequest_NAME_BYTES_MAX    ReportRequest_Limit = 256
 	ReportRequest_REFUSAL_BYTES_MAX ReportRequest_Limit = 1024
 	// Of all prefixes together.
@@ -152,8 +152,10 @@ type ReportRequest struct {
 	// 0 unless it refuses the newest revision that it has seen.
 	RefusedRevision int64  `protobuf:"varint,5,opt,name=refused_revision,json=refusedRevision,proto3" json:"refused_revision,omitempty"`
 	Refusal         string `protobuf:"bytes,6,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The accepted settings that it will use only after a restart, with ", " between their names.
+	NeedsRestart  string `protobuf:"bytes,7,opt,name=needs_restart,json=needsRestart,proto3" json:"needs_restart,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportRequest) Reset() {
@@ -228,6 +230,13 @@ func (x *ReportRequest) GetRefusal() string {
 	return ""
 }
 
+func (x *ReportRequest) GetNeedsRestart() string {
+	if x != nil {
+		return x.NeedsRestart
+	}
+	return ""
+}
+
 type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -269,7 +278,8 @@ type ListRequest struct {
 	// As in etcd: without `range_end` it is one key, and a zero byte means all keys from `key` on.
 	Key      []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	RangeEnd []byte `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
-	// If it is set, those who have accepted this revision or a later one are only in `accepted_ids`.
+	// If it is set, those who have accepted this revision or a later one are only in `accepted_ids`,
+	// unless they need a restart.
 	Revision      int64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -332,8 +342,8 @@ type Application struct {
 	// Its address and port.
 	Client string `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
 	User   string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
-	// It also follows keys that the caller may not read. So the report has no refusal text, and only
-	// the prefixes that concern the request.
+	// It also follows keys that the caller may not read. So the report has no refusal text, only
+	// "..." for the settings that need a restart, and only the prefixes that concern the request.
 	IsPartial     bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,14 +542,15 @@ var File_proto_applications_proto protoreflect.FileDescriptor
 
 const file_proto_applications_proto_rawDesc = "" +
 	"\n" +
-	"\x18proto/applications.proto\x12\x12datum.applications\"\xd7\x02\n" +
+	"\x18proto/applications.proto\x12\x12datum.applications\"\xfc\x02\n" +
 	"\rReportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
 	"\bprefixes\x18\x03 \x03(\fR\bprefixes\x12+\n" +
 	"\x11accepted_revision\x18\x04 \x01(\x03R\x10acceptedRevision\x12)\n" +
 	"\x10refused_revision\x18\x05 \x01(\x03R\x0frefusedRevision\x12\x18\n" +
-	"\arefusal\x18\x06 \x01(\tR\arefusal\"\x93\x01\n" +
+	"\arefusal\x18\x06 \x01(\tR\arefusal\x12#\n" +
+	"\rneeds_restart\x18\a \x01(\tR\fneedsRestart\"\x93\x01\n" +
 	"\x05Limit\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x12\n" +
 	"\x0eREPEAT_SECONDS\x10\n" +

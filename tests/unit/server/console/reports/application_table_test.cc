@@ -16,6 +16,34 @@ namespace {
 
 using datum::applications::ListRequest;
 
+TEST(ApplicationTableTest, CountsEachApplicationOnceAndListsThoseThatNeedARestart) {
+  ApplicationTable table;
+  const base::TimePoint now{std::chrono::minutes(1)};
+  const auto add = [&](int64_t accepted, int64_t refused, const char* restart, base::TimePoint at) {
+    ApplicationTable::Entry entry = {.heard_at = at};
+    auto* const report = entry.application.mutable_report();
+    report->add_prefixes("old");
+    report->add_prefixes("new");
+    report->set_accepted_revision(accepted);
+    report->set_refused_revision(refused);
+    report->set_needs_restart(restart);
+    table.Set(std::make_shared<LoneStream>(), entry);
+  };
+  add(7, 0, "", now);
+  add(9, 0, "server.port", now);
+  add(6, 0, "server.port", now);
+  add(0, 0, "", now);
+  add(6, 7, "", now);
+  add(6, 7, "", {});
+  EXPECT_EQ(table.Count([](const std::string& prefix) { return prefix == "new" ? 7 : 2; }, now),
+            (ApplicationTable::Counts{
+                {"current", 1}, {"lagging", 2}, {"needs_restart", 1}, {"refusing", 1}}));
+  ListRequest request;
+  request.set_key("new");
+  request.set_revision(7);
+  EXPECT_EQ(table.List(request, {}, now).accepted_ids_size(), 1);
+}
+
 TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
   base::Random random(42);
   const std::vector<std::string> keys = {"", "a", "aa", "ab", "aba", "b", "ba", "c"};
