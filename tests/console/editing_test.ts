@@ -424,6 +424,10 @@ scene("who has it says which application has refused, and why", async ({ cluster
     await ann.row(new RegExp(`edge.*Refused revision ${revision}.*<b>bad</b>`)).waitFor();
     assert.equal(await ann.row("Sent").count(), 0);
     await ann.checks("refusal");
+    await ann.visit("keys?key=/judged/a");
+    await ann.sees("Applications that refuse the stored values: 1");
+    await ann.sees("--check has failed");
+    await ann.checks("refusal-beside-the-value");
   } finally {
     sync.kill("SIGKILL");
   }

@@ -44,6 +44,7 @@ export interface Application {
     accepted_revision?: string;
     refused_revision?: string;
     refusal?: string;
+    needs_restart?: string;
   };
   client?: string;
   user?: string;

@@ -53,6 +53,8 @@ export const CHINESE = {
   "Another cluster takes its place, and may have newer values. Until that one is promoted, “datumctl archive claim” undoes a hand-over.":
     "另一个集群接替此集群，其中的值可能更新。在它被提升之前，可用“datumctl archive claim”撤销移交。",
   Applications: "应用",
+  "Applications that need a restart: {count}": "需要重启的应用：{count}",
+  "Applications that refuse the stored values: {count}": "拒绝已存储值的应用：{count}",
   "Applications: {all}. Refusing: {refusing}.": "应用：{all}。拒绝：{refusing}。",
   Applied: "已应用",
   "Applies to": "适用范围",
@@ -248,6 +250,7 @@ export const CHINESE = {
   Name: "名称",
   "Name a folder. An empty prefix would mean all keys.": "请指定文件夹。空前缀表示所有键。",
   Namespace: "命名空间",
+  "Needs a restart": "需要重启",
   "New key": "新建键",
   "New password for {name}": "为 {name} 设置新密码",
   "No alarms": "没有告警",

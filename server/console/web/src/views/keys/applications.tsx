@@ -2,14 +2,16 @@
 //
 // The applications that say which revision they have accepted or refused.
 
+import { useQuery } from "@tanstack/react-query";
 import { type ReactNode } from "react";
-import { type Application, type MemberApplications } from "../../api/reports";
-import { Badge, Table } from "../../components/basics";
+import { type Application, type MemberApplications, readApplications } from "../../api/reports";
+import { Badge, Notice, Table } from "../../components/basics";
 import { nameOf } from "../../components/members";
-import { visible } from "../../data/bytes";
+import { type Bytes, visible } from "../../data/bytes";
 import { t } from "../../language/translate";
 
 const ROWS_MAX = 1000;
+export const POLL_MS = 2000;
 
 function Verdict({
   application,
@@ -18,7 +20,12 @@ function Verdict({
   application: Application;
   revision?: string;
 }): ReactNode {
-  const { accepted_revision = "0", refused_revision, refusal = "" } = application.report;
+  const {
+    accepted_revision = "0",
+    refused_revision,
+    refusal = "",
+    needs_restart,
+  } = application.report;
   if (refused_revision) {
     return (
       <>
@@ -32,11 +39,40 @@ function Verdict({
     );
   }
   // The revision of a deletion is not known here.
-  if (!revision) return null;
-  return BigInt(accepted_revision) < BigInt(revision) ? (
-    <Badge tone="warn">{t("Behind")}</Badge>
-  ) : (
-    <Badge tone="good">{t("Accepted")}</Badge>
+  if (revision && BigInt(accepted_revision) < BigInt(revision))
+    return <Badge tone="warn">{t("Behind")}</Badge>;
+  if (!needs_restart) return revision && <Badge tone="good">{t("Accepted")}</Badge>;
+  return (
+    <>
+      <Badge tone="warn">{t("Needs a restart")}</Badge>
+      <small>{visible(needs_restart)}</small>
+    </>
+  );
+}
+
+/** Says by itself that an application does not use the key's prefix as it is stored. */
+export function Objections({ name }: { name: Bytes }): ReactNode {
+  const { data: members = [] } = useQuery({
+    queryKey: ["keys", "applications", name],
+    queryFn: () => readApplications(name),
+    refetchInterval: POLL_MS,
+    gcTime: 0,
+  });
+  const all = members.flatMap(({ applications = [] }) => applications);
+  const refusing = all.filter(({ report }) => report.refused_revision);
+  const waiting = all.filter(({ report }) => report.needs_restart);
+  const [first] = [...refusing, ...waiting];
+  if (!first) return null;
+  const title =
+    refusing.length > 0
+      ? t("Applications that refuse the stored values: {count}", { count: refusing.length })
+      : t("Applications that need a restart: {count}", { count: waiting.length });
+  return (
+    <Notice tone={refusing.length > 0 ? "bad" : "warn"} title={title}>
+      <div className="row">
+        {visible(first.report.name ?? "")} <Verdict application={first} />
+      </div>
+    </Notice>
   );
 }
 

@@ -21,6 +21,7 @@ import { dateAndTime, hexId, size } from "../../language/format";
 import { t } from "../../language/translate";
 import { goTo, linkTo } from "../../route";
 import { Changes } from "../history/changes";
+import { Objections } from "./applications";
 import { ValueTab } from "./value_tab";
 import { Watchers } from "./watchers";
 
@@ -126,6 +127,7 @@ export function KeyPage({ name, tab }: { name: Bytes; tab?: string }): ReactNode
         </div>
         {reads && query.data !== undefined && <Actions name={name} datum={query.data} />}
       </header>
+      {reads && tab !== "watchers" && <Objections name={name} />}
       {reads ? (
         <Loaded query={query}>{tabsOf}</Loaded>
       ) : (

@@ -20,9 +20,7 @@ import { Silent, nameOf } from "../../components/members";
 import { type Bytes, visible } from "../../data/bytes";
 import { shownRange } from "../../data/range";
 import { t } from "../../language/translate";
-import { Applications } from "./applications";
-
-const POLL_MS = 2000;
+import { Applications, POLL_MS } from "./applications";
 
 /** Each open console watches its user's keys, and would hide the applications. */
 function isBrowser(watcher: Watcher): boolean {
