@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -42,6 +43,34 @@ absl::StatusOr<std::vector<fs::path>> PathsIn(const fs::path& folder) {
   }
   RETURN_IF_ERROR(StatusAt(folder, error));
   return paths;
+}
+
+bool IsRealFolder(const fs::path& path) {
+  std::error_code error;
+  return fs::is_directory(fs::symlink_status(path, error));
+}
+
+absl::Status KeepOnlyFoldersOf(const Files& files, const fs::path& version) {
+  ASSIGN_OR_RETURN(const auto paths, PathsIn<fs::recursive_directory_iterator>(version));
+  for (const fs::path& path : paths) {
+    const std::string folder = path.lexically_relative(version).string() + "/";
+    const auto next = files.lower_bound(folder);
+    if (IsRealFolder(path) && next != files.end() && next->first.starts_with(folder)) continue;
+    std::error_code error;
+    fs::remove_all(path, error);
+    RETURN_IF_ERROR(StatusAt(path, error));
+  }
+  return absl::OkStatus();
+}
+
+// Writes the first byte again. Many watchers ignore a new time alone, but an empty file has no
+// byte.
+void Touch(const fs::path& path) {
+  const int file = open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+  char first = 0;
+  if (file < 0 || pread(file, &first, 1, 0) != 1 || pwrite(file, &first, 1, 0) != 1)
+    utimensat(AT_FDCWD, path.c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
+  if (file >= 0) close(file);
 }
 
 absl::Status MakeRoomForLink(const fs::path& link, const fs::path& versions) {
@@ -117,13 +146,15 @@ bool SyncedFolder::Has(const Files& files) const {
 absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision) const {
   std::error_code error;
   ASSIGN_OR_RETURN(const auto others, PathsIn<fs::directory_iterator>(versions_));
-  for (const Path& other : others) {
-    if (other == Current() || other == Good() || other.filename() == kGoodLink) continue;
-    fs::remove_all(other, error);
-    RETURN_IF_ERROR(StatusAt(other, error));
-  }
   // After a restore, a revision can come again with other files.
   Path version = versions_ / absl::StrCat(revision, "-", absl::Hex(base::EntropySeed() >> 32));
+  for (const Path& other : others) {
+    if (other == Current() || other == Good() || !IsRealFolder(other)) continue;
+    RETURN_IF_ERROR(KeepOnlyFoldersOf(files, other));
+    fs::rename(other, version, error);
+    RETURN_IF_ERROR(StatusAt(other, error));
+    break;
+  }
   ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(version));
   for (const auto& [name, content] : files) {
     const absl::Status written = writer->Write(name, content);
@@ -143,7 +174,11 @@ std::string SyncedFolder::RevisionOf(const Path& version) {
 
 // Both links are relative, because another container may mount the volume elsewhere.
 absl::Status SyncedFolder::SwitchTo(const Path& version) const {
-  return SetLink(link_, versions_.filename() / version.filename());
+  RETURN_IF_ERROR(SetLink(link_, versions_.filename() / version.filename()));
+  // The watchers then read the new files through the link.
+  const auto paths = PathsIn<fs::recursive_directory_iterator>(versions_);
+  if (paths.ok()) std::ranges::for_each(*paths, Touch);
+  return absl::OkStatus();
 }
 
 absl::Status SyncedFolder::MarkGood(const Path& version) const {

@@ -5,6 +5,9 @@
 // The folder NAME is a link into .NAME.datum beside it, which has one folder for each version. A
 // version is on the disk before the link leads to it, so a crash leaves the old or the new one.
 //
+// inotify stays on the folder that a program has found behind the link. So the folders of old
+// versions are used again, and each switch causes events in all of them.
+//
 // Threads: one.
 // Errors:  the text names the path and the cause.
 
@@ -38,8 +41,8 @@ class SyncedFolder {
   // True if the current version has exactly these files.
   bool Has(const Files& files) const;
 
-  // Writes a new version, and deletes all others but the current and the good one. So a reader of
-  // the old files has time until the next change.
+  // Writes a new version over one that is neither the current nor the good one. So a reader of the
+  // old files has time until the next change.
   absl::StatusOr<Path> Prepare(const Files& files, int64_t revision) const;
   absl::Status SwitchTo(const Path& version) const;
   absl::Status MarkGood(const Path& version) const;

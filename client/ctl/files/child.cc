@@ -32,6 +32,16 @@ void TakeOutput(int pipe, int wait_ms, size_t bytes_max, std::string* output) {
   output->erase(0, output->size() - std::min(output->size(), bytes_max));
 }
 
+// A daemon that the child has started would die at its next line, if nobody read the pipe. This
+// reader lives as long as the daemon, also after this process.
+void DrainIfInUse(int pipe) {
+  pollfd state = {.fd = pipe};
+  if (poll(&state, 1, 0) == 1) return;
+  Child reader = {.words = {"/bin/sh", "-c", "exec 3<&1 >/dev/null 2>&1; cd /; cat <&3 3<&- &"}};
+  if (const absl::StatusOr<pid_t> shell = Spawn(&reader, pipe); shell.ok())
+    waitpid(*shell, nullptr, 0);
+}
+
 }  // namespace
 
 absl::StatusOr<pid_t> Spawn(Child* child, int output) {
@@ -76,7 +86,11 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output) {
 absl::StatusOr<std::string> RunChild(Child child) {
   std::array<int, 2> pipe{};
   if (pipe2(pipe.data(), O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot make a pipe");
-  const absl::Cleanup close_pipe = [&] { std::ranges::for_each(pipe, close); };
+  const absl::Cleanup close_pipe = [&] {
+    close(pipe[1]);
+    DrainIfInUse(pipe[0]);
+    close(pipe[0]);
+  };
   ASSIGN_OR_RETURN(const pid_t id, Spawn(&child, pipe[1]));
 
   // A daemon that the child starts keeps the pipe open, so only the child's own end counts.

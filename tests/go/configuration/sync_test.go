@@ -56,6 +56,9 @@ func TestSyncKeepsTheLastGoodFiles(t *testing.T) {
 		}
 		r.folderHolds(link, good)
 	}
+	must.Happen(t, "the metric counts the refusal", func() bool {
+		return must.Return[float64](t)(r.Member(0).Metric(`datum_applications{state="refusing"}`)) == 1
+	})
 	r.ctl("del", "/p/", "--prefix")
 	running.await(`no key has the prefix "/p/"`)
 	r.killAll()
@@ -100,6 +103,55 @@ func TestAReaderOfASyncedFolderSeesWholeRevisions(t *testing.T) {
 	if versions, _ := filepath.Glob(filepath.Dir(link) + "/.conf.datum/*-*"); len(versions) != 2 {
 		t.Fatalf("%q", versions)
 	}
+}
+
+// Traefik and others reload by themselves. inotify stays on the folder that they have found first.
+func TestAWatcherOfASyncedFolderHearsEachChange(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	link := t.TempDir() + "/conf"
+	r.write("/p/a", "0", "/p/inner/a", "0")
+	start(t, r.command("sync", link, "--prefix=/p", "--check", `! grep bad "$DATUM_DIR/a"`)).await("Switched")
+	r.awaitApplications("/p/", 1)
+	seen := make(chan string, 10_000)
+	for _, watched := range []string{link, link + "/inner"} {
+		descriptor := must.Return[int](t)(syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK))
+		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY))
+		events := os.NewFile(uintptr(descriptor), "inotify")
+		t.Cleanup(func() { events.Close() })
+		go func() {
+			for _, err := events.Read(make([]byte, 4096)); err == nil; _, err = events.Read(make([]byte, 4096)) {
+				content, _ := os.ReadFile(watched + "/a")
+				seen <- watched + string(content)
+			}
+		}()
+	}
+	heard := map[string]bool{}
+	for i := range 5 {
+		next := fmt.Sprint(i + 1)
+		r.refused("--check", "apply", folder(t, files{"a": "bad"}), "--prefix=/p", "--wait")
+		r.ctl("apply", folder(t, files{"a": next, "inner/a": next}), "--prefix=/p", "--wait")
+		must.Happen(t, "both watchers read "+next, func() bool {
+			for len(seen) > 0 {
+				heard[<-seen] = true
+			}
+			return heard[link+next] && heard[link+"/inner"+next]
+		})
+	}
+	if heard[link+"bad"] {
+		t.Fatal("a watcher has read a refused file")
+	}
+}
+
+func TestAProgramThatAReloadStartsOutlivesItsOutput(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	r.write("/p/a", "0")
+	r.ctl("sync", home+"/conf", "--prefix=/p", "--once", "--reload",
+		"cd "+home+"; (for i in $(seq 900); do [ -e go ] || sleep 0.1; done; seq 100000 && touch lives) &")
+	shell(t, home, "touch go")
+	must.Happen(t, "the program goes on", func() bool { _, err := os.Stat(home + "/lives"); return err == nil })
 }
 
 func TestWaitConcernsOnlyTheFollowersOfChangedKeysAndKeepsToRights(t *testing.T) {
