@@ -25,7 +25,17 @@
   <dependencies>
     <dependency>
       <groupId>io.grpc</groupId>
+      <!-- Only for the copy in the jar. -->
       <artifactId>grpc-netty-shaded</artifactId>
+      <version>${grpc.version}</version>
+      <scope>runtime</scope>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <!-- For the stubs. gRPC prefers any transport of the application to this one, so the versions
+           of two transports never meet. -->
+      <artifactId>grpc-okhttp</artifactId>
       <version>${grpc.version}</version>
       <scope>runtime</scope>
     </dependency>
@@ -144,6 +154,98 @@
         <version>3.13.0</version>
       </plugin>
       <plugin>
+        <!-- The configuration library gets a gRPC of its own, so it works beside any other. -->
+        <artifactId>maven-shade-plugin</artifactId>
+        <version>3.6.0</version>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals><goal>shade</goal></goals>
+            <configuration>
+              <outputFile>${project.build.directory}/relocated.jar</outputFile>
+              <createDependencyReducedPom>false</createDependencyReducedPom>
+              <artifactSet>
+                <includes>
+                  <include>dev.datum:*</include>
+                  <include>io.grpc:*</include>
+                  <include>io.perfmark:*</include>
+                  <include>com.google.code.gson:*</include>
+                  <include>com.google.guava:*</include>
+                  <include>com.google.protobuf:*</include>
+                </includes>
+                <excludes><exclude>io.grpc:grpc-okhttp</exclude></excludes>
+              </artifactSet>
+              <filters>
+                <filter>
+                  <artifact>*:*</artifact>
+                  <excludes>
+                    <exclude>META-INF/native*/**</exclude>
+                    <exclude>META-INF/versions/**</exclude>
+                    <exclude>META-INF/maven/**</exclude>
+                    <exclude>META-INF/proguard/**</exclude>
+                    <exclude>META-INF/services/reactor.*</exclude>
+                    <exclude>**/*.proto</exclude>
+                    <exclude>dev/datum/client/example/**</exclude>
+                    <exclude>dev/datum/client/config/Options.class</exclude>
+                    <exclude>dev/datum/client/config/OwnGrpc*</exclude>
+                  </excludes>
+                </filter>
+              </filters>
+              <relocations>
+                <relocation>
+                  <pattern>io.grpc</pattern>
+                  <shadedPattern>dev.datum.shaded.io.grpc</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.perfmark</pattern>
+                  <shadedPattern>dev.datum.shaded.io.perfmark</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>com.google</pattern>
+                  <shadedPattern>dev.datum.shaded.com.google</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>dev.datum.client</pattern>
+                  <shadedPattern>dev.datum.shaded.client</shadedPattern>
+                  <excludes><exclude>dev.datum.client.config.*</exclude></excludes>
+                </relocation>
+              </relocations>
+              <transformers>
+                <transformer
+                    implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+              </transformers>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- The stubs, and the two classes that take the application's credentials, stay as they are. -->
+        <artifactId>maven-antrun-plugin</artifactId>
+        <version>3.1.0</version>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals><goal>run</goal></goals>
+            <configuration>
+              <target>
+                <delete file="${project.build.directory}/${project.build.finalName}.jar"/>
+                <zip destfile="${project.build.directory}/${project.build.finalName}.jar"
+                     duplicate="preserve" level="1">
+                  <zipfileset src="${project.build.directory}/relocated.jar"/>
+                  <fileset dir="${project.build.outputDirectory}"/>
+                </zip>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- The jar of the last build has been replaced, and must not be relocated twice. -->
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.4.2</version>
+        <configuration><forceCreation>true</forceCreation></configuration>
+      </plugin>
+      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.1.2</version>
@@ -180,4 +282,30 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- `tools/dev package` deploys with this into a folder. -->
+      <id>repository</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <configuration><doclint>none</doclint><quiet>true</quiet></configuration>
+            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-deploy-plugin</artifactId>
+            <version>3.1.2</version>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

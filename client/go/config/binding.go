@@ -43,6 +43,8 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	// After the verdict of this binding is noted.
+	defer c.reporter.noteBinding()
 	last := update(c.View())
 	c.bindings = append(c.bindings, func(view *View) error {
 		err := update(view)

@@ -165,6 +165,13 @@ func (c *Config) knownRevision() int64 {
 // View returns the newest view. It never changes, so all its values belong to one revision.
 func (c *Config) View() *View { return c.view.Load() }
 
+// NeedsRestart reports the accepted settings that the application will use only after a restart.
+// Each call replaces the names of the last one. Call it from a binding's onChange, so that the
+// report of that revision has them.
+func (c *Config) NeedsRestart(settings ...string) {
+	c.reporter.needsRestart(strings.Join(settings, ", "))
+}
+
 // Close ends the connection. No callback runs afterwards.
 func (c *Config) Close() {
 	c.stop()

@@ -19,12 +19,17 @@ import (
 
 const reportInterval = time.Duration(applicationspb.ReportRequest_REPEAT_SECONDS) * time.Second
 
+// A binding may still come and refuse the view. An application without one just reads the views.
+const bindingWait = 15 * time.Second
+
 // A reporter tells the member which revision the application has accepted or refused.
 type reporter struct {
 	changed chan struct{}
 
 	mutex  sync.Mutex
 	report *applicationspb.ReportRequest
+	// Until then, no acceptance is sent.
+	acceptsFrom time.Time
 }
 
 func newReporter(options *Options) *reporter {
@@ -32,7 +37,7 @@ func newReporter(options *Options) *reporter {
 	program, _ := os.Executable()
 	host, _ := os.Hostname()
 	name := cmp.Or(options.Name, filepath.Base(program)+"@"+host)
-	return &reporter{changed: make(chan struct{}, 1), report: &applicationspb.ReportRequest{
+	return &reporter{changed: make(chan struct{}, 1), acceptsFrom: time.Now().Add(bindingWait), report: &applicationspb.ReportRequest{
 		Id: rand.Uint64(), Prefixes: [][]byte{[]byte(options.Prefix)},
 		Name: cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX)}}
 }
@@ -57,10 +62,28 @@ func (r *reporter) judge(view *View, refusal error) {
 			r.report.AcceptedRevision = 0
 		}
 	}
+	r.wake()
+}
+
+func (r *reporter) wake() {
 	select {
 	case r.changed <- struct{}{}:
 	default:
 	}
+}
+
+func (r *reporter) noteBinding() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.acceptsFrom = time.Time{}
+	r.wake()
+}
+
+func (r *reporter) needsRestart(settings string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.report.NeedsRestart = cut(settings, applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
+	r.wake()
 }
 
 // forget is for a new connection. After a restore, the same numbers mean other revisions.
@@ -87,13 +110,17 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn) error 
 	}()
 	for ctx.Err() == nil {
 		r.mutex.Lock()
-		report := proto.CloneOf(r.report)
+		report, held := proto.CloneOf(r.report), time.Until(r.acceptsFrom)
 		r.mutex.Unlock()
+		repeat := reportInterval
+		if held > 0 {
+			report.AcceptedRevision, repeat = 0, min(held, repeat)
+		}
 		// Recv has the cause of a failure.
 		_ = call.Send(report)
 		select {
 		case <-r.changed:
-		case <-time.After(reportInterval):
+		case <-time.After(repeat):
 		case <-ctx.Done():
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -84,6 +85,11 @@ func nested(name string, flat map[string]any) (map[string]any, error) {
 	return all, nil
 }
 
+// A Parser is one of koanf's, such as that for TOML.
+type Parser interface {
+	Unmarshal([]byte) (map[string]any, error)
+}
+
 // Live provides the last view in which its keys could be read. It refuses only bad syntax and missing
 // keys, because koanf's callback cannot return an error.
 type Live struct {
@@ -91,18 +97,42 @@ type Live struct {
 	callback atomic.Pointer[func(event any, err error)]
 }
 
-// Follow is like Of, for each view of the Config. The error is that of config.Bind.
+// Follow is like Of, for each view of the Config. The error is that of config.Bind. It cannot check
+// the syntax of a key with the ending of another format, such as .toml. FollowParsed can.
 func Follow(c *config.Config, names ...string) (*Live, error) {
+	if len(names) == 1 && foreignEnding.MatchString(names[0]) {
+		// A key of YAML may have any name.
+		if _, err := Of(c.View(), names...).Read(); err != nil || strings.HasSuffix(names[0], ".toml") {
+			return follow(c, names, func(keys Keys) (any, error) { return keys.ReadBytes() })
+		}
+	}
+	return follow(c, names, func(keys Keys) (any, error) { return keys.Read() })
+}
+
+var foreignEnding = regexp.MustCompile(`(?i)\.(toml|hcl|tf|ini|conf|cfg|env|xml|kdl|hjson|huml|nt)$`)
+
+// FollowParsed is Follow for one key, and refuses what the parser cannot read.
+func FollowParsed(c *config.Config, name string, parser Parser) (*Live, error) {
+	return follow(c, []string{name}, func(keys Keys) (any, error) {
+		content, err := keys.ReadBytes()
+		if err != nil {
+			return nil, err
+		}
+		return parser.Unmarshal(content)
+	})
+}
+
+func follow(c *config.Config, names []string, read func(Keys) (any, error)) (*Live, error) {
 	live := &Live{}
 	live.good.Store(&Keys{c.View(), names})
-	_, err := config.Bind(c, func(view *config.View) (map[string]any, error) {
+	_, err := config.Bind(c, func(view *config.View) (any, error) {
 		keys := Of(view, names...)
-		values, err := keys.Read()
+		values, err := read(keys)
 		if err == nil {
 			live.good.Store(&keys)
 		}
 		return values, err
-	}, func(map[string]any) {
+	}, func(any) {
 		if callback := live.callback.Load(); callback != nil {
 			(*callback)(nil, nil)
 		}

@@ -111,6 +111,8 @@ func (p projects) restartOnABadValue(t *testing.T) {
 	// Until it binds, the library cannot know that the value is bad.
 	restart("late")
 	awaitCached(t, "port: five", home+"/go", home+"/java")
+	r.awaitApplications("/app/", 2)
+	r.refused("No answer from", "apply", folder(t, files{"a.yaml": "port: five"}), "--prefix=/app", "--wait", "--wait-timeout=100ms")
 	shell(t, home, "touch bind")
 	awaitAll(apps, "port 5\n")
 	awaitCached(t, "port: 5", home+"/go", home+"/java")

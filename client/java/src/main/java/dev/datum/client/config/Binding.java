@@ -27,8 +27,10 @@ public final class Binding<T> implements Supplier<T> {
   private final Consumer<T> onChange;
   private volatile T value;
   private volatile Throwable error;
-  // What onChange has thrown for the newest view.
-  private volatile Throwable changeError;
+  // The value that onChange is being given. Only its own thread sees it, because it may refuse.
+  private final ThreadLocal<T> offered = new ThreadLocal<>();
+  // An onChange that has failed may have done half of its work, so the next value is always given.
+  private boolean hasChangeFailed;
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
     this.reader = reader;
@@ -43,7 +45,7 @@ public final class Binding<T> implements Supplier<T> {
   @Override
   public T get() {
     Throwable cause = error;
-    T good = value;
+    T good = offered.get() != null ? offered.get() : value;
     if (good == null) {
       throw new IllegalStateException("no good value yet: " + cause.getMessage(), cause);
     }
@@ -52,51 +54,41 @@ public final class Binding<T> implements Supplier<T> {
 
   /** Returns what the reader or onChange has thrown for the newest view, if anything. */
   public Optional<Throwable> refusal() {
-    return Optional.ofNullable(error).or(() -> Optional.ofNullable(changeError));
+    return Optional.ofNullable(error);
   }
 
   /** Takes the value of an older view. The refusal of the newest one stays. */
-  boolean beginWith(View saved, Consumer<Throwable> onError) {
-    T first;
-    try {
-      first = Objects.requireNonNull(reader.read(saved));
-    } catch (Throwable refusal) {
-      return false;
-    }
-    take(first, onError);
-    return true;
+  boolean beginWith(View saved) {
+    return refusalOf(saved) == null;
   }
 
-  /** Returns false if the reader refuses the view. */
+  /** Returns false if the reader or onChange refuses the view. */
   boolean update(View view, Consumer<Throwable> onError) {
-    T next;
-    try {
-      next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
-    } catch (Throwable refusal) {
-      // A change of another key must not report the same value again.
-      boolean isNew = error == null || !error.toString().equals(refusal.toString());
-      error = refusal;
-      if (isNew) {
-        onError.accept(refusal);
-      }
-      return false;
+    Throwable refusal = refusalOf(view);
+    // A change of another key must not report the same value again.
+    boolean isNew = refusal != null && !refusal.toString().equals(String.valueOf(error));
+    error = refusal;
+    if (isNew) {
+      onError.accept(refusal);
     }
-    take(next, onError);
-    error = null;
-    return true;
+    return refusal == null;
   }
 
-  private void take(T next, Consumer<Throwable> onError) {
-    T before = value;
-    value = next;
-    changeError = null;
+  private Throwable refusalOf(View view) {
     try {
-      if (!next.equals(before)) {
+      T next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
+      if (hasChangeFailed || !next.equals(value)) {
+        hasChangeFailed = true;
+        offered.set(next);
         onChange.accept(next);
+        hasChangeFailed = false;
       }
-    } catch (Throwable failure) {
-      changeError = failure;
-      onError.accept(failure);
+      value = next;
+      return null;
+    } catch (Throwable refusal) {
+      return refusal;
+    } finally {
+      offered.remove();
     }
   }
 }

@@ -4,6 +4,7 @@ package dev.datum.client.config;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -76,7 +77,8 @@ public final class Config implements AutoCloseable {
    * its value, and {@link Options#onError} is told. If it fails for the present view, the binding
    * begins with the view of the cache file.
    *
-   * @param onChange gets the first good value, and each one that does not equal the last
+   * @param onChange gets the first good value, and each one that does not equal the last. It can
+   *     refuse a value by throwing, and then gets the next good one even if that equals the last
    */
   public <T> Binding<T> bind(Binding.Reader<T> reader, Consumer<T> onChange) {
     synchronized (lock) {
@@ -86,6 +88,7 @@ public final class Config implements AutoCloseable {
         unsaved = null;
       }
       judge();
+      reporter.noteBinding();
       return binding;
     }
   }
@@ -104,6 +107,15 @@ public final class Config implements AutoCloseable {
     synchronized (lock) {
       return begin(reader, value -> {}).get();
     }
+  }
+
+  /**
+   * Reports the accepted settings that the application will use only after a restart. Each call
+   * replaces the names of the last one. Call it from a binding's callback, so that the report of
+   * that revision has them.
+   */
+  public void needsRestart(Collection<String> settings) {
+    reporter.needsRestart(String.join(", ", settings));
   }
 
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
@@ -174,7 +186,7 @@ public final class Config implements AutoCloseable {
     Binding<T> binding = new Binding<>(reader, onChange);
     try {
       if (!binding.update(view, this::report)) {
-        cache.fallBack(saved -> binding.beginWith(saved, this::report));
+        cache.fallBack(binding::beginWith);
       }
     } catch (IOException error) {
       report(error);

@@ -4,31 +4,25 @@ package dev.datum.client.config;
 
 import dev.datum.client.applicationspb.ReportRequest;
 import io.grpc.ChannelCredentials;
-import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 /** The settings of a {@link Config}. They must not change after {@link Config#open}. */
 public final class Options {
-  interface Credentials {
-    ChannelCredentials load() throws IOException;
-  }
+  // The jar relocates gRPC in all classes but this one and OwnGrpc, which use the application's.
 
   final List<String> endpoints;
   final String prefix;
   // The prefixes of the keys that are followed.
   List<String> followed;
-  // Gives those of the next connection, or null.
-  Credentials tls = () -> null;
+  // At most one of these two is set.
+  PemFiles pemFiles;
+  OwnGrpc ownGrpc;
   String name = "";
   boolean strict;
   boolean awaitsBinding;
@@ -98,36 +92,16 @@ public final class Options {
    * connection reads the files again, so they can be renewed.
    */
   public Options tls(Path ca, Path certificate, Path key) throws IOException {
-    AtomicReference<ChannelCredentials> last = new AtomicReference<>(load(ca, certificate, key));
-    tls =
-        () -> {
-          // An application may delete its temporary files.
-          if (Stream.of(ca, certificate, key).filter(Objects::nonNull).allMatch(Files::exists)) {
-            last.set(load(ca, certificate, key));
-          }
-          return last.get();
-        };
+    pemFiles = new PemFiles(ca, certificate, key);
+    ownGrpc = null;
     return this;
   }
 
-  /** Uses TLS with other sources of keys and trust. */
+  /** Uses TLS with other sources of keys and trust. The application's own gRPC then connects. */
   public Options tls(ChannelCredentials credentials) {
-    tls = () -> credentials;
+    ownGrpc = credentials == null ? null : new OwnGrpc(credentials);
+    pemFiles = null;
     return this;
-  }
-
-  private static ChannelCredentials load(Path ca, Path certificate, Path key) throws IOException {
-    if (certificate != null && key == null) {
-      throw new IOException("the certificate " + certificate + " needs its key");
-    }
-    TlsChannelCredentials.Builder builder = TlsChannelCredentials.newBuilder();
-    if (ca != null) {
-      builder.trustManager(ca.toFile());
-    }
-    if (certificate != null) {
-      builder.keyManager(certificate.toFile(), key.toFile());
-    }
-    return builder.build();
   }
 
   /** Logs in as this user. A cluster without authentication ignores it. */

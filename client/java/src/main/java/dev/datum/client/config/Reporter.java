@@ -19,14 +19,28 @@ import java.util.function.Consumer;
 
 /** Tells the member which revision the application has accepted or refused. */
 final class Reporter {
+  // A binding may still come and refuse the view. An application without one just reads the views.
+  private static final long BINDING_WAIT_NANOS = TimeUnit.SECONDS.toNanos(15);
+
   private final Options options;
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
+  private long acceptsFrom = System.nanoTime() + BINDING_WAIT_NANOS;
 
   Reporter(Options options) {
     this.options = options;
     report.setId(UUID.randomUUID().getLeastSignificantBits());
     options.followed.forEach(prefix -> report.addPrefixes(ByteString.copyFromUtf8(prefix)));
+  }
+
+  synchronized void noteBinding() {
+    acceptsFrom = System.nanoTime();
+    notifyAll();
+  }
+
+  synchronized void needsRestart(String settings) {
+    report.setNeedsRestart(cut(settings, Limit.REFUSAL_BYTES_MAX));
+    notifyAll();
   }
 
   /** The refusal is empty if the view is accepted. */
@@ -100,10 +114,13 @@ final class Reporter {
     }
     synchronized (this) {
       while (!ended.isDone()) {
+        long held = acceptsFrom - System.nanoTime();
         if (hasJudged) {
-          call.sendMessage(report.setName(name).build());
+          ReportRequest.Builder sent = report.clone().setName(name);
+          call.sendMessage((held > 0 ? sent.clearAcceptedRevision() : sent).build());
         }
-        TimeUnit.SECONDS.timedWait(this, Limit.REPEAT_SECONDS_VALUE);
+        long repeat = TimeUnit.SECONDS.toNanos(Limit.REPEAT_SECONDS_VALUE);
+        TimeUnit.NANOSECONDS.timedWait(this, held > 0 ? Math.min(held, repeat) : repeat);
       }
     }
     return ended.join();

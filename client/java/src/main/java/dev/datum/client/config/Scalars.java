@@ -12,6 +12,15 @@ import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.DateTimeException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
+import java.time.Period;
+import java.time.YearMonth;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
@@ -32,6 +41,16 @@ final class Scalars {
   static SimpleModule module() {
     SimpleModule module = new SimpleModule();
     add(module, Duration.class, "a duration such as 1m30s", Scalars::duration);
+    add(module, LocalDate.class, "a date such as 2030-01-31", LocalDate::parse);
+    add(module, LocalTime.class, "a time such as 09:30", LocalTime::parse);
+    add(module, Period.class, "a period such as P1M", Period::parse);
+    add(module, YearMonth.class, "a month such as 2030-01", YearMonth::parse);
+    add(module, ZoneId.class, "a zone such as Europe/Zurich", ZoneId::of);
+    String moment = "a moment such as 2030-01-31T09:30:00";
+    add(module, LocalDateTime.class, moment, text -> LocalDateTime.parse(withT(text)));
+    add(module, Instant.class, moment + "Z", text -> OffsetDateTime.parse(withT(text)).toInstant());
+    add(module, OffsetDateTime.class, moment + "Z", text -> OffsetDateTime.parse(withT(text)));
+    add(module, ZonedDateTime.class, moment + "Z", text -> ZonedDateTime.parse(withT(text)));
     add(module, Boolean.class, "true or false", Scalars::truth);
     add(module, boolean.class, "true or false", Scalars::truth);
     add(module, Byte.class, "a number from -128 to 127", Byte::valueOf);
@@ -52,6 +71,11 @@ final class Scalars {
       }
       return super.deserialize(parser, context);
     }
+  }
+
+  /** YAML also allows a space between the date and the time. */
+  private static String withT(String moment) {
+    return moment.replaceFirst(" ", "T");
   }
 
   private static Float single(String text) {

@@ -73,17 +73,23 @@ final class Session implements AutoCloseable {
     this.options = options;
     patienceMs = patience.toMillis();
     fileToken = options.tokenFile == null ? null : TokenFile.read(options.tokenFile);
-    ChannelCredentials credentials = options.tls.load();
-    if (credentials == null) {
-      credentials =
-          endpoint.startsWith("https://")
-              ? TlsChannelCredentials.create()
-              : InsecureChannelCredentials.create();
+    channel = connect(endpoint);
+  }
+
+  private ManagedChannel connect(String endpoint) throws IOException {
+    String target = endpoint.replaceAll("^https?://|/$", "");
+    if (options.ownGrpc != null) {
+      return new OwnChannel(options.ownGrpc, target);
     }
-    channel =
-        Grpc.newChannelBuilder(endpoint.replaceAll("^https?://|/$", ""), credentials)
-            .maxInboundMessageSize(Integer.MAX_VALUE)
-            .build();
+    ChannelCredentials credentials = InsecureChannelCredentials.create();
+    if (options.pemFiles != null) {
+      credentials = options.pemFiles.load();
+    } else if (endpoint.startsWith("https://")) {
+      credentials = TlsChannelCredentials.create();
+    }
+    return Grpc.newChannelBuilder(target, credentials)
+        .maxInboundMessageSize(Integer.MAX_VALUE)
+        .build();
   }
 
   /** True for the refusal of a standby or of a fenced cluster. */
