@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the tar file, the Debian package, the image and the chart, and writes their checksums."""
+"""Builds the tar file, the Debian package, the image, the chart and the Maven repository."""
 
 import argparse
 import os
@@ -12,6 +12,7 @@ import files
 import make_chart
 import make_deb
 import make_image
+import make_maven
 import make_tar
 from release import Release
 
@@ -37,7 +38,7 @@ def main() -> None:
     parser.add_argument("--datumctl", type=Path, required=True, help="as Bazel has built it")
     parser.add_argument("--console-licences", type=Path, required=True, help="the same")
     parser.add_argument("--output", type=Path, required=True, help="the directory for the packages")
-    parser.add_argument("--quick", action="store_true", help="compress less")
+    parser.add_argument("--quick", action="store_true", help="compress less, and make no jars")
     options = parser.parse_args()
     os.umask(0o022)
     release = Release.of(options.server, options.datumctl, options.console_licences, options.quick)
@@ -45,6 +46,8 @@ def main() -> None:
         work = Path(temporary)
         kinds = (make_tar, make_deb, make_image, make_chart)
         publish([kind.build(release, work) for kind in kinds], options.output)
+        if not options.quick:
+            make_maven.build(work, options.output / "maven")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ usage: tools/dev package [--output DIRECTORY] [--quick]
 
   Builds the packages of docs/operations/install.md, and SHA256SUMS.
   --output DIRECTORY  where they go, from the root of the checkout (dist)
-  --quick             compress less
+  --quick             compress less, and leave out the Maven repository
   --test              build with --quick, then install and run each package (tests/packaging).
                       Needs root. Keeps a Debian root in ~/.cache/datum-tools. The chart has
                       `tools/dev kubernetes`
