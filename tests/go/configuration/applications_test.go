@@ -29,7 +29,11 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"tutorial": made.runTutorial, "faults": made.runFaults, "values in Java": made.decodeInJava,
 		"values": made.decodeTheTable, "outages": made.runOutages, "cache": made.restartOnABadValue,
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
-		"token file": made.runWithATokenFile,
+		"token file": made.runWithATokenFile, "beside": made.runBesideOtherLibraries,
+		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },
+		"Boot 3 with Cloud":  func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "cloud3") },
+		"Boot 4":             func(t *testing.T) { made.compareWithFreshStarts(t, "lib") },
+		"Boot 4 with Cloud":  func(t *testing.T) { made.compareWithFreshStarts(t, "lib", "cloud") },
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}

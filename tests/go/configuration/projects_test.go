@@ -21,6 +21,13 @@ var probes embed.FS
 const jetcd = `<dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId>
 <version>0.8.5</version></dependency></dependencies>`
 
+// Maven does not lock its repository, and another test may download the same files.
+const inTurn = `mvn() { mkdir -p ~/.m2; MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $MAVEN_OPTS" flock ~/.m2/datum.lock mvn --batch-mode "$@"; }
+`
+
+const dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:"
+const copyDependencies = dependencyPlugin + "copy-dependencies"
+
 // checkout is the folder with client/, proto/ and docs/.
 func checkout() string {
 	if runfiles := os.Getenv("TEST_SRCDIR"); runfiles != "" {
@@ -69,9 +76,7 @@ func followPages(t testing.TB, edits *strings.Replacer, pages ...string) string 
 			must.Succeed(t, os.WriteFile(filepath.Join(project, name[1]), []byte(edits.Replace(block.code)), 0o644))
 			continue
 		}
-		// Maven does not lock its repository, and another test may download the same files.
-		const inTurn = "mvn() { mkdir -p ~/.m2; flock ~/.m2/datum.lock mvn --batch-mode \"$@\"; }\n"
-		shell(t, project, inTurn+block.code, "DATUM_URL=file://"+repository, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+		shell(t, project, inTurn+block.code, "DATUM_URL=file://"+repository)
 	}
 	return project
 }
@@ -83,7 +88,7 @@ func build(t testing.TB, project string, names ...string) {
 		source, err := probes.ReadFile("testdata/" + name + ".txt")
 		must.Succeed(t, err)
 		must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
-		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*' -d . " + name
+		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*:jasypt/*' -d . " + name
 		if stem, isGo := strings.CutSuffix(name, ".go"); isGo {
 			script = fmt.Sprintf("mkdir -p cmd/%[1]s; mv %[1]s.go cmd/%[1]s; go mod tidy; go build -o . ./cmd/%[1]s", stem)
 		}
@@ -100,7 +105,7 @@ func newGoProject(t testing.TB) string {
 
 func newJavaProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer("</dependencies>", jetcd), "client/java/README.md")
-	build(t, project, "Probe.java", "App.java")
+	build(t, project, "Probe.java", "App.java", "Beside.java")
 	getsTheSameJars(t, project, "datum-client", "0.1.0")
 	getsTheSameJars(t, project, "datum-client", "0.3.0")
 	return project
@@ -108,21 +113,33 @@ func newJavaProject(t testing.TB) string {
 
 // getsTheSameJars checks an application that still names the version of an earlier release.
 func getsTheSameJars(t testing.TB, project, artifact, version string) {
-	shell(t, project, fmt.Sprintf(`sed '/%s/{n;s/>.*</>%[2]s</}' pom.xml >earlier.xml; grep -q '>%[2]s<' earlier.xml
-			flock ~/.m2/datum.lock mvn --batch-mode -q -f earlier.xml -DoutputDirectory=lib-%[2]s \
-				org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
-			diff -r lib lib-%[2]s`, artifact, version), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	shell(t, project, inTurn+fmt.Sprintf(`sed '/%s/{n;s/>.*</>%[2]s</}' pom.xml >earlier.xml; grep -q '>%[2]s<' earlier.xml
+			mvn -q -f earlier.xml -DoutputDirectory=lib-%[2]s %s
+			diff -r lib lib-%[2]s`, artifact, version, copyDependencies))
 }
 
-// The folder lib has the Spring Boot of the README, and lib3 has version 3.
+// The folder lib has the Spring Boot of the README, and lib3 has version 3. The folders cloud and
+// cloud3 have their Spring Clouds, and jasypt has what its name says.
 func newSpringProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer(), "client/spring/README.md")
-	build(t, project, "Pool.java")
-	getsTheSameJars(t, project, "datum-spring-boot-starter", "0.3.0")
-	shell(t, project, `mv shop/* classes/shop
-		sed '/starter-parent/{n;s/>.*</>3.5.16</}' pom.xml >three.xml; grep -q '>3.5.16<' three.xml
-		flock ~/.m2/datum.lock mvn --batch-mode -q -f three.xml -DoutputDirectory=lib3 \
-			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies`,
-		"MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	// An application that names 0.3.0 gets the same starter, and still gRPC for the stubs.
+	shell(t, project, inTurn+`sed '/datum-spring-boot-starter/{n;s/>.*</>0.3.0</}' pom.xml >earlier.xml
+		mvn -q -f earlier.xml -DoutputDirectory=earlier `+copyDependencies+`
+		cmp lib/datum-spring* earlier/datum-spring*-0.3.0.jar; cmp lib/datum-client* earlier/datum-client*
+		ls earlier/grpc-stub* earlier/grpc-netty-shaded*; [ -z "$(find lib -name 'grpc*')" ]`)
+	shell(t, project, inTurn+`sed '/starter-parent/{n;s/>.*</>3.5.16</}' pom.xml >three.xml; grep -q '>3.5.16<' three.xml
+		mvn -q -f three.xml -DoutputDirectory=lib3 `+copyDependencies+`
+		item() { echo "<artifactItem><groupId>$2</groupId><artifactId>$3</artifactId><version>$4</version><outputDirectory>$1</outputDirectory></artifactItem>"; }
+		cat >more.xml <<END
+<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>b</artifactId><version>1</version>
+<build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId><configuration><artifactItems>
+$(item cloud org.springframework.cloud spring-cloud-context 5.1.0; item cloud org.springframework.security spring-security-crypto 6.5.1
+item cloud3 org.springframework.cloud spring-cloud-context 4.3.0; item cloud3 org.springframework.security spring-security-crypto 6.5.1
+item jasypt org.jasypt jasypt 1.9.3; for part in "" -starter; do item jasypt com.github.ulisesbocchio jasypt-spring-boot$part 3.0.5; done)
+</artifactItems></configuration></plugin></plugins></build></project>
+END
+		mvn -q -f more.xml `+dependencyPlugin+"copy")
+	build(t, project, "Pool.java", "Kinds.java")
+	shell(t, project, "mv shop/* classes/shop")
 	return project
 }

@@ -5,42 +5,64 @@ package dev.datum.spring;
 import dev.datum.client.config.Config;
 import dev.datum.client.config.View;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
+import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.StandardEnvironment;
 
 /** All locations of one application. They are read together, and so at one revision. */
 final class Imports {
-  /** An empty source that keeps the place of a location's documents, right below them. */
-  static final class Anchor extends MapPropertySource {
-    final Imports imports;
-    final Location location;
+  /** Those of the applications that run in this JVM. */
+  static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
-    Anchor(Imports imports, Location location) {
-      super("end of " + location.label(), Map.of());
-      this.imports = imports;
-      this.location = location;
-    }
-  }
-
+  final Reads reads = new Reads();
   private final Log log;
   private final Set<Location> locations = new LinkedHashSet<>();
+  private final Map<String, Source> sources = new ConcurrentHashMap<>();
   private Connection connection;
   private String application;
   private List<String> profiles;
+  private CloudPlatform platform;
   private boolean isRead;
   // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
   private Config first;
+  private View cached;
 
   Imports(Log log) {
     this.log = log;
+  }
+
+  /** Returns null if the application imports nothing. A wrapper of a source shows its origin. */
+  static Imports of(ConfigurableEnvironment environment) {
+    for (PropertySource<?> source : environment.getPropertySources()) {
+      if (source.getSource() instanceof Imports imports) {
+        return imports;
+      }
+    }
+    return null;
+  }
+
+  /**
+   * Spring Cloud's refresh loads all imports again. It must get the running source, which has only
+   * accepted values.
+   */
+  Imports ownerOf(Location location) {
+    return RUNNING.stream()
+        .filter(other -> other.locations.contains(location) && Cloud.isCalling("context.refresh."))
+        .max(Comparator.comparing(other -> other.connection.equals(connection)))
+        .orElse(this);
   }
 
   Location add(ConfigDataLocation given, Binder binder, List<String> profiles) {
@@ -53,24 +75,38 @@ final class Imports {
     }
     connection = now;
     this.profiles = profiles;
+    platform =
+        Stream.of(CloudPlatform.values())
+            .filter(one -> one.isEnforced(binder))
+            .findAny()
+            .or(() -> Optional.ofNullable(CloudPlatform.getActive(new StandardEnvironment())))
+            .orElse(CloudPlatform.NONE);
     return location;
+  }
+
+  Set<Location> locations() {
+    return locations;
   }
 
   List<String> profiles() {
     return profiles;
   }
 
+  CloudPlatform platform() {
+    return platform;
+  }
+
   Config first() {
     return first;
   }
 
-  /** Returns the view of the cache file, or null. A reader gets it by refusing the present one. */
+  /** The view that the cache file had at the start, or null. */
   View cached() {
-    try {
-      return first == null ? null : first.readOnce(view -> view == first.view() ? null : view);
-    } catch (IllegalStateException none) {
-      return null;
-    }
+    return cached;
+  }
+
+  RefusalFile refusalFile() {
+    return new RefusalFile(connection.cacheFile());
   }
 
   Config open() throws IOException, InterruptedException {
@@ -79,30 +115,15 @@ final class Imports {
         connection.options(prefixes).name(application).onError(e -> log.warn(e.getMessage())));
   }
 
-  /** Returns the documents of a location, from the lowest priority. Spring drops inactive ones. */
-  List<PropertySource<?>> load(Location wanted) throws IOException {
-    readFirst();
-    List<PropertySource<?>> sources = new ArrayList<>(List.of(new Anchor(this, wanted)));
-    if (first != null) {
-      wanted.read(first.readOnce(this::checked), profiles, "").values().forEach(sources::addAll);
+  Source load(Location wanted) throws IOException {
+    if (!isRead) {
+      isRead = true;
+      readFirst();
     }
-    return sources;
-  }
-
-  private View checked(View view) throws IOException {
-    for (Location location : locations) {
-      Map<String, List<PropertySource<?>>> files = location.read(view, profiles, "");
-      location.checkFound(files, view);
-      Documents.checkEarlySettings(files);
-    }
-    return view;
+    return sources.computeIfAbsent(wanted.label(), label -> new Source(wanted, this));
   }
 
   private void readFirst() throws IOException {
-    if (isRead) {
-      return;
-    }
-    isRead = true;
     first = null;
     try (Config config = open()) {
       first = config;
@@ -111,9 +132,18 @@ final class Imports {
         throw error;
       }
       log.warn("The application starts without Datum: " + error.getMessage());
+      reads.switchTo(new Snapshot());
+      return;
     } catch (InterruptedException error) {
       Thread.currentThread().interrupt();
       throw new IOException("the start was interrupted", error);
     }
+    try {
+      // A reader gets the view of the cache file by refusing the present one.
+      cached = first.readOnce(view -> view == first.view() ? null : view);
+    } catch (IllegalStateException none) {
+      cached = null;
+    }
+    reads.switchTo(first.readOnce(view -> new Snapshot(this, view, cached)));
   }
 }

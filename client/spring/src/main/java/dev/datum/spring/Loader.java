@@ -3,12 +3,13 @@
 package dev.datum.spring;
 
 import java.io.IOException;
+import java.util.List;
 import org.springframework.boot.context.config.ConfigData;
 import org.springframework.boot.context.config.ConfigDataLoader;
 import org.springframework.boot.context.config.ConfigDataLoaderContext;
 import org.springframework.boot.context.config.ConfigDataResource;
 
-/** Gives Spring the documents with which the application starts. */
+/** Gives Spring the property source of a location. */
 final class Loader implements ConfigDataLoader<Loader.Resource> {
   /** Spring loads equal resources only once. */
   static final class Resource extends ConfigDataResource {
@@ -41,6 +42,6 @@ final class Loader implements ConfigDataLoader<Loader.Resource> {
   public ConfigData load(ConfigDataLoaderContext context, Resource resource) throws IOException {
     // With this option, Datum also overrides the profile's file in the application's jar.
     return new ConfigData(
-        resource.imports.load(resource.location), ConfigData.Option.PROFILE_SPECIFIC);
+        List.of(resource.imports.load(resource.location)), ConfigData.Option.PROFILE_SPECIFIC);
   }
 }

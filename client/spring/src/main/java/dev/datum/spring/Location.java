@@ -39,14 +39,13 @@ record Location(String prefix, List<String> stems, List<String> endings, boolean
     return new Location(path.endsWith("/") ? path : path + "/", stems, ENDINGS, optional);
   }
 
-  /** The names of its property sources begin with this. */
+  /** The name of its property source. */
   String label() {
-    return SCHEME + prefix + stems + (endings.size() == 1 ? endings.get(0) : "") + " ";
+    return SCHEME + prefix + stems + (endings.size() == 1 ? endings.get(0) : "");
   }
 
   /** Returns the documents of each key that exists. Later ones win. */
-  Map<String, List<PropertySource<?>>> read(View view, List<String> profiles, String round)
-      throws IOException {
+  Map<String, List<PropertySource<?>>> read(View view, List<String> profiles) throws IOException {
     List<String> names = new ArrayList<>(stems);
     profiles.forEach(profile -> stems.forEach(stem -> names.add(stem + "-" + profile)));
     Map<String, List<PropertySource<?>>> files = new LinkedHashMap<>();
@@ -54,7 +53,7 @@ record Location(String prefix, List<String> stems, List<String> endings, boolean
       for (String ending : endings) {
         String key = prefix + name + ending;
         if (view.get(key).isPresent()) {
-          files.put(key, parse(label() + key + round, key, view.decode(key, String.class)));
+          files.put(key, parse(key, view.decode(key, String.class)));
         }
       }
     }
@@ -70,8 +69,7 @@ record Location(String prefix, List<String> stems, List<String> endings, boolean
     }
   }
 
-  private static List<PropertySource<?>> parse(String name, String key, String value)
-      throws IOException {
+  private static List<PropertySource<?>> parse(String key, String value) throws IOException {
     String text = value.startsWith("\uFEFF") ? value.substring(1) : value;
     PropertySourceLoader loader = new YamlPropertySourceLoader();
     if (key.endsWith(".properties")) {
@@ -83,7 +81,7 @@ record Location(String prefix, List<String> stems, List<String> endings, boolean
       text = text.replace('\t', ' ');
     }
     try {
-      return loader.load(name, new ByteArrayResource(text.getBytes(StandardCharsets.UTF_8), key));
+      return loader.load(key, new ByteArrayResource(text.getBytes(StandardCharsets.UTF_8), key));
     } catch (MarkedYAMLException error) {
       // Its own text quotes the file, which may have secrets.
       int line = error.getProblemMark().getLine() + 1;

@@ -2,244 +2,207 @@
 
 package dev.datum.spring;
 
-import java.beans.PropertyDescriptor;
-import java.io.IOException;
 import java.lang.reflect.Field;
-import java.lang.reflect.Method;
-import java.util.ArrayList;
+import java.lang.reflect.Modifier;
 import java.util.Collection;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.framework.ProxyConfig;
+import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.BeanUtils;
-import org.springframework.beans.factory.annotation.BeanFactoryAnnotationUtils;
-import org.springframework.beans.factory.config.BeanDefinition;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.ConfigurationPropertiesBinding;
-import org.springframework.boot.context.properties.EnableConfigurationProperties;
-import org.springframework.boot.context.properties.bind.AbstractBindHandler;
-import org.springframework.boot.context.properties.bind.BindContext;
-import org.springframework.boot.context.properties.bind.BindException;
-import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindingPostProcessor;
+import org.springframework.boot.context.properties.ConstructorBound;
 import org.springframework.boot.context.properties.bind.BindMethod;
-import org.springframework.boot.context.properties.bind.Bindable;
-import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
-import org.springframework.boot.context.properties.bind.handler.IgnoreErrorsBindHandler;
-import org.springframework.boot.context.properties.bind.handler.IgnoreTopLevelConverterNotFoundBindHandler;
-import org.springframework.boot.context.properties.bind.handler.NoUnboundElementsBindHandler;
-import org.springframework.boot.context.properties.bind.validation.BindValidationException;
-import org.springframework.boot.context.properties.bind.validation.ValidationBindHandler;
+import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
-import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
-import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
-import org.springframework.boot.convert.ApplicationConversionService;
-import org.springframework.core.NestedExceptionUtils;
-import org.springframework.core.ResolvableType;
-import org.springframework.core.annotation.AnnotationUtils;
-import org.springframework.core.convert.ConversionFailedException;
-import org.springframework.core.convert.converter.Converter;
-import org.springframework.core.convert.converter.GenericConverter;
-import org.springframework.core.env.MutablePropertySources;
-import org.springframework.format.Formatter;
+import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
-import org.springframework.util.ReflectionUtils;
-import org.springframework.validation.FieldError;
-import org.springframework.validation.Validator;
-import org.springframework.validation.annotation.Validated;
-import org.springframework.validation.beanvalidation.OptionalValidatorFactoryBean;
 
-/** Binds and validates new instances of the application's classes with @ConfigurationProperties. */
+/** Lets Spring bind new instances of the beans with @ConfigurationProperties. */
 final class PropertiesBeans {
-  /** `values` has what was bound, by the name of the property. */
-  record Bound(Object instance, Map<ConfigurationPropertyName, Object> values) {}
+  private final DefaultListableBeanFactory factory;
+  private final Reads reads;
+  private final Map<String, ConfigurationProperties> annotations = new LinkedHashMap<>();
+  // The fields of each singleton as Spring has made it, at the start or for the last change.
+  private final Map<String, Fields> made = new ConcurrentHashMap<>();
+  // The static fields before any property was bound.
+  private final Map<Class<?>, Fields> unbound = new ConcurrentHashMap<>();
 
-  private record Declared(Class<?> type, ConfigurationProperties annotation, BindMethod method) {}
-
-  private final ConfigurableListableBeanFactory factory;
-  private final Map<String, Declared> beans = new LinkedHashMap<>();
-  private final ApplicationConversionService conversion = new ApplicationConversionService();
-  private Validator constraints;
-
-  PropertiesBeans(ConfigurableListableBeanFactory factory) {
+  PropertiesBeans(DefaultListableBeanFactory factory, Reads reads) {
     this.factory = factory;
+    this.reads = reads;
     for (String name : factory.getBeanNamesForAnnotation(ConfigurationProperties.class)) {
-      if (factory.containsBeanDefinition(name)) {
-        declare(name, factory.getBeanDefinition(name));
+      // The proxy of a scoped bean has the annotation too.
+      if (factory.containsBeanDefinition(name)
+          && !factory.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name))) {
+        annotations.put(name, factory.findAnnotationOnBean(name, ConfigurationProperties.class));
       }
     }
-    forBinding(Converter.class).forEach(conversion::addConverter);
-    forBinding(GenericConverter.class).forEach(conversion::addConverter);
-    forBinding(Formatter.class).forEach(conversion::addFormatter);
   }
 
-  /** Returns them by the names of their beans. No bean is changed. */
-  Map<String, Bound> bind(MutablePropertySources sources) throws IOException {
-    Binder binder =
-        new Binder(
-            ConfigurationPropertySources.from(sources),
-            new PropertySourcesPlaceholdersResolver(sources),
-            conversion,
-            factory::copyRegisteredEditorsTo);
-    Map<String, Bound> all = new LinkedHashMap<>();
-    try {
-      beans.forEach((name, bean) -> all.put(name, bind(binder, bean)));
-    } catch (BindException error) {
-      throw new IOException(reasonOf(error), error);
-    }
-    return all;
+  Set<String> names() {
+    return annotations.keySet();
   }
 
-  private Bound bind(Binder binder, Declared bean) {
-    Bindable<Object> target = Bindable.of(ResolvableType.forClass(bean.type));
-    if (bean.method == BindMethod.JAVA_BEAN) {
-      target = target.withExistingValue(BeanUtils.instantiateClass(bean.type));
+  void noteCreation(String name, Class<?> type) {
+    if (annotations.containsKey(name)) {
+      unbound.computeIfAbsent(type, Fields::staticOf);
     }
-    Map<ConfigurationPropertyName, Object> values = new HashMap<>();
-    BindHandler recorder =
-        new AbstractBindHandler(handlerOf(bean)) {
-          @Override
-          public Object onSuccess(
-              ConfigurationPropertyName name, Bindable<?> part, BindContext context, Object value) {
-            var property = context.getConfigurationProperty();
-            if (property != null && property.getName().equals(name)) {
-              // "${random.uuid}" gives another value each time, but has not changed.
-              boolean isRandom = property.getValue().toString().contains("${random.");
-              values.put(name, isRandom ? property.getValue() : value);
-            }
-            return super.onSuccess(name, part, context, value);
-          }
-        };
-    return new Bound(binder.bindOrCreate(bean.annotation.prefix(), target, recorder), values);
+  }
+
+  void noteInitialized(String name, Object bean) {
+    if (annotations.containsKey(name)) {
+      made.put(name, Fields.of(bean));
+    }
+  }
+
+  boolean isImmutable(String name) {
+    return factory.getBeanDefinition(name).getAttribute(BindMethod.class.getName())
+        == BindMethod.VALUE_OBJECT;
   }
 
   /**
-   * Gives a bean with setters its new values. Only properties that have changed are set, so it
-   * keeps what was injected. Spring's own classes stay as they are, because it reads them once.
+   * True for a singleton that gets new values while it runs. Spring Boot reads its own only once.
+   * A library's object from a @Bean method, such as a pool, is no plain holder of values.
    */
-  void update(String name, Map<ConfigurationPropertyName, Object> before, Bound after) {
-    Declared declared = beans.get(name);
-    Object bean = factory.getSingleton(name);
-    if (bean == null || declared.method != BindMethod.JAVA_BEAN || isOfSpring(declared.type)) {
-      return;
+  boolean isUpdated(String name) {
+    if (!made.containsKey(name) || !factory.containsSingleton(name) || isImmutable(name)) {
+      return false;
     }
-    Object target = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
-    var prefix = ConfigurationPropertyName.of(declared.annotation.prefix());
-    Set<String> changed = new HashSet<>();
-    Stream.concat(before.keySet().stream(), after.values.keySet().stream())
-        .filter(key -> !Objects.deepEquals(before.get(key), after.values.get(key)))
-        .filter(prefix::isAncestorOf)
-        .map(key -> key.getElement(prefix.getNumberOfElements(), Form.UNIFORM))
-        .forEach(changed::add);
-    for (PropertyDescriptor property : BeanUtils.getPropertyDescriptors(declared.type)) {
-      if (changed.contains(property.getName().toLowerCase(Locale.ROOT).replace("_", ""))) {
-        copy(property, after.instance, target);
-      }
+    Class<?> type = typeOf(name);
+    if (!hasFactoryMethod(name)) {
+      return !type.getName().startsWith("org.springframework.boot.");
     }
+    return !AutoCloseable.class.isAssignableFrom(type)
+        && AutoConfigurationPackages.has(factory)
+        && AutoConfigurationPackages.get(factory).stream().anyMatch(type.getName()::startsWith);
   }
 
-  private void declare(String name, BeanDefinition definition) {
-    Class<?> type = ClassUtils.getUserClass(factory.getType(name));
-    var annotation = AnnotationUtils.findAnnotation(type, ConfigurationProperties.class);
-    boolean isImmutable =
-        definition.getAttribute(BindMethod.class.getName()) == BindMethod.VALUE_OBJECT;
+  /** Binds and validates an instance that is no bean. Returns null if only Spring can make one. */
+  Object bind(String name, Snapshot snapshot) {
+    Class<?> type = typeOf(name);
     boolean needsNothing =
         Stream.of(type.getDeclaredConstructors()).anyMatch(one -> one.getParameterCount() == 0);
-    if (definition.getFactoryMethodName() == null && (isImmutable || needsNothing)) {
-      BindMethod method = isImmutable ? BindMethod.VALUE_OBJECT : BindMethod.JAVA_BEAN;
-      beans.put(name, new Declared(type, annotation, method));
-    } else if (!isOfSpring(type)) {
-      Refresher.LOG.info("The bean " + name + " is not refreshed: only Spring can make one");
+    if (!isImmutable(name) && (!needsNothing || Modifier.isAbstract(type.getModifiers()))) {
+      return null;
+    }
+    Fields statics = Fields.staticOf(type);
+    try {
+      return reads.tryOut(snapshot, name, () -> bindNow(name, type));
+    } catch (RuntimeException error) {
+      throw Refusal.of(name, error);
+    } finally {
+      statics.writeTo(null);
     }
   }
 
-  private BindHandler handlerOf(Declared bean) {
-    BindHandler handler = new IgnoreTopLevelConverterNotFoundBindHandler();
-    if (bean.annotation.ignoreInvalidFields()) {
-      handler = new IgnoreErrorsBindHandler(handler);
-    }
-    if (!bean.annotation.ignoreUnknownFields()) {
-      handler = new NoUnboundElementsBindHandler(handler, new UnboundElementsSourceFilter());
-    }
-    List<Validator> validators = new ArrayList<>();
-    String own = EnableConfigurationProperties.VALIDATOR_BEAN_NAME;
-    if (factory.containsBean(own)) {
-      validators.add(factory.getBean(own, Validator.class));
-    }
-    if (AnnotationUtils.findAnnotation(bean.type, Validated.class) != null
-        && ClassUtils.isPresent("jakarta.validation.Validator", factory.getBeanClassLoader())) {
-      constraints = constraints == null ? Constraints.validator() : constraints;
-      validators.add(Validator.forInstanceOf(bean.type, constraints::validate));
-    }
-    if (Validator.class.isAssignableFrom(bean.type)) {
-      validators.add(
-          Validator.forInstanceOf(bean.type, (it, e) -> ((Validator) it).validate(it, e)));
-    }
-    return new ValidationBindHandler(handler, validators.toArray(Validator[]::new));
+  boolean hasFactoryMethod(String name) {
+    return factory.getBeanDefinition(name).getFactoryMethodName() != null;
   }
 
-  private <T> Collection<T> forBinding(Class<T> type) {
-    String qualifier = ConfigurationPropertiesBinding.VALUE;
-    return BeanFactoryAnnotationUtils.qualifiedBeansOfType(factory, type, qualifier).values();
+  /** Lets Spring create, bind, validate and initialise a twin of the bean, beside the context. */
+  Update prepare(String name, Snapshot snapshot, Collection<String> changed) {
+    Class<?> type = typeOf(name);
+    DefaultListableBeanFactory workshop = workshopFor(name);
+    Fields staticsBefore = Fields.staticOf(type);
+    Object twin;
+    Fields statics;
+    try {
+      // No setter is called for a property that is gone, so its static field would stay.
+      List<String> gone = changed.stream().filter(n -> snapshot.valuesOf(n).count() == 0).toList();
+      unbound.getOrDefault(type, staticsBefore).writeTo(null, field -> isAmong(field, gone));
+      twin = reads.tryOut(snapshot, name, () -> workshop.getBean(name));
+      statics = Fields.staticOf(type);
+    } catch (RuntimeException error) {
+      throw Refusal.of(name, error);
+    } finally {
+      staticsBefore.writeTo(null);
+    }
+    Fields fresh = Fields.of(twin);
+    Fields last = made.get(name);
+    // The other fields keep what the application has put there since.
+    Predicate<Field> differs =
+        field ->
+            !Objects.deepEquals(fresh.get(field), last.get(field))
+                && fresh.get(field) != workshop
+                && (isAmong(field, changed) || !isRandom(name, field));
+    Runnable remember = () -> made.put(name, fresh);
+    return new Update(name, workshop, twin, target(name), differs, statics, remember);
   }
 
-  private static void copy(PropertyDescriptor property, Object from, Object to) {
-    Method getter = property.getReadMethod();
-    Method setter = property.getWriteMethod();
-    Field field = ReflectionUtils.findField(from.getClass(), property.getName());
-    if (getter != null && setter != null) {
-      ReflectionUtils.makeAccessible(getter);
-      ReflectionUtils.makeAccessible(setter);
-      ReflectionUtils.invokeMethod(setter, to, ReflectionUtils.invokeMethod(getter, from));
-    } else if (field != null) {
-      // A nested object or a list often has only a getter.
-      ReflectionUtils.makeAccessible(field);
-      ReflectionUtils.setField(field, to, ReflectionUtils.getField(field, from));
-    } else {
-      throw new IllegalStateException(
-          "cannot refresh " + property.getName() + ": it needs a getter and a setter");
-    }
+  /** The singleton without its proxies, or null. */
+  Object target(String name) {
+    Object bean = factory.getSingleton(name);
+    return bean == null ? null : Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
   }
 
-  private static boolean isOfSpring(Class<?> type) {
-    return type.getName().startsWith("org.springframework.");
+  Class<?> typeOf(String name) {
+    Object bean = target(name);
+    return ClassUtils.getUserClass(bean == null ? factory.getType(name) : bean.getClass());
   }
 
-  /** Spring's own texts quote the value, which may be a secret from another source. */
-  private static String reasonOf(BindException error) {
-    if (error.getCause() instanceof BindValidationException invalid) {
-      return invalid.getValidationErrors().getAllErrors().stream()
-          .map(
-              one ->
-                  one.getObjectName()
-                      + (one instanceof FieldError field ? "." + field.getField() : "")
-                      + ": "
-                      + Objects.requireNonNullElse(one.getDefaultMessage(), one.getCode()))
-          .sorted()
-          .collect(Collectors.joining("; "));
+  private Object bindNow(String name, Class<?> type) {
+    if (isImmutable(name)) {
+      return ConstructorBound.from(factory, name, type);
     }
-    if (error.getCause() instanceof ConversionFailedException) {
-      return error.getName() + " is no valid " + error.getTarget().getType();
-    }
-    return error.getName() + ": " + NestedExceptionUtils.getMostSpecificCause(error).getMessage();
+    return factory
+        .getBean(ConfigurationPropertiesBindingPostProcessor.BEAN_NAME, BeanPostProcessor.class)
+        .postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name);
   }
 
-  /** A class of its own, so that it is loaded only if the application has Bean Validation. */
-  private static final class Constraints {
-    static Validator validator() {
-      OptionalValidatorFactoryBean validator = new OptionalValidatorFactoryBean();
-      validator.afterPropertiesSet();
-      return validator;
+  private DefaultListableBeanFactory workshopFor(String name) {
+    DefaultListableBeanFactory workshop = new DefaultListableBeanFactory(factory);
+    workshop.copyConfigurationFrom(factory);
+    workshop.addEmbeddedValueResolver(factory::resolveEmbeddedValue);
+    // The twin needs no proxy, and must get no events, messages or timers.
+    workshop
+        .getBeanPostProcessors()
+        .removeIf(
+            processor ->
+                processor instanceof ProxyConfig
+                    || processor instanceof SmartInitializingSingleton
+                    || processor instanceof Refresher.Creations
+                    || processor.getClass().getSimpleName().equals("ApplicationListenerDetector"));
+    var definition = (RootBeanDefinition) factory.getMergedBeanDefinition(name);
+    workshop.registerBeanDefinition(name, definition.cloneBeanDefinition());
+    return workshop;
+  }
+
+  /** "${random.uuid}" gives another value each time, but has not changed. */
+  private boolean isRandom(String bean, Field field) {
+    String property = annotations.get(bean).prefix() + "." + field.getName();
+    for (var source : ConfigurationPropertySources.get(factory.getBean(Environment.class))) {
+      var found = source.getConfigurationProperty(dashed(property));
+      if (found != null) {
+        return found.getValue().toString().contains("${random.");
+      }
     }
+    return false;
+  }
+
+  private static ConfigurationPropertyName dashed(String property) {
+    return Layer.relaxed(DataObjectPropertyName.toDashedForm(property));
+  }
+
+  private static boolean isAmong(Field field, Collection<String> properties) {
+    String wanted = field.getName().toLowerCase(Locale.ROOT).replace("_", "");
+    return properties.stream()
+        .map(property -> property.toLowerCase(Locale.ROOT).replaceAll("[-_]", ""))
+        .anyMatch(property -> List.of(property.split("[.\\[]")).contains(wanted));
   }
 }

@@ -8,44 +8,81 @@ import dev.datum.client.config.View;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
+import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.context.support.AbstractApplicationContext;
 import org.springframework.core.annotation.AnnotationUtils;
-import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.core.env.MutablePropertySources;
+import org.springframework.util.ClassUtils;
 
-/** Tries each view on new instances, and gives it to the application only if all of them bind. */
+/** Follows the cluster, gives each view to the {@link Changer}, and reports the outcome. */
 final class Refresher
     implements Datum,
-        InstantiationAwareBeanPostProcessor,
-        ApplicationListener<ContextRefreshedEvent>,
+        BeanFactoryPostProcessor,
+        ApplicationListener<ApplicationEvent>,
         DisposableBean {
+  /** Tells {@link Reads} and {@link PropertiesBeans} of each bean. */
+  final class Creations implements InstantiationAwareBeanPostProcessor {
+    @Override
+    public Object postProcessBeforeInstantiation(Class<?> type, String name) {
+      var factory = context.getBeanFactory();
+      // This is the last moment to choose the cached view: a bean is about to get properties.
+      if (!hasBegun.get()
+          && (AnnotationUtils.findAnnotation(type, ConfigurationProperties.class) != null
+              || factory.containsSingleton(
+                  AbstractApplicationContext.APPLICATION_EVENT_MULTICASTER_BEAN_NAME))) {
+        begin();
+      }
+      if (factory.containsBeanDefinition(name)) {
+        boolean isSingleton = factory.getBeanDefinition(name).isSingleton();
+        reads.beginCreation(name, isSingleton, () -> factory.isCurrentlyInCreation(name));
+        if (changer != null) {
+          changer.beans.noteCreation(name, ClassUtils.getUserClass(type));
+        }
+      }
+      return null;
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+      if (changer != null) {
+        changer.beans.noteInitialized(name, bean);
+      }
+      return bean;
+    }
+  }
+
   static final Log LOG = LogFactory.getLog(Datum.class);
   private static final long RETRY_MS = 5_000;
 
   private final ConfigurableApplicationContext context;
-  private final ConfigurableEnvironment environment;
   // Null if the application imports nothing, as in its own tests.
   private final Imports imports;
+  private final Reads reads;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
-  private volatile PropertiesBeans beans;
+  private volatile Changer changer;
   private volatile Settings settings;
+  private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
-  private volatile Binding<Settings> binding;
+  private volatile Binding<Snapshot> binding;
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
-    environment = context.getEnvironment();
-    imports = Documents.anchorsIn(environment).stream().map(a -> a.imports).findAny().orElse(null);
+    imports = Imports.of(context.getEnvironment());
+    reads = imports == null ? new Reads() : imports.reads;
     connector.setDaemon(true);
   }
 
@@ -58,21 +95,23 @@ final class Refresher
     return settings;
   }
 
-  /** This is the last moment to choose the cached view: Spring is about to bind its first bean. */
   @Override
-  public Object postProcessBeforeInstantiation(Class<?> type, String name) {
-    if (imports != null
-        && !hasBegun.get()
-        && AnnotationUtils.findAnnotation(type, ConfigurationProperties.class) != null) {
-      begin();
+  public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
+    if (imports != null) {
+      factory.addBeanPostProcessor(new Creations());
+      Imports.RUNNING.add(imports);
     }
-    return null;
   }
 
   /** Only a view with which the application has started is accepted, and saved in the cache. */
   @Override
-  public void onApplicationEvent(ContextRefreshedEvent event) {
-    if (event.getApplicationContext() != context || imports == null) {
+  public void onApplicationEvent(ApplicationEvent event) {
+    if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
+      reads.endStart();
+    }
+    if (!(event instanceof ContextRefreshedEvent refreshed)
+        || refreshed.getApplicationContext() != context
+        || imports == null) {
       return;
     }
     begin();
@@ -87,6 +126,7 @@ final class Refresher
 
   @Override
   public void destroy() throws InterruptedException {
+    Imports.RUNNING.remove(imports);
     connector.interrupt();
     connector.join();
     if (config != null) {
@@ -111,6 +151,9 @@ final class Refresher
     if (binding != null) {
       binding.refusal().map(Throwable::getMessage).ifPresent(why -> details.put("refusal", why));
     }
+    if (!needsRestart.isEmpty()) {
+      details.put("needsRestart", needsRestart);
+    }
     return details;
   }
 
@@ -118,17 +161,47 @@ final class Refresher
     if (hasBegun.getAndSet(true)) {
       return;
     }
-    beans = new PropertiesBeans(context.getBeanFactory());
+    changer = new Changer(context, reads);
     try {
       if (imports == null || imports.first() == null) {
-        settings = new Settings(0, null, beans.bind(copyOfSources()));
+        settings = changer.tryAtStart(reads.live(), null);
       } else {
-        settings = imports.first().readOnce(this::read);
-        settings.documents.putInto(environment.getPropertySources());
+        reads.switchTo(imports.first().readOnce(this::tryAtStart));
       }
-    } catch (IOException | IllegalStateException error) {
+    } catch (Refusal | IllegalStateException error) {
       // Spring will fail at the same property, with its own report.
       LOG.warn(error.getMessage());
+    }
+  }
+
+  private Snapshot tryAtStart(View view) throws IOException {
+    Snapshot snapshot = new Snapshot(imports, view, imports.cached());
+    Snapshot good = cachedSnapshot();
+    if (good != null && good.changesSince(snapshot).isEmpty()) {
+      good = null;
+    }
+    if (good != null && imports.refusalFile().names(snapshot) && startsWith(good, snapshot)) {
+      throw new IOException("the last run has refused revision " + view.revision());
+    }
+    settings = changer.tryAtStart(snapshot, good);
+    return snapshot;
+  }
+
+  private Snapshot cachedSnapshot() {
+    try {
+      return imports.cached() == null ? null : new Snapshot(imports, imports.cached(), null);
+    } catch (IOException fitsOtherImports) {
+      return null;
+    }
+  }
+
+  /** A new version of the application may need what the last one has refused. */
+  private boolean startsWith(Snapshot cached, Snapshot newest) {
+    try {
+      changer.tryAtStart(cached, newest);
+      return true;
+    } catch (Refusal refusal) {
+      return false;
     }
   }
 
@@ -139,7 +212,8 @@ final class Refresher
       LOG.warn(error.getMessage());
       return false;
     }
-    binding = config.bind(this::read, this::install);
+    // What the starter itself reads is not part of the start.
+    binding = reads.tryOut(null, null, () -> config.bind(this::read, this::install));
     return true;
   }
 
@@ -153,46 +227,43 @@ final class Refresher
     }
   }
 
-  private Settings read(View view) throws IOException {
-    Documents before = settings == null ? null : settings.documents;
-    Documents documents =
-        new Documents(view, environment, before, before == null ? imports.cached() : null);
-    if (before != null && before.content().equals(documents.content())) {
-      return settings;
-    }
-    MutablePropertySources trial = copyOfSources();
-    documents.putInto(trial);
-    Settings next = new Settings(view.revision(), documents, beans.bind(trial));
-    // The first settings came over another connection. A standby may not have them yet.
-    boolean isOlder = before != null && view.stale() && view.revision() < settings.revision();
-    return isOlder ? settings : next;
+  private Snapshot read(View view) throws IOException {
+    Snapshot live = reads.live();
+    Snapshot next = new Snapshot(imports, view, live.view == null ? imports.cached() : live.view);
+    // The first snapshot came over another connection. A standby may not have it yet.
+    boolean isOlder = view.stale() && view.revision() < live.revision();
+    return isOlder || next.changesSince(live).isEmpty() ? live : next;
   }
 
-  private void install(Settings next) {
-    Settings before = settings;
-    if (next == before) {
-      return;
+  private void install(Snapshot next) {
+    Set<String> changed = next.changesSince(reads.live());
+    if (!changed.isEmpty()) {
+      try {
+        settings =
+            changer.change(Objects.requireNonNullElse(settings, new Settings(0, Map.of())), next);
+      } catch (Refusal refusal) {
+        imports.refusalFile().note(next, true);
+        throw refusal;
+      }
+      LOG.info("The properties are those of revision " + next.revision());
+      tell(() -> Cloud.announce(context, this, changed));
+      tell(() -> context.publishEvent(settings));
     }
-    next.documents.putInto(environment.getPropertySources());
-    settings = next;
-    next.beans.forEach(
-        (name, bound) ->
-            beans.update(name, before == null ? Map.of() : before.beans.get(name).values(), bound));
-    LOG.info("The properties are those of revision " + next.revision());
+    imports.refusalFile().note(next, false);
+    Set<String> stale = changer.needsRestart();
+    if (!stale.isEmpty() && !stale.equals(needsRestart)) {
+      LOG.warn("These properties need a restart: " + String.join(", ", stale));
+    }
+    needsRestart = stale;
+    config.needsRestart(stale);
+  }
+
+  private void tell(Runnable publish) {
     try {
-      context.publishEvent(next);
+      publish.run();
     } catch (RuntimeException error) {
       // The settings are in use, so this is no refusal.
-      LOG.error("A listener has failed at revision " + next.revision(), error);
+      LOG.error("A listener has failed at revision " + settings.revision(), error);
     }
-  }
-
-  private MutablePropertySources copyOfSources() {
-    MutablePropertySources copy = new MutablePropertySources();
-    // The attached source would answer with the values of the real environment.
-    environment.getPropertySources().stream()
-        .filter(one -> !ConfigurationPropertySources.isAttachedConfigurationPropertySource(one))
-        .forEach(copy::addLast);
-    return copy;
   }
 }

@@ -33,6 +33,6 @@ final class Resolver implements ConfigDataLocationResolver<Loader.Resource> {
   public List<Loader.Resource> resolveProfileSpecific(
       ConfigDataLocationResolverContext context, ConfigDataLocation given, Profiles profiles) {
     Location location = imports.add(given, context.getBinder(), profiles.getAccepted());
-    return List.of(new Loader.Resource(imports, location));
+    return List.of(new Loader.Resource(imports.ownerOf(location), location));
   }
 }

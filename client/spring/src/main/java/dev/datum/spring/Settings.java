@@ -9,14 +9,13 @@ import java.util.Map;
  * also published as an event, which a method with @EventListener can take.
  */
 public final class Settings {
-  final Documents documents;
-  final Map<String, PropertiesBeans.Bound> beans;
+  // By the name of the bean. A value may be null.
+  final Map<String, Object> instances;
   private final long revision;
 
-  Settings(long revision, Documents documents, Map<String, PropertiesBeans.Bound> beans) {
+  Settings(long revision, Map<String, Object> instances) {
     this.revision = revision;
-    this.documents = documents;
-    this.beans = beans;
+    this.instances = instances;
   }
 
   /** A revision of the store with these settings. 0 if they are not from Datum. */
@@ -26,9 +25,9 @@ public final class Settings {
 
   /** Returns the instance of this class. Do not change it. */
   public <T> T get(Class<T> type) {
-    for (PropertiesBeans.Bound bean : beans.values()) {
-      if (type.isInstance(bean.instance())) {
-        return type.cast(bean.instance());
+    for (Object instance : instances.values()) {
+      if (type.isInstance(instance)) {
+        return type.cast(instance);
       }
     }
     throw new IllegalArgumentException(

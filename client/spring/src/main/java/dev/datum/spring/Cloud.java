@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import java.util.Set;
+import org.springframework.beans.BeanUtils;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** Works with Spring Cloud if the application has it. The starter does not depend on it. */
+final class Cloud {
+  static final String REFRESH_SCOPE = "refresh";
+  private static final String PACKAGE = "org.springframework.cloud.";
+
+  private Cloud() {}
+
+  /** True if a class of this package of Spring Cloud is among the callers. */
+  static boolean isCalling(String subpackage) {
+    String prefix = PACKAGE + subpackage;
+    return StackWalker.getInstance()
+        .walk(all -> all.anyMatch(caller -> caller.getClassName().startsWith(prefix)));
+  }
+
+  /** Drops the beans with @RefreshScope. Their next use creates them again. */
+  static void refreshScope(ConfigurableListableBeanFactory factory) {
+    Object scope = factory.getRegisteredScope(REFRESH_SCOPE);
+    if (scope != null) {
+      ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
+    }
+  }
+
+  /**
+   * Publishes an EnvironmentChangeEvent. Its source is not the context, because Spring Cloud would
+   * then bind and initialise every class of properties a second time.
+   */
+  static void announce(ConfigurableApplicationContext context, Object source, Set<String> names) {
+    String event = PACKAGE + "context.environment.EnvironmentChangeEvent";
+    if (ClassUtils.isPresent(event, context.getClassLoader())) {
+      Class<?> type = ClassUtils.resolveClassName(event, context.getClassLoader());
+      var constructor = ClassUtils.getConstructorIfAvailable(type, Object.class, Set.class);
+      context.publishEvent(BeanUtils.instantiateClass(constructor, source, names));
+    }
+  }
+}

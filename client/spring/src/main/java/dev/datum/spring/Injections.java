@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import java.lang.reflect.Executable;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.config.DependencyDescriptor;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.core.MethodParameter;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** Lets Spring resolve each @Value of the application, and so finds what would stop a start. */
+final class Injections {
+  private record Place(String bean, String text, DependencyDescriptor descriptor) {}
+
+  private final DefaultListableBeanFactory factory;
+  private final Reads reads;
+
+  Injections(DefaultListableBeanFactory factory, Reads reads) {
+    this.factory = factory;
+    this.reads = reads;
+  }
+
+  /**
+   * Refuses only what works with `good`: a lazy bean may never have had its value. An expression
+   * may use beans, so it is checked only if `hasBeans`.
+   */
+  void check(Snapshot trial, Snapshot good, boolean hasBeans) {
+    for (Place place : places()) {
+      Supplier<Object> text = () -> factory.resolveEmbeddedValue(place.text);
+      Supplier<Object> value = () -> factory.resolveDependency(place.descriptor, place.bean);
+      if ((hasBeans || !place.text.contains("#{"))
+          && !attempt(trial, text).equals(attempt(good, text))
+          && attempt(trial, value) instanceof RuntimeException error
+          && !(attempt(good, value) instanceof RuntimeException)) {
+        String type = place.descriptor.getResolvableType().toString();
+        throw new Refusal(
+            attempt(trial, text) instanceof RuntimeException
+                ? "%s is missing, which the bean %s needs".formatted(place.text, place.bean)
+                : "%s is no valid %s for the bean %s".formatted(place.text, type, place.bean),
+            error);
+      }
+    }
+  }
+
+  /** Returns the result, or else the exception. */
+  private Object attempt(Snapshot snapshot, Supplier<Object> work) {
+    try {
+      return Objects.requireNonNullElse(reads.tryOut(snapshot, null, work), "");
+    } catch (RuntimeException error) {
+      return error;
+    }
+  }
+
+  private List<Place> places() {
+    List<Place> places = new ArrayList<>();
+    for (String bean : factory.getBeanDefinitionNames()) {
+      try {
+        for (DependencyDescriptor descriptor : descriptorsOf(bean)) {
+          Object value = factory.getAutowireCandidateResolver().getSuggestedValue(descriptor);
+          if (value instanceof String text) {
+            places.add(new Place(bean, text, descriptor));
+          }
+        }
+      } catch (RuntimeException | LinkageError needsMissingClasses) {
+        Refresher.LOG.debug("The bean " + bean + " is not checked", needsMissingClasses);
+      }
+    }
+    return places;
+  }
+
+  private List<DependencyDescriptor> descriptorsOf(String bean) {
+    List<DependencyDescriptor> all = new ArrayList<>();
+    List<Executable> methods = new ArrayList<>();
+    var definition = (RootBeanDefinition) factory.getMergedBeanDefinition(bean);
+    Optional.ofNullable(definition.getResolvedFactoryMethod()).ifPresent(methods::add);
+    Class<?> type = factory.getType(bean, false);
+    if (type != null && !type.getName().startsWith("org.springframework.")) {
+      type = ClassUtils.getUserClass(type);
+      ReflectionUtils.doWithFields(
+          type,
+          field -> all.add(new DependencyDescriptor(field, true)),
+          field -> !Modifier.isStatic(field.getModifiers()));
+      ReflectionUtils.doWithMethods(type, methods::add, Injections::isInjected);
+      if (definition.getFactoryMethodName() == null) {
+        methods.addAll(List.of(type.getDeclaredConstructors()));
+      }
+    }
+    for (Executable method : methods) {
+      for (int i = 0; i < method.getParameterCount(); i++) {
+        all.add(new DependencyDescriptor(MethodParameter.forExecutable(method, i), true));
+      }
+    }
+    return all;
+  }
+
+  private static boolean isInjected(Method method) {
+    return Stream.of(method.getAnnotations())
+        .anyMatch(one -> one.annotationType().getSimpleName().matches("Value|Autowired|Inject"));
+  }
+}

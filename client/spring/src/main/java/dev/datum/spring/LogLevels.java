@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import java.util.HashMap;
+import java.util.Map;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.logging.LogLevel;
+import org.springframework.boot.logging.LoggerGroups;
+import org.springframework.boot.logging.LoggingSystem;
+import org.springframework.context.ConfigurableApplicationContext;
+
+/** Gives the loggers the levels of "logging.level", as a start does. */
+final class LogLevels {
+  static final ConfigurationPropertyName NAME = ConfigurationPropertyName.of("logging.level");
+
+  private final ConfigurableApplicationContext context;
+  // What the logging system's own files have set, for the loggers that a change has touched first.
+  private final Map<String, LogLevel> originals = new HashMap<>();
+
+  LogLevels(ConfigurableApplicationContext context) {
+    this.context = context;
+  }
+
+  Map<String, LogLevel> read() {
+    return Binder.get(context.getEnvironment())
+        .bind(NAME, Bindable.mapOf(String.class, LogLevel.class))
+        .orElseGet(Map::of);
+  }
+
+  void change(Map<String, LogLevel> before, Map<String, LogLevel> after) {
+    LoggingSystem system = context.getBeanProvider(LoggingSystem.class).getIfUnique();
+    if (system == null || before.equals(after)) {
+      return;
+    }
+    Map<String, LogLevel> old = byLogger(before);
+    Map<String, LogLevel> next = byLogger(after);
+    for (String logger : old.keySet()) {
+      LogLevel usual = logger.equals(LoggingSystem.ROOT_LOGGER_NAME) ? LogLevel.INFO : null;
+      if (!next.containsKey(logger)) {
+        system.setLogLevel(logger, originals.getOrDefault(logger, usual));
+      }
+    }
+    next.forEach(
+        (logger, level) -> {
+          var present = old.containsKey(logger) ? null : system.getLoggerConfiguration(logger);
+          if (present != null) {
+            originals.putIfAbsent(logger, present.getConfiguredLevel());
+          }
+          if (level != old.get(logger)) {
+            system.setLogLevel(logger, level);
+          }
+        });
+  }
+
+  private Map<String, LogLevel> byLogger(Map<String, LogLevel> levels) {
+    LoggerGroups groups = context.getBeanProvider(LoggerGroups.class).getIfUnique();
+    Map<String, LogLevel> loggers = new HashMap<>();
+    levels.forEach(
+        (name, level) -> {
+          var group = groups == null ? null : groups.get(name);
+          if (group != null && group.hasMembers()) {
+            group.getMembers().forEach(member -> loggers.put(member, level));
+          } else {
+            loggers.put(name.equalsIgnoreCase("root") ? LoggingSystem.ROOT_LOGGER_NAME : name, level);
+          }
+        });
+    return loggers;
+  }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+
+/**
+ * Decides which snapshot a thread sees, and notes who has read which property. A reader is a bean
+ * that was being created, or the start of the application. So no kind of reader is overlooked.
+ */
+final class Reads {
+  /** `trial` is null for the live snapshot. `isRunning` tells whether the work still goes on. */
+  private record Frame(String reader, boolean lasts, Snapshot trial, Supplier<Boolean> isRunning) {}
+
+  private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
+  private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();
+  // The snapshot with which each reader was created.
+  private final Map<String, Snapshot> births = new ConcurrentHashMap<>();
+  private volatile Snapshot live = new Snapshot();
+  private volatile Snapshot tried;
+  private volatile Thread starter = Thread.currentThread();
+  private volatile String start = "(start)";
+
+  Snapshot live() {
+    return live;
+  }
+
+  void switchTo(Snapshot snapshot) {
+    live = snapshot;
+    if (starter != null) {
+      start = "(start " + births.size() + ")";
+      births.put(start, snapshot);
+    }
+  }
+
+  /** Later reads count only while a bean is being created. */
+  void endStart() {
+    starter = null;
+  }
+
+  /** Notes the read, and returns the snapshot that has this thread's value. */
+  Snapshot read(String property) {
+    Deque<Frame> running = runningFrames();
+    if (running == null) {
+      // Spring Cloud looks at every property, only to find those with {cipher}.
+      if (Thread.currentThread() == starter && !Cloud.isCalling("bootstrap.encrypt.")) {
+        note(start, property);
+      }
+      return live;
+    }
+    // What a prototype reads stays in the singleton that has asked for it.
+    for (Frame frame : running) {
+      if (frame.reader != null) {
+        note(frame.reader, property);
+      }
+      if (frame.lasts) {
+        break;
+      }
+    }
+    return Objects.requireNonNullElse(running.peek().trial, live);
+  }
+
+  /** All threads get the names of a trial, because Spring has one cache of names for them all. */
+  Snapshot listed() {
+    return Objects.requireNonNullElse(tried, live);
+  }
+
+  void beginCreation(String bean, boolean isSingleton, Supplier<Boolean> isRunning) {
+    births.put(bean, live);
+    push(new Frame(bean, isSingleton, null, isRunning));
+  }
+
+  /** Does the work with a snapshot whose values no other thread sees. `reader` may be null. */
+  <T> T tryOut(Snapshot trial, String reader, Supplier<T> work) {
+    AtomicBoolean isRunning = new AtomicBoolean(true);
+    push(new Frame(reader, true, trial, isRunning::get));
+    Snapshot outer = tried;
+    tried = trial;
+    try {
+      return work.get();
+    } finally {
+      tried = outer;
+      isRunning.set(false);
+    }
+  }
+
+  Map<String, Snapshot> births() {
+    return births;
+  }
+
+  /** Those of the properties that concern the reader. Spring asks for a map or list by its name. */
+  List<String> concerning(String reader, Collection<String> properties) {
+    Set<ConfigurationPropertyName> read = names.getOrDefault(reader, Set.of());
+    return properties.stream()
+        .filter(
+            property -> {
+              ConfigurationPropertyName name = Layer.relaxed(property);
+              while (!name.isEmpty() && !read.contains(name)) {
+                name = name.getParent();
+              }
+              return read.contains(name);
+            })
+        .toList();
+  }
+
+  private void note(String reader, String property) {
+    names.computeIfAbsent(reader, r -> ConcurrentHashMap.newKeySet()).add(Layer.relaxed(property));
+  }
+
+  private void push(Frame frame) {
+    if (runningFrames() == null) {
+      frames.set(new ArrayDeque<>());
+    }
+    frames.get().push(frame);
+  }
+
+  /** Spring tells nobody that a creation has failed, so frames end by themselves. */
+  private Deque<Frame> runningFrames() {
+    Deque<Frame> all = frames.get();
+    if (all != null && all.removeIf(frame -> !frame.isRunning.get()) && all.isEmpty()) {
+      frames.remove();
+      return null;
+    }
+    return all;
+  }
+}

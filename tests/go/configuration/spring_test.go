@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"datum.dev/tests/must"
+)
+
+// The lines that a file may have for each setting of Kinds.java. The empty one removes the setting.
+// The test does not know which are bad: a fresh start tells.
+var springChoices = map[string][]string{
+	"plain.size":    {"", "plain.max-size=2", "plain.maxSize=3", "plain.max-size=${base:4}", "plain.maxSize=0", "plain.max-size=many"},
+	"plain.base":    {"", "base=5", "base=6"},
+	"plain.secret":  {"", "plain.secret=ENC(eno)", "plain.secret=ENC(owt)"},
+	"plain.hosts":   {"", "plain.hosts=a,b", "plain.hosts[0]=c", "plain.hosts[0]=d\nplain.hosts[1]=e", "plain.hosts="},
+	"plain.codes":   {"", "plain.codes[404]=gone", "plain.codes[404]=lost\nplain.codes[500]=broken", "plain.codes.200=fine"},
+	"plain.inner":   {"", "plain.inner.pause=5s", "plain.inner.pause=soon"},
+	"static":        {"", "static.folder=a", "static.folder=b\nstatic.limit=2", "static.folder=refused\nstatic.limit=0"},
+	"derived":       {"", "derived.words=a-b", "derived.words=c", "derived.words=bad"},
+	"made":          {"", "made.text=a", "made.text=b"},
+	"looked":        {"", "looked.number=1", "looked.number=2", "looked.number=x"},
+	"record":        {"", "record.number=1", "record.number=2"},
+	"copied":        {"", "copied.text=a", "copied.text=b"},
+	"value.port":    {"value.port=1", "value.port=2", "value.port=x", "value.prot=1"},
+	"value.host":    {"", "value.host=a"},
+	"condition":     {"", "condition.on=true", "condition.on=false"},
+	"early":         {"", "early.text=a", "early.text=b"},
+	"late":          {"", "late.text=a", "late.text=${base:b}"},
+	"logging.level": {"", "logging.level.till=debug", "logging.level.till=error", "logging.level.till=loud"},
+	"scoped":        {"", "scoped.number=2", "scoped.number=0", "scoped.number=x"},
+	"open":          {"", "open.paths=login,admin", "open.paths[0]=login"},
+}
+
+// Only these parts of the state may wait for a restart.
+var readOnce = []string{"record", "copied", "value", "condition", "early"}
+
+// The choices for the common file, and for that of the profile.
+type springFiles [2]map[string]string
+
+func (s springFiles) files() files {
+	all := files{}
+	for i, name := range []string{"application.properties", "application-prod.properties"} {
+		all[name] = "file=" + name + "\n" + strings.Join(slices.Sorted(maps.Values(s[i])), "\n")
+	}
+	return all
+}
+
+func (s springFiles) with(file int, setting, line string) springFiles {
+	s[file] = maps.Clone(s[file])
+	s[file][setting] = line
+	return s
+}
+
+// kinds is a JVM with Kinds.java.
+type kinds struct {
+	*program
+	input io.Writer
+}
+
+func (p projects) startKinds(t testing.TB, classPath string, flags ...string) kinds {
+	command := exec.Command("java", slices.Concat([]string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "kinds.Kinds"}, flags,
+		[]string{"--spring.profiles.active=prod", "--spring.main.web-application-type=none"})...)
+	command.Dir = p.spring + "/kinds"
+	input := must.Return[io.WriteCloser](t)(command.StdinPipe())
+	k := kinds{start(t, command), input}
+	k.await("ready\n")
+	return k
+}
+
+func (k kinds) ask(question string) map[string]string {
+	k.Helper()
+	must.Return[int](k)(fmt.Fprintln(k.input, question))
+	k.await("state: ")
+	from := k.passed
+	k.await(" :end")
+	state := map[string]string{}
+	for part := range strings.SplitSeq(strings.TrimSuffix(k.output()[from:k.passed], " :end"), "|") {
+		name, value, _ := strings.Cut(part, "=")
+		state[name] = value
+	}
+	return state
+}
+
+// needsRestart returns the first words of the settings that the only application reports.
+func (r *rig) needsRestart() (parts []string) {
+	var listed struct {
+		Members []struct {
+			Applications []struct {
+				Report struct {
+					NeedsRestart string `json:"needs_restart"`
+				}
+			}
+		}
+	}
+	must.Succeed(r, json.Unmarshal([]byte(r.ctl("applications", "--write-out=json")), &listed))
+	for name := range strings.FieldsSeq(listed.Members[0].Applications[0].Report.NeedsRestart) {
+		parts = append(parts, strings.Split(name, ".")[0])
+	}
+	return parts
+}
+
+// After each change, the application must be as a fresh start on plain files, or name the settings
+// that need a restart. It must refuse exactly the files on which a start fails.
+func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
+	seed := uint64(len(strings.Join(libraries, "")))
+	if given, err := strconv.ParseUint(os.Getenv("DATUM_SEED"), 10, 64); err == nil {
+		seed = given
+	}
+	t.Logf("DATUM_SEED=%d", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
+	classPath := "..:../" + strings.Join(libraries, "/*:../") + "/*"
+	hasCloud := strings.Contains(classPath, "cloud")
+	r := newRig(t, 1)
+	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first"}, {}}
+	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
+	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
+		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache"}
+	application, fresh := p.startKinds(t, classPath, flags...), p.startKinds(t, classPath, "fresh")
+	r.awaitApplications("/kinds/", 1)
+
+	try := func(next springFiles) {
+		t.Helper()
+		source := folder(t, next.files())
+		before, want := application.ask(""), fresh.ask(source)
+		if _, fails := want["does not start"]; fails {
+			r.has(r.says(1, "apply", source, "--prefix=/kinds", "--rollback-on-refusal"), "Refused by", "It was rolled back\n")
+			want = before
+		} else {
+			r.ctl("apply", source, "--prefix=/kinds", "--wait")
+			present = next
+			for _, part := range r.needsRestart() {
+				if !slices.Contains(readOnce, part) {
+					t.Fatalf("%s needs a restart after %q", part, next.files())
+				}
+				want[part] = before[part]
+				if before[part] == "" {
+					delete(want, part)
+				}
+			}
+		}
+		if got := application.ask(""); !maps.Equal(got, want) {
+			t.Fatalf("after %q\nit has %v,\n  want %v", next.files(), got, want)
+		}
+	}
+	settings := slices.Sorted(maps.Keys(springChoices))
+	for range must.Repetitions(1, 10) {
+		// Each round changes each setting, two at a time.
+		random.Shuffle(len(settings), func(i, j int) { settings[i], settings[j] = settings[j], settings[i] })
+		for some := range slices.Chunk(settings, 2) {
+			next := present
+			for _, setting := range some {
+				next = next.with(random.IntN(2), setting, springChoices[setting][random.IntN(len(springChoices[setting]))])
+			}
+			try(next)
+		}
+	}
+	for _, bad := range []string{"static.folder=refused\nstatic.limit=0", "scoped.number=0"} {
+		try(present.with(1, strings.Split(bad, ".")[0], bad))
+	}
+	try(present.with(0, "value.port", "").with(1, "value.port", ""))
+
+	// A refusal that nobody takes back outlasts Spring Cloud's refresh, and a restart.
+	before, good := application.ask(""), fresh.ask(folder(t, present.files()))
+	awaitCached(t, present.files()["application-prod.properties"], strings.TrimPrefix(flags[4], "--datum.cache-file="))
+	bad := folder(t, present.with(1, "derived", "derived.words=bad").files())
+	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
+	if hasCloud {
+		if got := application.ask("refresh"); !maps.Equal(got, before) {
+			t.Fatalf("after a refresh it has %v, want %v", got, before)
+		}
+	}
+	application.kill()
+	application = p.startKinds(t, classPath, flags...)
+	r.awaitApplications("/kinds/", 1)
+	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
+	if got := application.ask(""); !maps.Equal(got, good) {
+		t.Fatalf("after a restart it has %v, want %v", got, good)
+	}
+}
