@@ -136,11 +136,12 @@ class Installer {
   absl::Status RunHook(const char* flag, const std::string& command,
                        const SyncedFolder::Path& version) const {
     if (command.empty()) return absl::OkStatus();
-    const auto ran = RunChild({.words = {"/bin/sh", "-c", command},
-                               .variables = {"DATUM_DIR=" + version.string(),
-                                             "DATUM_REVISION=" + SyncedFolder::RevisionOf(version)},
-                               .timeout = wanted_.timeout,
-                               .output_bytes_max = kCommandOutputBytes});
+    const auto ran =
+        RunChild({.words = {"/bin/sh", "-c", command},
+                  .variables = {"DATUM_DIR=" + SyncedFolder::FolderOf(version).string(),
+                                "DATUM_REVISION=" + SyncedFolder::RevisionOf(version)},
+                  .timeout = wanted_.timeout,
+                  .output_bytes_max = kCommandOutputBytes});
     if (ran.ok()) return absl::OkStatus();
     return absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
   }

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -146,25 +147,38 @@ bool SyncedFolder::Has(const Files& files) const {
 absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision) const {
   std::error_code error;
   ASSIGN_OR_RETURN(const auto others, PathsIn<fs::directory_iterator>(versions_));
-  // After a restore, a revision can come again with other files.
-  Path version = versions_ / absl::StrCat(revision, "-", absl::Hex(base::EntropySeed() >> 32));
+  const std::string unique = absl::StrCat(absl::Hex(base::EntropySeed() >> 32));
+  const std::set<Path> in_use = {Current(), Good(), FolderOf(Current()), FolderOf(Good())};
+  Path folder = versions_ / ("files." + unique);
   for (const Path& other : others) {
-    if (other == Current() || other == Good() || !IsRealFolder(other)) continue;
-    RETURN_IF_ERROR(KeepOnlyFoldersOf(files, other));
-    fs::rename(other, version, error);
-    RETURN_IF_ERROR(StatusAt(other, error));
-    break;
+    if (in_use.contains(other) || other.filename() == kGoodLink) continue;
+    if (IsRealFolder(other)) {
+      folder = other;
+    } else {
+      fs::remove(other, error);
+      RETURN_IF_ERROR(StatusAt(other, error));
+    }
   }
-  ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(version));
+  ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(folder));
+  RETURN_IF_ERROR(KeepOnlyFoldersOf(files, folder));
   for (const auto& [name, content] : files) {
     const absl::Status written = writer->Write(name, content);
     if (written.ok()) continue;
     return absl::UnknownError(absl::StrCat("cannot write ", name, ": ", written.message()));
   }
-  ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(version));
-  paths.insert(paths.end(), {version, versions_});
+  ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
+  paths.push_back(folder);
   for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
+  // After a restore, a revision can come again with other files.
+  Path version = versions_ / absl::StrCat(revision, "-", unique);
+  RETURN_IF_ERROR(SetLink(version, folder.filename()));
   return version;
+}
+
+fs::path SyncedFolder::FolderOf(const Path& version) {
+  std::error_code is_folder_of_0_3;
+  const Path name = fs::read_symlink(version, is_folder_of_0_3);
+  return name.empty() ? version : version.parent_path() / name;
 }
 
 std::string SyncedFolder::RevisionOf(const Path& version) {

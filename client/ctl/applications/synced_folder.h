@@ -2,11 +2,11 @@
 //
 // synced_folder.h: a folder whose files all change at once.
 //
-// The folder NAME is a link into .NAME.datum beside it, which has one folder for each version. A
-// version is on the disk before the link leads to it, so a crash leaves the old or the new one.
+// The folder NAME is a link into .NAME.datum beside it. There, each version is a link to a folder.
+// A version is on the disk before NAME leads to it, so a crash leaves the old or the new one.
 //
-// inotify stays on the folder that a program has found behind the link. So the folders of old
-// versions are used again, and each switch causes events in all of them.
+// inotify stays on the folder that a program has found behind the links, and Go's fsnotify gives up
+// if that is renamed. So the folders stay and take turns, and each switch causes events in all.
 //
 // Threads: one.
 // Errors:  the text names the path and the cause.
@@ -47,6 +47,7 @@ class SyncedFolder {
   absl::Status SwitchTo(const Path& version) const;
   absl::Status MarkGood(const Path& version) const;
 
+  static Path FolderOf(const Path& version);
   static std::string RevisionOf(const Path& version);
 
  private:

@@ -126,7 +126,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first"}, {}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
 	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
-		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache"}
+		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none"}
 	application, fresh := p.startKinds(t, classPath, flags...), p.startKinds(t, classPath, "fresh")
 	r.awaitApplications("/kinds/", 1)
 

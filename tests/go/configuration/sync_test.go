@@ -116,11 +116,13 @@ func TestAWatcherOfASyncedFolderHearsEachChange(t *testing.T) {
 	seen := make(chan string, 10_000)
 	for _, watched := range []string{link, link + "/inner"} {
 		descriptor := must.Return[int](t)(syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK))
-		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY))
+		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY|syscall.IN_MOVE_SELF))
 		events := os.NewFile(uintptr(descriptor), "inotify")
 		t.Cleanup(func() { events.Close() })
 		go func() {
-			for _, err := events.Read(make([]byte, 4096)); err == nil; _, err = events.Read(make([]byte, 4096)) {
+			// Like fsnotify, it gives up a folder that has moved. Only that event has no name.
+			event := make([]byte, syscall.SizeofInotifyEvent+16)
+			for size, _ := events.Read(event); size > syscall.SizeofInotifyEvent && event[12] != 0; size, _ = events.Read(event) {
 				content, _ := os.ReadFile(watched + "/a")
 				seen <- watched + string(content)
 			}
