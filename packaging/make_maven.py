@@ -18,9 +18,10 @@ def build(work: Path, repository: Path) -> None:
                         ignore=shutil.ignore_patterns("target"))
     # Javadoc's plugin does not look in PATH.
     jdk = Path(shutil.which("javac") or "javac").resolve().parents[1]
+    url = repository.resolve().as_uri()
     for project in PROJECTS:
         subprocess.run(["mvn", "--quiet", "--batch-mode", "-Prepository", "deploy",
-                        f"-DaltDeploymentRepository=dist::{repository.resolve().as_uri()}"],
+                        f"-DaltDeploymentRepository=dist::{url}", f"-Ddatum.repository={url}"],
                        cwd=work / "maven" / project, env={"JAVA_HOME": str(jdk), **os.environ},
                        check=True)
     print(f"{'':9}  {repository}")

@@ -25,17 +25,7 @@
   <dependencies>
     <dependency>
       <groupId>io.grpc</groupId>
-      <!-- Only for the copy in the jar. -->
       <artifactId>grpc-netty-shaded</artifactId>
-      <version>${grpc.version}</version>
-      <scope>runtime</scope>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
-      <groupId>io.grpc</groupId>
-      <!-- For the stubs. gRPC prefers any transport of the application to this one, so the versions
-           of two transports never meet. -->
-      <artifactId>grpc-okhttp</artifactId>
       <version>${grpc.version}</version>
       <scope>runtime</scope>
     </dependency>
@@ -173,7 +163,6 @@
                   <include>com.google.guava:*</include>
                   <include>com.google.protobuf:*</include>
                 </includes>
-                <excludes><exclude>io.grpc:grpc-okhttp</exclude></excludes>
               </artifactSet>
               <filters>
                 <filter>
@@ -251,6 +240,16 @@
         <version>3.1.2</version>
         <executions>
           <execution>
+            <!-- The same jar, without the dependencies of the stubs. -->
+            <id>config</id>
+            <phase>install</phase>
+            <goals><goal>install-file</goal></goals>
+            <configuration>
+              <file>${project.build.directory}/${project.build.finalName}.jar</file>
+              <pomFile>${project.build.directory}/config.pom</pomFile>
+            </configuration>
+          </execution>
+          <execution>
             <!-- Applications of Datum 0.1 and 0.2 depend on the version 0.1.0. -->
             <id>first-version</id>
             <phase>install</phase>
@@ -303,6 +302,19 @@
           <plugin>
             <artifactId>maven-deploy-plugin</artifactId>
             <version>3.1.2</version>
+            <executions>
+              <execution>
+                <phase>deploy</phase>
+                <goals><goal>deploy-file</goal></goals>
+                <configuration>
+                  <url>${datum.repository}</url>
+                  <file>${project.build.directory}/${project.build.finalName}.jar</file>
+                  <sources>${project.build.directory}/${project.build.finalName}-sources.jar</sources>
+                  <javadoc>${project.build.directory}/${project.build.finalName}-javadoc.jar</javadoc>
+                  <pomFile>${project.build.directory}/config.pom</pomFile>
+                </configuration>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>

@@ -19,13 +19,8 @@
   <dependencies>
     <dependency>
       <groupId>dev.datum</groupId>
-      <artifactId>datum-client</artifactId>
+      <artifactId>datum-config</artifactId>
       <version>${project.version}</version>
-      <!-- Only the stubs need these, and they could replace the application's own versions. -->
-      <exclusions>
-        <exclusion><groupId>io.grpc</groupId><artifactId>*</artifactId></exclusion>
-        <exclusion><groupId>com.google.protobuf</groupId><artifactId>*</artifactId></exclusion>
-      </exclusions>
     </dependency>
     <!-- The application brings its own version of the rest. -->
     <dependency>

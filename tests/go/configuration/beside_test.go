@@ -20,7 +20,7 @@ const olderGRPC = `<dependency><groupId>io.grpc</groupId><artifactId>grpc-netty<
 // The folder older has the library beside an older gRPC. The folder bare has no gRPC at all, so a
 // fat jar has no file of gRPC that could replace one of the library's.
 func (p projects) runBesideOtherLibraries(t *testing.T) {
-	shell(t, p.java, `{ sed '/jetcd-core/,$d' pom.xml; echo "$OLDER</project>"; } >older.xml
+	shell(t, p.java, `{ sed 's/datum-client/datum-config/; /jetcd-core/,$d' pom.xml; echo "$OLDER</project>"; } >older.xml
 		`+inTurn+`mvn -q -f older.xml -DoutputDirectory=older `+copyDependencies+`
 		mkdir bare; cp older/{datum,jackson,snakeyaml}* bare`, "OLDER="+olderGRPC)
 	r := newRig(t, 1)

@@ -125,7 +125,7 @@ func newSpringProject(t testing.TB) string {
 	// An application that names 0.3.0 gets the same starter, and still gRPC for the stubs.
 	shell(t, project, inTurn+`sed '/datum-spring-boot-starter/{n;s/>.*</>0.3.0</}' pom.xml >earlier.xml
 		mvn -q -f earlier.xml -DoutputDirectory=earlier `+copyDependencies+`
-		cmp lib/datum-spring* earlier/datum-spring*-0.3.0.jar; cmp lib/datum-client* earlier/datum-client*
+		cmp lib/datum-spring* earlier/datum-spring*-0.3.0.jar; cmp lib/datum-config* earlier/datum-client*
 		ls earlier/grpc-stub* earlier/grpc-netty-shaded*; [ -z "$(find lib -name 'grpc*')" ]`)
 	shell(t, project, inTurn+`sed '/starter-parent/{n;s/>.*</>3.5.16</}' pom.xml >three.xml; grep -q '>3.5.16<' three.xml
 		mvn -q -f three.xml -DoutputDirectory=lib3 `+copyDependencies+`
