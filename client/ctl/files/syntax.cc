@@ -52,7 +52,8 @@ std::string LinesOf(const std::string& content, size_t first, size_t last) {
   for (const absl::string_view line :
        absl::StrSplit(absl::StripPrefix(content, "\xef\xbb\xbf"),
                       content.find('\n') == content.npos ? '\r' : '\n')) {
-    if (++number >= first && number <= last) absl::StrAppend(&lines, line, "\n");
+    ++number;
+    if (number >= first && number <= last) absl::StrAppend(&lines, line, "\n");
   }
   return lines;
 }

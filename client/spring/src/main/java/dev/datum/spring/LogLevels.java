@@ -64,7 +64,8 @@ final class LogLevels {
           if (group != null && group.hasMembers()) {
             group.getMembers().forEach(member -> loggers.put(member, level));
           } else {
-            loggers.put(name.equalsIgnoreCase("root") ? LoggingSystem.ROOT_LOGGER_NAME : name, level);
+            boolean isRoot = name.equalsIgnoreCase("root");
+            loggers.put(isRoot ? LoggingSystem.ROOT_LOGGER_NAME : name, level);
           }
         });
     return loggers;

@@ -148,7 +148,8 @@ final class PropertiesBeans {
   /** The singleton without its proxies, or null. */
   Object target(String name) {
     Object bean = factory.getSingleton(name);
-    return bean == null ? null : Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
+    Object target = AopProxyUtils.getSingletonTarget(bean);
+    return target == null ? bean : target;
   }
 
   Class<?> typeOf(String name) {

@@ -10,7 +10,7 @@ import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.convert.ConversionFailedException;
 import org.springframework.validation.FieldError;
 
-/** Why the application cannot use a snapshot. Spring's own texts quote values, which may be secret. */
+/** Why the application refuses a snapshot. Spring's own texts quote values, and so secrets. */
 final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1;
 

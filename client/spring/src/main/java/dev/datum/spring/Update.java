@@ -58,7 +58,7 @@ final class Update {
     staticsBefore.writeTo(null);
   }
 
-  /** Runs @PreDestroy on the old state, so that what the last initialisation has opened is closed. */
+  /** Runs @PreDestroy on the old state, which closes what the last initialisation has opened. */
   void finish() {
     Object old = new SpringObjenesis().newInstance(bean.getClass());
     before.writeTo(old);
