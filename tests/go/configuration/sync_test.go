@@ -3,6 +3,7 @@
 package configuration
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -120,9 +121,15 @@ func TestAWatcherOfASyncedFolderHearsEachChange(t *testing.T) {
 		events := os.NewFile(uintptr(descriptor), "inotify")
 		t.Cleanup(func() { events.Close() })
 		go func() {
-			// Like fsnotify, it gives up a folder that has moved. Only that event has no name.
-			event := make([]byte, syscall.SizeofInotifyEvent+16)
-			for size, _ := events.Read(event); size > syscall.SizeofInotifyEvent && event[12] != 0; size, _ = events.Read(event) {
+			all := make([]byte, 1<<16)
+			for size, _ := events.Read(all); size > 0; size, _ = events.Read(all) {
+				for rest := all[:size]; len(rest) > 0; {
+					// Like fsnotify, it gives up a folder that has moved.
+					if binary.NativeEndian.Uint32(rest[4:])&syscall.IN_MOVE_SELF != 0 {
+						return
+					}
+					rest = rest[syscall.SizeofInotifyEvent+binary.NativeEndian.Uint32(rest[12:]):]
+				}
 				content, _ := os.ReadFile(watched + "/a")
 				seen <- watched + string(content)
 			}
