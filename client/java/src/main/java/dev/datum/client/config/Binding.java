@@ -27,8 +27,6 @@ public final class Binding<T> implements Supplier<T> {
   private final Consumer<T> onChange;
   private volatile T value;
   private volatile Throwable error;
-  // The value that onChange is being given. Only its own thread sees it, because it may refuse.
-  private final ThreadLocal<T> offered = new ThreadLocal<>();
   // An onChange that has failed may have done half of its work, so the next value is always given.
   private boolean hasChangeFailed;
 
@@ -38,14 +36,14 @@ public final class Binding<T> implements Supplier<T> {
   }
 
   /**
-   * Returns the last good value.
+   * Returns the last good value. While onChange runs, that is the value which onChange has got.
    *
    * @throws IllegalStateException if there was none yet. It names the cause
    */
   @Override
   public T get() {
     Throwable cause = error;
-    T good = offered.get() != null ? offered.get() : value;
+    T good = value;
     if (good == null) {
       throw new IllegalStateException("no good value yet: " + cause.getMessage(), cause);
     }
@@ -75,20 +73,20 @@ public final class Binding<T> implements Supplier<T> {
   }
 
   private Throwable refusalOf(View view) {
+    T before = value;
     try {
       T next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
-      if (hasChangeFailed || !next.equals(value)) {
+      // onChange may wake another thread, which then calls get().
+      value = next;
+      if (hasChangeFailed || !next.equals(before)) {
         hasChangeFailed = true;
-        offered.set(next);
         onChange.accept(next);
         hasChangeFailed = false;
       }
-      value = next;
       return null;
     } catch (Throwable refusal) {
+      value = before;
       return refusal;
-    } finally {
-      offered.remove();
     }
   }
 }
