@@ -109,7 +109,7 @@ func Follow(c *config.Config, names ...string) (*Live, error) {
 	return follow(c, names, func(keys Keys) (any, error) { return keys.Read() })
 }
 
-var foreignEnding = regexp.MustCompile(`(?i)\.(toml|hcl|tf|ini|conf|cfg|env|xml|kdl|hjson|huml|nt)$`)
+var foreignEnding = regexp.MustCompile(`(?i)\.(toml|hcl|tf|ini|env|xml|kdl|hjson|huml|nt)$`)
 
 // FollowParsed is Follow for one key, and refuses what the parser cannot read.
 func FollowParsed(c *config.Config, name string, parser Parser) (*Live, error) {
