@@ -110,16 +110,20 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
         !CheckPrefixes(store::Access(rights, entry->caller), report).ok()) {
       continue;
     }
-    if (request.revision() > 0 && report.accepted_revision() >= request.revision() &&
-        report.needs_restart().empty()) {
-      if (list.accepted_ids_size() < kAcceptedIdsMax) list.add_accepted_ids(report.id());
-      continue;
+    const bool has_accepted =
+        request.revision() > 0 && report.accepted_revision() >= request.revision();
+    if (!has_accepted || !report.needs_restart().empty()) {
+      bytes += entry->application.ByteSizeLong();
+      if (bytes <= kListedBytesMax) {
+        *list.add_applications() = entry->application;
+        continue;
+      }
     }
-    bytes += entry->application.ByteSizeLong();
-    if (bytes <= kListedBytesMax) {
-      *list.add_applications() = entry->application;
-    } else {
+    // Whoever waits takes an application that is left out for one without an answer.
+    if (!has_accepted) {
       list.set_left_out(list.left_out() + 1);
+    } else if (list.accepted_ids_size() < kAcceptedIdsMax) {
+      list.add_accepted_ids(report.id());
     }
   }
   return list;
