@@ -29,6 +29,13 @@ var springChoices = map[string][]string{
 	"plain.inner":   {"", "plain.inner.pause=5s", "plain.inner.pause=soon"},
 	"static":        {"", "static.folder=a", "static.folder=b\nstatic.limit=2", "static.folder=refused\nstatic.limit=0"},
 	"derived":       {"", "derived.words=a-b", "derived.words=c", "derived.words=bad"},
+	"derived-at":    {"", "derived-at=b"},
+	"opened":        {"", "opened.text=a", "opened.text=b"},
+	"effects":       {"", "effects.rate=2", "effects.regex=a+\neffects.zone=east", "effects.regex=(", "effects.zone=west\neffects.rate=0"},
+	"mixed":         {"", "mixed.text=a"},
+	"far":           {"", "far.text=a", "far.text=b"},
+	"far.other":     {"", "far.other=a", "far.other=b"},
+	"kept":          {"", "kept.number=1", "kept.number=2"},
 	"made":          {"", "made.text=a", "made.text=b"},
 	"looked":        {"", "looked.number=1", "looked.number=2", "looked.number=x"},
 	"record":        {"", "record.number=1", "record.number=2"},
@@ -43,8 +50,9 @@ var springChoices = map[string][]string{
 	"open":          {"", "open.paths=login,admin", "open.paths[0]=login"},
 }
 
-// Only these parts of the state may wait for a restart.
-var readOnce = []string{"record", "copied", "value", "condition", "early"}
+// Only these settings may wait for a restart. The first word is their part of the state.
+var readOnce = []string{"record.number", "copied.text", "value.port", "value.prot", "value.host", "condition.on", "early.text",
+	"opened.text", "mixed.text", "far.text", "kept.number"}
 
 // The choices for the common file, and for that of the profile.
 type springFiles [2]map[string]string
@@ -93,8 +101,8 @@ func (k kinds) ask(question string) map[string]string {
 	return state
 }
 
-// needsRestart returns the first words of the settings that the only application reports.
-func (r *rig) needsRestart() (parts []string) {
+// needsRestart returns the settings that the only application reports.
+func (r *rig) needsRestart() []string {
 	var listed struct {
 		Members []struct {
 			Applications []struct {
@@ -105,10 +113,7 @@ func (r *rig) needsRestart() (parts []string) {
 		}
 	}
 	must.Succeed(r, json.Unmarshal([]byte(r.ctl("applications", "--write-out=json")), &listed))
-	for name := range strings.FieldsSeq(listed.Members[0].Applications[0].Report.NeedsRestart) {
-		parts = append(parts, strings.Split(name, ".")[0])
-	}
-	return parts
+	return strings.Fields(strings.ReplaceAll(listed.Members[0].Applications[0].Report.NeedsRestart, ",", ""))
 }
 
 // After each change, the application must be as a fresh start on plain files, or name the settings
@@ -123,7 +128,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	classPath := "..:../" + strings.Join(libraries, "/*:../") + "/*"
 	hasCloud := strings.Contains(classPath, "cloud")
 	r := newRig(t, 1)
-	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first"}, {}}
+	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "id": "effects.id=${random.uuid}"}, {}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
 	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
 		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none"}
@@ -140,10 +145,11 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 		} else {
 			r.ctl("apply", source, "--prefix=/kinds", "--wait")
 			present = next
-			for _, part := range r.needsRestart() {
-				if !slices.Contains(readOnce, part) {
-					t.Fatalf("%s needs a restart after %q", part, next.files())
+			for _, setting := range r.needsRestart() {
+				if !slices.Contains(readOnce, setting) {
+					t.Fatalf("%s needs a restart after %q", setting, next.files())
 				}
+				part, _, _ := strings.Cut(setting, ".")
 				want[part] = before[part]
 				if before[part] == "" {
 					delete(want, part)
@@ -156,9 +162,9 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	}
 	settings := slices.Sorted(maps.Keys(springChoices))
 	for range must.Repetitions(1, 10) {
-		// Each round changes each setting, two at a time.
+		// Each round changes each setting, three at a time.
 		random.Shuffle(len(settings), func(i, j int) { settings[i], settings[j] = settings[j], settings[i] })
-		for some := range slices.Chunk(settings, 2) {
+		for some := range slices.Chunk(settings, 3) {
 			next := present
 			for _, setting := range some {
 				next = next.with(random.IntN(2), setting, springChoices[setting][random.IntN(len(springChoices[setting]))])
@@ -166,9 +172,15 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 			try(next)
 		}
 	}
-	for _, bad := range []string{"static.folder=refused\nstatic.limit=0", "scoped.number=0"} {
+	for _, bad := range []string{"static.folder=refused\nstatic.limit=0", "scoped.number=0", "effects.zone=north\neffects.rate=0"} {
 		try(present.with(1, strings.Split(bad, ".")[0], bad))
 	}
+	// A random change may be refused as a whole. This one is not.
+	all := present
+	for _, setting := range settings {
+		all = all.with(0, setting, "").with(1, setting, springChoices[setting][1])
+	}
+	try(all)
 	try(present.with(0, "value.port", "").with(1, "value.port", ""))
 
 	// A refusal that nobody takes back outlasts Spring Cloud's refresh, and a restart.
@@ -177,7 +189,10 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	bad := folder(t, present.with(1, "derived", "derived.words=bad").files())
 	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
 	if hasCloud {
-		if got := application.ask("refresh"); !maps.Equal(got, before) {
+		// This refresh binds all classes again, and so gives a random id another value.
+		delete(before, "effects")
+		got := application.ask("refresh")
+		if delete(got, "effects"); !maps.Equal(got, before) {
 			t.Fatalf("after a refresh it has %v, want %v", got, before)
 		}
 	}

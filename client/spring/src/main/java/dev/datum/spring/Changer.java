@@ -2,13 +2,14 @@
 
 package dev.datum.spring;
 
+import dev.datum.spring.PropertiesBeans.Trial;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -16,6 +17,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 /** Takes a running application from one snapshot to the next, or leaves it as it was. */
 final class Changer {
   final PropertiesBeans beans;
+  final Restarts restarts;
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
   private final Injections injections;
@@ -25,6 +27,7 @@ final class Changer {
     factory = (DefaultListableBeanFactory) context.getBeanFactory();
     this.reads = reads;
     beans = new PropertiesBeans(factory, reads);
+    restarts = new Restarts(factory, reads, beans);
     injections = new Injections(factory, reads);
     logLevels = new LogLevels(context);
   }
@@ -33,7 +36,7 @@ final class Changer {
   Settings tryAtStart(Snapshot snapshot, Snapshot good) {
     Map<String, Object> instances = new LinkedHashMap<>();
     for (String name : beans.names()) {
-      if (!beans.hasFactoryMethod(name)) {
+      if (beans.definition(name).getFactoryMethodName() == null) {
         instances.put(name, beans.bind(name, snapshot));
       }
     }
@@ -47,79 +50,81 @@ final class Changer {
   Settings change(Settings settings, Snapshot next) {
     Snapshot before = reads.live();
     Set<String> changed = next.changesSince(before);
-    Map<String, Object> instances = new LinkedHashMap<>(settings.instances);
-    List<Update> updates = new ArrayList<>();
-    List<String> immutable = new ArrayList<>();
+    List<String> concerned =
+        beans.names().stream().filter(n -> !reads.concerningAtAll(n, changed).isEmpty()).toList();
+    Map<String, Trial> trials = new LinkedHashMap<>();
     Map<String, LogLevel> levelsBefore = logLevels.read();
     Map<String, LogLevel> levels;
     try {
       levels = reads.tryOut(next, null, logLevels::read);
       injections.check(next, before, true);
-      for (String name : beans.names()) {
-        List<String> concerned = reads.concerning(name, changed);
-        if (concerned.isEmpty()) {
-          continue;
-        }
-        if (beans.isUpdated(name)) {
-          updates.add(beans.prepare(name, next, concerned));
-          instances.put(name, updates.get(updates.size() - 1).twin);
-        } else if (beans.hasFactoryMethod(name)) {
-          checkWithoutItsMethod(name, next, before);
-        } else {
-          instances.put(name, beans.bind(name, next));
-          immutable.add(name);
-        }
-      }
-      immutable.removeIf(n -> !beans.isImmutable(n) || factory.getDependentBeans(n).length > 0);
-      install(next, updates, immutable);
+      concerned.forEach(name -> trials.put(name, beans.tryOut(name, next, changed)));
+      install(next, trials);
     } catch (RuntimeException error) {
-      updates.forEach(Update::discard);
+      // A setter may have given a refused value to any other class. This gives it the old one.
+      concerned.forEach(name -> quietly(() -> beans.bind(name, before)));
       throw Refusal.of("the change", error);
     }
-    updates.forEach(Update::finish);
+    Map<String, Object> instances = new LinkedHashMap<>(settings.instances);
+    trials.forEach(
+        (name, trial) -> {
+          instances.put(name, trial.instance());
+          if (trial.isComplete()) {
+            restarts.noteUpdate(name, before, next);
+          }
+        });
     logLevels.change(levelsBefore, levels);
     return new Settings(next.revision(), instances);
   }
 
-  SortedSet<String> needsRestart() {
-    return new Restarts(factory, reads, beans).find();
-  }
-
-  /** The method may set what the validation needs, so only a new failure counts. */
-  private void checkWithoutItsMethod(String name, Snapshot next, Snapshot before) {
-    try {
-      beans.bind(name, before);
-    } catch (Refusal needsItsMethod) {
-      return;
-    }
-    beans.bind(name, next);
-  }
-
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
-  private void install(Snapshot next, List<Update> updates, List<String> immutable) {
+  private void install(Snapshot next, Map<String, Trial> trials) {
     Snapshot before = reads.live();
+    List<String> scoped = new ArrayList<>(Cloud.scopedBeans(factory));
+    scoped.retainAll(reads.births().keySet());
     String bean = "the refresh";
     try {
-      switchTo(next, updates, Update::apply, immutable);
-      for (String name : reads.births().keySet()) {
-        if (factory.containsBeanDefinition(name)
-            && Cloud.REFRESH_SCOPE.equals(factory.getBeanDefinition(name).getScope())) {
-          bean = name;
-          factory.getBean(name);
-        }
+      switchTo(next, trials, Update::apply);
+      for (String name : scoped) {
+        bean = name;
+        factory.getBean(name);
       }
     } catch (RuntimeException error) {
-      switchTo(before, updates, Update::undo, immutable);
+      switchTo(before, trials, Update::undo);
+      scoped.forEach(name -> quietly(() -> factory.getBean(name)));
       throw Refusal.of(bean, error);
     }
   }
 
-  private void switchTo(
-      Snapshot snapshot, List<Update> updates, Consumer<Update> step, List<String> immutable) {
+  private void switchTo(Snapshot snapshot, Map<String, Trial> trials, Consumer<Update> step) {
     reads.switchTo(snapshot);
-    updates.forEach(step);
-    // No bean has them, so the next lookup can create them again.
-    immutable.forEach(factory::destroySingleton);
+    trials.forEach(
+        (name, trial) -> {
+          if (trial.update() != null) {
+            step.accept(trial.update());
+          } else if (beans.isImmutable(name) && !isHeld(name)) {
+            // The next lookup creates it again.
+            factory.destroySingleton(name);
+          }
+        });
     Cloud.refreshScope(factory);
+  }
+
+  /** Spring knows of injections, but not of what a bean has looked up and kept. */
+  private boolean isHeld(String name) {
+    Object bean = factory.getSingleton(name);
+    return bean != null
+        && (factory.getDependentBeans(name).length > 0
+            || Stream.of(factory.getSingletonNames())
+                .map(beans::target)
+                .anyMatch(other -> other != null && other != bean && Fields.holds(other, bean)));
+  }
+
+  private static void quietly(Runnable work) {
+    try {
+      work.run();
+    } catch (RuntimeException error) {
+      Refresher.LOG.debug("A bean also fails with the earlier properties", error);
+    }
   }
 }

@@ -2,7 +2,9 @@
 
 package dev.datum.spring;
 
+import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.beans.BeanUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -11,7 +13,7 @@ import org.springframework.util.ReflectionUtils;
 
 /** Works with Spring Cloud if the application has it. The starter does not depend on it. */
 final class Cloud {
-  static final String REFRESH_SCOPE = "refresh";
+  private static final String REFRESH_SCOPE = "refresh";
   private static final String PACKAGE = "org.springframework.cloud.";
 
   private Cloud() {}
@@ -21,6 +23,13 @@ final class Cloud {
     String prefix = PACKAGE + subpackage;
     return StackWalker.getInstance()
         .walk(all -> all.anyMatch(caller -> caller.getClassName().startsWith(prefix)));
+  }
+
+  /** The names of the beans with @RefreshScope, and not those of their proxies. */
+  static List<String> scopedBeans(ConfigurableListableBeanFactory factory) {
+    return Stream.of(factory.getBeanDefinitionNames())
+        .filter(name -> REFRESH_SCOPE.equals(factory.getBeanDefinition(name).getScope()))
+        .toList();
   }
 
   /** Drops the beans with @RefreshScope. Their next use creates them again. */

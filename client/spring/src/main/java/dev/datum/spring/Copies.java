@@ -2,100 +2,124 @@
 
 package dev.datum.spring;
 
-import java.io.IOException;
-import java.io.InputStream;
+import dev.datum.spring.Code.Use;
+import java.lang.reflect.Field;
 import java.lang.reflect.Method;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.springframework.asm.ClassReader;
-import org.springframework.asm.ClassVisitor;
-import org.springframework.asm.MethodVisitor;
-import org.springframework.asm.SpringAsmInfo;
+import org.springframework.aop.scope.ScopedProxyUtils;
+import org.springframework.asm.Opcodes;
 import org.springframework.asm.Type;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.util.ClassUtils;
 
-/** Finds out whether a bean has taken values out of a class of properties while it was created. */
-final class Copies extends ClassVisitor {
-  private static final String START = "<init>|afterPropertiesSet|afterSingletonsInstantiated";
+/** Finds the values that other beans have taken out of one bean, the source, at their start. */
+final class Copies {
+  // Spring calls the methods of these interfaces once.
+  private static final String CALLED_AT_START =
+      ".*(Configurer|Customizer|Initializer|Aware|Runner|Lifecycle|InitializingSingleton)";
+  private static final String START_EVENTS =
+      "(?s).*(ContextRefreshed|Application(Started|Ready)|WebServerInitialized)Event.*";
 
-  private final String wanted;
-  private final Set<String> owners = new HashSet<>();
-  private final Set<String> ownClasses = new HashSet<>();
-  // By the name of a method: the bean's own methods that it calls.
-  private final Map<String, Set<String>> calls = new HashMap<>();
-  private final Set<String> users = new HashSet<>();
+  private final DefaultListableBeanFactory factory;
+  private final PropertiesBeans beans;
+  private final Class<?> source;
+  // The name by which other beans get the source, which may be that of its proxy.
+  private final String injected;
+  private final Set<String> dependents;
 
-  private Copies(Class<?> properties) {
-    super(SpringAsmInfo.ASM_VERSION);
-    wanted = Type.getDescriptor(properties);
-    for (Class<?> type = properties; type != Object.class; type = type.getSuperclass()) {
-      owners.add(Type.getInternalName(type));
-    }
+  Copies(DefaultListableBeanFactory factory, PropertiesBeans beans, String name) {
+    this.factory = factory;
+    this.beans = beans;
+    source = beans.typeOf(name);
+    injected =
+        ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
+    dependents = new HashSet<>(List.of(factory.getDependentBeans(injected)));
   }
 
-  /**
-   * True if a constructor, an initialising or injected method, or one of `more` calls a method of
-   * the properties or hands them on. It is also true if the class file cannot be read.
-   */
-  static boolean areMade(Class<?> bean, Class<?> properties, Set<String> more) {
-    Copies found = new Copies(properties);
-    Deque<String> methods = new ArrayDeque<>(more);
-    methods.addAll(List.of(START.split("\\|")));
-    for (Class<?> type = bean; type != Object.class; type = type.getSuperclass()) {
-      found.ownClasses.add(Type.getInternalName(type));
+  /** The fields of the source that the singleton has read. If that is unknown, it is all. */
+  Set<Field> takenBy(String bean) {
+    Class<?> type = beans.typeOf(bean);
+    Method maker = beans.definition(bean).getResolvedFactoryMethod();
+    Class<?> home = maker == null ? type : maker.getDeclaringClass();
+    boolean isDependent = dependents.contains(bean);
+    if (bean.equals(injected)
+        || !isDependent
+            && !dependents.contains(beans.definition(bean).getFactoryBeanName())
+            && !isOfApplication(home)
+            && !isOfApplication(type)) {
+      return Set.of();
     }
-    for (Class<?> type = bean; type.getClassLoader() != null; type = type.getSuperclass()) {
-      try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
-        new ClassReader(file).accept(found, ClassReader.SKIP_DEBUG);
-      } catch (IOException | IllegalArgumentException unreadable) {
-        return true;
-      }
-      Stream.of(type.getDeclaredMethods())
-          .filter(Copies::runsAtCreation)
-          .forEach(method -> methods.add(method.getName()));
-    }
-    for (Set<String> seen = new HashSet<>(); !methods.isEmpty(); ) {
-      String method = methods.pop();
-      if (found.users.contains(method)) {
-        return true;
-      }
-      if (seen.add(method)) {
-        methods.addAll(found.calls.getOrDefault(method, Set.of()));
-      }
-    }
-    return false;
+    List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
+    callbacksOf(type).forEach(method -> steps.add(Use.call(type, method)));
+    Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
+    Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
+    boolean meetsSource = uses.stream().anyMatch(this::mayMeanSource);
+    taken.removeIf(field -> !meetsSource || !field.getDeclaringClass().isAssignableFrom(source));
+    boolean isUnknown =
+        uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
+            || isDependent
+                && taken.isEmpty()
+                && !Fields.holds(beans.target(bean), factory.getSingleton(injected));
+    return isUnknown ? new HashSet<>(Fields.declaredBy(source)) : taken;
   }
 
-  private static boolean runsAtCreation(Method method) {
-    return Stream.of(method.getAnnotations())
-        .map(one -> one.annotationType().getSimpleName())
-        .anyMatch(name -> name.matches("PostConstruct|Autowired|Inject|Resource"));
+  private static Stream<String> callbacksOf(Class<?> type) {
+    Stream<Method> declared =
+        ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+            .filter(one -> one.getSimpleName().matches(CALLED_AT_START))
+            .flatMap(one -> Stream.of(one.getMethods()));
+    Stream<Method> listeners =
+        Code.methodsOf(type)
+            .filter(one -> (one + Arrays.toString(one.getAnnotations())).matches(START_EVENTS));
+    return Stream.concat(declared, listeners).map(Method::getName);
   }
 
-  @Override
-  public MethodVisitor visitMethod(int access, String method, String d, String s, String[] e) {
-    return new MethodVisitor(api) {
-      @Override
-      public void visitMethodInsn(int op, String owner, String name, String signature, boolean i) {
-        if (ownClasses.contains(owner)) {
-          calls.computeIfAbsent(method, m -> new HashSet<>()).add(name);
-        } else if (owners.contains(owner) || signature.contains(wanted)) {
-          users.add(method);
-        }
-      }
+  private List<Class<?>> callees(Use call, Class<?> type, Class<?> home) {
+    Class<?> owner = call.owner();
+    if (Code.isOfJava(owner)) {
+      return List.of();
+    }
+    List<Class<?>> found = new ArrayList<>();
+    if (!call.name().equals("<init>")) {
+      Stream.of(type, home, source).filter(owner::isAssignableFrom).forEach(found::add);
+    }
+    if (isOfApplication(owner) || takesSource(call)) {
+      found.add(owner);
+    }
+    if (isOfApplication(owner) && owner.isInterface()) {
+      Stream.of(factory.getBeanNamesForType(owner, true, false))
+          .map(beans::typeOf)
+          .forEach(found::add);
+    }
+    return found;
+  }
 
-      @Override
-      public void visitFieldInsn(int op, String owner, String name, String type) {
-        if (owners.contains(owner)) {
-          users.add(method);
-        }
-      }
-    };
+  /** A superclass also reads its own fields when it is part of another bean. */
+  private boolean mayMeanSource(Use use) {
+    return use.owner() == source
+        || !Code.isOfJava(use.owner())
+            && use.owner().isAssignableFrom(source)
+            && use.opcode() != Opcodes.GETFIELD
+            && !use.isWrite()
+            && !use.name().equals("<init>");
+  }
+
+  /** A library's method may keep the source, and read it in any later call. */
+  private boolean isHandedOut(Use use) {
+    return takesSource(use) && !isOfApplication(use.owner()) && !use.name().equals("<init>");
+  }
+
+  private boolean takesSource(Use use) {
+    return use.isCall()
+        && List.of(Type.getArgumentTypes(use.descriptor())).contains(Type.getType(source));
+  }
+
+  private boolean isOfApplication(Class<?> type) {
+    return Code.haveOneVendor(type, source);
   }
 }

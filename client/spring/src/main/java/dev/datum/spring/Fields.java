@@ -4,62 +4,66 @@ package dev.datum.spring;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
+import java.util.Set;
+import java.util.function.BiPredicate;
 import org.springframework.util.ReflectionUtils;
 
 /** The values that some fields had at one moment. */
 final class Fields {
-  private final Map<Field, Object> values = new LinkedHashMap<>();
+  private final Map<Field, Object> values = new HashMap<>();
 
   private Fields() {}
 
-  /** All fields of an object, also those of its superclasses. */
-  static Fields of(Object object) {
+  /** `object` may be null if all fields are static. Constants are left out. */
+  static Fields of(Object object, Collection<Field> wanted) {
     Fields fields = new Fields();
-    fields.add(object.getClass(), object);
+    for (Field field : wanted) {
+      if (isVariable(field)) {
+        fields.values.put(field, ReflectionUtils.getField(field, object));
+      }
+    }
     return fields;
   }
 
-  /** The static fields that a setter of the class, or of a class within it, may fill. */
-  static Fields staticOf(Class<?> type) {
-    Fields fields = new Fields();
-    fields.add(type, null);
-    Stream.of(type.getDeclaredClasses()).forEach(inner -> fields.add(inner, null));
-    return fields;
+  /** Also those of the superclasses, but no constants. */
+  static List<Field> declaredBy(Class<?> type) {
+    List<Field> all = new ArrayList<>();
+    ReflectionUtils.doWithFields(type, all::add, Fields::isVariable);
+    return all;
   }
 
-  Object get(Field field) {
-    return values.get(field);
+  static boolean holds(Object holder, Object wanted) {
+    try {
+      Fields all = of(holder, declaredBy(holder.getClass()));
+      return all.values.values().stream().anyMatch(value -> value == wanted);
+    } catch (IllegalStateException | LinkageError needsMissingClasses) {
+      return false;
+    }
   }
 
-  boolean holds(Object object) {
-    return values.values().stream().anyMatch(value -> value == object);
+  Set<Field> names() {
+    return values.keySet();
   }
 
-  /** `target` is null for static fields. */
-  void writeTo(Object target, Predicate<Field> isWanted) {
-    values.forEach(
-        (field, value) -> {
-          if (isWanted.test(field)) {
-            ReflectionUtils.setField(field, target, value);
-          }
-        });
+  Fields only(BiPredicate<Field, Object> isWanted) {
+    Fields some = new Fields();
+    some.values.putAll(values);
+    some.values.entrySet().removeIf(one -> !isWanted.test(one.getKey(), one.getValue()));
+    return some;
   }
 
   void writeTo(Object target) {
-    writeTo(target, field -> true);
+    values.forEach((field, value) -> ReflectionUtils.setField(field, target, value));
   }
 
-  private void add(Class<?> type, Object object) {
-    ReflectionUtils.doWithFields(
-        type,
-        field -> values.put(field, field.get(object)),
-        field ->
-            Modifier.isStatic(field.getModifiers()) == (object == null)
-                && (object != null || !Modifier.isFinal(field.getModifiers()))
-                && field.trySetAccessible());
+  private static boolean isVariable(Field field) {
+    int modifiers = field.getModifiers();
+    return !(Modifier.isStatic(modifiers) && Modifier.isFinal(modifiers))
+        && field.trySetAccessible();
   }
 }

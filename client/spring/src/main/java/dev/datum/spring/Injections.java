@@ -3,14 +3,12 @@
 package dev.datum.spring;
 
 import java.lang.reflect.Executable;
-import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.springframework.beans.factory.config.DependencyDescriptor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -84,13 +82,14 @@ final class Injections {
     var definition = (RootBeanDefinition) factory.getMergedBeanDefinition(bean);
     Optional.ofNullable(definition.getResolvedFactoryMethod()).ifPresent(methods::add);
     Class<?> type = factory.getType(bean, false);
-    if (type != null && !type.getName().startsWith("org.springframework.")) {
+    if (type != null && !Code.isOfSpring(type)) {
       type = ClassUtils.getUserClass(type);
       ReflectionUtils.doWithFields(
           type,
           field -> all.add(new DependencyDescriptor(field, true)),
           field -> !Modifier.isStatic(field.getModifiers()));
-      ReflectionUtils.doWithMethods(type, methods::add, Injections::isInjected);
+      ReflectionUtils.doWithMethods(
+          type, methods::add, method -> Code.isAnnotated(method, "Value|Autowired|Inject"));
       if (definition.getFactoryMethodName() == null) {
         methods.addAll(List.of(type.getDeclaredConstructors()));
       }
@@ -101,10 +100,5 @@ final class Injections {
       }
     }
     return all;
-  }
-
-  private static boolean isInjected(Method method) {
-    return Stream.of(method.getAnnotations())
-        .anyMatch(one -> one.annotationType().getSimpleName().matches("Value|Autowired|Inject"));
   }
 }

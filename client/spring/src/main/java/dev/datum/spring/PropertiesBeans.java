@@ -3,45 +3,51 @@
 package dev.datum.spring;
 
 import java.lang.reflect.Field;
-import java.lang.reflect.Modifier;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.aop.framework.AopProxyUtils;
-import org.springframework.aop.framework.ProxyConfig;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.BeanUtils;
-import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.beans.factory.support.RootBeanDefinition;
-import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindingPostProcessor;
 import org.springframework.boot.context.properties.ConstructorBound;
 import org.springframework.boot.context.properties.bind.BindMethod;
-import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
 /** Lets Spring bind new instances of the beans with @ConfigurationProperties. */
 final class PropertiesBeans {
+  /**
+   * `instance` belongs in the {@link Settings}, and `update` changes the running bean. Both may be
+   * null. With `isComplete`, that bean is then as a start would make it.
+   */
+  record Trial(Object instance, Update update, boolean isComplete) {}
+
+  // The others would give a twin proxies, timers or events, or record it in place of the bean.
+  private static final String PROCESSORS_OF_TWINS =
+      "(Autowired|Common)AnnotationBeanPostProcessor|ApplicationContextAwareProcessor"
+          + "|ConfigurationPropertiesBindingPostProcessor";
+
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
-  private final Map<String, ConfigurationProperties> annotations = new LinkedHashMap<>();
-  // The fields of each singleton as Spring has made it, at the start or for the last change.
-  private final Map<String, Fields> made = new ConcurrentHashMap<>();
-  // The static fields before any property was bound.
-  private final Map<Class<?>, Fields> unbound = new ConcurrentHashMap<>();
+  private final Map<String, String> prefixes = new LinkedHashMap<>();
+  // By name and class, because a @Bean method may declare another class than it returns.
+  private final Map<List<?>, Recipe> recipes = new ConcurrentHashMap<>();
 
   PropertiesBeans(DefaultListableBeanFactory factory, Reads reads) {
     this.factory = factory;
@@ -50,99 +56,31 @@ final class PropertiesBeans {
       // The proxy of a scoped bean has the annotation too.
       if (factory.containsBeanDefinition(name)
           && !factory.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name))) {
-        annotations.put(name, factory.findAnnotationOnBean(name, ConfigurationProperties.class));
+        prefixes.put(
+            name, factory.findAnnotationOnBean(name, ConfigurationProperties.class).prefix());
       }
     }
   }
 
   Set<String> names() {
-    return annotations.keySet();
+    return prefixes.keySet();
   }
 
-  void noteCreation(String name, Class<?> type) {
-    if (annotations.containsKey(name)) {
-      unbound.computeIfAbsent(type, Fields::staticOf);
-    }
+  /** Call it before a bean is bound, so that the recipe gets the static fields' first values. */
+  Recipe recipeOf(String name, Class<?> type) {
+    return recipes.computeIfAbsent(List.of(name, type), key -> new Recipe(type, definition(name)));
   }
 
-  void noteInitialized(String name, Object bean) {
-    if (annotations.containsKey(name)) {
-      made.put(name, Fields.of(bean));
-    }
+  Recipe recipeOf(String name) {
+    return recipeOf(name, typeOf(name));
+  }
+
+  RootBeanDefinition definition(String name) {
+    return (RootBeanDefinition) factory.getMergedBeanDefinition(name);
   }
 
   boolean isImmutable(String name) {
-    return factory.getBeanDefinition(name).getAttribute(BindMethod.class.getName())
-        == BindMethod.VALUE_OBJECT;
-  }
-
-  /**
-   * True for a singleton that gets new values while it runs. Spring Boot reads its own only once.
-   * A library's object from a @Bean method, such as a pool, is no plain holder of values.
-   */
-  boolean isUpdated(String name) {
-    if (!made.containsKey(name) || !factory.containsSingleton(name) || isImmutable(name)) {
-      return false;
-    }
-    Class<?> type = typeOf(name);
-    if (!hasFactoryMethod(name)) {
-      return !type.getName().startsWith("org.springframework.boot.");
-    }
-    return !AutoCloseable.class.isAssignableFrom(type)
-        && AutoConfigurationPackages.has(factory)
-        && AutoConfigurationPackages.get(factory).stream().anyMatch(type.getName()::startsWith);
-  }
-
-  /** Binds and validates an instance that is no bean. Returns null if only Spring can make one. */
-  Object bind(String name, Snapshot snapshot) {
-    Class<?> type = typeOf(name);
-    boolean needsNothing =
-        Stream.of(type.getDeclaredConstructors()).anyMatch(one -> one.getParameterCount() == 0);
-    if (!isImmutable(name) && (!needsNothing || Modifier.isAbstract(type.getModifiers()))) {
-      return null;
-    }
-    Fields statics = Fields.staticOf(type);
-    try {
-      return reads.tryOut(snapshot, name, () -> bindNow(name, type));
-    } catch (RuntimeException error) {
-      throw Refusal.of(name, error);
-    } finally {
-      statics.writeTo(null);
-    }
-  }
-
-  boolean hasFactoryMethod(String name) {
-    return factory.getBeanDefinition(name).getFactoryMethodName() != null;
-  }
-
-  /** Lets Spring create, bind, validate and initialise a twin of the bean, beside the context. */
-  Update prepare(String name, Snapshot snapshot, Collection<String> changed) {
-    Class<?> type = typeOf(name);
-    DefaultListableBeanFactory workshop = workshopFor(name);
-    Fields staticsBefore = Fields.staticOf(type);
-    Object twin;
-    Fields statics;
-    try {
-      // No setter is called for a property that is gone, so its static field would stay.
-      List<String> gone = changed.stream().filter(n -> snapshot.valuesOf(n).count() == 0).toList();
-      unbound.getOrDefault(type, staticsBefore).writeTo(null, field -> isAmong(field, gone));
-      twin = reads.tryOut(snapshot, name, () -> workshop.getBean(name));
-      statics = Fields.staticOf(type);
-    } catch (RuntimeException error) {
-      throw Refusal.of(name, error);
-    } finally {
-      staticsBefore.writeTo(null);
-    }
-    Fields fresh = Fields.of(twin);
-    Fields last = made.get(name);
-    // The other fields keep what the application has put there since.
-    Predicate<Field> differs =
-        field ->
-            !Objects.deepEquals(fresh.get(field), last.get(field))
-                && fresh.get(field) != workshop
-                && (isAmong(field, changed) || !isRandom(name, field));
-    Runnable remember = () -> made.put(name, fresh);
-    return new Update(name, workshop, twin, target(name), differs, statics, remember);
+    return definition(name).getAttribute(BindMethod.class.getName()) == BindMethod.VALUE_OBJECT;
   }
 
   /** The singleton without its proxies, or null. */
@@ -157,53 +95,137 @@ final class PropertiesBeans {
     return ClassUtils.getUserClass(bean == null ? factory.getType(name) : bean.getClass());
   }
 
-  private Object bindNow(String name, Class<?> type) {
-    if (isImmutable(name)) {
-      return ConstructorBound.from(factory, name, type);
-    }
-    return factory
-        .getBean(ConfigurationPropertiesBindingPostProcessor.BEAN_NAME, BeanPostProcessor.class)
-        .postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name);
+  /** Binds and validates an instance that is no bean. Returns null if only Spring can make one. */
+  Object bind(String name, Snapshot snapshot) {
+    return keepingStatics(name, () -> bindNow(name, snapshot));
   }
 
-  private DefaultListableBeanFactory workshopFor(String name) {
+  /** Throws a {@link Refusal} if the bean could not start with `next`. */
+  Trial tryOut(String name, Snapshot next, Collection<String> changed) {
+    Recipe recipe = recipeOf(name);
+    boolean hasTwin = isUpdated(name) && recipe.needsSpring() && recipe.isRepeatable();
+    boolean isPlain = !recipe.hasFactoryMethod() && recipe.hasPlainConstructor();
+    List<Property> properties =
+        hasTwin || isPlain && isUpdated(name) ? changedProperties(name, reads.live(), next) : null;
+    Update update =
+        properties == null ? null : new Update(target(name), recipe, properties, hasTwin);
+    Supplier<Trial> work =
+        () -> {
+          // No setter is called for a property that is gone, so its static field would stay.
+          var gone = changed.stream().filter(one -> next.valuesOf(one).count() == 0).toList();
+          recipe.unbound.only((field, value) -> isAmong(field, gone)).writeTo(null);
+          Object made = hasTwin ? makeTwin(name, next) : bindUnlessItNeedsSpring(name, next);
+          Object instance = isPlain || isImmutable(name) ? made : null;
+          if (made == null || update == null) {
+            return new Trial(instance, null, false);
+          }
+          update.takeFrom(made);
+          boolean isComplete =
+              hasTwin
+                  || !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
+          return new Trial(instance, update, isComplete);
+        };
+    return keepingStatics(name, work);
+  }
+
+  /** It compares texts, because a change may come through a placeholder, or be overridden. */
+  List<Property> changedProperties(String name, Snapshot before, Snapshot after) {
+    var prefix = ConfigurationPropertyName.of(prefixes.get(name));
+    var old = reads.tryOut(before, null, () -> textsBelow(prefix));
+    var now = reads.tryOut(after, null, () -> textsBelow(prefix));
+    return Stream.concat(old.keySet().stream(), now.keySet().stream())
+        .filter(key -> !Objects.equals(old.get(key), now.get(key)))
+        .map(key -> key.getElement(prefix.getNumberOfElements(), Form.UNIFORM))
+        .distinct()
+        .map(first -> new Property(recipeOf(name), first))
+        .toList();
+  }
+
+  /** Spring Boot reads its own properties only once. A map has no setters. */
+  private boolean isUpdated(String name) {
+    Object bean = target(name);
+    return bean != null
+        && !isImmutable(name)
+        && !(bean instanceof Map || bean instanceof Collection)
+        && !bean.getClass().getName().startsWith("org.springframework.boot.");
+  }
+
+  private Map<ConfigurationPropertyName, String> textsBelow(ConfigurationPropertyName prefix) {
+    Environment environment = factory.getBean(Environment.class);
+    Map<ConfigurationPropertyName, String> texts = new HashMap<>();
+    for (var source : ConfigurationPropertySources.get(environment)) {
+      if (source instanceof IterableConfigurationPropertySource listed) {
+        for (ConfigurationPropertyName name : listed.filter(prefix::isAncestorOf)) {
+          var property = source.getConfigurationProperty(name);
+          if (property != null && !texts.containsKey(name)) {
+            // "${random.uuid}" gives another value each time, but has not changed.
+            String text = property.getValue().toString().replace("${random.", "{random.");
+            // Spring takes a list from one source, so the source counts too.
+            String place = name.toString().contains("[") ? listed.getUnderlyingSource() + " " : "";
+            texts.put(name, place + environment.resolvePlaceholders(text));
+          }
+        }
+      }
+    }
+    return texts;
+  }
+
+  private <T> T keepingStatics(String name, Supplier<T> work) {
+    Fields statics = Fields.of(null, recipeOf(name).unbound.names());
+    try {
+      return work.get();
+    } catch (RuntimeException error) {
+      throw Refusal.of(name, error);
+    } finally {
+      statics.writeTo(null);
+    }
+  }
+
+  /** A @Bean method or an injection may set what the validation needs. Then nothing is known. */
+  private Object bindUnlessItNeedsSpring(String name, Snapshot next) {
+    try {
+      return bindNow(name, next);
+    } catch (RuntimeException error) {
+      try {
+        bindNow(name, reads.births().getOrDefault(name, reads.live()));
+      } catch (RuntimeException failsAlways) {
+        return null;
+      }
+      throw error;
+    }
+  }
+
+  private Object bindNow(String name, Snapshot snapshot) {
+    Class<?> type = typeOf(name);
+    if (isImmutable(name)) {
+      return reads.tryOut(snapshot, name, () -> ConstructorBound.from(factory, name, type));
+    }
+    if (!recipeOf(name).hasPlainConstructor()) {
+      return null;
+    }
+    BeanPostProcessor binder =
+        factory.getBean(
+            ConfigurationPropertiesBindingPostProcessor.BEAN_NAME, BeanPostProcessor.class);
+    return reads.tryOut(
+        snapshot,
+        name,
+        () -> binder.postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name));
+  }
+
+  /** Lets Spring create, bind, validate and initialise one more such bean, beside the context. */
+  private Object makeTwin(String name, Snapshot snapshot) {
     DefaultListableBeanFactory workshop = new DefaultListableBeanFactory(factory);
     workshop.copyConfigurationFrom(factory);
     workshop.addEmbeddedValueResolver(factory::resolveEmbeddedValue);
-    // The twin needs no proxy, and must get no events, messages or timers.
     workshop
         .getBeanPostProcessors()
-        .removeIf(
-            processor ->
-                processor instanceof ProxyConfig
-                    || processor instanceof SmartInitializingSingleton
-                    || processor instanceof Refresher.Creations
-                    || processor.getClass().getSimpleName().equals("ApplicationListenerDetector"));
-    var definition = (RootBeanDefinition) factory.getMergedBeanDefinition(name);
-    workshop.registerBeanDefinition(name, definition.cloneBeanDefinition());
-    return workshop;
-  }
-
-  /** "${random.uuid}" gives another value each time, but has not changed. */
-  private boolean isRandom(String bean, Field field) {
-    String property = annotations.get(bean).prefix() + "." + field.getName();
-    for (var source : ConfigurationPropertySources.get(factory.getBean(Environment.class))) {
-      var found = source.getConfigurationProperty(dashed(property));
-      if (found != null) {
-        return found.getValue().toString().contains("${random.");
-      }
-    }
-    return false;
-  }
-
-  private static ConfigurationPropertyName dashed(String property) {
-    return Layer.relaxed(DataObjectPropertyName.toDashedForm(property));
+        .removeIf(processor -> !processor.getClass().getSimpleName().matches(PROCESSORS_OF_TWINS));
+    workshop.registerBeanDefinition(name, definition(name).cloneBeanDefinition());
+    return reads.tryOut(snapshot, name, () -> workshop.getBean(name));
   }
 
   private static boolean isAmong(Field field, Collection<String> properties) {
-    String wanted = field.getName().toLowerCase(Locale.ROOT).replace("_", "");
-    return properties.stream()
-        .map(property -> property.toLowerCase(Locale.ROOT).replaceAll("[-_]", ""))
-        .anyMatch(property -> List.of(property.split("[.\\[]")).contains(wanted));
+    List<String> name = List.of(Property.uniform(field.getName()));
+    return properties.stream().anyMatch(property -> Property.isPart(name, property));
   }
 }

@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 
 /**
@@ -21,6 +22,8 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 final class Reads {
   /** `trial` is null for the live snapshot. `isRunning` tells whether the work still goes on. */
   private record Frame(String reader, boolean lasts, Snapshot trial, Supplier<Boolean> isRunning) {}
+
+  private static final String BINDING = "(binding) ";
 
   private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
   private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();
@@ -80,10 +83,15 @@ final class Reads {
     push(new Frame(bean, isSingleton, null, isRunning));
   }
 
-  /** Does the work with a snapshot whose values no other thread sees. `reader` may be null. */
-  <T> T tryOut(Snapshot trial, String reader, Supplier<T> work) {
+  /** An update repeats what a bean reads from now on, but not its constructor and injections. */
+  void beginBinding(String bean, boolean isSingleton, Supplier<Boolean> isRunning) {
+    push(new Frame(BINDING + bean, isSingleton, null, isRunning));
+  }
+
+  /** Does the work with a snapshot whose values no other thread sees. `bound` is a bean or null. */
+  <T> T tryOut(Snapshot trial, String bound, Supplier<T> work) {
     AtomicBoolean isRunning = new AtomicBoolean(true);
-    push(new Frame(reader, true, trial, isRunning::get));
+    push(new Frame(bound == null ? null : BINDING + bound, true, trial, isRunning::get));
     Snapshot outer = tried;
     tried = trial;
     try {
@@ -110,6 +118,16 @@ final class Reads {
               }
               return read.contains(name);
             })
+        .toList();
+  }
+
+  List<String> concerningBinding(String bean, Collection<String> properties) {
+    return concerning(BINDING + bean, properties);
+  }
+
+  List<String> concerningAtAll(String bean, Collection<String> properties) {
+    return Stream.of(bean, BINDING + bean)
+        .flatMap(reader -> concerning(reader, properties).stream())
         .toList();
   }
 

@@ -48,17 +48,18 @@ final class Refresher
       if (factory.containsBeanDefinition(name)) {
         boolean isSingleton = factory.getBeanDefinition(name).isSingleton();
         reads.beginCreation(name, isSingleton, () -> factory.isCurrentlyInCreation(name));
-        if (changer != null) {
-          changer.beans.noteCreation(name, ClassUtils.getUserClass(type));
-        }
       }
       return null;
     }
 
+    /** This processor comes before the one that binds. */
     @Override
-    public Object postProcessAfterInitialization(Object bean, String name) {
-      if (changer != null) {
-        changer.beans.noteInitialized(name, bean);
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+      var factory = context.getBeanFactory();
+      if (changer != null && changer.beans.names().contains(name)) {
+        changer.beans.recipeOf(name, ClassUtils.getUserClass(bean));
+        boolean isSingleton = factory.getBeanDefinition(name).isSingleton();
+        reads.beginBinding(name, isSingleton, () -> factory.isCurrentlyInCreation(name));
       }
       return bean;
     }
@@ -250,7 +251,7 @@ final class Refresher
       tell(() -> context.publishEvent(settings));
     }
     imports.refusalFile().note(next, false);
-    Set<String> stale = changer.needsRestart();
+    Set<String> stale = changer.restarts.find();
     if (!stale.isEmpty() && !stale.equals(needsRestart)) {
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }

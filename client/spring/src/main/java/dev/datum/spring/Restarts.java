@@ -2,29 +2,26 @@
 
 package dev.datum.spring;
 
-import java.lang.reflect.Method;
+import java.lang.reflect.Field;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.springframework.aop.scope.ScopedProxyUtils;
-import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.beans.factory.support.RootBeanDefinition;
-import org.springframework.util.ClassUtils;
 
 /** Names the settings whose accepted values some part of the application does not have. */
 final class Restarts {
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
   private final PropertiesBeans beans;
+  // The last snapshot that a bean of properties has got completely, if that is not its first.
+  private final Map<String, Snapshot> updated = new HashMap<>();
 
   Restarts(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
     this.factory = factory;
@@ -32,23 +29,38 @@ final class Restarts {
     this.beans = beans;
   }
 
+  /** A complete update does not make up for an earlier one that was not. */
+  void noteUpdate(String bean, Snapshot before, Snapshot after) {
+    Snapshot last = updated.getOrDefault(bean, reads.births().getOrDefault(bean, before));
+    if (reads.concerningBinding(bean, before.changesSince(last)).isEmpty()) {
+      updated.put(bean, after);
+    }
+  }
+
   SortedSet<String> find() {
     SortedSet<String> stale = new TreeSet<>();
+    Map<Snapshot, List<String>> singletons = new IdentityHashMap<>();
     Map<Snapshot, Set<String>> changes = new IdentityHashMap<>();
-    reads
-        .births()
-        .forEach(
-            (reader, birth) -> {
-              Set<String> changed = changes.computeIfAbsent(birth, reads.live()::changesSince);
-              if (changed.isEmpty()) {
-                return;
-              }
-              if (!factory.containsBeanDefinition(reader)) {
-                stale.addAll(staleSinceStart(reader, birth, changed));
-              } else if (factory.containsSingleton(reader)) {
-                stale.addAll(staleIn(reader, changed));
-              }
-            });
+    for (var born : reads.births().entrySet()) {
+      String reader = born.getKey();
+      Snapshot birth = born.getValue();
+      Set<String> changed = changes.computeIfAbsent(birth, reads.live()::changesSince);
+      if (!factory.containsBeanDefinition(reader)) {
+        stale.addAll(staleSinceStart(reader, birth, changed));
+      } else if (factory.containsSingleton(reader)) {
+        Snapshot bound = updated.getOrDefault(reader, birth);
+        stale.addAll(reads.concerning(reader, changed));
+        stale.addAll(
+            reads.concerningBinding(
+                reader, changes.computeIfAbsent(bound, reads.live()::changesSince)));
+        singletons.computeIfAbsent(birth, b -> new ArrayList<>()).add(reader);
+      }
+    }
+    List<String> sources = new ArrayList<>(Cloud.scopedBeans(factory));
+    sources.addAll(beans.names());
+    singletons.forEach(
+        (birth, names) ->
+            sources.forEach(source -> addCopied(source, birth, changes.get(birth), names, stale)));
     return stale;
   }
 
@@ -65,48 +77,41 @@ final class Restarts {
     return stale;
   }
 
-  private List<String> staleIn(String bean, Set<String> changed) {
-    List<String> stale = new ArrayList<>();
-    if (!beans.isUpdated(bean) || !methodsThatMadeBeans(bean).isEmpty()) {
-      stale.addAll(reads.concerning(bean, changed));
+  /** The singletons were created with `birth`. */
+  private void addCopied(
+      String source, Snapshot birth, Set<String> changed, List<String> singletons, Set<String> to) {
+    List<String> concerned = reads.concerningAtAll(source, changed);
+    if (to.containsAll(concerned)) {
+      return;
     }
-    for (String dependency : factory.getDependenciesForBean(bean)) {
-      String target = ScopedProxyUtils.getTargetBeanName(dependency);
-      String properties = beans.names().contains(target) ? target : dependency;
-      if (beans.names().contains(properties)) {
-        List<String> concerned = reads.concerning(properties, changed);
-        if (!concerned.isEmpty() && hasCopied(bean, dependency, beans.typeOf(properties))) {
-          stale.addAll(concerned);
-        }
+    try {
+      Copies copies = new Copies(factory, beans, source);
+      List<Field> taken = singletons.stream().flatMap(one -> copies.takenBy(one).stream()).toList();
+      if (!taken.isEmpty()) {
+        to.addAll(thoseIn(taken, source, birth, concerned));
       }
+    } catch (RuntimeException | LinkageError unknown) {
+      Refresher.LOG.debug("Any bean may have copied from " + source, unknown);
+      to.addAll(concerned);
     }
-    return stale;
   }
 
-  private boolean hasCopied(String bean, String dependency, Class<?> properties) {
-    Object target = beans.target(bean);
-    Set<String> more = methodsThatMadeBeans(bean);
-    more.add(Objects.toString(factory.getBeanDefinition(bean).getInitMethodName()));
-    if (beans.hasFactoryMethod(bean) && factoryHasCopied(bean, properties)) {
-      return true;
+  /** Only for a plain class with setters it is known which property fills which field. */
+  private List<String> thoseIn(
+      List<Field> taken, String source, Snapshot birth, List<String> concerned) {
+    if (!beans.names().contains(source)
+        || beans.isImmutable(source)
+        || !factory.containsSingleton(source)
+        || !beans.recipeOf(source).initialisation().isEmpty()) {
+      return concerned;
     }
-    return !Fields.of(target).holds(factory.getSingleton(dependency))
-        || Copies.areMade(ClassUtils.getUserClass(target), properties, more);
-  }
-
-  private boolean factoryHasCopied(String bean, Class<?> properties) {
-    Method method =
-        ((RootBeanDefinition) factory.getMergedBeanDefinition(bean)).getResolvedFactoryMethod();
-    return method == null
-        || Copies.areMade(method.getDeclaringClass(), properties, Set.of(method.getName()));
-  }
-
-  /** The @Bean methods of a configuration class whose results last. */
-  private Set<String> methodsThatMadeBeans(String configuration) {
-    return Stream.of(factory.getBeanDefinitionNames())
-        .map(factory::getBeanDefinition)
-        .filter(one -> one.isSingleton() && configuration.equals(one.getFactoryBeanName()))
-        .map(BeanDefinition::getFactoryMethodName)
-        .collect(Collectors.toCollection(HashSet::new));
+    List<String> copied =
+        beans.changedProperties(source, birth, reads.live()).stream()
+            .filter(property -> !Collections.disjoint(property.traces(), taken))
+            .map(property -> property.name)
+            .toList();
+    List<String> named = concerned.stream().filter(one -> Property.isPart(copied, one)).toList();
+    // A value that comes through a placeholder has another name.
+    return named.isEmpty() && !copied.isEmpty() ? concerned : named;
   }
 }

@@ -2,68 +2,75 @@
 
 package dev.datum.spring;
 
+import dev.datum.spring.Code.Use;
 import java.lang.reflect.Field;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.function.Predicate;
-import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.objenesis.SpringObjenesis;
-import org.springframework.util.ClassUtils;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.springframework.beans.BeanUtils;
+import org.springframework.beans.factory.BeanFactory;
 
-/** Moves the state of a freshly made twin into a running bean, which other beans refer to. */
+/**
+ * Gives a running bean, which other beans refer to, what a change has made different in a new
+ * instance. The other fields keep what the application has put there.
+ */
 final class Update {
-  final Object twin;
-  private final String name;
-  private final DefaultListableBeanFactory workshop;
   private final Object bean;
-  private final Predicate<Field> differs;
-  private final Fields statics;
-  private final Runnable remember;
-  private final Fields before;
-  private final Fields staticsBefore;
+  private final List<Property> properties;
+  private final Set<Field> moved = new HashSet<>();
+  private final Runnable toOld;
+  private Runnable toNew;
 
-  Update(
-      String name,
-      DefaultListableBeanFactory workshop,
-      Object twin,
-      Object bean,
-      Predicate<Field> differs,
-      Fields statics,
-      Runnable remember) {
-    this.name = name;
-    this.workshop = workshop;
-    this.twin = twin;
+  /** With `hasTwin`, the new instance is initialised, so what that derives moves too. */
+  Update(Object bean, Recipe recipe, List<Property> properties, boolean hasTwin) {
     this.bean = bean;
-    this.statics = statics;
-    this.remember = remember;
-    before = Fields.of(bean);
-    staticsBefore = Fields.staticOf(ClassUtils.getUserClass(bean));
-    Map<Field, Boolean> decided = new HashMap<>();
-    this.differs = field -> decided.computeIfAbsent(field, differs::test);
+    this.properties = properties;
+    Set<Use> initialisation = hasTwin ? recipe.initialisation() : Set.of();
+    Set<Field> written = Code.fieldsOf(initialisation, Use::isWrite);
+    moved.addAll(Code.fieldsOf(initialisation, use -> true));
+    moved.removeIf(
+        field ->
+            !recipe.has(field)
+                || !written.contains(field) && BeanUtils.isSimpleValueType(field.getType()));
+    properties.forEach(property -> moved.addAll(property.fields()));
+    moved.addAll(recipe.unbound.names());
+    toOld = copier(bean);
+  }
+
+  /** Call it while the static fields still have the values of the trial. */
+  void takeFrom(Object instance) {
+    toNew = copier(instance);
   }
 
   void apply() {
-    Fields.of(twin).writeTo(bean, differs);
-    statics.writeTo(null);
+    toNew.run();
   }
 
   void undo() {
-    before.writeTo(bean, differs);
-    staticsBefore.writeTo(null);
+    try {
+      toOld.run();
+    } catch (RuntimeException error) {
+      Refresher.LOG.error("A setter has failed at its earlier value", error);
+    }
   }
 
-  /** Ends the twin of a refused change. */
-  void discard() {
-    workshop.destroySingletons();
-    staticsBefore.writeTo(null);
-  }
-
-  /** Runs @PreDestroy on the old state, which closes what the last initialisation has opened. */
-  void finish() {
-    Object old = new SpringObjenesis().newInstance(bean.getClass());
-    before.writeTo(old);
-    workshop.destroyBean(name, old);
-    statics.writeTo(null);
-    remember.run();
+  private Runnable copier(Object source) {
+    List<Runnable> setters = properties.stream().map(one -> one.copier(source, bean)).toList();
+    // The new instance must not take the bean's place, and may lack what was injected.
+    Fields fields =
+        Fields.of(source, moved)
+            .only(
+                (field, value) ->
+                    source == bean
+                        || value != source
+                            && !(value instanceof BeanFactory)
+                            && !Code.isAnnotated(field, "Autowired|Inject|Resource"));
+    return () -> {
+      try {
+        setters.forEach(Runnable::run);
+      } finally {
+        fields.writeTo(bean);
+      }
+    };
   }
 }

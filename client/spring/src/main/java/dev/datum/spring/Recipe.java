@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import dev.datum.spring.Code.Use;
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.springframework.asm.Opcodes;
+import org.springframework.beans.factory.InitializingBean;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+
+/** How Spring makes a bean of properties, and whether making one more could harm anything. */
+final class Recipe {
+  // Classes that only compute or log.
+  private static final Pattern HARMLESS =
+      Pattern.compile(
+          "java\\.(lang\\.(?!Thread|System|Runtime$|Runnable|Process|reflect|invoke)"
+              + "|util\\.(?!Timer|prefs|concurrent\\.(?!Concurrent|CopyOn|TimeUnit|atomic|locks))"
+              + "|time|math|text|net\\.(URI|Inet)|nio\\.charset|nio\\.file\\.Path).*"
+              + "|com\\.google\\.common\\.(base|collect)\\..*"
+              + "|org\\.(slf4j|apache\\.(logging|commons\\.(logging|lang3?))"
+              + "|springframework\\.(util|core\\.env))\\..*");
+  private static final Pattern CHANGES =
+      Pattern.compile(
+          "(add|put|remove|retain|clear|set|compute|merge|offer|push|replace|update|"
+              + "increment|decrement|getAnd|compareAnd).*");
+
+  final Class<?> type;
+  // The static fields that making one may fill, with their values from before the first one.
+  final Fields unbound;
+  private final RootBeanDefinition definition;
+
+  Recipe(Class<?> type, RootBeanDefinition definition) {
+    this.type = type;
+    this.definition = definition;
+    // Spring's classes have none, and reading them all would delay the start.
+    Set<Use> all = Code.isOfSpring(type) ? Set.of() : reach(steps());
+    unbound = Fields.of(null, Code.fieldsOf(all, use -> use.opcode() == Opcodes.PUTSTATIC));
+  }
+
+  /** The methods that Spring calls after it has set the properties. */
+  static List<Use> initialisersOf(Class<?> type, RootBeanDefinition definition) {
+    List<String> names = new ArrayList<>();
+    if (InitializingBean.class.isAssignableFrom(type)) {
+      names.add("afterPropertiesSet");
+    }
+    if (definition.getInitMethodNames() != null) {
+      names.addAll(List.of(definition.getInitMethodNames()));
+    }
+    Code.methodsOf(type)
+        .filter(method -> Code.isAnnotated(method, "PostConstruct"))
+        .forEach(method -> names.add(method.getName()));
+    return names.stream().map(name -> Use.call(type, name)).toList();
+  }
+
+  /** All that Spring calls to make a bean, except for the setters of properties. */
+  static List<Use> stepsOf(Class<?> type, RootBeanDefinition definition) {
+    List<Use> steps = new ArrayList<>(initialisersOf(type, definition));
+    Method factory = definition.getResolvedFactoryMethod();
+    steps.add(
+        factory == null
+            ? Use.call(type, "<init>")
+            : Use.call(factory.getDeclaringClass(), factory.getName()));
+    Code.methodsOf(type)
+        .filter(method -> Code.isAnnotated(method, "Autowired|Inject|Resource|Value"))
+        .forEach(method -> steps.add(Use.call(type, method.getName())));
+    return steps;
+  }
+
+  boolean hasFactoryMethod() {
+    return definition.getFactoryMethodName() != null;
+  }
+
+  boolean hasPlainConstructor() {
+    return !Modifier.isAbstract(type.getModifiers())
+        && Stream.of(type.getDeclaredConstructors()).anyMatch(one -> one.getParameterCount() == 0);
+  }
+
+  /** True if a constructor without arguments and the setters do not make the whole bean. */
+  boolean needsSpring() {
+    return hasFactoryMethod()
+        || !hasPlainConstructor()
+        || !initialisersOf(type, definition).isEmpty();
+  }
+
+  /** True if making one changes nothing but the new instance and the fields of `unbound`. */
+  boolean isRepeatable() {
+    Set<Use> all = reach(steps());
+    boolean makesNewOne =
+        !hasFactoryMethod()
+            || all.stream().anyMatch(use -> use.owner() == type && use.name().equals("<init>"));
+    return makesNewOne && isHarmless(all);
+  }
+
+  Set<Use> initialisation() {
+    return reach(initialisersOf(type, definition));
+  }
+
+  Set<Use> reach(List<Use> calls) {
+    return Code.reach(calls, this::callees);
+  }
+
+  boolean isHarmless(Set<Use> uses) {
+    boolean readsSharedCollection =
+        uses.stream()
+            .anyMatch(
+                use ->
+                    use.opcode() == Opcodes.GETSTATIC
+                        && !Code.isOfJava(use.owner())
+                        && use.descriptor().matches("Ljava/util/(?!regex|logging).*"));
+    return uses.stream().filter(Use::isCall).allMatch(it -> isHarmless(it, readsSharedCollection));
+  }
+
+  private boolean isHarmless(Use call, boolean readsSharedCollection) {
+    if (call == Code.UNKNOWN) {
+      return false;
+    }
+    if (HARMLESS.matcher(call.owner().getName()).matches()) {
+      boolean isShared = readsSharedCollection || call.opcode() == Opcodes.INVOKESTATIC;
+      return !isShared || !CHANGES.matcher(call.name()).matches();
+    }
+    // A getter is harmless, unless it hands out another object's collection.
+    return !callees(call).isEmpty()
+        || (call.name() + call.descriptor()).matches("(get|is)[A-Z]\\w*\\(\\)(?!Ljava/util/).*");
+  }
+
+  boolean has(Field field) {
+    return field.getDeclaringClass().isAssignableFrom(type);
+  }
+
+  private List<Use> steps() {
+    List<Use> steps = stepsOf(type, definition);
+    Stream.concat(Stream.of(type), Stream.of(type.getNestMembers()).filter(this::isWithin))
+        .forEach(
+            one ->
+                Code.methodsOf(one)
+                    .filter(method -> method.getName().startsWith("set"))
+                    .forEach(method -> steps.add(Use.call(one, method.getName()))));
+    return steps;
+  }
+
+  private boolean isWithin(Class<?> other) {
+    return other.getName().startsWith(type.getName() + "$");
+  }
+
+  /** A call on an instance of another class may reach another bean, so it is not followed. */
+  private List<Class<?>> callees(Use call) {
+    Class<?> owner = call.owner();
+    if (Code.isOfJava(owner) || owner.isInterface()) {
+      return List.of();
+    }
+    if (owner.isAssignableFrom(type)) {
+      return List.of(call.name().equals("<init>") ? owner : type);
+    }
+    boolean needsNoInstance = call.opcode() == Opcodes.INVOKESTATIC || call.name().equals("<init>");
+    return isWithin(owner) || needsNoInstance && Code.haveOneVendor(owner, type)
+        ? List.of(owner)
+        : List.of();
+  }
+}
