@@ -72,6 +72,8 @@ void ValueMigration::End(uint64_t room_bytes) {
   index_->Compact(Family::kDatum, room_bytes);
   const WriteOperation done{Family::kApplied, false, kValuesApartName, {}};
   index_->Write({&done, 1});
+  // Otherwise a start after a kill would repeat the pass, whose flush outdates the lease file.
+  index_->Flush();
   stage_ = Stage::kDone;
   LOG(INFO) << "large values are stored apart";
 }
