@@ -189,11 +189,11 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	bad := folder(t, present.with(1, "derived", "derived.words=bad").files())
 	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
 	if hasCloud {
-		// This refresh binds all classes again, and so gives a random id another value.
-		delete(before, "effects")
-		got := application.ask("refresh")
-		if delete(got, "effects"); !maps.Equal(got, before) {
-			t.Fatalf("after a refresh it has %v, want %v", got, before)
+		// This refresh may bring what has waited for a restart. It gives a random id another value.
+		for part, got := range application.ask("refresh") {
+			if got != before[part] && got != good[part] && part != "effects" {
+				t.Fatalf("after a refresh %s is %q, want %q or %q", part, got, before[part], good[part])
+			}
 		}
 	}
 	application.kill()
