@@ -46,13 +46,12 @@ final class Restarts {
       Snapshot birth = born.getValue();
       Set<String> changed = changes.computeIfAbsent(birth, reads.live()::changesSince);
       if (!factory.containsBeanDefinition(reader)) {
-        stale.addAll(staleSinceStart(reader, birth, changed));
+        add(staleSinceStart(reader, birth, changed), "the start", stale);
       } else if (factory.containsSingleton(reader)) {
         Snapshot bound = updated.getOrDefault(reader, birth);
-        stale.addAll(reads.concerning(reader, changed));
-        stale.addAll(
-            reads.concerningBinding(
-                reader, changes.computeIfAbsent(bound, reads.live()::changesSince)));
+        Set<String> sinceBinding = changes.computeIfAbsent(bound, reads.live()::changesSince);
+        add(reads.concerning(reader, changed), reader, stale);
+        add(reads.concerningBinding(reader, sinceBinding), reader, stale);
         singletons.computeIfAbsent(birth, b -> new ArrayList<>()).add(reader);
       }
     }
@@ -62,6 +61,14 @@ final class Restarts {
         (birth, names) ->
             sources.forEach(source -> addCopied(source, birth, changes.get(birth), names, stale)));
     return stale;
+  }
+
+  /** A list counts as one setting. */
+  private static void add(List<String> properties, String reader, Set<String> to) {
+    if (!properties.isEmpty()) {
+      Refresher.LOG.debug(properties + " were read once, by " + reader);
+    }
+    properties.forEach(name -> to.add(name.replaceFirst("\\[\\d+].*", "")));
   }
 
   private List<String> staleSinceStart(String reader, Snapshot birth, Set<String> changed) {
@@ -81,24 +88,25 @@ final class Restarts {
   private void addCopied(
       String source, Snapshot birth, Set<String> changed, List<String> singletons, Set<String> to) {
     List<String> concerned = reads.concerningAtAll(source, changed);
-    if (to.containsAll(concerned)) {
+    if (concerned.isEmpty()) {
       return;
     }
-    try {
-      Copies copies = new Copies(factory, beans, source);
-      List<Field> taken = singletons.stream().flatMap(one -> copies.takenBy(one).stream()).toList();
-      if (!taken.isEmpty()) {
-        to.addAll(thoseIn(taken, source, birth, concerned));
+    Copies copies = new Copies(factory, beans, source);
+    for (String bean : singletons) {
+      try {
+        Set<Field> taken = bean.equals(source) ? Set.of() : copies.takenBy(bean);
+        if (!taken.isEmpty()) {
+          add(thoseIn(taken, source, birth, concerned), bean, to);
+        }
+      } catch (RuntimeException | LinkageError unknown) {
+        add(concerned, bean + ", perhaps: " + unknown, to);
       }
-    } catch (RuntimeException | LinkageError unknown) {
-      Refresher.LOG.debug("Any bean may have copied from " + source, unknown);
-      to.addAll(concerned);
     }
   }
 
   /** Only for a plain class with setters it is known which property fills which field. */
   private List<String> thoseIn(
-      List<Field> taken, String source, Snapshot birth, List<String> concerned) {
+      Set<Field> taken, String source, Snapshot birth, List<String> concerned) {
     if (!beans.names().contains(source)
         || beans.isImmutable(source)
         || !factory.containsSingleton(source)
