@@ -36,13 +36,20 @@ var springChoices = map[string][]string{
 	"far":           {"", "far.text=a", "far.text=b"},
 	"far.other":     {"", "far.other=a", "far.other=b"},
 	"kept":          {"", "kept.number=1", "kept.number=2"},
+	"rules.range":   {"", "rules.min=10\nrules.max=20", "rules.min=30\nrules.max=40"},
+	"rules.ordered": {"", "rules.ordered.a=1\nrules.ordered.b=2", "rules.ordered.b=2\nrules.ordered.a=1", "rules.ordered.A=1\nrules.ordered.b=2"},
+	"rules.users":   {"", "rules.users=ann,bob", "rules.users=ann"},
+	"rules.keys":    {"", "rules.keys.a=1", "rules.keys.a=2"},
+	"spel":          {"", "spel.text=a"},
+	"carried":       {"", "carried.text=a"},
+	"cron":          {"", "cron.at=0 0 3 * * *", "cron.at=0 3 * * *"},
 	"made":          {"", "made.text=a", "made.text=b"},
 	"looked":        {"", "looked.number=1", "looked.number=2", "looked.number=x"},
 	"record":        {"", "record.number=1", "record.number=2"},
 	"copied":        {"", "copied.text=a", "copied.text=b"},
 	"value.port":    {"value.port=1", "value.port=2", "value.port=x", "value.prot=1"},
 	"value.host":    {"", "value.host=a"},
-	"condition":     {"", "condition.on=true", "condition.on=false"},
+	"condition":     {"", "condition.on=true\ncondition.text=a", "condition.on=false"},
 	"early":         {"", "early.text=a", "early.text=b"},
 	"late":          {"", "late.text=a", "late.text=${base:b}"},
 	"logging.level": {"", "logging.level.till=debug", "logging.level.till=error", "logging.level.till=loud"},
@@ -52,7 +59,7 @@ var springChoices = map[string][]string{
 
 // Only these settings may wait for a restart. The first word is their part of the state.
 var readOnce = []string{"record.number", "copied.text", "value.port", "value.prot", "value.host", "condition.on", "early.text",
-	"opened.text", "mixed.text", "far.text", "kept.number"}
+	"opened.text", "mixed.text", "far.text", "kept.number", "condition.text", "spel.text", "carried.text", "cron.at"}
 
 // The choices for the common file, and for that of the profile.
 type springFiles [2]map[string]string
@@ -131,7 +138,8 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "id": "effects.id=${random.uuid}"}, {}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
 	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
-		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none"}
+		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none",
+		"--logging.level.dev.datum=debug"}
 	application, fresh := p.startKinds(t, classPath, flags...), p.startKinds(t, classPath, "fresh")
 	r.awaitApplications("/kinds/", 1)
 
@@ -147,7 +155,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 			present = next
 			for _, setting := range r.needsRestart() {
 				if !slices.Contains(readOnce, setting) {
-					t.Fatalf("%s needs a restart after %q", setting, next.files())
+					t.Fatalf("%s needs a restart after %q:\n%s", setting, next.files(), application.output())
 				}
 				part, _, _ := strings.Cut(setting, ".")
 				want[part] = before[part]
@@ -162,9 +170,9 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	}
 	settings := slices.Sorted(maps.Keys(springChoices))
 	for range must.Repetitions(1, 10) {
-		// Each round changes each setting, three at a time.
+		// Each round changes each setting, four at a time.
 		random.Shuffle(len(settings), func(i, j int) { settings[i], settings[j] = settings[j], settings[i] })
-		for some := range slices.Chunk(settings, 3) {
+		for some := range slices.Chunk(settings, 4) {
 			next := present
 			for _, setting := range some {
 				next = next.with(random.IntN(2), setting, springChoices[setting][random.IntN(len(springChoices[setting]))])
@@ -175,12 +183,20 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	for _, bad := range []string{"static.folder=refused\nstatic.limit=0", "scoped.number=0", "effects.zone=north\neffects.rate=0"} {
 		try(present.with(1, strings.Split(bad, ".")[0], bad))
 	}
-	// A random change may be refused as a whole. This one is not.
-	all := present
-	for _, setting := range settings {
-		all = all.with(0, setting, "").with(1, setting, springChoices[setting][1])
+	// A random change may be refused as a whole. These two are good.
+	for _, choice := range []int{1, 2} {
+		all := present
+		for _, setting := range settings {
+			lines := springChoices[setting]
+			if choice < len(lines) && (choice == 1 || strings.HasPrefix(setting, "rules")) {
+				all = all.with(0, setting, "").with(1, setting, lines[choice])
+			}
+		}
+		try(all)
 	}
-	try(all)
+	try(present.with(1, "condition", "condition.on=false"))
+	try(present.with(1, "rules.keys", "rules.keys.refused=1").with(1, "rules.range", "rules.min=x"))
+	try(present.with(1, "cron", "cron.at=0 3 * * *"))
 	try(present.with(0, "value.port", "").with(1, "value.port", ""))
 
 	// A refusal that nobody takes back outlasts Spring Cloud's refresh, and a restart.
@@ -191,7 +207,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	if hasCloud {
 		// This refresh may bring what has waited for a restart. It gives a random id another value.
 		for part, got := range application.ask("refresh") {
-			if got != before[part] && got != good[part] && part != "effects" {
+			if got != before[part] && got != good[part] && !strings.HasPrefix(part, "effects") {
 				t.Fatalf("after a refresh %s is %q, want %q or %q", part, got, before[part], good[part])
 			}
 		}

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
@@ -17,11 +18,11 @@ import org.springframework.context.ConfigurableApplicationContext;
 /** Takes a running application from one snapshot to the next, or leaves it as it was. */
 final class Changer {
   final PropertiesBeans beans;
-  final Restarts restarts;
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
   private final Injections injections;
   private final LogLevels logLevels;
+  private final Restarts restarts;
 
   Changer(ConfigurableApplicationContext context, Reads reads) {
     factory = (DefaultListableBeanFactory) context.getBeanFactory();
@@ -58,7 +59,7 @@ final class Changer {
     try {
       levels = reads.tryOut(next, null, logLevels::read);
       injections.check(next, before, true);
-      concerned.forEach(name -> trials.put(name, beans.tryOut(name, next, changed)));
+      concerned.forEach(name -> trials.put(name, beans.tryOut(name, next)));
       install(next, trials);
     } catch (RuntimeException error) {
       // A setter may have given a refused value to any other class. This gives it the old one.
@@ -75,6 +76,12 @@ final class Changer {
         });
     logLevels.change(levelsBefore, levels);
     return new Settings(next.revision(), instances);
+  }
+
+  SortedSet<String> needsRestart() {
+    SortedSet<String> stale = restarts.find();
+    stale.addAll(logLevels.unknown());
+    return stale;
   }
 
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
@@ -103,8 +110,9 @@ final class Changer {
           if (trial.update() != null) {
             step.accept(trial.update());
           } else if (beans.isImmutable(name) && !isHeld(name)) {
-            // The next lookup creates it again.
+            // The next lookup creates it again, and Spring does not always tell of that.
             factory.destroySingleton(name);
+            reads.births().put(name, snapshot);
           }
         });
     Cloud.refreshScope(factory);

@@ -3,8 +3,11 @@
 package dev.datum.spring;
 
 import dev.datum.spring.Code.Use;
+import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -21,7 +24,8 @@ import org.springframework.util.ClassUtils;
 final class Copies {
   // Spring calls the methods of these interfaces once.
   private static final String CALLED_AT_START =
-      ".*(Configurer|Customizer|Initializer|Aware|Runner|Lifecycle|InitializingSingleton)";
+      ".*(Configurer|Customizer|Initializer|Aware|Runner|Lifecycle|InitializingSingleton"
+          + "|FactoryBean|ServletContextListener)";
   private static final String START_EVENTS =
       "(?s).*(ContextRefreshed|Application(Started|Ready)|WebServerInitialized)Event.*";
 
@@ -41,7 +45,7 @@ final class Copies {
     dependents = new HashSet<>(List.of(factory.getDependentBeans(injected)));
   }
 
-  /** The fields of the source that the singleton has read. If that is unknown, it is all. */
+  /** The fields of the source that the bean has read. If that is unknown, it is all. */
   Set<Field> takenBy(String bean) {
     Class<?> type = beans.typeOf(bean);
     Method maker = beans.definition(bean).getResolvedFactoryMethod();
@@ -55,6 +59,10 @@ final class Copies {
       return Set.of();
     }
     List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
+    if (ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+        .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"))) {
+      Stream.of("init", "initFilterBean").forEach(method -> steps.add(Use.call(type, method)));
+    }
     callbacksOf(type).forEach(method -> steps.add(Use.call(type, method)));
     Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
     Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
@@ -62,10 +70,29 @@ final class Copies {
     taken.removeIf(field -> !meetsSource || !field.getDeclaringClass().isAssignableFrom(source));
     boolean isUnknown =
         uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
-            || isDependent
-                && taken.isEmpty()
-                && !Fields.holds(beans.target(bean), factory.getSingleton(injected));
+            || isDependent && !keepsSource(bean)
+            || isInExpression(type, maker);
     return isUnknown ? new HashSet<>(Fields.declaredBy(source)) : taken;
+  }
+
+  /** A bean that keeps the source can ask it again. One that does not has taken what it needs. */
+  private boolean keepsSource(String bean) {
+    Object target = beans.target(bean);
+    return target != null
+        && factory.containsSingleton(injected)
+        && Fields.holds(target, factory.getBean(injected));
+  }
+
+  /** Spring evaluates "#{name.property}" once, and notes no dependency. */
+  private boolean isInExpression(Class<?> type, Method maker) {
+    List<Executable> methods = new ArrayList<>(List.of(type.getDeclaredConstructors()));
+    Stream.concat(Code.methodsOf(type), Stream.ofNullable(maker)).forEach(methods::add);
+    List<AnnotatedElement> places = new ArrayList<>(Fields.declaredBy(type));
+    places.addAll(methods);
+    methods.forEach(method -> places.addAll(List.of(method.getParameters())));
+    return places.stream()
+        .map(place -> Arrays.toString(place.getAnnotations()))
+        .anyMatch(text -> text.contains("#{") && text.contains(injected));
   }
 
   private static Stream<String> callbacksOf(Class<?> type) {
@@ -91,7 +118,7 @@ final class Copies {
     if (isOfApplication(owner) || takesSource(call)) {
       found.add(owner);
     }
-    if (isOfApplication(owner) && owner.isInterface()) {
+    if (isOfApplication(owner) && Modifier.isAbstract(owner.getModifiers())) {
       Stream.of(factory.getBeanNamesForType(owner, true, false))
           .map(beans::typeOf)
           .forEach(found::add);

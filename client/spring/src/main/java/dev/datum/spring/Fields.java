@@ -7,6 +7,7 @@ import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,15 +17,23 @@ import org.springframework.util.ReflectionUtils;
 /** The values that some fields had at one moment. */
 final class Fields {
   private final Map<Field, Object> values = new HashMap<>();
+  // Spring binds into a static map or collection that exists, so its content is kept too.
+  private final Map<Field, Object> contents = new HashMap<>();
 
   private Fields() {}
 
-  /** `object` may be null if all fields are static. Constants are left out. */
+  /** `object` may be null if all fields are static. */
   static Fields of(Object object, Collection<Field> wanted) {
     Fields fields = new Fields();
     for (Field field : wanted) {
-      if (isVariable(field)) {
-        fields.values.put(field, ReflectionUtils.getField(field, object));
+      if (field.trySetAccessible()) {
+        Object value = ReflectionUtils.getField(field, object);
+        fields.values.put(field, value);
+        if (isStatic(field) && value instanceof Map<?, ?> map) {
+          fields.contents.put(field, new LinkedHashMap<>(map));
+        } else if (isStatic(field) && value instanceof Collection<?> collection) {
+          fields.contents.put(field, new ArrayList<>(collection));
+        }
       }
     }
     return fields;
@@ -33,14 +42,24 @@ final class Fields {
   /** Also those of the superclasses, but no constants. */
   static List<Field> declaredBy(Class<?> type) {
     List<Field> all = new ArrayList<>();
-    ReflectionUtils.doWithFields(type, all::add, Fields::isVariable);
+    ReflectionUtils.doWithFields(type, all::add, field -> !isConstant(field) || isContainer(field));
     return all;
+  }
+
+  static boolean isStatic(Field field) {
+    return Modifier.isStatic(field.getModifiers());
+  }
+
+  static boolean isContainer(Field field) {
+    return Map.class.isAssignableFrom(field.getType())
+        || Collection.class.isAssignableFrom(field.getType());
   }
 
   static boolean holds(Object holder, Object wanted) {
     try {
-      Fields all = of(holder, declaredBy(holder.getClass()));
-      return all.values.values().stream().anyMatch(value -> value == wanted);
+      return declaredBy(holder.getClass()).stream()
+          .filter(field -> field.getType().isInstance(wanted) && field.trySetAccessible())
+          .anyMatch(field -> ReflectionUtils.getField(field, holder) == wanted);
     } catch (IllegalStateException | LinkageError needsMissingClasses) {
       return false;
     }
@@ -50,20 +69,42 @@ final class Fields {
     return values.keySet();
   }
 
+  Object get(Field field) {
+    return contents.getOrDefault(field, values.get(field));
+  }
+
   Fields only(BiPredicate<Field, Object> isWanted) {
     Fields some = new Fields();
     some.values.putAll(values);
+    some.contents.putAll(contents);
     some.values.entrySet().removeIf(one -> !isWanted.test(one.getKey(), one.getValue()));
     return some;
   }
 
   void writeTo(Object target) {
-    values.forEach((field, value) -> ReflectionUtils.setField(field, target, value));
+    values.forEach(
+        (field, value) -> {
+          if (contents.containsKey(field)) {
+            refill(value, contents.get(field));
+          }
+          if (!isConstant(field)) {
+            ReflectionUtils.setField(field, target, value);
+          }
+        });
   }
 
-  private static boolean isVariable(Field field) {
-    int modifiers = field.getModifiers();
-    return !(Modifier.isStatic(modifiers) && Modifier.isFinal(modifiers))
-        && field.trySetAccessible();
+  @SuppressWarnings("unchecked")
+  private static void refill(Object container, Object content) {
+    if (container instanceof Map<?, ?> map && !map.equals(content)) {
+      map.keySet().retainAll(((Map<?, ?>) content).keySet());
+      ((Map<Object, Object>) map).putAll((Map<?, ?>) content);
+    } else if (container instanceof Collection<?> all && !new ArrayList<>(all).equals(content)) {
+      all.clear();
+      ((Collection<Object>) all).addAll((Collection<?>) content);
+    }
+  }
+
+  private static boolean isConstant(Field field) {
+    return isStatic(field) && Modifier.isFinal(field.getModifiers());
   }
 }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,6 +31,19 @@ final class Layer {
 
   static ConfigurationPropertyName relaxed(Object name) {
     return ConfigurationPropertyName.adapt(name.toString(), '.');
+  }
+
+  /** The children of each name in their order, for the properties that `other` has too. */
+  static Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> orderOf(
+      Map<String, Object> layer, Map<String, Object> other) {
+    Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> order = new HashMap<>();
+    for (String key : layer.keySet()) {
+      ConfigurationPropertyName name = relaxed(other.containsKey(key) ? key : "");
+      for (int i = 1; i < name.getNumberOfElements(); i++) {
+        order.computeIfAbsent(name.chop(i), n -> new LinkedHashSet<>()).add(name.chop(i + 1));
+      }
+    }
+    return order;
   }
 
   private void addBelow(Map<?, ?> document) {

@@ -3,7 +3,11 @@
 package dev.datum.spring;
 
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -19,6 +23,8 @@ final class LogLevels {
   private final ConfigurableApplicationContext context;
   // What the logging system's own files have set, for the loggers that a change has touched first.
   private final Map<String, LogLevel> originals = new HashMap<>();
+  // The loggers whose level from the start is gone. Those files may have another one for them.
+  private final Set<String> unknown = new HashSet<>();
 
   LogLevels(ConfigurableApplicationContext context) {
     this.context = context;
@@ -41,18 +47,33 @@ final class LogLevels {
       LogLevel usual = logger.equals(LoggingSystem.ROOT_LOGGER_NAME) ? LogLevel.INFO : null;
       if (!next.containsKey(logger)) {
         system.setLogLevel(logger, originals.getOrDefault(logger, usual));
+        if (!originals.containsKey(logger) && hasOwnFile()) {
+          unknown.add(logger);
+        }
       }
     }
     next.forEach(
         (logger, level) -> {
           var present = old.containsKey(logger) ? null : system.getLoggerConfiguration(logger);
-          if (present != null) {
+          if (!unknown.remove(logger) && present != null) {
             originals.putIfAbsent(logger, present.getConfiguredLevel());
           }
           if (level != old.get(logger)) {
             system.setLogLevel(logger, level);
           }
         });
+  }
+
+  /** The properties that have been removed, and whose effect only a restart ends. */
+  List<String> unknown() {
+    return unknown.stream().map(logger -> NAME + "." + logger).toList();
+  }
+
+  private boolean hasOwnFile() {
+    return context.getEnvironment().containsProperty("logging.config")
+        || Stream.of("logback", "logback-spring", "log4j2", "log4j2-spring")
+            .flatMap(stem -> Stream.of(".xml", ".properties", ".yaml", ".yml").map(stem::concat))
+            .anyMatch(file -> context.getResource("classpath:" + file).exists());
   }
 
   private Map<String, LogLevel> byLogger(Map<String, LogLevel> levels) {

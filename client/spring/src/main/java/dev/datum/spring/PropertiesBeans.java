@@ -4,14 +4,16 @@ package dev.datum.spring;
 
 import java.lang.reflect.Field;
 import java.util.Collection;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
@@ -101,42 +103,56 @@ final class PropertiesBeans {
   }
 
   /** Throws a {@link Refusal} if the bean could not start with `next`. */
-  Trial tryOut(String name, Snapshot next, Collection<String> changed) {
+  Trial tryOut(String name, Snapshot next) {
     Recipe recipe = recipeOf(name);
-    boolean hasTwin = isUpdated(name) && recipe.needsSpring() && recipe.isRepeatable();
     boolean isPlain = !recipe.hasFactoryMethod() && recipe.hasPlainConstructor();
-    List<Property> properties =
-        hasTwin || isPlain && isUpdated(name) ? changedProperties(name, reads.live(), next) : null;
-    Update update =
-        properties == null ? null : new Update(target(name), recipe, properties, hasTwin);
-    Supplier<Trial> work =
-        () -> {
-          // No setter is called for a property that is gone, so its static field would stay.
-          var gone = changed.stream().filter(one -> next.valuesOf(one).count() == 0).toList();
-          recipe.unbound.only((field, value) -> isAmong(field, gone)).writeTo(null);
-          Object made = hasTwin ? makeTwin(name, next) : bindUnlessItNeedsSpring(name, next);
-          Object instance = isPlain || isImmutable(name) ? made : null;
-          if (made == null || update == null) {
-            return new Trial(instance, null, false);
-          }
-          update.takeFrom(made);
-          boolean isComplete =
-              hasTwin
-                  || !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
-          return new Trial(instance, update, isComplete);
-        };
-    return keepingStatics(name, work);
+    boolean hasTwin = isUpdated(name) && recipe.needsSpring() && recipe.isRepeatable();
+    Object instance = keepingStatics(name, () -> bindUnlessItNeedsSpring(name, next));
+    Object setting = definition(name).getFactoryMethodName() == null ? instance : null;
+    boolean hasOnlyStatics = !definition(name).isSingleton() && !recipe.unbound.names().isEmpty();
+    if (!hasTwin && !(isPlain && instance != null && (isUpdated(name) || hasOnlyStatics))) {
+      return new Trial(setting, null, false);
+    }
+    List<Property> properties = changedProperties(name, reads.live(), next);
+    Update update = new Update(target(name), recipe, properties, hasTwin);
+    BiFunction<Snapshot, Set<Field>, Update.State> stateWith =
+        (snapshot, reset) ->
+            keepingStatics(
+                name,
+                () -> {
+                  recipe.unbound.only((field, value) -> reset.contains(field)).writeTo(null);
+                  Object made = hasTwin ? makeTwin(name, snapshot) : bindNow(name, snapshot);
+                  return update.stateOf(made);
+                });
+    Update.State old = stateWith.apply(reads.live(), Set.of());
+    boolean isComplete =
+        hasTwin
+            ? update.leaveOutRandom(old, stateWith.apply(reads.live(), Set.of()))
+            : !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
+    var before = textsOf(name, reads.live());
+    var after = textsOf(name, next);
+    Set<Field> gone = new HashSet<>();
+    for (Property property : properties) {
+      var names = after.getOrDefault(property.name, Map.of()).keySet();
+      if (names.isEmpty()) {
+        // No setter is called for a property that is gone, so its static field would stay.
+        gone.addAll(property.statics());
+      }
+      if (!names.containsAll(before.getOrDefault(property.name, Map.of()).keySet())) {
+        isComplete &= !recipe.mayKeepEntries(names.isEmpty() ? Set.of() : property.statics());
+      }
+    }
+    update.setStates(old, stateWith.apply(next, gone));
+    return new Trial(setting, update, isComplete);
   }
 
   /** It compares texts, because a change may come through a placeholder, or be overridden. */
   List<Property> changedProperties(String name, Snapshot before, Snapshot after) {
-    var prefix = ConfigurationPropertyName.of(prefixes.get(name));
-    var old = reads.tryOut(before, null, () -> textsBelow(prefix));
-    var now = reads.tryOut(after, null, () -> textsBelow(prefix));
+    var old = textsOf(name, before);
+    var now = textsOf(name, after);
     return Stream.concat(old.keySet().stream(), now.keySet().stream())
-        .filter(key -> !Objects.equals(old.get(key), now.get(key)))
-        .map(key -> key.getElement(prefix.getNumberOfElements(), Form.UNIFORM))
         .distinct()
+        .filter(first -> !Likeness.areAlike(old.get(first), now.get(first)))
         .map(first -> new Property(recipeOf(name), first))
         .toList();
   }
@@ -150,19 +166,31 @@ final class PropertiesBeans {
         && !bean.getClass().getName().startsWith("org.springframework.boot.");
   }
 
-  private Map<ConfigurationPropertyName, String> textsBelow(ConfigurationPropertyName prefix) {
+  /** By the first part behind the prefix, and then by the full name as it is written. */
+  private Map<String, Map<String, String>> textsOf(String bean, Snapshot snapshot) {
+    var prefix = ConfigurationPropertyName.of(prefixes.get(bean));
+    return reads.tryOut(snapshot, null, () -> textsBelow(prefix));
+  }
+
+  private Map<String, Map<String, String>> textsBelow(ConfigurationPropertyName prefix) {
     Environment environment = factory.getBean(Environment.class);
-    Map<ConfigurationPropertyName, String> texts = new HashMap<>();
+    Map<String, Map<String, String>> texts = new LinkedHashMap<>();
+    int first = prefix.getNumberOfElements();
     for (var source : ConfigurationPropertySources.get(environment)) {
       if (source instanceof IterableConfigurationPropertySource listed) {
         for (ConfigurationPropertyName name : listed.filter(prefix::isAncestorOf)) {
           var property = source.getConfigurationProperty(name);
-          if (property != null && !texts.containsKey(name)) {
+          if (property != null) {
             // "${random.uuid}" gives another value each time, but has not changed.
             String text = property.getValue().toString().replace("${random.", "{random.");
+            String written =
+                IntStream.range(first + 1, name.getNumberOfElements())
+                    .mapToObj(i -> "." + name.getElement(i, Form.ORIGINAL))
+                    .collect(Collectors.joining());
             // Spring takes a list from one source, so the source counts too.
-            String place = name.toString().contains("[") ? listed.getUnderlyingSource() + " " : "";
-            texts.put(name, place + environment.resolvePlaceholders(text));
+            texts
+                .computeIfAbsent(name.getElement(first, Form.UNIFORM), n -> new LinkedHashMap<>())
+                .put(listed.getUnderlyingSource() + written, environment.resolvePlaceholders(text));
           }
         }
       }
@@ -222,10 +250,5 @@ final class PropertiesBeans {
         .removeIf(processor -> !processor.getClass().getSimpleName().matches(PROCESSORS_OF_TWINS));
     workshop.registerBeanDefinition(name, definition(name).cloneBeanDefinition());
     return reads.tryOut(snapshot, name, () -> workshop.getBean(name));
-  }
-
-  private static boolean isAmong(Field field, Collection<String> properties) {
-    List<String> name = List.of(Property.uniform(field.getName()));
-    return properties.stream().anyMatch(property -> Property.isPart(name, property));
   }
 }

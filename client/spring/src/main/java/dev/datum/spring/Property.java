@@ -47,15 +47,19 @@ final class Property {
     return Stream.of(uniform(full).split("[.\\[]")).anyMatch(names::contains);
   }
 
-  /** The fields that hold the value, or what the setter derives from it. */
+  /** The fields that may hold the value, or what the setter derives from it. */
   Set<Field> fields() {
-    // Without a setter that can run again, a collection that an accessor fills must move too.
-    Set<Field> fields =
-        canBeSet()
-            ? Code.fieldsOf(usesOf(setter), Use::isWrite)
-            : Code.fieldsOf(usesOf(setter == null ? getter : setter), use -> true);
+    Set<Field> fields = Code.fieldsOf(usesOf(setter == null ? getter : setter), use -> true);
     Stream.ofNullable(field).forEach(fields::add);
     fields.removeIf(one -> !recipe.has(one));
+    return fields;
+  }
+
+  /** The static fields that the setter fills, in any class. */
+  Set<Field> statics() {
+    Set<Field> fields = Code.fieldsOf(usesOf(setter), Use::isWrite);
+    fields.addAll(traces());
+    fields.retainAll(recipe.unbound.names());
     return fields;
   }
 
@@ -68,25 +72,28 @@ final class Property {
 
   /** False if the setter has effects that nobody can repeat, because its argument is unknown. */
   boolean canBeUpdated() {
-    return canBeSet() || recipe.isHarmless(usesOf(setter));
+    return canBeSet() || !hasEffects();
   }
 
-  /** Takes the present value of `source`. The result lets a setter's other effects happen. */
-  Runnable copier(Object source, Object target) {
-    if (!canBeSet() || usesOf(setter).stream().noneMatch(Use::isCall)) {
-      return () -> {};
+  boolean hasEffects() {
+    return !recipe.isHarmless(usesOf(setter));
+  }
+
+  /** True if the setter does more than assign fields, so the running bean must get the call. */
+  boolean hasActiveSetter() {
+    return canBeSet() && usesOf(setter).stream().anyMatch(Use::isCall);
+  }
+
+  Object valueIn(Object instance) {
+    if (getter != null) {
+      return call(getter, instance);
     }
-    Object value = getter == null ? ReflectionUtils.getField(field, source) : call(getter, source);
-    return () -> {
-      try {
-        call(setter, target, value);
-      } catch (RuntimeException error) {
-        // A start calls no setter for a missing property, so the setter need not take null.
-        if (value != null) {
-          throw error;
-        }
-      }
-    };
+    ReflectionUtils.makeAccessible(field);
+    return ReflectionUtils.getField(field, instance);
+  }
+
+  void set(Object bean, Object value) {
+    call(setter, bean, value);
   }
 
   private boolean canBeSet() {

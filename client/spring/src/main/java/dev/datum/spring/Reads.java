@@ -24,6 +24,7 @@ final class Reads {
   private record Frame(String reader, boolean lasts, Snapshot trial, Supplier<Boolean> isRunning) {}
 
   private static final String BINDING = "(binding) ";
+  private static final String START = "(start) ";
 
   private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
   private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();
@@ -32,7 +33,7 @@ final class Reads {
   private volatile Snapshot live = new Snapshot();
   private volatile Snapshot tried;
   private volatile Thread starter = Thread.currentThread();
-  private volatile String start = "(start)";
+  private volatile String start = START;
 
   Snapshot live() {
     return live;
@@ -41,7 +42,7 @@ final class Reads {
   void switchTo(Snapshot snapshot) {
     live = snapshot;
     if (starter != null) {
-      start = "(start " + births.size() + ")";
+      start = START + births.size();
       births.put(start, snapshot);
     }
   }
@@ -119,6 +120,14 @@ final class Reads {
               return read.contains(name);
             })
         .toList();
+  }
+
+  /** Conditions are among what the start reads outside of any bean. */
+  boolean concernsTheStart(Collection<String> properties) {
+    return births.keySet().stream()
+        .filter(reader -> reader.startsWith(START))
+        .flatMap(reader -> concerning(reader, properties).stream())
+        .anyMatch(name -> !LogLevels.NAME.isAncestorOf(Layer.relaxed(name)));
   }
 
   List<String> concerningBinding(String bean, Collection<String> properties) {

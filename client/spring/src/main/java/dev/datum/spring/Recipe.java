@@ -8,6 +8,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -41,7 +42,13 @@ final class Recipe {
     this.definition = definition;
     // Spring's classes have none, and reading them all would delay the start.
     Set<Use> all = Code.isOfSpring(type) ? Set.of() : reach(steps());
-    unbound = Fields.of(null, Code.fieldsOf(all, use -> use.opcode() == Opcodes.PUTSTATIC));
+    Set<Field> statics = Code.fieldsOf(all, use -> use.opcode() == Opcodes.PUTSTATIC);
+    if (!Code.isOfSpring(type)) {
+      Fields.declaredBy(type).stream()
+          .filter(field -> Fields.isStatic(field) && Fields.isContainer(field) && isBound(field))
+          .forEach(statics::add);
+    }
+    unbound = Fields.of(null, statics);
   }
 
   /** The methods that Spring calls after it has set the properties. */
@@ -73,8 +80,14 @@ final class Recipe {
     return steps;
   }
 
+  /** A method that only calls the constructor without arguments does not count. */
   boolean hasFactoryMethod() {
-    return definition.getFactoryMethodName() != null;
+    Method factory = definition.getResolvedFactoryMethod();
+    if (factory == null) {
+      return definition.getFactoryMethodName() != null;
+    }
+    Use call = Use.call(factory.getDeclaringClass(), factory.getName());
+    return !Code.reach(List.of(call), use -> List.of()).equals(Set.of(Use.call(type, "<init>")));
   }
 
   boolean hasPlainConstructor() {
@@ -130,6 +143,12 @@ final class Recipe {
         || (call.name() + call.descriptor()).matches("(get|is)[A-Z]\\w*\\(\\)(?!Ljava/util/).*");
   }
 
+  /** True if a removed entry could stay in a static map, or in a nested class's static field. */
+  boolean mayKeepEntries(Set<Field> statics) {
+    return statics.stream().anyMatch(field -> Map.class.isAssignableFrom(field.getType()))
+        || unbound.names().stream().anyMatch(field -> isWithin(field.getDeclaringClass()));
+  }
+
   boolean has(Field field) {
     return field.getDeclaringClass().isAssignableFrom(type);
   }
@@ -143,6 +162,17 @@ final class Recipe {
                     .filter(method -> method.getName().startsWith("set"))
                     .forEach(method -> steps.add(Use.call(one, method.getName()))));
     return steps;
+  }
+
+  /** Spring fills a map or collection that a getter of an instance returns. */
+  private boolean isBound(Field field) {
+    List<Use> accessors =
+        Code.methodsOf(type)
+            .filter(one -> !Modifier.isStatic(one.getModifiers()))
+            .filter(one -> one.getName().startsWith(one.getParameterCount() == 0 ? "get" : "set"))
+            .map(one -> Use.call(type, one.getName()))
+            .toList();
+    return Code.fieldsOf(reach(accessors), use -> true).contains(field);
   }
 
   private boolean isWithin(Class<?> other) {

@@ -251,7 +251,7 @@ final class Refresher
       tell(() -> context.publishEvent(settings));
     }
     imports.refusalFile().note(next, false);
-    Set<String> stale = changer.restarts.find();
+    Set<String> stale = changer.needsRestart();
     if (!stale.isEmpty() && !stale.equals(needsRestart)) {
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }

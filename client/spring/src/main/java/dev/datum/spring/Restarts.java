@@ -6,6 +6,7 @@ import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -93,14 +94,42 @@ final class Restarts {
     }
     Copies copies = new Copies(factory, beans, source);
     for (String bean : singletons) {
-      try {
-        Set<Field> taken = bean.equals(source) ? Set.of() : copies.takenBy(bean);
-        if (!taken.isEmpty()) {
-          add(thoseIn(taken, source, birth, concerned), bean, to);
-        }
-      } catch (RuntimeException | LinkageError unknown) {
-        add(concerned, bean + ", perhaps: " + unknown, to);
+      Set<Field> taken = takenBy(copies, source, bean);
+      if (taken == null || !taken.isEmpty()) {
+        add(taken == null ? concerned : thoseIn(taken, source, birth, concerned), bean, to);
       }
+    }
+    for (String bean : carriersOf(source, new HashSet<>())) {
+      Copies carried = new Copies(factory, beans, bean);
+      List<String> holders =
+          beans.definition(bean).isPrototype() ? List.of(factory.getDependentBeans(bean)) : List.of();
+      singletons.stream()
+          .filter(one -> holders.contains(one) || !Set.of().equals(takenBy(carried, bean, one)))
+          .forEach(one -> add(concerned, one + " through " + bean, to));
+    }
+  }
+
+  /** The beans of other scopes that copy from the source, and so may hand its values on. */
+  private Set<String> carriersOf(String source, Set<String> found) {
+    Copies copies = new Copies(factory, beans, source);
+    for (String bean : reads.births().keySet()) {
+      if (factory.containsBeanDefinition(bean)
+          && !beans.definition(bean).isSingleton()
+          && !Set.of().equals(takenBy(copies, source, bean))
+          && found.add(bean)) {
+        carriersOf(bean, found);
+      }
+    }
+    return found;
+  }
+
+  /** Returns null if the bean's code cannot be read. */
+  private static Set<Field> takenBy(Copies copies, String source, String bean) {
+    try {
+      return bean.equals(source) ? Set.of() : copies.takenBy(bean);
+    } catch (RuntimeException | LinkageError unknown) {
+      Refresher.LOG.debug(bean + " may have copied from " + source, unknown);
+      return null;
     }
   }
 

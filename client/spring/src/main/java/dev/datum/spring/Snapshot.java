@@ -74,7 +74,7 @@ final class Snapshot {
     return view == null ? 0 : view.revision();
   }
 
-  /** The names of the properties that were added, changed or removed since `before`. */
+  /** The properties that were added, changed or removed, and the maps that have another order. */
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();
     for (Snapshot side : List.of(before, this)) {
@@ -84,6 +84,17 @@ final class Snapshot {
                   .filter(n -> !Objects.equals(layer(label).get(n), before.layer(label).get(n)))
                   .forEach(names::add));
     }
+    layers.forEach(
+        (label, layer) -> {
+          var old = Layer.orderOf(before.layer(label), layer);
+          Layer.orderOf(layer, before.layer(label))
+              .forEach(
+                  (parent, children) -> {
+                    if (!List.copyOf(children).equals(List.copyOf(old.get(parent)))) {
+                      names.add(parent.toString());
+                    }
+                  });
+        });
     return names;
   }
 
