@@ -102,7 +102,9 @@ final class Restarts {
     for (String bean : carriersOf(source, new HashSet<>())) {
       Copies carried = new Copies(factory, beans, bean);
       List<String> holders =
-          beans.definition(bean).isPrototype() ? List.of(factory.getDependentBeans(bean)) : List.of();
+          beans.definition(bean).isPrototype()
+              ? List.of(factory.getDependentBeans(bean))
+              : List.of();
       singletons.stream()
           .filter(one -> holders.contains(one) || !Set.of().equals(takenBy(carried, bean, one)))
           .forEach(one -> add(concerned, one + " through " + bean, to));
