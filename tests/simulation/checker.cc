@@ -157,7 +157,11 @@ bool Checker::Held(const raft::Core& core, const Disks& disks, NodeId node,
   const auto lost = lost_.find(node);
   if (lost == lost_.end() || !lost->second.disk.Holds(position)) return false;
   const auto progress = core.progress().find(node);
-  return progress != core.progress().end() && progress->second.boot <= lost->second.boot;
+  if (progress != core.progress().end()) return progress->second.boot <= lost->second.boot;
+  // The step that commits may also remove the member. Its earlier acknowledgement has counted.
+  const auto known = match_of_.find({core.self(), node});
+  return known != match_of_.end() && known->second.term == core.current_term() &&
+         known->second.boot <= lost->second.boot && known->second.index >= position.index;
 }
 
 void Checker::CheckCommitted(const raft::Core& core, const Disks& disks) {
