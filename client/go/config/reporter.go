@@ -22,6 +22,9 @@ const reportInterval = time.Duration(applicationspb.ReportRequest_REPEAT_SECONDS
 // A binding may still come and refuse the view. An application without one just reads the views.
 const bindingWait = 15 * time.Second
 
+// Reports that come at once would slow down the member while it sends the change to the others.
+const reportDelay = 40 * time.Millisecond
+
 // A reporter tells the member which revision the application has accepted or refused.
 type reporter struct {
 	changed chan struct{}
@@ -120,6 +123,7 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn) error 
 		_ = call.Send(report)
 		select {
 		case <-r.changed:
+			pause(ctx, reportDelay)
 		case <-time.After(repeat):
 		case <-ctx.Done():
 		}
