@@ -137,14 +137,17 @@ ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
     all.reserve(entries_.size());
     for (const auto& [owner, entry] : entries_) all.push_back(entry);
   }
-  Counts counts = {{"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}};
-  std::map<std::string, int64_t> changed_at;
+  Counts counts = {
+      {"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}, {"unknown", 0}};
+  std::map<std::string, std::optional<int64_t>> changed_at;
   for (const auto& entry : all) {
     if (IsSilent(*entry, now)) continue;
     const ReportRequest& report = entry->application.report();
+    bool is_unknown = false;
     const auto is_ahead = [&](const std::string& prefix) {
-      const auto [known, is_new] = changed_at.emplace(prefix, 0);
+      const auto [known, is_new] = changed_at.try_emplace(prefix);
       if (is_new) known->second = last_change(prefix);
+      is_unknown |= !known->second.has_value();
       return known->second > report.accepted_revision();
     };
     if (report.refused_revision() != 0) {
@@ -152,6 +155,8 @@ ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
     } else if (report.accepted_revision() == 0 ||
                std::ranges::any_of(report.prefixes(), is_ahead)) {
       ++counts["lagging"];
+    } else if (is_unknown) {
+      ++counts["unknown"];
     } else {
       ++counts[report.needs_restart().empty() ? "current" : "needs_restart"];
     }

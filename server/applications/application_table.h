@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -31,10 +32,10 @@ absl::Status CheckPrefixes(const store::Access& access,
 
 class ApplicationTable {
  public:
-  // By what the application uses: current, lagging, needs_restart or refusing.
+  // By what the application uses: current, lagging, needs_restart, refusing or unknown.
   using Counts = std::map<std::string, int64_t>;
-  // The revision of the last change of a prefix, or 0 if that is not known.
-  using LastChange = std::function<int64_t(const std::string& prefix)>;
+  // The revision of the last change of a prefix, or nothing if that is not known.
+  using LastChange = std::function<std::optional<int64_t>(const std::string& prefix)>;
 
   struct Entry {
     datum::applications::Application application;

@@ -2,6 +2,7 @@
 
 #include "server/applications/applications_report.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -162,7 +163,7 @@ void ApplicationsReport::EndReports() const {
 
 base::Duration ApplicationsReport::Recount() {
   const base::TimePoint began = gate_->Now();
-  const auto last_change = [&](const std::string& prefix) -> int64_t {
+  const auto last_change = [&](const std::string& prefix) -> std::optional<int64_t> {
     datum::config::HistoryRequest request;
     request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
     const std::string end = store::EndOfPrefix(prefix);
@@ -173,7 +174,7 @@ base::Duration ApplicationsReport::Recount() {
       return store::ReadHistory(*view, store::Caller::Server(), request, &history);
     };
     // A stop of the server waits for this function.
-    if (gate_->Now() - began > kCountTimeMax || !state_->WithView(read).ok()) return 0;
+    if (gate_->Now() - began > kCountTimeMax || !state_->WithView(read).ok()) return std::nullopt;
     return history.changes().empty() ? 0 : history.changes(0).mod_revision();
   };
   ApplicationTable::Counts counts = table_->Count(last_change, began);

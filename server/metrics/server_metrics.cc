@@ -82,7 +82,7 @@ MetricsPage ServerMetrics::Page() const {
   MetricsPage::Metric applications =
       page.Gauge("datum_applications",
                  "The applications that report to this member, by their `state`: current, lagging, "
-                 "needs_restart or refusing.");
+                 "needs_restart, refusing or unknown.");
   if (parts_.applications) {
     for (const auto& [state, count] : parts_.applications())
       applications.Add(static_cast<double>(count), {{"state", state}});

@@ -35,9 +35,17 @@ TEST(ApplicationTableTest, CountsEachApplicationOnceAndListsThoseThatNeedARestar
   add(0, 0, "", now);
   add(6, 7, "", now);
   add(6, 7, "", {});
-  EXPECT_EQ(table.Count([](const std::string& prefix) { return prefix == "new" ? 7 : 2; }, now),
-            (ApplicationTable::Counts{
-                {"current", 1}, {"lagging", 2}, {"needs_restart", 1}, {"refusing", 1}}));
+  EXPECT_EQ(
+      table.Count([](const std::string& prefix) { return prefix == "new" ? 7 : 2; }, now),
+      (ApplicationTable::Counts{
+          {"current", 1}, {"lagging", 2}, {"needs_restart", 1}, {"refusing", 1}, {"unknown", 0}}));
+  const auto only_new = [](const std::string& prefix) {
+    return prefix == "new" ? std::optional<int64_t>(7) : std::nullopt;
+  };
+  EXPECT_EQ(
+      table.Count(only_new, now),
+      (ApplicationTable::Counts{
+          {"current", 0}, {"lagging", 2}, {"needs_restart", 0}, {"refusing", 1}, {"unknown", 2}}));
   ListRequest request;
   request.set_key("new");
   request.set_revision(7);
