@@ -77,9 +77,8 @@ void Touch(const fs::path& path) {
 absl::Status MakeRoomForLink(const fs::path& link, const fs::path& versions) {
   std::error_code error;
   const fs::file_status found = fs::symlink_status(link, error);
-  if (!fs::exists(found) || fs::read_symlink(link, error).parent_path() == versions.filename()) {
-    return absl::OkStatus();
-  }
+  const fs::path home = fs::read_symlink(link, error).lexically_normal().parent_path();
+  if (!fs::exists(found) || home == versions.filename()) return absl::OkStatus();
   std::string cause = "it exists, and is no empty folder";
   if (fs::equivalent(link, ".", error)) {
     cause = "it is the working directory";
@@ -188,7 +187,8 @@ std::string SyncedFolder::RevisionOf(const Path& version) {
 
 // Both links are relative, because another container may mount the volume elsewhere.
 absl::Status SyncedFolder::SwitchTo(const Path& version) const {
-  RETURN_IF_ERROR(SetLink(link_, versions_.filename() / version.filename()));
+  // The dot makes datumctl 0.3 refuse the link. It would delete the folders behind the versions.
+  RETURN_IF_ERROR(SetLink(link_, "." / versions_.filename() / version.filename()));
   // The watchers then read the new files through the link.
   const auto paths = PathsIn<fs::recursive_directory_iterator>(versions_);
   if (paths.ok()) std::ranges::for_each(*paths, Touch);
