@@ -60,6 +60,10 @@ final class Session implements AutoCloseable {
   private static final WatchRequest PROGRESS =
       WatchRequest.newBuilder().setProgressRequest(WatchProgressRequest.newBuilder()).build();
 
+  static {
+    NettyLog.install();
+  }
+
   private final Options options;
   private volatile long patienceMs;
   private final ManagedChannel channel;
