@@ -53,6 +53,7 @@ var springChoices = map[string][]string{
 	"early":         {"", "early.text=a", "early.text=b"},
 	"late":          {"", "late.text=a", "late.text=${base:b}"},
 	"logging.level": {"", "logging.level.till=debug", "logging.level.till=error", "logging.level.till=loud"},
+	"busy":          {"", "busy.entries.a=1", "busy.entries.b=2"},
 	"scoped":        {"", "scoped.number=2", "scoped.number=0", "scoped.number=x"},
 	"open":          {"", "open.paths=login,admin", "open.paths[0]=login"},
 }
@@ -211,6 +212,9 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 				t.Fatalf("after a refresh %s is %q, want %q or %q", part, got, before[part], good[part])
 			}
 		}
+	}
+	if strings.Contains(application.output(), "OUTBOUND HEADERS") {
+		t.Fatal("the debug log has the frames of the connection, which may hold secrets")
 	}
 	application.kill()
 	application = p.startKinds(t, classPath, flags...)

@@ -29,7 +29,7 @@ final class Changer {
     this.reads = reads;
     beans = new PropertiesBeans(factory, reads);
     restarts = new Restarts(factory, reads, beans);
-    injections = new Injections(factory, reads);
+    injections = new Injections(factory, reads, beans);
     logLevels = new LogLevels(context);
   }
 

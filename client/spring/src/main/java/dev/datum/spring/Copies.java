@@ -59,10 +59,6 @@ final class Copies {
       return Set.of();
     }
     List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
-    if (ClassUtils.getAllInterfacesForClassAsSet(type).stream()
-        .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"))) {
-      Stream.of("init", "initFilterBean").forEach(method -> steps.add(Use.call(type, method)));
-    }
     callbacksOf(type).forEach(method -> steps.add(Use.call(type, method)));
     Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
     Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
@@ -96,14 +92,20 @@ final class Copies {
   }
 
   private static Stream<String> callbacksOf(Class<?> type) {
+    Set<Class<?>> interfaces = ClassUtils.getAllInterfacesForClassAsSet(type);
+    boolean isServed =
+        interfaces.stream()
+            .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"));
     Stream<Method> declared =
-        ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+        interfaces.stream()
             .filter(one -> one.getSimpleName().matches(CALLED_AT_START))
             .flatMap(one -> Stream.of(one.getMethods()));
     Stream<Method> listeners =
         Code.methodsOf(type)
             .filter(one -> (one + Arrays.toString(one.getAnnotations())).matches(START_EVENTS));
-    return Stream.concat(declared, listeners).map(Method::getName);
+    return Stream.concat(
+        Stream.concat(declared, listeners).map(Method::getName),
+        isServed ? Stream.of("init", "initFilterBean") : Stream.empty());
   }
 
   private List<Class<?>> callees(Use call, Class<?> type, Class<?> home) {

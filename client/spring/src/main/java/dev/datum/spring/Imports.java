@@ -17,13 +17,26 @@ import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.config.ConfigDataLocation;
+import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.ApplicationListener;
+import org.springframework.core.Ordered;
+import org.springframework.core.annotation.Order;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
 /** All locations of one application. They are read together, and so at one revision. */
 final class Imports {
+  /** Runs as soon as Spring has loaded the imports. */
+  @Order(Ordered.HIGHEST_PRECEDENCE + 11)
+  static final class Attacher implements ApplicationListener<ApplicationEnvironmentPreparedEvent> {
+    @Override
+    public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
+      attachTo(event.getEnvironment());
+    }
+  }
+
   /** Those of the applications that run in this JVM. */
   static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
@@ -31,6 +44,7 @@ final class Imports {
   private final Log log;
   private final Set<Location> locations = new LinkedHashSet<>();
   private final Map<String, Source> sources = new ConcurrentHashMap<>();
+  private volatile ConfigurableEnvironment environment;
   private Connection connection;
   private String application;
   private List<String> profiles;
@@ -45,13 +59,20 @@ final class Imports {
   }
 
   /** Returns null if the application imports nothing. A wrapper of a source shows its origin. */
-  static Imports of(ConfigurableEnvironment environment) {
+  static Imports attachTo(ConfigurableEnvironment environment) {
     for (PropertySource<?> source : environment.getPropertySources()) {
-      if (source.getSource() instanceof Imports imports) {
-        return imports;
+      if (source.getSource() instanceof Listing listing) {
+        listing.imports.environment = environment;
+        return listing.imports;
       }
     }
     return null;
+  }
+
+  /** The source of a location as the application has it. A wrapper may decrypt its values. */
+  PropertySource<?> wrapped(String label) {
+    var found = environment == null ? null : environment.getPropertySources().get(label);
+    return found == null ? sources.get(label) : found;
   }
 
   /**

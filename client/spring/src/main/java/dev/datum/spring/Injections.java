@@ -5,7 +5,6 @@ package dev.datum.spring;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Method;
-import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -14,7 +13,6 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.DependencyDescriptor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.core.MethodParameter;
 import org.springframework.core.annotation.AnnotatedElementUtils;
@@ -29,10 +27,12 @@ final class Injections {
 
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
+  private final PropertiesBeans beans;
 
-  Injections(DefaultListableBeanFactory factory, Reads reads) {
+  Injections(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
     this.factory = factory;
     this.reads = reads;
+    this.beans = beans;
   }
 
   /**
@@ -51,8 +51,7 @@ final class Injections {
   }
 
   private boolean isConditional(String bean) {
-    Method maker =
-        ((RootBeanDefinition) factory.getMergedBeanDefinition(bean)).getResolvedFactoryMethod();
+    Method maker = beans.definition(bean).getResolvedFactoryMethod();
     Class<?> home = maker == null ? factory.getType(bean, false) : maker.getDeclaringClass();
     return Stream.<AnnotatedElement>concat(
             Stream.ofNullable(maker),
@@ -136,7 +135,7 @@ final class Injections {
   private List<DependencyDescriptor> descriptorsOf(String bean) {
     List<DependencyDescriptor> all = new ArrayList<>();
     List<Executable> methods = new ArrayList<>();
-    var definition = (RootBeanDefinition) factory.getMergedBeanDefinition(bean);
+    var definition = beans.definition(bean);
     Optional.ofNullable(definition.getResolvedFactoryMethod()).ifPresent(methods::add);
     Class<?> type = factory.getType(bean, false);
     if (type != null && !Code.isOfSpring(type)) {
@@ -144,7 +143,7 @@ final class Injections {
       ReflectionUtils.doWithFields(
           type,
           field -> all.add(new DependencyDescriptor(field, true)),
-          field -> !Modifier.isStatic(field.getModifiers()));
+          field -> !Fields.isStatic(field));
       ReflectionUtils.doWithMethods(
           type, methods::add, method -> Code.isAnnotated(method, "Value|Autowired|Inject"));
       if (definition.getFactoryMethodName() == null) {

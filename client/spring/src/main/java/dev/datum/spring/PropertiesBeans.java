@@ -113,7 +113,9 @@ final class PropertiesBeans {
     if (!hasTwin && !(isPlain && instance != null && (isUpdated(name) || hasOnlyStatics))) {
       return new Trial(setting, null, false);
     }
-    List<Property> properties = changedProperties(name, reads.live(), next);
+    var before = textsOf(name, reads.live());
+    var after = textsOf(name, next);
+    List<Property> properties = differing(recipe, before, after);
     Update update = new Update(target(name), recipe, properties, hasTwin);
     BiFunction<Snapshot, Set<Field>, Update.State> stateWith =
         (snapshot, reset) ->
@@ -129,8 +131,6 @@ final class PropertiesBeans {
         hasTwin
             ? update.leaveOutRandom(old, stateWith.apply(reads.live(), Set.of()))
             : !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
-    var before = textsOf(name, reads.live());
-    var after = textsOf(name, next);
     Set<Field> gone = new HashSet<>();
     for (Property property : properties) {
       var names = after.getOrDefault(property.name, Map.of()).keySet();
@@ -148,12 +148,14 @@ final class PropertiesBeans {
 
   /** It compares texts, because a change may come through a placeholder, or be overridden. */
   List<Property> changedProperties(String name, Snapshot before, Snapshot after) {
-    var old = textsOf(name, before);
-    var now = textsOf(name, after);
+    return differing(recipeOf(name), textsOf(name, before), textsOf(name, after));
+  }
+
+  private static List<Property> differing(Recipe recipe, Map<String, ?> old, Map<String, ?> now) {
     return Stream.concat(old.keySet().stream(), now.keySet().stream())
         .distinct()
         .filter(first -> !Likeness.areAlike(old.get(first), now.get(first)))
-        .map(first -> new Property(recipeOf(name), first))
+        .map(first -> new Property(recipe, first))
         .toList();
   }
 

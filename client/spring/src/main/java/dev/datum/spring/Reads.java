@@ -31,7 +31,6 @@ final class Reads {
   // The snapshot with which each reader was created.
   private final Map<String, Snapshot> births = new ConcurrentHashMap<>();
   private volatile Snapshot live = new Snapshot();
-  private volatile Snapshot tried;
   private volatile Thread starter = Thread.currentThread();
   private volatile String start = START;
 
@@ -74,9 +73,10 @@ final class Reads {
     return Objects.requireNonNullElse(running.peek().trial, live);
   }
 
-  /** All threads get the names of a trial, because Spring has one cache of names for them all. */
-  Snapshot listed() {
-    return Objects.requireNonNullElse(tried, live);
+  /** This thread's snapshot. */
+  Snapshot seen() {
+    Deque<Frame> running = runningFrames();
+    return running == null ? live : Objects.requireNonNullElse(running.peek().trial, live);
   }
 
   void beginCreation(String bean, boolean isSingleton, Supplier<Boolean> isRunning) {
@@ -89,16 +89,13 @@ final class Reads {
     push(new Frame(BINDING + bean, isSingleton, null, isRunning));
   }
 
-  /** Does the work with a snapshot whose values no other thread sees. `bound` is a bean or null. */
+  /** Does the work with a snapshot that no other thread sees. `bound` is a bean or null. */
   <T> T tryOut(Snapshot trial, String bound, Supplier<T> work) {
     AtomicBoolean isRunning = new AtomicBoolean(true);
     push(new Frame(bound == null ? null : BINDING + bound, true, trial, isRunning::get));
-    Snapshot outer = tried;
-    tried = trial;
     try {
       return work.get();
     } finally {
-      tried = outer;
       isRunning.set(false);
     }
   }

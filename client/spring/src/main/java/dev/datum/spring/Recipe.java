@@ -44,9 +44,7 @@ final class Recipe {
     Set<Use> all = Code.isOfSpring(type) ? Set.of() : reach(steps());
     Set<Field> statics = Code.fieldsOf(all, use -> use.opcode() == Opcodes.PUTSTATIC);
     if (!Code.isOfSpring(type)) {
-      Fields.declaredBy(type).stream()
-          .filter(field -> Fields.isStatic(field) && Fields.isContainer(field) && isBound(field))
-          .forEach(statics::add);
+      statics.addAll(boundContainers());
     }
     unbound = Fields.of(null, statics);
   }
@@ -164,15 +162,17 @@ final class Recipe {
     return steps;
   }
 
-  /** Spring fills a map or collection that a getter of an instance returns. */
-  private boolean isBound(Field field) {
+  /** Spring fills a static map or collection that a getter of an instance returns. */
+  private Set<Field> boundContainers() {
     List<Use> accessors =
         Code.methodsOf(type)
             .filter(one -> !Modifier.isStatic(one.getModifiers()))
             .filter(one -> one.getName().startsWith(one.getParameterCount() == 0 ? "get" : "set"))
             .map(one -> Use.call(type, one.getName()))
             .toList();
-    return Code.fieldsOf(reach(accessors), use -> true).contains(field);
+    Set<Field> fields = Code.fieldsOf(reach(accessors), use -> true);
+    fields.removeIf(field -> !has(field) || !Fields.isStatic(field) || !Fields.isContainer(field));
+    return fields;
   }
 
   private boolean isWithin(Class<?> other) {

@@ -82,7 +82,7 @@ final class Refresher
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
-    imports = Imports.of(context.getEnvironment());
+    imports = Imports.attachTo(context.getEnvironment());
     reads = imports == null ? new Reads() : imports.reads;
     connector.setDaemon(true);
   }

@@ -77,6 +77,9 @@ final class Snapshot {
   /** The properties that were added, changed or removed, and the maps that have another order. */
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();
+    if (before == this) {
+      return names;
+    }
     for (Snapshot side : List.of(before, this)) {
       side.layers.forEach(
           (label, layer) ->

@@ -11,14 +11,14 @@ import org.springframework.core.env.EnumerablePropertySource;
  * The one property source of a location. It stays in the environment for good, so libraries such
  * as jasypt may wrap it.
  */
-final class Source extends EnumerablePropertySource<Imports> implements OriginLookup<String> {
+final class Source extends EnumerablePropertySource<Listing> implements OriginLookup<String> {
   Source(Location location, Imports imports) {
-    super(location.label(), imports);
+    super(location.label(), new Listing(location.label(), imports));
   }
 
   @Override
   public Object getProperty(String property) {
-    Object value = source.reads.read(property).layer(name).get(property);
+    Object value = source.imports.reads.read(property).layer(name).get(property);
     return value instanceof OriginTrackedValue tracked ? tracked.getValue() : value;
   }
 
@@ -29,11 +29,11 @@ final class Source extends EnumerablePropertySource<Imports> implements OriginLo
 
   @Override
   public String[] getPropertyNames() {
-    return source.reads.listed().layer(name).keySet().toArray(String[]::new);
+    return source.imports.reads.seen().layer(name).keySet().toArray(String[]::new);
   }
 
   @Override
   public Origin getOrigin(String property) {
-    return Origin.from(source.reads.listed().layer(name).get(property));
+    return Origin.from(source.imports.reads.seen().layer(name).get(property));
   }
 }
