@@ -64,6 +64,10 @@ STAGES = [
           uses_go=True),
     Stage("packages", "the packages, installed as the manual says", "tools/dev package --test",
           ("tests/packaging/", "tests/go/deployments/", "docs/operations/", "CHANGELOG.md")),
+    Stage("maven", "Maven and Gradle use the packaged Maven repository",
+          'tools/dev package --output "$WORK/maven/dist"\n'
+          'tests/release/maven.sh "$WORK/maven" "$WORK/maven/dist/maven" bazel-bin/server/server',
+          ("tests/release/maven.sh", "client/java/README.md", "client/spring/README.md")),
     Stage("kubernetes", "the chart's jobs under load, with Kubernetes's control plane",
           "tools/dev kubernetes", ("tests/kubernetes/", "tests/find_seaweedfs.sh",
                                    "docs/operations/kubernetes.md", "docs/operations/alerts.yaml",
