@@ -116,11 +116,14 @@ class Installer {
   absl::Status Install(const Files& files, int64_t revision) const {
     if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
     const SyncedFolder::Path good = folder_.Good();
-    if (good == folder_.Current() && folder_.Has(files)) return absl::OkStatus();
+    if (good == folder_.Current() && folder_.Has(files)) {
+      return folder_.OwesReload() ? Reload(good) : absl::OkStatus();
+    }
     ASSIGN_OR_RETURN(const SyncedFolder::Path version, folder_.Prepare(files, revision));
     RETURN_IF_ERROR(RunHook("--check", wanted_.check, version));
+    if (!good.empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
     RETURN_IF_ERROR(folder_.SwitchTo(version));
-    absl::Status reloaded = RunHook("--reload", wanted_.reload, version);
+    absl::Status reloaded = Reload(version);
     if (reloaded.ok()) {
       RETURN_IF_ERROR(folder_.MarkGood(version));
       std::cout << "Switched to revision " << revision << "\n" << std::flush;
@@ -128,8 +131,15 @@ class Installer {
     // The program may need the first files before it can start.
     if (reloaded.ok() || good.empty()) return reloaded;
     RETURN_IF_ERROR(folder_.SwitchTo(good));
-    const bool takes_old_files = RunHook("--reload", wanted_.reload, good).ok();
+    const bool takes_old_files = Reload(good).ok();
     return takes_old_files ? absl::AbortedError(reloaded.message()) : reloaded;
+  }
+
+  // A run without the flag leaves the reload to the next run that has it.
+  absl::Status Reload(const SyncedFolder::Path& version) const {
+    if (wanted_.reload.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(RunHook("--reload", wanted_.reload, version));
+    return folder_.SetOwesReload(false);
   }
 
   // The command gets a path and a number that this process has made, and nothing of the keys.

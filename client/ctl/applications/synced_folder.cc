@@ -23,6 +23,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kGoodLink[] = "good";
+constexpr char kReloadMark[] = "reload";
 
 absl::Status StatusAt(const fs::path& path, const std::error_code& error) {
   return error ? absl::ErrnoToStatus(error.value(), path.string()) : absl::OkStatus();
@@ -51,15 +52,28 @@ bool IsRealFolder(const fs::path& path) {
   return fs::is_directory(fs::symlink_status(path, error));
 }
 
-absl::Status KeepOnlyFoldersOf(const Files& files, const fs::path& version) {
+// Watchers such as viper's end when their file is deleted, so the files that stay are replaced.
+absl::Status DeleteAllBut(const Files& files, const fs::path& version) {
   ASSIGN_OR_RETURN(const auto paths, PathsIn<fs::recursive_directory_iterator>(version));
   for (const fs::path& path : paths) {
-    const std::string folder = path.lexically_relative(version).string() + "/";
-    const auto next = files.lower_bound(folder);
-    if (IsRealFolder(path) && next != files.end() && next->first.starts_with(folder)) continue;
+    const std::string name = path.lexically_relative(version).string();
+    const auto next = files.lower_bound(name + "/");
+    if (IsRealFolder(path) && next != files.end() && next->first.starts_with(name + "/")) continue;
     std::error_code error;
+    if (fs::is_regular_file(fs::symlink_status(path, error)) && files.contains(name)) continue;
     fs::remove_all(path, error);
     RETURN_IF_ERROR(StatusAt(path, error));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Fill(const fs::path& folder, const Files& files) {
+  ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(folder));
+  RETURN_IF_ERROR(DeleteAllBut(files, folder));
+  for (const auto& [name, content] : files) {
+    const absl::Status written = writer->Write(name, content);
+    if (written.ok()) continue;
+    return absl::UnknownError(absl::StrCat("cannot write ", name, ": ", written.message()));
   }
   return absl::OkStatus();
 }
@@ -147,24 +161,26 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revis
   std::error_code error;
   ASSIGN_OR_RETURN(const auto others, PathsIn<fs::directory_iterator>(versions_));
   const std::string unique = absl::StrCat(absl::Hex(base::EntropySeed() >> 32));
-  const std::set<Path> in_use = {Current(), Good(), FolderOf(Current()), FolderOf(Good())};
-  Path folder = versions_ / ("files." + unique);
+  const std::set<Path> in_use = {Current(),
+                                 Good(),
+                                 FolderOf(Current()),
+                                 FolderOf(Good()),
+                                 versions_ / kGoodLink,
+                                 versions_ / kReloadMark};
+  std::vector<Path> spares;
   for (const Path& other : others) {
-    if (in_use.contains(other) || other.filename() == kGoodLink) continue;
+    if (in_use.contains(other)) continue;
     if (IsRealFolder(other)) {
-      folder = other;
+      spares.push_back(other);
     } else {
       fs::remove(other, error);
       RETURN_IF_ERROR(StatusAt(other, error));
     }
   }
-  ASSIGN_OR_RETURN(const auto writer, FolderWriter::Open(folder));
-  RETURN_IF_ERROR(KeepOnlyFoldersOf(files, folder));
-  for (const auto& [name, content] : files) {
-    const absl::Status written = writer->Write(name, content);
-    if (written.ok()) continue;
-    return absl::UnknownError(absl::StrCat("cannot write ", name, ": ", written.message()));
-  }
+  if (spares.empty()) spares.push_back(versions_ / ("files." + unique));
+  // A crash can leave a second spare. It may have a watcher, and must not keep deleted secrets.
+  for (const Path& spare : spares) RETURN_IF_ERROR(Fill(spare, files));
+  const Path folder = spares.front();
   ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
   paths.push_back(folder);
   for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
@@ -197,6 +213,19 @@ absl::Status SyncedFolder::SwitchTo(const Path& version) const {
 
 absl::Status SyncedFolder::MarkGood(const Path& version) const {
   return SetLink(versions_ / kGoodLink, version.filename());
+}
+
+bool SyncedFolder::OwesReload() const {
+  std::error_code error;
+  return fs::exists(versions_ / kReloadMark, error);
+}
+
+absl::Status SyncedFolder::SetOwesReload(bool owes) const {
+  const Path mark = versions_ / kReloadMark;
+  if (owes) return SetLink(mark, kGoodLink);
+  std::error_code error;
+  fs::remove(mark, error);
+  return StatusAt(mark, error);
 }
 
 absl::Status SyncedFolder::SetLink(const Path& link, const Path& target) const {

@@ -46,6 +46,9 @@ class SyncedFolder {
   absl::StatusOr<Path> Prepare(const Files& files, int64_t revision) const;
   absl::Status SwitchTo(const Path& version) const;
   absl::Status MarkGood(const Path& version) const;
+  // True if the program may run with other files than the good ones, or not at all.
+  bool OwesReload() const;
+  absl::Status SetOwesReload(bool owes) const;
 
   static Path FolderOf(const Path& version);
   static std::string RevisionOf(const Path& version);

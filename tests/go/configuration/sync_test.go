@@ -84,6 +84,30 @@ func TestSyncKeepsTheLastGoodFiles(t *testing.T) {
 	r.refused("no end within 50ms", "sync", home+"/slow", "--prefix=/p", "--once", "--check=sleep 600", "--exec-timeout=50ms")
 }
 
+func TestSyncAcceptsNoFilesThatItsProgramHasNotLoaded(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	once := []string{"sync", home + "/conf", "--prefix=/p", "--once"}
+	reloading := append(slices.Clone(once), "--reload=cd "+home+"; cat conf/a >>loaded; [ ! -e down ]")
+	for _, value := range []string{"1", "2"} {
+		r.write("/p/a", value)
+		r.ctl(once...)
+	}
+	r.ctl(reloading...)
+	shell(t, home, "touch down")
+	r.write("/p/a", "3")
+	r.refused("--reload", reloading...)
+	r.write("/p/a", "2")
+	r.refused("--reload", reloading...)
+	shell(t, home, "rm down")
+	r.ctl(reloading...)
+	r.ctl(reloading...)
+	if got := shell(t, home, "cat loaded"); got != "23222" {
+		t.Fatal(got)
+	}
+}
+
 func TestAReaderOfASyncedFolderSeesWholeRevisions(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
@@ -117,15 +141,15 @@ func TestAWatcherOfASyncedFolderHearsEachChange(t *testing.T) {
 	seen := make(chan string, 10_000)
 	for _, watched := range []string{link, link + "/inner"} {
 		descriptor := must.Return[int](t)(syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK))
-		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY|syscall.IN_MOVE_SELF))
+		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY|syscall.IN_MOVE_SELF|syscall.IN_DELETE))
 		events := os.NewFile(uintptr(descriptor), "inotify")
 		t.Cleanup(func() { events.Close() })
 		go func() {
 			all := make([]byte, 1<<16)
 			for size, _ := events.Read(all); size > 0; size, _ = events.Read(all) {
 				for rest := all[:size]; len(rest) > 0; {
-					// Like fsnotify, it gives up a folder that has moved.
-					if binary.NativeEndian.Uint32(rest[4:])&syscall.IN_MOVE_SELF != 0 {
+					// Like fsnotify, it gives up a folder that has moved. Like viper, it ends if a file is deleted.
+					if binary.NativeEndian.Uint32(rest[4:])&(syscall.IN_MOVE_SELF|syscall.IN_DELETE) != 0 {
 						return
 					}
 					rest = rest[syscall.SizeofInotifyEvent+binary.NativeEndian.Uint32(rest[12:]):]
