@@ -4,6 +4,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"sync/atomic"
 )
@@ -23,15 +24,16 @@ func (b *Binding[T]) Get() (value T) {
 }
 
 // Bind calls read with the present view and with each later one. To keep several keys consistent,
-// read them into one struct. If read fails, the binding keeps its value, and Options.OnError is
-// told. onChange may be nil. It gets the first good value, and each one that differs from the last.
+// read them into one struct. If read fails or panics, the binding keeps its value, and
+// Options.OnError is told. onChange may be nil. It gets the first good value, and each one that
+// differs from the last.
 //
 // If read refuses the present view, the binding begins with the view of the cache file. If that
 // fails too, Bind returns the error of the present view. The binding works nevertheless.
 func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Binding[T], error) {
 	binding := &Binding[T]{}
 	update := func(view *View) error {
-		value, err := read(view)
+		value, err := recovering(read, view)
 		if err != nil {
 			return err
 		}
@@ -69,6 +71,16 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	}
 	c.options.OnError(last)
 	return binding, nil
+}
+
+// Getters such as koanf's MustInt panic at a missing key.
+func recovering[T any](read func(*View) (T, error), view *View) (value T, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("config: reading the settings has panicked: %v", cause)
+		}
+	}()
+	return read(view)
 }
 
 // BindKey is Bind for one key, which View.Decode reads.

@@ -46,7 +46,10 @@ func newReporter(options *Options) *reporter {
 }
 
 func cut(text string, limit applicationspb.ReportRequest_Limit) string {
-	return strings.ToValidUTF8(text[:min(len(text), int(limit))], "?")
+	if len(text) > int(limit) {
+		text = text[:limit-3] + "..."
+	}
+	return strings.ToValidUTF8(text, "?")
 }
 
 func (r *reporter) judge(view *View, refusal error) {

@@ -59,12 +59,31 @@ func (k Keys) ReadBytes() ([]byte, error) {
 func merge(into, from map[string]any) {
 	for name, value := range from {
 		lower, _ := into[name].(map[string]any)
+		value = withTextKeys(value)
 		if upper, isMap := value.(map[string]any); isMap && lower != nil {
 			merge(lower, upper)
 		} else {
 			into[name] = value
 		}
 	}
+}
+
+// YAML has keys such as 404. koanf makes texts of them before it merges.
+func withTextKeys(value any) any {
+	all := map[string]any{}
+	switch entries := value.(type) {
+	case map[any]any:
+		for key, part := range entries {
+			all[fmt.Sprint(key)] = withTextKeys(part)
+		}
+	case map[string]any:
+		for key, part := range entries {
+			all[key] = withTextKeys(part)
+		}
+	default:
+		return value
+	}
+	return all
 }
 
 // nested divides the keys of a .properties file at their dots.
@@ -100,16 +119,23 @@ type Live struct {
 // Follow is like Of, for each view of the Config. The error is that of config.Bind. It cannot check
 // the syntax of a key with the ending of another format, such as .toml. FollowParsed can.
 func Follow(c *config.Config, names ...string) (*Live, error) {
-	if len(names) == 1 && foreignEnding.MatchString(names[0]) {
-		// A key of YAML may have any name.
-		if _, err := Of(c.View(), names...).Read(); err != nil || strings.HasSuffix(names[0], ".toml") {
-			return follow(c, names, func(keys Keys) (any, error) { return keys.ReadBytes() })
+	return follow(c, names, func(keys Keys) (any, error) {
+		if content, err := keys.ReadBytes(); err == nil && isForeign(names[0], content) {
+			return content, nil
 		}
-	}
-	return follow(c, names, func(keys Keys) (any, error) { return keys.Read() })
+		return keys.Read()
+	})
 }
 
-var foreignEnding = regexp.MustCompile(`(?i)\.(toml|hcl|tf|ini|env|xml|kdl|hjson|huml|nt)$`)
+var (
+	foreignEnding = regexp.MustCompile(`(?i)\.(toml|hcl|tf|ini|xml|kdl|hjson|huml|nt)$`)
+	assignment    = regexp.MustCompile(`(?m)^(export +)?[\w.-]+ *=`)
+)
+
+// A key of YAML may be named like an environment, such as prod.env.
+func isForeign(name string, content []byte) bool {
+	return foreignEnding.MatchString(name) || strings.HasSuffix(name, ".env") && assignment.Match(content)
+}
 
 // FollowParsed is Follow for one key, and refuses what the parser cannot read.
 func FollowParsed(c *config.Config, name string, parser Parser) (*Live, error) {

@@ -138,6 +138,7 @@ final class Reporter {
 
   /** The member cuts it to its bytes. */
   private static String cut(String text, Limit limit) {
-    return text.substring(0, Math.min(text.length(), limit.getNumber()));
+    int room = limit.getNumber();
+    return text.length() <= room ? text : text.substring(0, room - 3) + "...";
   }
 }

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package koanfprovider
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestMapsWithNumbersAsKeysAreMerged(t *testing.T) {
+	all := map[string]any{}
+	merge(all, map[string]any{"pages": map[any]any{404: "lost", 500: "sorry"}})
+	merge(all, map[string]any{"pages": map[any]any{404: "gone"}})
+	if got := fmt.Sprint(all); got != "map[pages:map[404:gone 500:sorry]]" {
+		t.Fatal(got)
+	}
+}
+
+func TestBrokenYAMLIsNotTakenForAnotherFormat(t *testing.T) {
+	if isForeign("prod.env", []byte("size: [7\n")) || !isForeign("prod.env", []byte("# a\nexport SIZE=7\n")) {
+		t.Fatal("the content of a key with the ending .env must decide")
+	}
+}
