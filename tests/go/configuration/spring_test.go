@@ -25,7 +25,7 @@ var springChoices = map[string][]string{
 	"plain.base":    {"", "base=5", "base=6"},
 	"plain.secret":  {"", "plain.secret=ENC(eno)", "plain.secret=ENC(owt)"},
 	"plain.hosts":   {"", "plain.hosts=a,b", "plain.hosts[0]=c", "plain.hosts[0]=d\nplain.hosts[1]=e", "plain.hosts="},
-	"plain.codes":   {"", "plain.codes[404]=gone", "plain.codes[404]=lost\nplain.codes[500]=broken", "plain.codes.200=fine"},
+	"plain.codes":   {"", "plain.codes[404]=gone", "plain.codes[404]=lost\nplain.codes[500]=broken", "plain.codes.200=fine", "plain.codes[0]=a", "plain.codes[0]=b\nplain.codes[1]=c"},
 	"plain.inner":   {"", "plain.inner.pause=5s", "plain.inner.pause=soon"},
 	"static":        {"", "static.folder=a", "static.folder=b\nstatic.limit=2", "static.folder=refused\nstatic.limit=0"},
 	"derived":       {"", "derived.words=a-b", "derived.words=c", "derived.words=bad"},
@@ -54,13 +54,22 @@ var springChoices = map[string][]string{
 	"late":          {"", "late.text=a", "late.text=${base:b}"},
 	"logging.level": {"", "logging.level.till=debug", "logging.level.till=error", "logging.level.till=loud"},
 	"busy":          {"", "busy.entries.a=1", "busy.entries.b=2"},
+	"cached":        {"", "cached.text=a", "cached.text=b", "cached.txet=a"},
+	"workers":       {"", "workers.count=20\npool.max=30\nworkers.loose=true", "workers.count=2", "pool.max=1"},
+	"itself":        {"", "itself.text=a"},
+	"ready":         {"", "ready.text=a"},
+	"hidden":        {"", "loud.text=a\nprinted.text=a\ntask.text=a"},
+	"delay":         {"", "delay.ms=700000", "delay.ms=60 sec"},
+	"feature":       {"", "feature.on=false"},
+	"main":          {"", "", "spring.main.banner-mode=none"},
 	"scoped":        {"", "scoped.number=2", "scoped.number=0", "scoped.number=x"},
 	"open":          {"", "open.paths=login,admin", "open.paths[0]=login"},
 }
 
 // Only these settings may wait for a restart. The first word is their part of the state.
 var readOnce = []string{"record.number", "copied.text", "value.port", "value.prot", "value.host", "condition.on", "early.text",
-	"opened.text", "mixed.text", "far.text", "kept.number", "condition.text", "spel.text", "carried.text", "cron.at"}
+	"opened.text", "mixed.text", "far.text", "kept.number", "condition.text", "spel.text", "carried.text", "cron.at",
+	"pool.max", "itself.text", "ready.text", "loud.text", "printed.text", "task.text", "delay.ms", "feature.on", "feature.key"}
 
 // The choices for the common file, and for that of the profile.
 type springFiles [2]map[string]string
@@ -85,10 +94,15 @@ type kinds struct {
 	input io.Writer
 }
 
-func (p projects) startKinds(t testing.TB, classPath string, flags ...string) kinds {
+func (p projects) kindsCommand(classPath string, flags []string) *exec.Cmd {
 	command := exec.Command("java", slices.Concat([]string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath, "kinds.Kinds"}, flags,
 		[]string{"--spring.profiles.active=prod", "--spring.main.web-application-type=none"})...)
 	command.Dir = p.spring + "/kinds"
+	return command
+}
+
+func (p projects) startKinds(t testing.TB, classPath string, flags ...string) kinds {
+	command := p.kindsCommand(classPath, flags)
 	input := must.Return[io.WriteCloser](t)(command.StdinPipe())
 	k := kinds{start(t, command), input}
 	k.await("ready\n")
@@ -136,11 +150,12 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	classPath := "..:../" + strings.Join(libraries, "/*:../") + "/*"
 	hasCloud := strings.Contains(classPath, "cloud")
 	r := newRig(t, 1)
-	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "id": "effects.id=${random.uuid}"}, {}}
+	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "feature": "feature.on=true\nfeature.key=a",
+		"id": "effects.id=${random.uuid}"}, {}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
 	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
 		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none",
-		"--logging.level.dev.datum=debug"}
+		"--logging.level.dev.datum=debug", "--outer=unspeakable"}
 	application, fresh := p.startKinds(t, classPath, flags...), p.startKinds(t, classPath, "fresh")
 	r.awaitApplications("/kinds/", 1)
 
@@ -197,14 +212,22 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	}
 	try(present.with(1, "condition", "condition.on=false"))
 	try(present.with(1, "rules.keys", "rules.keys.refused=1").with(1, "rules.range", "rules.min=x"))
-	try(present.with(1, "cron", "cron.at=0 3 * * *"))
+	try(present.with(0, "plain.codes", "plain.codes[0]=b\nplain.codes[1]=c").with(1, "plain.codes", "plain.codes[0]=a"))
+	try(present.with(0, "feature", "").with(1, "feature", ""))
+	try(present.with(0, "feature", "feature.on=true\nfeature.key=a"))
+	for _, bad := range []string{"cron.at=0 3 * * *", "delay.ms=60 sec", "cached.txet=a", "spring.main.banner-mode=none"} {
+		try(present.with(1, "cron", "").with(1, "delay", "").with(1, "last", bad))
+	}
 	try(present.with(0, "value.port", "").with(1, "value.port", ""))
 
 	// A refusal that nobody takes back outlasts Spring Cloud's refresh, and a restart.
 	before, good := application.ask(""), fresh.ask(folder(t, present.files()))
 	awaitCached(t, present.files()["application-prod.properties"], strings.TrimPrefix(flags[4], "--datum.cache-file="))
-	bad := folder(t, present.with(1, "derived", "derived.words=bad").files())
-	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
+	// A start must not get the condition or the log level of that change either.
+	refused := present.with(1, "derived", "derived.words=bad ${outer}").with(1, "logging.level", "logging.level.till=trace").
+		with(1, "feature", "feature.on=false")
+	bad := folder(t, refused.files())
+	r.refused("the words are bad ***", "apply", bad, "--prefix=/kinds", "--wait")
 	if hasCloud {
 		// This refresh may bring what has waited for a restart. It gives a random id another value.
 		for part, got := range application.ask("refresh") {
@@ -222,5 +245,15 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	r.refused("the words are bad", "apply", bad, "--prefix=/kinds", "--wait")
 	if got := application.ask(""); !maps.Equal(got, good) {
 		t.Fatalf("after a restart it has %v, want %v", got, good)
+	}
+
+	// A start that fails on other content makes the next one use the cache file.
+	application.kill()
+	r.ctl("apply", folder(t, refused.with(1, "last", "other=1").files()), "--prefix=/kinds")
+	failing := start(t, p.kindsCommand(classPath, flags))
+	failing.await("the words are bad")
+	failing.command.Wait()
+	if got := p.startKinds(t, classPath, flags...).ask(""); !maps.Equal(got, good) {
+		t.Fatalf("after a failed start it has %v, want %v", got, good)
 	}
 }

@@ -4,66 +4,87 @@ package dev.datum.spring;
 
 import dev.datum.spring.PropertiesBeans.Trial;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.ConfigurableEnvironment;
 
 /** Takes a running application from one snapshot to the next, or leaves it as it was. */
 final class Changer {
   final PropertiesBeans beans;
   private final DefaultListableBeanFactory factory;
+  private final ConfigurableEnvironment environment;
   private final Reads reads;
+  private final Conditions conditions;
   private final Injections injections;
   private final LogLevels logLevels;
   private final Restarts restarts;
+  // A bean whose condition is turned off stays at the snapshot before that change.
+  private final Map<String, Snapshot> leftAt = new HashMap<>();
 
   Changer(ConfigurableApplicationContext context, Reads reads) {
     factory = (DefaultListableBeanFactory) context.getBeanFactory();
+    environment = context.getEnvironment();
     this.reads = reads;
+    conditions = new Conditions(context, reads);
     beans = new PropertiesBeans(factory, reads);
     restarts = new Restarts(factory, reads, beans);
     injections = new Injections(factory, reads, beans);
     logLevels = new LogLevels(context);
   }
 
-  /** Checks what can be checked before there are beans. `good` may be null. */
-  Settings tryAtStart(Snapshot snapshot, Snapshot good) {
+  /**
+   * Goes to `other`, which may be null, if a start would fail only with the live snapshot. If both
+   * have a fault, Spring reports it.
+   */
+  Settings start(Snapshot other) {
+    Snapshot first = reads.live();
+    Refusal refusal = other == null ? null : refusalAtStart(first, other);
+    if (refusal != null && refusalAtStart(other, first) == null) {
+      Refresher.LOG.warn(
+          "The start uses revision " + other.revision() + ": " + reasonOf(refusal, first));
+      logLevels.change(levelsOf(first), levelsOf(other));
+      reads.switchTo(other);
+    }
     Map<String, Object> instances = new LinkedHashMap<>();
-    for (String name : beans.names()) {
-      if (beans.definition(name).getFactoryMethodName() == null) {
-        instances.put(name, beans.bind(name, snapshot));
-      }
-    }
-    if (good != null) {
-      injections.check(snapshot, good, false);
-    }
-    return new Settings(snapshot.revision(), instances);
+    madeByConstructors().forEach(n -> quietly(() -> instances.put(n, beans.bind(n, reads.live()))));
+    return new Settings(reads.live().revision(), instances);
+  }
+
+  String reasonOf(Refusal refusal, Snapshot refused) {
+    Secrets secrets = reads.tryOut(refused, null, () -> new Secrets(environment, refused));
+    return refusal.reason(secrets::mask);
   }
 
   /** Returns the new settings, or throws a {@link Refusal}. */
   Settings change(Settings settings, Snapshot next) {
     Snapshot before = reads.live();
-    Set<String> changed = next.changesSince(before);
-    List<String> concerned =
-        beans.names().stream().filter(n -> !reads.concerningAtAll(n, changed).isEmpty()).toList();
+    Set<String> lost = conditions.lostWith(next);
+    Set<String> concerned = new LinkedHashSet<>(beans.concernedBy(next.changesSince(before)));
+    concerned.addAll(leftAt.keySet());
+    concerned.removeAll(lost);
+    Function<String, Snapshot> from = name -> leftAt.getOrDefault(name, before);
     Map<String, Trial> trials = new LinkedHashMap<>();
-    Map<String, LogLevel> levelsBefore = logLevels.read();
+    Map<String, LogLevel> levelsBefore = levelsOf(before);
     Map<String, LogLevel> levels;
     try {
-      levels = reads.tryOut(next, null, logLevels::read);
-      injections.check(next, before, true);
-      concerned.forEach(name -> trials.put(name, beans.tryOut(name, next)));
-      install(next, trials);
+      levels = levelsOf(next);
+      injections.check(next, before, lost, true);
+      concerned.forEach(name -> trials.put(name, beans.tryOut(name, from.apply(name), next)));
+      install(next, trials, lost);
     } catch (RuntimeException error) {
       // A setter may have given a refused value to any other class. This gives it the old one.
-      concerned.forEach(name -> quietly(() -> beans.bind(name, before)));
+      concerned.forEach(name -> quietly(() -> beans.bind(name, from.apply(name))));
       throw Refusal.of("the change", error);
     }
     Map<String, Object> instances = new LinkedHashMap<>(settings.instances);
@@ -71,9 +92,11 @@ final class Changer {
         (name, trial) -> {
           instances.put(name, trial.instance());
           if (trial.isComplete()) {
-            restarts.noteUpdate(name, before, next);
+            restarts.noteUpdate(name, from.apply(name), next);
           }
         });
+    leftAt.keySet().retainAll(lost);
+    beans.names().stream().filter(lost::contains).forEach(n -> leftAt.putIfAbsent(n, before));
     logLevels.change(levelsBefore, levels);
     return new Settings(next.revision(), instances);
   }
@@ -84,20 +107,42 @@ final class Changer {
     return stale;
   }
 
+  /** Checks what can be checked before there are beans. */
+  private Refusal refusalAtStart(Snapshot trial, Snapshot good) {
+    try {
+      madeByConstructors().forEach(name -> beans.bindIfPossible(name, trial, good));
+      injections.check(trial, good, Set.of(), false);
+      return null;
+    } catch (Refusal refusal) {
+      return refusal;
+    }
+  }
+
+  private Stream<String> madeByConstructors() {
+    return beans.names().stream().filter(n -> beans.definition(n).getFactoryMethodName() == null);
+  }
+
+  private Map<String, LogLevel> levelsOf(Snapshot snapshot) {
+    return reads.tryOut(snapshot, null, logLevels::read);
+  }
+
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
-  private void install(Snapshot next, Map<String, Trial> trials) {
+  private void install(Snapshot next, Map<String, Trial> trials, Set<String> lost) {
     Snapshot before = reads.live();
     List<String> scoped = new ArrayList<>(Cloud.scopedBeans(factory));
     scoped.retainAll(reads.births().keySet());
+    scoped.removeAll(lost);
     String bean = "the refresh";
     try {
       switchTo(next, trials, Update::apply);
+      Cloud.refreshScope(factory, lost);
       for (String name : scoped) {
         bean = name;
         factory.getBean(name);
       }
     } catch (RuntimeException error) {
       switchTo(before, trials, Update::undo);
+      Cloud.refreshScope(factory, lost);
       scoped.forEach(name -> quietly(() -> factory.getBean(name)));
       throw Refusal.of(bean, error);
     }
@@ -115,24 +160,27 @@ final class Changer {
             reads.births().put(name, snapshot);
           }
         });
-    Cloud.refreshScope(factory);
   }
 
   /** Spring knows of injections, but not of what a bean has looked up and kept. */
   private boolean isHeld(String name) {
     Object bean = factory.getSingleton(name);
     return bean != null
-        && (factory.getDependentBeans(name).length > 0
+        && (!Stream.of(factory.getDependentBeans(name)).allMatch(this::letsGo)
             || Stream.of(factory.getSingletonNames())
                 .map(beans::target)
                 .anyMatch(other -> other != null && other != bean && Fields.holds(other, bean)));
+  }
+
+  private boolean letsGo(String bean) {
+    return Cloud.scopedBeans(factory).contains(bean) && factory.getDependentBeans(bean).length == 0;
   }
 
   private static void quietly(Runnable work) {
     try {
       work.run();
     } catch (RuntimeException error) {
-      Refresher.LOG.debug("A bean also fails with the earlier properties", error);
+      Refresher.LOG.debug("A bean fails with the live properties", error);
     }
   }
 }

@@ -2,6 +2,8 @@
 
 package dev.datum.spring;
 
+import java.lang.reflect.Method;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -32,10 +34,14 @@ final class Cloud {
         .toList();
   }
 
-  /** Drops the beans with @RefreshScope. Their next use creates them again. */
-  static void refreshScope(ConfigurableListableBeanFactory factory) {
+  /** Drops the beans with @RefreshScope, except `kept`. Their next use creates them again. */
+  static void refreshScope(ConfigurableListableBeanFactory factory, Set<String> kept) {
     Object scope = factory.getRegisteredScope(REFRESH_SCOPE);
-    if (scope != null) {
+    List<String> dropped = new ArrayList<>(scopedBeans(factory));
+    if (scope != null && dropped.removeAll(kept)) {
+      Method refresh = ClassUtils.getMethod(scope.getClass(), "refresh", String.class);
+      dropped.forEach(bean -> ReflectionUtils.invokeMethod(refresh, scope, bean));
+    } else if (scope != null) {
       ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
     }
   }

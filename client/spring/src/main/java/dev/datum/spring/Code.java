@@ -115,7 +115,10 @@ final class Code {
 
   private static List<Use> bodyOf(Class<?> type, String method) {
     List<Use> body = new ArrayList<>();
-    for (Class<?> one = type; one != null && !isOfJava(one); one = one.getSuperclass()) {
+    List<Class<?>> homes = new ArrayList<>(ClassUtils.getAllInterfacesForClassAsSet(type));
+    Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass).forEach(homes::add);
+    homes.removeIf(Code::isOfJava);
+    for (Class<?> one : homes) {
       Map<String, List<Use>> methods = METHODS.get(one);
       body.addAll(methods == null ? List.of(UNKNOWN) : methods.getOrDefault(method, List.of()));
     }
@@ -132,7 +135,8 @@ final class Code {
         new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
           @Override
           public MethodVisitor visitMethod(int a, String name, String d, String s, String[] e) {
-            return new Body(type, methods.computeIfAbsent(name, n -> new ArrayList<>()));
+            List<Use> uses = methods.computeIfAbsent(name, n -> new ArrayList<>());
+            return new Escapes(a, d, new Body(type, uses));
           }
         };
     try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
@@ -179,6 +183,13 @@ final class Code {
       try {
         Class<?> found = Class.forName(owner.replace('/', '.'), false, type.getClassLoader());
         uses.add(new Use(opcode, found.isArray() ? Object.class : found, name, descriptor));
+        // An anonymous class or a task is like a lambda.
+        if (name.equals("<init>") && !isOfJava(found) && !found.isAssignableFrom(type)) {
+          Stream.of(found.getDeclaredMethods())
+              .map(Method::getName)
+              .filter(method -> found.isAnonymousClass() || method.matches("run|call"))
+              .forEach(method -> uses.add(Use.call(found, method)));
+        }
       } catch (ClassNotFoundException | LinkageError missing) {
         Refresher.LOG.trace(type.getName() + " cannot use " + owner, missing);
       }

@@ -31,7 +31,10 @@ final class Copies {
 
   private final DefaultListableBeanFactory factory;
   private final PropertiesBeans beans;
+  private final String name;
   private final Class<?> source;
+  // The static fields that the source fills, in any class.
+  private final Set<Field> statics;
   // The name by which other beans get the source, which may be that of its proxy.
   private final String injected;
   private final Set<String> dependents;
@@ -39,7 +42,9 @@ final class Copies {
   Copies(DefaultListableBeanFactory factory, PropertiesBeans beans, String name) {
     this.factory = factory;
     this.beans = beans;
+    this.name = name;
     source = beans.typeOf(name);
+    statics = beans.recipeOf(name).unbound.names();
     injected =
         ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
     dependents = new HashSet<>(List.of(factory.getDependentBeans(injected)));
@@ -47,6 +52,36 @@ final class Copies {
 
   /** The fields of the source that the bean has read. If that is unknown, it is all. */
   Set<Field> takenBy(String bean) {
+    try {
+      return bean.equals(name) ? takenByItself() : takenByOther(bean);
+    } catch (RuntimeException | LinkageError unknown) {
+      Refresher.LOG.debug(bean + " may have copied from " + name, unknown);
+      return all();
+    }
+  }
+
+  private Set<Field> all() {
+    Set<Field> all = new HashSet<>(Fields.declaredBy(source));
+    all.addAll(statics);
+    return all;
+  }
+
+  /** An update repeats the initialisation, but not the later callbacks. */
+  private Set<Field> takenByItself() {
+    List<Use> steps = callbacksOf(source).map(method -> Use.call(source, method)).toList();
+    return readsOf(Code.reach(steps, call -> callees(call, source, source)), true);
+  }
+
+  private Set<Field> readsOf(Set<Use> uses, boolean meetsSource) {
+    Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
+    taken.removeIf(
+        field ->
+            !statics.contains(field)
+                && !(meetsSource && field.getDeclaringClass().isAssignableFrom(source)));
+    return taken;
+  }
+
+  private Set<Field> takenByOther(String bean) {
     Class<?> type = beans.typeOf(bean);
     Method maker = beans.definition(bean).getResolvedFactoryMethod();
     Class<?> home = maker == null ? type : maker.getDeclaringClass();
@@ -61,14 +96,11 @@ final class Copies {
     List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
     callbacksOf(type).forEach(method -> steps.add(Use.call(type, method)));
     Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
-    Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
-    boolean meetsSource = uses.stream().anyMatch(this::mayMeanSource);
-    taken.removeIf(field -> !meetsSource || !field.getDeclaringClass().isAssignableFrom(source));
     boolean isUnknown =
         uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
             || isDependent && !keepsSource(bean)
             || isInExpression(type, maker);
-    return isUnknown ? new HashSet<>(Fields.declaredBy(source)) : taken;
+    return isUnknown ? all() : readsOf(uses, uses.stream().anyMatch(this::mayMeanSource));
   }
 
   /** A bean that keeps the source can ask it again. One that does not has taken what it needs. */

@@ -55,14 +55,19 @@ final class Fields {
         || Collection.class.isAssignableFrom(field.getType());
   }
 
-  static boolean holds(Object holder, Object wanted) {
+  /** The fields of the holder that refer to `wanted`. */
+  static Fields holding(Object holder, Object wanted) {
     try {
-      return declaredBy(holder.getClass()).stream()
-          .filter(field -> field.getType().isInstance(wanted) && field.trySetAccessible())
-          .anyMatch(field -> ReflectionUtils.getField(field, holder) == wanted);
+      List<Field> fitting = declaredBy(holder.getClass());
+      fitting.removeIf(field -> !field.getType().isInstance(wanted));
+      return of(holder, fitting).only((field, value) -> value == wanted);
     } catch (IllegalStateException | LinkageError needsMissingClasses) {
-      return false;
+      return new Fields();
     }
+  }
+
+  static boolean holds(Object holder, Object wanted) {
+    return !holding(holder, wanted).values.isEmpty();
   }
 
   Set<Field> names() {

@@ -17,26 +17,13 @@ import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.config.ConfigDataLocation;
-import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.context.ApplicationListener;
-import org.springframework.core.Ordered;
-import org.springframework.core.annotation.Order;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
 /** All locations of one application. They are read together, and so at one revision. */
 final class Imports {
-  /** Runs as soon as Spring has loaded the imports. */
-  @Order(Ordered.HIGHEST_PRECEDENCE + 11)
-  static final class Attacher implements ApplicationListener<ApplicationEnvironmentPreparedEvent> {
-    @Override
-    public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
-      attachTo(event.getEnvironment());
-    }
-  }
-
   /** Those of the applications that run in this JVM. */
   static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
@@ -53,6 +40,9 @@ final class Imports {
   // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
   private Config first;
   private View cached;
+  // The snapshots with which the application may start, beginning with the preferred one.
+  private List<Snapshot> candidates = List.of();
+  private Snapshot newest;
 
   Imports(Log log) {
     this.log = log;
@@ -126,6 +116,18 @@ final class Imports {
     return cached;
   }
 
+  /** The snapshot for the start if the live one does not work, or null. */
+  Snapshot alternative() {
+    return candidates.size() == 2 ? candidates.get(1) : null;
+  }
+
+  /** The next start prefers the other snapshot, so that also the conditions get it. */
+  void noteFailedStart() {
+    if (alternative() != null) {
+      refusalFile().note(newest, alternative() != newest);
+    }
+  }
+
   RefusalFile refusalFile() {
     return new RefusalFile(connection.cacheFile());
   }
@@ -146,6 +148,7 @@ final class Imports {
 
   private void readFirst() throws IOException {
     first = null;
+    candidates = List.of();
     try (Config config = open()) {
       first = config;
     } catch (IOException error) {
@@ -165,6 +168,21 @@ final class Imports {
     } catch (IllegalStateException none) {
       cached = null;
     }
-    reads.switchTo(first.readOnce(view -> new Snapshot(this, view, cached)));
+    newest = first.readOnce(view -> new Snapshot(this, view, cached));
+    Snapshot saved = savedSnapshot();
+    if (saved.changesSince(newest).isEmpty()) {
+      candidates = List.of(newest);
+    } else {
+      candidates = refusalFile().names(newest) ? List.of(saved, newest) : List.of(newest, saved);
+    }
+    reads.switchTo(candidates.get(0));
+  }
+
+  private Snapshot savedSnapshot() {
+    try {
+      return cached == null ? newest : new Snapshot(this, cached, null);
+    } catch (IOException fitsOtherImports) {
+      return newest;
+    }
   }
 }

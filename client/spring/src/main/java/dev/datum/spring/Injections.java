@@ -2,28 +2,41 @@
 
 package dev.datum.spring;
 
-import java.lang.reflect.AnnotatedElement;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.Executable;
-import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.DependencyDescriptor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.context.annotation.Conditional;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.MethodParameter;
-import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.env.Environment;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.support.CronExpression;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.ResourceUtils;
 
-/** Lets Spring resolve each @Value and cron text, and so finds what would stop a start. */
+/** Lets Spring resolve each @Value and schedule, and so finds what would stop a start. */
 final class Injections {
   private record Place(String bean, String text, DependencyDescriptor descriptor) {}
+
+  /** It has no scheduler, so its tasks never run. */
+  private static final class Planner extends ScheduledAnnotationBeanPostProcessor {
+    Object plan(Scheduled schedule, DefaultListableBeanFactory factory) {
+      setEmbeddedValueResolver(factory::resolveEmbeddedValue);
+      processScheduled(schedule, ClassUtils.getMethod(Runnable.class, "run"), (Runnable) () -> {});
+      return this;
+    }
+  }
 
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
@@ -37,51 +50,62 @@ final class Injections {
 
   /**
    * Refuses only what works with `good`: a lazy bean may never have had its value. An expression
-   * may use beans, so it is checked only if `hasBeans`.
+   * may use beans, so it is checked only if `hasBeans`. A start would not have the beans in `lost`.
    */
-  void check(Snapshot trial, Snapshot good, boolean hasBeans) {
-    // A change of a condition may take a bean away, together with the properties that it needs.
-    boolean mayLoseBeans = hasBeans && reads.concernsTheStart(trial.changesSince(good));
+  void check(Snapshot trial, Snapshot good, Set<String> lost, boolean hasBeans) {
+    checkApplication(trial, good);
     for (String bean : factory.getBeanDefinitionNames()) {
-      if (!mayLoseBeans || !found(bean, () -> List.of(isConditional(bean))).contains(true)) {
+      if (!lost.contains(bean)) {
         checkValues(bean, trial, good, hasBeans);
         checkSchedules(bean, trial, good);
       }
     }
   }
 
-  private boolean isConditional(String bean) {
-    Method maker = beans.definition(bean).getResolvedFactoryMethod();
-    Class<?> home = maker == null ? factory.getType(bean, false) : maker.getDeclaringClass();
-    return Stream.<AnnotatedElement>concat(
-            Stream.ofNullable(maker),
-            Stream.<Class<?>>iterate(home, Objects::nonNull, Class::getEnclosingClass))
-        .anyMatch(one -> AnnotatedElementUtils.hasAnnotation(one, Conditional.class));
+  /** Spring Boot reads these before it has any bean. */
+  private void checkApplication(Snapshot trial, Snapshot good) {
+    Environment environment = factory.getBean(Environment.class);
+    Supplier<Object> main =
+        () ->
+            Binder.get(environment)
+                .bind("spring.main", Bindable.ofInstance(new SpringApplication()));
+    if (trial.changesSince(good).stream().anyMatch(name -> name.startsWith("spring.main."))
+        && newFailure(trial, good, main) instanceof RuntimeException error) {
+      throw Refusal.of("spring.main", error);
+    }
+    Supplier<Object> log = () -> open(environment.getProperty("logging.config", ""));
+    if (newFailure(trial, good, log) instanceof RuntimeException error) {
+      throw new Refusal("the file of logging.config cannot be read", error);
+    }
+  }
+
+  private static Object open(String file) {
+    try {
+      if (!file.isEmpty() && !file.startsWith("-D")) {
+        ResourceUtils.getURL(file).openStream().close();
+      }
+      return file;
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
   }
 
   private void checkSchedules(String bean, Snapshot trial, Snapshot good) {
-    for (String text : found(bean, () -> schedulesOf(bean))) {
-      Supplier<Object> parsed =
-          () -> {
-            String cron = factory.resolveEmbeddedValue(text);
-            return cron.isEmpty() || cron.equals(Scheduled.CRON_DISABLED)
-                ? cron
-                : CronExpression.parse(cron);
-          };
-      if (attempt(trial, parsed) instanceof RuntimeException error
-          && !(attempt(good, parsed) instanceof RuntimeException)) {
+    for (Scheduled one : found(bean, () -> schedulesOf(bean))) {
+      if (newFailure(trial, good, () -> new Planner().plan(one, factory))
+          instanceof RuntimeException error) {
+        String text = one.cron() + one.fixedDelayString() + one.fixedRateString();
         throw new Refusal("%s is no valid schedule for the bean %s".formatted(text, bean), error);
       }
     }
   }
 
-  private List<String> schedulesOf(String bean) {
+  private List<Scheduled> schedulesOf(String bean) {
     Class<?> type = factory.getType(bean, false);
     return type == null || Code.isOfSpring(type)
         ? List.of()
         : Code.methodsOf(ClassUtils.getUserClass(type))
             .flatMap(method -> Stream.of(method.getAnnotationsByType(Scheduled.class)))
-            .map(Scheduled::cron)
             .toList();
   }
 
@@ -91,16 +115,23 @@ final class Injections {
       Supplier<Object> value = () -> factory.resolveDependency(place.descriptor, place.bean);
       if ((hasBeans || !place.text.contains("#{"))
           && !attempt(trial, text).equals(attempt(good, text))
-          && attempt(trial, value) instanceof RuntimeException error
-          && !(attempt(good, value) instanceof RuntimeException)) {
+          && newFailure(trial, good, value) instanceof RuntimeException error) {
         String type = place.descriptor.getResolvableType().toString();
         throw new Refusal(
-            attempt(trial, text) instanceof RuntimeException
+            attempt(trial, text) instanceof IllegalArgumentException
                 ? "%s is missing, which the bean %s needs".formatted(place.text, place.bean)
                 : "%s is no valid %s for the bean %s".formatted(place.text, type, place.bean),
             error);
       }
     }
+  }
+
+  /** Returns the exception if the work fails only with `trial`, and otherwise null. */
+  private Object newFailure(Snapshot trial, Snapshot good, Supplier<Object> work) {
+    return attempt(trial, work) instanceof RuntimeException error
+            && !(attempt(good, work) instanceof RuntimeException)
+        ? error
+        : null;
   }
 
   /** Returns the result, or else the exception. */

@@ -9,36 +9,69 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.core.env.PropertySource;
 
-/** Merges the documents of one location, so that Spring binds what it would bind from them all. */
+/** The active documents of one location. The values keep their origins. */
 final class Layer {
-  private final Map<String, Object> values = new LinkedHashMap<>();
-  // What the documents so far have set, by relaxed names.
-  private final Map<ConfigurationPropertyName, Object> winners = new HashMap<>();
-  private final Set<ConfigurationPropertyName> lists = new HashSet<>();
+  static final Layer EMPTY = new Layer(List.of());
 
-  private Layer() {}
+  // They begin with the highest priority, and stay apart: only the binder knows a list from a map.
+  final List<Map<String, Object>> documents = new ArrayList<>();
+  // For each name, the value of the first document that has it.
+  final Map<String, Object> values = new LinkedHashMap<>();
+  // The names that compete for one setting, document by document.
+  private final Map<ConfigurationPropertyName, List<Set<String>>> rivals = new HashMap<>();
 
-  /** The documents begin with the highest priority. The values keep their origins. */
-  static Map<String, Object> merge(List<PropertySource<?>> documents) {
-    Layer layer = new Layer();
-    documents.forEach(document -> layer.addBelow((Map<?, ?>) document.getSource()));
-    return layer.values;
+  Layer(List<PropertySource<?>> sources) {
+    for (PropertySource<?> source : sources) {
+      Map<String, Object> document = new LinkedHashMap<>();
+      ((Map<?, ?>) source.getSource()).forEach((key, value) -> document.put(key.toString(), value));
+      document.keySet().removeIf(name -> name.startsWith("spring.config.activate."));
+      documents.add(document);
+      Map<ConfigurationPropertyName, Set<String>> own = new HashMap<>();
+      document.forEach(
+          (name, value) -> {
+            if (values.putIfAbsent(name, value) == null) {
+              own.computeIfAbsent(settingOf(name), setting -> new HashSet<>()).add(name);
+            }
+          });
+      own.forEach((key, names) -> rivals.computeIfAbsent(key, k -> new ArrayList<>()).add(names));
+    }
   }
 
   static ConfigurationPropertyName relaxed(Object name) {
     return ConfigurationPropertyName.adapt(name.toString(), '.');
   }
 
+  /** Adds the properties of this layer that may have another effect in `other`. */
+  void addDifferences(Layer other, Set<String> to) {
+    values.keySet().stream()
+        .filter(name -> !Objects.equals(values.get(name), other.values.get(name)))
+        .forEach(to::add);
+    rivals.forEach(
+        (setting, names) -> {
+          if (names.size() > 1 && !names.equals(other.rivals.get(setting))) {
+            names.forEach(to::addAll);
+          }
+        });
+    var otherOrder = other.orderBeside(this);
+    orderBeside(other)
+        .forEach(
+            (parent, children) -> {
+              if (!List.copyOf(children).equals(List.copyOf(otherOrder.get(parent)))) {
+                to.add(parent.toString());
+              }
+            });
+  }
+
   /** The children of each name in their order, for the properties that `other` has too. */
-  static Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> orderOf(
-      Map<String, Object> layer, Map<String, Object> other) {
+  private Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> orderBeside(Layer other) {
     Map<ConfigurationPropertyName, Set<ConfigurationPropertyName>> order = new HashMap<>();
-    for (String key : layer.keySet()) {
-      ConfigurationPropertyName name = relaxed(other.containsKey(key) ? key : "");
+    for (String key : values.keySet()) {
+      ConfigurationPropertyName name = relaxed(other.values.containsKey(key) ? key : "");
       for (int i = 1; i < name.getNumberOfElements(); i++) {
         order.computeIfAbsent(name.chop(i), n -> new LinkedHashSet<>()).add(name.chop(i + 1));
       }
@@ -46,38 +79,14 @@ final class Layer {
     return order;
   }
 
-  private void addBelow(Map<?, ?> document) {
-    Set<ConfigurationPropertyName> own = new HashSet<>();
-    document.keySet().forEach(name -> own.addAll(listsOf(relaxed(name), true)));
-    Map<ConfigurationPropertyName, Object> added = new HashMap<>();
-    document.forEach(
-        (key, value) -> {
-          ConfigurationPropertyName name = relaxed(key);
-          // Spring takes a list from one document, but a map from all.
-          boolean isReplaced =
-              listsOf(name, false).stream().anyMatch(it -> own.contains(it) && lists.contains(it));
-          if (key.toString().startsWith("spring.config.activate.")
-              || isReplaced && !winners.containsKey(name)) {
-            return;
-          }
-          values.putIfAbsent(key.toString(), winners.getOrDefault(name, value));
-          added.putIfAbsent(name, value);
-        });
-    added.forEach(winners::putIfAbsent);
-    lists.addAll(own);
-  }
-
-  /** The lists to which a property may belong. A plain value may be a list with commas. */
-  private static List<ConfigurationPropertyName> listsOf(
-      ConfigurationPropertyName name, boolean onlyAsFirst) {
-    List<ConfigurationPropertyName> found = new ArrayList<>(List.of(name));
+  /** All spellings of a name, and all entries of a list, are one setting. */
+  private static ConfigurationPropertyName settingOf(String property) {
+    ConfigurationPropertyName name = relaxed(property);
     for (int i = 1; i < name.getNumberOfElements(); i++) {
-      if (name.isNumericIndex(i)
-          && (!onlyAsFirst
-              || name.getElement(i, ConfigurationPropertyName.Form.UNIFORM).equals("0"))) {
-        found.add(name.chop(i));
+      if (name.isNumericIndex(i)) {
+        return name.chop(i);
       }
     }
-    return found;
+    return name;
   }
 }

@@ -2,10 +2,14 @@
 
 package dev.datum.spring;
 
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Pattern;
 import org.springframework.util.ReflectionUtils;
 
 /** Compares values of classes that may lack equals(). In doubt, they differ. */
@@ -32,13 +36,26 @@ final class Likeness {
       return left.size() == right.size()
           && left.stream().allMatch(part -> areAlike(part, next.next(), depth - 1));
     }
+    if (one instanceof Object[] left && other instanceof Object[] right) {
+      return areAlike(Arrays.asList(left), Arrays.asList(right), depth);
+    }
     Class<?> type = one.getClass();
     if (type != other.getClass() || type.isArray()) {
       return Objects.deepEquals(one, other);
     }
     if (Code.isOfJava(type)) {
-      // A Pattern or a counter shows its state only as text.
-      return one.equals(other) || type == Object.class || one.toString().equals(other.toString());
+      // These classes lack equals(). The text of most others leaves a part of the state out.
+      boolean textIsAll =
+          one instanceof Number
+              || one instanceof CharSequence
+              || one instanceof AtomicBoolean
+              || one instanceof Pattern left && left.flags() == ((Pattern) other).flags();
+      if (one instanceof AtomicReference<?> left && other instanceof AtomicReference<?> right) {
+        return areAlike(left.get(), right.get(), depth - 1);
+      }
+      return one.equals(other)
+          || type == Object.class
+          || textIsAll && one.toString().equals(other.toString());
     }
     return Fields.declaredBy(type).stream()
         .filter(field -> !Fields.isStatic(field))

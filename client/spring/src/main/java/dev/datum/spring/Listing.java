@@ -10,18 +10,18 @@ import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.MutablePropertySources;
 
 /**
- * What Spring's binder finds inside a {@link Source}: a property source whose names never change.
- * The binder caches the names of a source for all threads, and after concurrent bindings for good.
- * But it looks into a source that holds an environment, and has a new cache for each new object.
+ * What Spring's binder finds inside a {@link Source}: one property source for each document, whose
+ * names never change. The binder caches the names of a source for all threads, and after concurrent
+ * bindings for good. But it looks into a source that holds an environment, and has a new cache for
+ * each new object.
  */
 final class Listing extends AbstractEnvironment {
-  private final class Names extends EnumerablePropertySource<Map<String, Object>>
-      implements OriginLookup<String> {
-    final MutablePropertySources alone = new MutablePropertySources();
+  private record Listed(Layer layer, MutablePropertySources documents) {}
 
-    Names(Map<String, Object> layer) {
-      super(label, layer);
-      alone.addLast(this);
+  private final class Document extends EnumerablePropertySource<Map<String, Object>>
+      implements OriginLookup<String> {
+    Document(int number, Map<String, Object> values) {
+      super(label + " #" + number, values);
     }
 
     @Override
@@ -29,9 +29,11 @@ final class Listing extends AbstractEnvironment {
       return source.keySet().toArray(String[]::new);
     }
 
+    /** The source notes the read, also of a missing property. */
     @Override
     public Object getProperty(String property) {
-      return imports.wrapped(label).getProperty(property);
+      Object value = imports.wrapped(label).getProperty(property);
+      return source.containsKey(property) ? value : null;
     }
 
     @Override
@@ -41,13 +43,13 @@ final class Listing extends AbstractEnvironment {
 
     @Override
     public String toString() {
-      return label;
+      return name;
     }
   }
 
   final Imports imports;
   private final String label;
-  private volatile Names last;
+  private volatile Listed last = new Listed(null, null);
 
   Listing(String label, Imports imports) {
     this.label = label;
@@ -56,12 +58,17 @@ final class Listing extends AbstractEnvironment {
 
   @Override
   public MutablePropertySources getPropertySources() {
-    Map<String, Object> layer = imports.reads.seen().layer(label);
-    Names names = last;
-    if (names == null || names.getSource() != layer) {
-      names = new Names(layer);
-      last = names;
+    Layer layer = imports.reads.seen().layer(label);
+    Listed listed = last;
+    if (listed.layer != layer) {
+      listed = new Listed(layer, new MutablePropertySources());
+      // Without any document, the binder would ask for nothing, and no read would be noted.
+      listed.documents.addLast(new Document(0, Map.of()));
+      for (Map<String, Object> document : layer.documents) {
+        listed.documents.addLast(new Document(listed.documents.size(), document));
+      }
+      last = listed;
     }
-    return names.alone;
+    return listed.documents;
   }
 }

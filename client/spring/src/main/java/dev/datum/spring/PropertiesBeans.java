@@ -3,17 +3,18 @@
 package dev.datum.spring;
 
 import java.lang.reflect.Field;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
@@ -26,9 +27,6 @@ import org.springframework.boot.context.properties.ConfigurationPropertiesBindin
 import org.springframework.boot.context.properties.ConstructorBound;
 import org.springframework.boot.context.properties.bind.BindMethod;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
-import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
-import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
@@ -40,14 +38,9 @@ final class PropertiesBeans {
    */
   record Trial(Object instance, Update update, boolean isComplete) {}
 
-  // The others would give a twin proxies, timers or events, or record it in place of the bean.
-  private static final String PROCESSORS_OF_TWINS =
-      "(Autowired|Common)AnnotationBeanPostProcessor|ApplicationContextAwareProcessor"
-          + "|ConfigurationPropertiesBindingPostProcessor";
-
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
-  private final Map<String, String> prefixes = new LinkedHashMap<>();
+  private final Map<String, ConfigurationPropertyName> prefixes = new LinkedHashMap<>();
   // By name and class, because a @Bean method may declare another class than it returns.
   private final Map<List<?>, Recipe> recipes = new ConcurrentHashMap<>();
 
@@ -58,14 +51,25 @@ final class PropertiesBeans {
       // The proxy of a scoped bean has the annotation too.
       if (factory.containsBeanDefinition(name)
           && !factory.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name))) {
-        prefixes.put(
-            name, factory.findAnnotationOnBean(name, ConfigurationProperties.class).prefix());
+        String prefix = factory.findAnnotationOnBean(name, ConfigurationProperties.class).prefix();
+        prefixes.put(name, Layer.relaxed(prefix));
       }
     }
   }
 
   Set<String> names() {
     return prefixes.keySet();
+  }
+
+  /** A class may refuse a name that it does not read, or check itself against another class. */
+  List<String> concernedBy(Set<String> changed) {
+    Predicate<String> isDirect =
+        name ->
+            !reads.concerningAtAll(name, changed).isEmpty()
+                || changed.stream().map(Layer::relaxed).anyMatch(prefixes.get(name)::isAncestorOf);
+    return names().stream()
+        .filter(name -> isDirect.test(name) || injectedInto(name).stream().anyMatch(isDirect))
+        .toList();
   }
 
   /** Call it before a bean is bound, so that the recipe gets the static fields' first values. */
@@ -103,19 +107,24 @@ final class PropertiesBeans {
   }
 
   /** Throws a {@link Refusal} if the bean could not start with `next`. */
-  Trial tryOut(String name, Snapshot next) {
+  Trial tryOut(String name, Snapshot from, Snapshot next) {
     Recipe recipe = recipeOf(name);
     boolean isPlain = !recipe.hasFactoryMethod() && recipe.hasPlainConstructor();
-    boolean hasTwin = isUpdated(name) && recipe.needsSpring() && recipe.isRepeatable();
-    Object instance = keepingStatics(name, () -> bindUnlessItNeedsSpring(name, next));
+    boolean hasTwin = hasTwin(name);
+    Object instance = bindIfPossible(name, next, reads.births().getOrDefault(name, from));
     Object setting = definition(name).getFactoryMethodName() == null ? instance : null;
     boolean hasOnlyStatics = !definition(name).isSingleton() && !recipe.unbound.names().isEmpty();
     if (!hasTwin && !(isPlain && instance != null && (isUpdated(name) || hasOnlyStatics))) {
       return new Trial(setting, null, false);
     }
-    var before = textsOf(name, reads.live());
-    var after = textsOf(name, next);
-    List<Property> properties = differing(recipe, before, after);
+    Texts before = textsOf(name, from);
+    Texts after = textsOf(name, next);
+    List<Property> properties = new ArrayList<>(after.changesSince(before, recipe));
+    // A bean that is also a nested property of this one gets its own update.
+    for (String other : isUpdated(name) ? injectedInto(name) : List.<String>of()) {
+      Set<Field> places = Fields.holding(target(name), factory.getSingleton(other)).names();
+      properties.removeIf(property -> places.contains(property.field));
+    }
     Update update = new Update(target(name), recipe, properties, hasTwin);
     BiFunction<Snapshot, Set<Field>, Update.State> stateWith =
         (snapshot, reset) ->
@@ -123,22 +132,27 @@ final class PropertiesBeans {
                 name,
                 () -> {
                   recipe.unbound.only((field, value) -> reset.contains(field)).writeTo(null);
-                  Object made = hasTwin ? makeTwin(name, snapshot) : bindNow(name, snapshot);
-                  return update.stateOf(made);
+                  return update.stateOf(
+                      hasTwin
+                          ? makeTwin(name, snapshot, standIns(name, snapshot))
+                          : bindNow(name, snapshot));
                 });
-    Update.State old = stateWith.apply(reads.live(), Set.of());
+    Update.State old = stateWith.apply(from, Set.of());
+    if (isProcessed(recipe, !update.isAsMade(old))) {
+      return new Trial(setting, null, false);
+    }
     boolean isComplete =
         hasTwin
-            ? update.leaveOutRandom(old, stateWith.apply(reads.live(), Set.of()))
+            ? update.leaveOutRandom(old, stateWith.apply(from, Set.of()))
             : !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
     Set<Field> gone = new HashSet<>();
     for (Property property : properties) {
-      var names = after.getOrDefault(property.name, Map.of()).keySet();
+      Set<String> names = after.namesOf(property);
       if (names.isEmpty()) {
         // No setter is called for a property that is gone, so its static field would stay.
         gone.addAll(property.statics());
       }
-      if (!names.containsAll(before.getOrDefault(property.name, Map.of()).keySet())) {
+      if (!names.containsAll(before.namesOf(property))) {
         isComplete &= !recipe.mayKeepEntries(names.isEmpty() ? Set.of() : property.statics());
       }
     }
@@ -146,17 +160,37 @@ final class PropertiesBeans {
     return new Trial(setting, update, isComplete);
   }
 
-  /** It compares texts, because a change may come through a placeholder, or be overridden. */
   List<Property> changedProperties(String name, Snapshot before, Snapshot after) {
-    return differing(recipeOf(name), textsOf(name, before), textsOf(name, after));
+    return textsOf(name, after).changesSince(textsOf(name, before), recipeOf(name));
   }
 
-  private static List<Property> differing(Recipe recipe, Map<String, ?> old, Map<String, ?> now) {
-    return Stream.concat(old.keySet().stream(), now.keySet().stream())
-        .distinct()
-        .filter(first -> !Likeness.areAlike(old.get(first), now.get(first)))
-        .map(first -> new Property(recipe, first))
+  /** A @Bean method or an injection may set what the binding needs. Then this returns null. */
+  Object bindIfPossible(String name, Snapshot trial, Snapshot good) {
+    try {
+      return bind(name, trial);
+    } catch (Refusal refusal) {
+      try {
+        bind(name, good);
+      } catch (Refusal failsAlways) {
+        return null;
+      }
+      throw refusal;
+    }
+  }
+
+  /** The other singletons of properties that the bean has got. */
+  private List<String> injectedInto(String name) {
+    return Stream.of(factory.getDependenciesForBean(name))
+        .filter(other -> names().contains(other) && factory.containsSingleton(other))
         .toList();
+  }
+
+  /** True if a foreign post processor, which no twin gets, may set the bean's properties. */
+  private boolean isProcessed(Recipe recipe, boolean hasOtherValues) {
+    return factory.getBeanPostProcessors().stream()
+        .map(Object::getClass)
+        .filter(type -> !Code.isOfSpring(type) && type != Refresher.Creations.class)
+        .anyMatch(type -> hasOtherValues || recipe.isSetBy(type));
   }
 
   /** Spring Boot reads its own properties only once. A map has no setters. */
@@ -168,36 +202,9 @@ final class PropertiesBeans {
         && !bean.getClass().getName().startsWith("org.springframework.boot.");
   }
 
-  /** By the first part behind the prefix, and then by the full name as it is written. */
-  private Map<String, Map<String, String>> textsOf(String bean, Snapshot snapshot) {
-    var prefix = ConfigurationPropertyName.of(prefixes.get(bean));
-    return reads.tryOut(snapshot, null, () -> textsBelow(prefix));
-  }
-
-  private Map<String, Map<String, String>> textsBelow(ConfigurationPropertyName prefix) {
+  private Texts textsOf(String bean, Snapshot snapshot) {
     Environment environment = factory.getBean(Environment.class);
-    Map<String, Map<String, String>> texts = new LinkedHashMap<>();
-    int first = prefix.getNumberOfElements();
-    for (var source : ConfigurationPropertySources.get(environment)) {
-      if (source instanceof IterableConfigurationPropertySource listed) {
-        for (ConfigurationPropertyName name : listed.filter(prefix::isAncestorOf)) {
-          var property = source.getConfigurationProperty(name);
-          if (property != null) {
-            // "${random.uuid}" gives another value each time, but has not changed.
-            String text = property.getValue().toString().replace("${random.", "{random.");
-            String written =
-                IntStream.range(first + 1, name.getNumberOfElements())
-                    .mapToObj(i -> "." + name.getElement(i, Form.ORIGINAL))
-                    .collect(Collectors.joining());
-            // Spring takes a list from one source, so the source counts too.
-            texts
-                .computeIfAbsent(name.getElement(first, Form.UNIFORM), n -> new LinkedHashMap<>())
-                .put(listed.getUnderlyingSource() + written, environment.resolvePlaceholders(text));
-          }
-        }
-      }
-    }
-    return texts;
+    return reads.tryOut(snapshot, null, () -> new Texts(environment, prefixes.get(bean)));
   }
 
   private <T> T keepingStatics(String name, Supplier<T> work) {
@@ -208,20 +215,6 @@ final class PropertiesBeans {
       throw Refusal.of(name, error);
     } finally {
       statics.writeTo(null);
-    }
-  }
-
-  /** A @Bean method or an injection may set what the validation needs. Then nothing is known. */
-  private Object bindUnlessItNeedsSpring(String name, Snapshot next) {
-    try {
-      return bindNow(name, next);
-    } catch (RuntimeException error) {
-      try {
-        bindNow(name, reads.births().getOrDefault(name, reads.live()));
-      } catch (RuntimeException failsAlways) {
-        return null;
-      }
-      throw error;
     }
   }
 
@@ -242,15 +235,26 @@ final class PropertiesBeans {
         () -> binder.postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name));
   }
 
-  /** Lets Spring create, bind, validate and initialise one more such bean, beside the context. */
-  private Object makeTwin(String name, Snapshot snapshot) {
-    DefaultListableBeanFactory workshop = new DefaultListableBeanFactory(factory);
-    workshop.copyConfigurationFrom(factory);
-    workshop.addEmbeddedValueResolver(factory::resolveEmbeddedValue);
-    workshop
-        .getBeanPostProcessors()
-        .removeIf(processor -> !processor.getClass().getSimpleName().matches(PROCESSORS_OF_TWINS));
-    workshop.registerBeanDefinition(name, definition(name).cloneBeanDefinition());
-    return reads.tryOut(snapshot, name, () -> workshop.getBean(name));
+  /** For each injected bean that still has other properties, an instance with these. */
+  private Map<Object, Object> standIns(String name, Snapshot snapshot) {
+    Map<Object, Object> all = new IdentityHashMap<>();
+    for (String other : injectedInto(name)) {
+      if (!changedProperties(other, reads.live(), snapshot).isEmpty()) {
+        Object standIn =
+            hasTwin(other)
+                ? keepingStatics(other, () -> makeTwin(other, snapshot, Map.of()))
+                : bindIfPossible(other, snapshot, reads.live());
+        Stream.ofNullable(standIn).forEach(one -> all.put(factory.getSingleton(other), one));
+      }
+    }
+    return all;
+  }
+
+  private boolean hasTwin(String name) {
+    return isUpdated(name) && recipeOf(name).needsSpring() && recipeOf(name).isRepeatable();
+  }
+
+  private Object makeTwin(String name, Snapshot snapshot, Map<Object, Object> standIns) {
+    return reads.tryOut(snapshot, name, () -> new Workshop(factory, standIns).make(name));
   }
 }

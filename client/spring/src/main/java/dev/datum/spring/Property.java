@@ -16,8 +16,8 @@ import org.springframework.util.ReflectionUtils;
 /** The field and the accessors behind one property of a class. Each may be missing. */
 final class Property {
   final String name;
+  final Field field;
   private final Recipe recipe;
-  private final Field field;
   private final Method getter;
   private final Method setter;
 
@@ -55,16 +55,24 @@ final class Property {
     return fields;
   }
 
+  Set<Field> assigned() {
+    return Code.fieldsOf(usesOf(setter), Use::isWrite);
+  }
+
   /** The static fields that the setter fills, in any class. */
   Set<Field> statics() {
-    Set<Field> fields = Code.fieldsOf(usesOf(setter), Use::isWrite);
+    Set<Field> fields = assigned();
     fields.addAll(traces());
     fields.retainAll(recipe.unbound.names());
     return fields;
   }
 
-  /** The fields through which a reader may get the value. */
-  Set<Field> traces() {
+  /** True if a reader of that field may get the value. */
+  boolean leadsTo(Field read) {
+    return traces().contains(read) || statics().contains(read);
+  }
+
+  private Set<Field> traces() {
     Set<Field> fields = fields();
     fields.addAll(Code.fieldsOf(usesOf(getter), use -> true));
     return fields;

@@ -25,6 +25,9 @@ final class Reads {
 
   private static final String BINDING = "(binding) ";
   private static final String START = "(start) ";
+  // Whoever lists the properties counts as a reader of this one.
+  private static final String ALL_NAMES = "datum.all-names";
+  private static final String PASS_ON = "(java|dev\\.datum\\.spring|com\\.ulisesbocchio)\\..*";
 
   private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
   private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();
@@ -71,6 +74,20 @@ final class Reads {
       }
     }
     return Objects.requireNonNullElse(running.peek().trial, live);
+  }
+
+  /** Spring lists the properties only to look at those that exist. */
+  Snapshot list() {
+    String caller =
+        StackWalker.getInstance()
+            .walk(all -> all.filter(frame -> !frame.getClassName().matches(PASS_ON)).findFirst())
+            .map(StackWalker.StackFrame::getClassName)
+            .orElse("");
+    return caller.startsWith("org.springframework.") ? seen() : read(ALL_NAMES);
+  }
+
+  boolean hasListed(String reader) {
+    return !concerning(reader, List.of(ALL_NAMES)).isEmpty();
   }
 
   /** This thread's snapshot. */

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.asm.Opcodes;
@@ -145,6 +146,18 @@ final class Recipe {
   boolean mayKeepEntries(Set<Field> statics) {
     return statics.stream().anyMatch(field -> Map.class.isAssignableFrom(field.getType()))
         || unbound.names().stream().anyMatch(field -> isWithin(field.getDeclaringClass()));
+  }
+
+  boolean isSetBy(Class<?> processor) {
+    List<Use> steps =
+        Stream.of("Before", "After")
+            .map(when -> Use.call(processor, "postProcess" + when + "Initialization"))
+            .toList();
+    Function<Use, List<Class<?>>> callees =
+        use -> Code.haveOneVendor(use.owner(), processor) ? List.of(use.owner()) : List.of();
+    return Code.reach(steps, callees).stream()
+        .filter(use -> use.isWrite() || use.name().startsWith("set"))
+        .anyMatch(use -> !Code.isOfJava(use.owner()) && use.owner().isAssignableFrom(type));
   }
 
   boolean has(Field field) {

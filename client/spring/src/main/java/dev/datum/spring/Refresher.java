@@ -8,7 +8,6 @@ import dev.datum.client.config.View;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.commons.logging.Log;
@@ -17,7 +16,8 @@ import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
@@ -91,7 +91,7 @@ final class Refresher
   public Settings settings() {
     begin();
     if (settings == null) {
-      throw new IllegalStateException("the properties do not bind. The log says why");
+      throw new IllegalStateException("the properties are still being bound");
     }
     return settings;
   }
@@ -107,7 +107,10 @@ final class Refresher
   /** Only a view with which the application has started is accepted, and saved in the cache. */
   @Override
   public void onApplicationEvent(ApplicationEvent event) {
-    if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
+    // This comes after all listeners have got the ApplicationReadyEvent.
+    if (event instanceof AvailabilityChangeEvent<?> change
+        && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
+        && change.getSource() == context) {
       reads.endStart();
     }
     if (!(event instanceof ContextRefreshedEvent refreshed)
@@ -163,47 +166,7 @@ final class Refresher
       return;
     }
     changer = new Changer(context, reads);
-    try {
-      if (imports == null || imports.first() == null) {
-        settings = changer.tryAtStart(reads.live(), null);
-      } else {
-        reads.switchTo(imports.first().readOnce(this::tryAtStart));
-      }
-    } catch (Refusal | IllegalStateException error) {
-      // Spring will fail at the same property, with its own report.
-      LOG.warn(error.getMessage());
-    }
-  }
-
-  private Snapshot tryAtStart(View view) throws IOException {
-    Snapshot snapshot = new Snapshot(imports, view, imports.cached());
-    Snapshot good = cachedSnapshot();
-    if (good != null && good.changesSince(snapshot).isEmpty()) {
-      good = null;
-    }
-    if (good != null && imports.refusalFile().names(snapshot) && startsWith(good, snapshot)) {
-      throw new IOException("the last run has refused revision " + view.revision());
-    }
-    settings = changer.tryAtStart(snapshot, good);
-    return snapshot;
-  }
-
-  private Snapshot cachedSnapshot() {
-    try {
-      return imports.cached() == null ? null : new Snapshot(imports, imports.cached(), null);
-    } catch (IOException fitsOtherImports) {
-      return null;
-    }
-  }
-
-  /** A new version of the application may need what the last one has refused. */
-  private boolean startsWith(Snapshot cached, Snapshot newest) {
-    try {
-      changer.tryAtStart(cached, newest);
-      return true;
-    } catch (Refusal refusal) {
-      return false;
-    }
+    settings = changer.start(imports == null ? null : imports.alternative());
   }
 
   private boolean connect() throws InterruptedException {
@@ -240,11 +203,10 @@ final class Refresher
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
       try {
-        settings =
-            changer.change(Objects.requireNonNullElse(settings, new Settings(0, Map.of())), next);
+        settings = changer.change(settings, next);
       } catch (Refusal refusal) {
         imports.refusalFile().note(next, true);
-        throw refusal;
+        throw new IllegalArgumentException(changer.reasonOf(refusal, next));
       }
       LOG.info("The properties are those of revision " + next.revision());
       tell(() -> Cloud.announce(context, this, changed));

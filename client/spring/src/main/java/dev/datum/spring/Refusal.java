@@ -3,6 +3,7 @@
 package dev.datum.spring;
 
 import java.util.Objects;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.validation.BindValidationException;
@@ -14,25 +15,35 @@ import org.springframework.validation.FieldError;
 final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1;
 
+  // False if the message is only the subject, and the cause has the reason.
+  private final boolean hasReason;
+
   Refusal(String reason, Throwable cause) {
-    super(reason, cause);
+    this(reason, cause, true);
+  }
+
+  private Refusal(String message, Throwable cause, boolean hasReason) {
+    super(message, cause);
+    this.hasReason = hasReason;
   }
 
   /** `subject` is what has failed, such as a bean. */
   static Refusal of(String subject, RuntimeException error) {
-    for (Throwable cause = error; cause != null; cause = cause.getCause()) {
-      if (cause instanceof Refusal known) {
-        return known;
-      }
-      if (cause instanceof BindException bind) {
-        return new Refusal(reasonOf(bind), error);
-      }
-    }
-    String text = NestedExceptionUtils.getMostSpecificCause(error).getMessage();
-    return new Refusal(subject + ": " + text, error);
+    return Objects.requireNonNullElse(
+        find(Refusal.class, error), new Refusal(subject, error, false));
   }
 
-  private static String reasonOf(BindException error) {
+  /** `mask` gets each text that comes from other code. */
+  String reason(UnaryOperator<String> mask) {
+    if (hasReason) {
+      return getMessage();
+    }
+    Throwable root = NestedExceptionUtils.getMostSpecificCause(getCause());
+    String text = mask.apply(Objects.toString(root.getMessage(), root.getClass().getName()));
+    BindException error = find(BindException.class, getCause());
+    if (error == null) {
+      return getMessage() + ": " + text;
+    }
     if (error.getCause() instanceof BindValidationException invalid) {
       return invalid.getValidationErrors().getAllErrors().stream()
           .map(
@@ -40,13 +51,20 @@ final class Refusal extends RuntimeException {
                   one.getObjectName()
                       + (one instanceof FieldError field ? "." + field.getField() : "")
                       + ": "
-                      + Objects.requireNonNullElse(one.getDefaultMessage(), one.getCode()))
+                      + mask.apply(Objects.toString(one.getDefaultMessage(), one.getCode())))
           .sorted()
           .collect(Collectors.joining("; "));
     }
     if (error.getCause() instanceof ConversionFailedException) {
       return error.getName() + " is no valid " + error.getTarget().getType();
     }
-    return error.getName() + ": " + NestedExceptionUtils.getMostSpecificCause(error).getMessage();
+    return error.getName() + ": " + text;
+  }
+
+  private static <T> T find(Class<T> type, Throwable error) {
+    while (error != null && !type.isInstance(error)) {
+      error = error.getCause();
+    }
+    return type.cast(error);
   }
 }

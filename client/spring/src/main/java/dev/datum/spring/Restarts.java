@@ -4,7 +4,6 @@ package dev.datum.spring;
 
 import java.lang.reflect.Field;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -46,7 +45,11 @@ final class Restarts {
       String reader = born.getKey();
       Snapshot birth = born.getValue();
       Set<String> changed = changes.computeIfAbsent(birth, reads.live()::changesSince);
-      if (!factory.containsBeanDefinition(reader)) {
+      boolean isStart = !factory.containsBeanDefinition(reader);
+      if (reads.hasListed(reader) && (isStart || factory.containsSingleton(reader))) {
+        add(changed.stream().filter(it -> birth.valuesOf(it).count() == 0).toList(), reader, stale);
+      }
+      if (isStart) {
         add(staleSinceStart(reader, birth, changed), "the start", stale);
       } else if (factory.containsSingleton(reader)) {
         Snapshot bound = updated.getOrDefault(reader, birth);
@@ -94,9 +97,9 @@ final class Restarts {
     }
     Copies copies = new Copies(factory, beans, source);
     for (String bean : singletons) {
-      Set<Field> taken = takenBy(copies, source, bean);
-      if (taken == null || !taken.isEmpty()) {
-        add(taken == null ? concerned : thoseIn(taken, source, birth, concerned), bean, to);
+      Set<Field> taken = copies.takenBy(bean);
+      if (!taken.isEmpty()) {
+        add(thoseIn(taken, source, birth, concerned), bean, to);
       }
     }
     for (String bean : carriersOf(source, new HashSet<>())) {
@@ -106,7 +109,7 @@ final class Restarts {
               ? List.of(factory.getDependentBeans(bean))
               : List.of();
       singletons.stream()
-          .filter(one -> holders.contains(one) || !Set.of().equals(takenBy(carried, bean, one)))
+          .filter(one -> holders.contains(one) || !carried.takenBy(one).isEmpty())
           .forEach(one -> add(concerned, one + " through " + bean, to));
     }
   }
@@ -117,22 +120,13 @@ final class Restarts {
     for (String bean : reads.births().keySet()) {
       if (factory.containsBeanDefinition(bean)
           && !beans.definition(bean).isSingleton()
-          && !Set.of().equals(takenBy(copies, source, bean))
+          && !bean.equals(source)
+          && !copies.takenBy(bean).isEmpty()
           && found.add(bean)) {
         carriersOf(bean, found);
       }
     }
     return found;
-  }
-
-  /** Returns null if the bean's code cannot be read. */
-  private static Set<Field> takenBy(Copies copies, String source, String bean) {
-    try {
-      return bean.equals(source) ? Set.of() : copies.takenBy(bean);
-    } catch (RuntimeException | LinkageError unknown) {
-      Refresher.LOG.debug(bean + " may have copied from " + source, unknown);
-      return null;
-    }
   }
 
   /** Only for a plain class with setters it is known which property fills which field. */
@@ -146,7 +140,7 @@ final class Restarts {
     }
     List<String> copied =
         beans.changedProperties(source, birth, reads.live()).stream()
-            .filter(property -> !Collections.disjoint(property.traces(), taken))
+            .filter(one -> taken.stream().anyMatch(one::leadsTo))
             .map(property -> property.name)
             .toList();
     List<String> named = concerned.stream().filter(one -> Property.isPart(copied, one)).toList();

@@ -37,7 +37,7 @@ final class Snapshot {
   // Null until a member has answered.
   final View view;
   // By the label of the location.
-  private final Map<String, Map<String, Object>> layers = new LinkedHashMap<>();
+  private final Map<String, Layer> layers = new LinkedHashMap<>();
 
   Snapshot() {
     view = null;
@@ -62,12 +62,12 @@ final class Snapshot {
           }
         }
       }
-      layers.put(location.label(), Layer.merge(active));
+      layers.put(location.label(), new Layer(active));
     }
   }
 
-  Map<String, Object> layer(String label) {
-    return layers.getOrDefault(label, Map.of());
+  Layer layer(String label) {
+    return layers.getOrDefault(label, Layer.EMPTY);
   }
 
   long revision() {
@@ -77,41 +77,25 @@ final class Snapshot {
   /** The properties that were added, changed or removed, and the maps that have another order. */
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();
-    if (before == this) {
-      return names;
+    if (before != this) {
+      layers.forEach((label, layer) -> layer.addDifferences(before.layer(label), names));
+      before.layers.forEach((label, layer) -> layer.addDifferences(layer(label), names));
     }
-    for (Snapshot side : List.of(before, this)) {
-      side.layers.forEach(
-          (label, layer) ->
-              layer.keySet().stream()
-                  .filter(n -> !Objects.equals(layer(label).get(n), before.layer(label).get(n)))
-                  .forEach(names::add));
-    }
-    layers.forEach(
-        (label, layer) -> {
-          var old = Layer.orderOf(before.layer(label), layer);
-          Layer.orderOf(layer, before.layer(label))
-              .forEach(
-                  (parent, children) -> {
-                    if (!List.copyOf(children).equals(List.copyOf(old.get(parent)))) {
-                      names.add(parent.toString());
-                    }
-                  });
-        });
     return names;
   }
 
   /** The values that the locations have for this name. */
   Stream<String> valuesOf(String name) {
     return layers.values().stream()
-        .map(layer -> layer.get(name))
+        .map(layer -> layer.values.get(name))
         .filter(Objects::nonNull)
         .map(Object::toString);
   }
 
   /** Equal for two views with the same active properties, in the same order. */
   String digest() {
-    return DigestUtils.md5DigestAsHex(layers.toString().getBytes(StandardCharsets.UTF_8));
+    String all = layers.values().stream().map(layer -> layer.documents).toList().toString();
+    return DigestUtils.md5DigestAsHex(all.getBytes(StandardCharsets.UTF_8));
   }
 
   /** Checks what Spring reads before it has any bean. */

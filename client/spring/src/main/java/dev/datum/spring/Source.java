@@ -18,7 +18,7 @@ final class Source extends EnumerablePropertySource<Listing> implements OriginLo
 
   @Override
   public Object getProperty(String property) {
-    Object value = source.imports.reads.read(property).layer(name).get(property);
+    Object value = source.imports.reads.read(property).layer(name).values.get(property);
     return value instanceof OriginTrackedValue tracked ? tracked.getValue() : value;
   }
 
@@ -29,11 +29,11 @@ final class Source extends EnumerablePropertySource<Listing> implements OriginLo
 
   @Override
   public String[] getPropertyNames() {
-    return source.imports.reads.seen().layer(name).keySet().toArray(String[]::new);
+    return source.imports.reads.list().layer(name).values.keySet().toArray(String[]::new);
   }
 
   @Override
   public Origin getOrigin(String property) {
-    return Origin.from(source.imports.reads.seen().layer(name).get(property));
+    return Origin.from(source.imports.reads.seen().layer(name).values.get(property));
   }
 }

@@ -60,6 +60,13 @@ final class Update {
     return new State(fields, arguments);
   }
 
+  /** False if something has given one of the changed properties another value. */
+  boolean isAsMade(State old) {
+    Fields present = Fields.of(bean, moved);
+    return properties.stream()
+        .allMatch(one -> Likeness.areAlike(present.get(one.field), old.fields.get(one.field)));
+  }
+
   /** Leaves out the derived fields that differ by chance. Returns false if there are any. */
   boolean leaveOutRandom(State one, State again) {
     return !moved.removeIf(field -> derived.contains(field) && differs(field, one, again));
@@ -68,7 +75,14 @@ final class Update {
   void setStates(State old, State next) {
     before = old;
     after = next;
-    moved.removeIf(field -> !next.fields.names().contains(field) || !differs(field, old, next));
+    // A setter may also empty a cache, which is empty in both new instances.
+    Set<Field> assigned = new HashSet<>();
+    properties.stream()
+        .filter(one -> !one.hasActiveSetter())
+        .filter(one -> one.fields().stream().anyMatch(field -> differs(field, old, next)))
+        .forEach(one -> assigned.addAll(one.assigned()));
+    moved.retainAll(next.fields.names());
+    moved.removeIf(field -> !differs(field, old, next) && !assigned.contains(field));
     properties.stream()
         .filter(one -> !Likeness.areAlike(old.arguments.get(one), next.arguments.get(one)))
         .forEach(called::add);
