@@ -121,7 +121,7 @@ class Installer {
     }
     ASSIGN_OR_RETURN(const SyncedFolder::Path version, folder_.Prepare(files, revision));
     RETURN_IF_ERROR(RunHook("--check", wanted_.check, version));
-    if (!good.empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
+    if (!folder_.Current().empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
     RETURN_IF_ERROR(folder_.SwitchTo(version));
     absl::Status reloaded = Reload(version);
     if (reloaded.ok()) {

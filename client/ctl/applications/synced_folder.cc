@@ -217,7 +217,7 @@ absl::Status SyncedFolder::MarkGood(const Path& version) const {
 
 bool SyncedFolder::OwesReload() const {
   std::error_code error;
-  return fs::exists(versions_ / kReloadMark, error);
+  return fs::is_symlink(versions_ / kReloadMark, error);
 }
 
 absl::Status SyncedFolder::SetOwesReload(bool owes) const {
