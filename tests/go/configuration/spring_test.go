@@ -62,6 +62,8 @@ var springChoices = map[string][]string{
 	"delay":         {"", "delay.ms=700000", "delay.ms=60 sec"},
 	"feature":       {"", "feature.on=false"},
 	"main":          {"", "", "spring.main.banner-mode=none"},
+	"once":          {"", "closed.text=a\nfirst.text=a\noptional.text=a\nprepared.text=a"},
+	"job":           {"", "job.cron=0 0 3 * * *", "job.cron=0 3 * * *"},
 	"scoped":        {"", "scoped.number=2", "scoped.number=0", "scoped.number=x"},
 	"open":          {"", "open.paths=login,admin", "open.paths[0]=login"},
 }
@@ -69,7 +71,8 @@ var springChoices = map[string][]string{
 // Only these settings may wait for a restart. The first word is their part of the state.
 var readOnce = []string{"record.number", "copied.text", "value.port", "value.prot", "value.host", "condition.on", "early.text",
 	"opened.text", "mixed.text", "far.text", "kept.number", "condition.text", "spel.text", "carried.text", "cron.at",
-	"pool.max", "itself.text", "ready.text", "loud.text", "printed.text", "task.text", "delay.ms", "feature.on", "feature.key"}
+	"pool.max", "itself.text", "ready.text", "loud.text", "printed.text", "task.text", "delay.ms", "feature.on", "feature.key",
+	"closed.text", "first.text", "optional.text", "prepared.text", "job.cron"}
 
 // The choices for the common file, and for that of the profile.
 type springFiles [2]map[string]string
@@ -214,9 +217,11 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	try(present.with(1, "rules.keys", "rules.keys.refused=1").with(1, "rules.range", "rules.min=x"))
 	try(present.with(0, "plain.codes", "plain.codes[0]=b\nplain.codes[1]=c").with(1, "plain.codes", "plain.codes[0]=a"))
 	try(present.with(0, "feature", "").with(1, "feature", ""))
+	try(present.with(0, "feature", "feature.on=true"))
 	try(present.with(0, "feature", "feature.on=true\nfeature.key=a"))
-	for _, bad := range []string{"cron.at=0 3 * * *", "delay.ms=60 sec", "cached.txet=a", "spring.main.banner-mode=none"} {
-		try(present.with(1, "cron", "").with(1, "delay", "").with(1, "last", bad))
+	for _, bad := range []string{"cron.at=0 3 * * *", "delay.ms=60 sec", "cached.txet=a", "spring.main.banner-mode=none",
+		"job.cron=0 3 * * *"} {
+		try(present.with(1, "cron", "").with(1, "delay", "").with(1, "job", "").with(1, "last", bad))
 	}
 	try(present.with(0, "value.port", "").with(1, "value.port", ""))
 
@@ -229,9 +234,9 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	bad := folder(t, refused.files())
 	r.refused("the words are bad ***", "apply", bad, "--prefix=/kinds", "--wait")
 	if hasCloud {
-		// This refresh may bring what has waited for a restart. It gives a random id another value.
+		// This refresh may bring what has waited for a restart. It gives a random id another value, and runs no runner.
 		for part, got := range application.ask("refresh") {
-			if got != before[part] && got != good[part] && !strings.HasPrefix(part, "effects") {
+			if got != before[part] && got != good[part] && !strings.HasPrefix(part, "effects") && part != "prepared" {
 				t.Fatalf("after a refresh %s is %q, want %q or %q", part, got, before[part], good[part])
 			}
 		}

@@ -13,17 +13,19 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.core.env.ConfigurableEnvironment;
 
 /** Takes a running application from one snapshot to the next, or leaves it as it was. */
 final class Changer {
+  private record Probe(String bean, Runnable work) {}
+
   final PropertiesBeans beans;
   private final DefaultListableBeanFactory factory;
-  private final ConfigurableEnvironment environment;
+  private final ConfigurableApplicationContext context;
   private final Reads reads;
   private final Conditions conditions;
   private final Injections injections;
@@ -31,10 +33,11 @@ final class Changer {
   private final Restarts restarts;
   // A bean whose condition is turned off stays at the snapshot before that change.
   private final Map<String, Snapshot> leftAt = new HashMap<>();
+  private Snapshot atStart;
 
   Changer(ConfigurableApplicationContext context, Reads reads) {
     factory = (DefaultListableBeanFactory) context.getBeanFactory();
-    environment = context.getEnvironment();
+    this.context = context;
     this.reads = reads;
     conditions = new Conditions(context, reads);
     beans = new PropertiesBeans(factory, reads);
@@ -51,18 +54,24 @@ final class Changer {
     Snapshot first = reads.live();
     Refusal refusal = other == null ? null : refusalAtStart(first, other);
     if (refusal != null && refusalAtStart(other, first) == null) {
-      Refresher.LOG.warn(
-          "The start uses revision " + other.revision() + ": " + reasonOf(refusal, first));
+      String reason = "revision " + first.revision() + " is refused: " + reasonOf(refusal, first);
+      // The application would run with one half of each.
+      if (reads.concernsTheStart(other.changesSince(first))) {
+        throw new IllegalStateException(
+            reason + ". It has chosen the beans, so the next start uses " + other.revision());
+      }
+      Refresher.LOG.warn(reason + ". The start uses " + other.revision());
       logLevels.change(levelsOf(first), levelsOf(other));
       reads.switchTo(other);
     }
+    atStart = reads.live();
     Map<String, Object> instances = new LinkedHashMap<>();
     madeByConstructors().forEach(n -> quietly(() -> instances.put(n, beans.bind(n, reads.live()))));
     return new Settings(reads.live().revision(), instances);
   }
 
   String reasonOf(Refusal refusal, Snapshot refused) {
-    Secrets secrets = reads.tryOut(refused, null, () -> new Secrets(environment, refused));
+    var secrets = reads.tryOut(refused, null, () -> new Secrets(context.getEnvironment(), refused));
     return refusal.reason(secrets::mask);
   }
 
@@ -71,15 +80,16 @@ final class Changer {
     Snapshot before = reads.live();
     Set<String> lost = conditions.lostWith(next);
     Set<String> concerned = new LinkedHashSet<>(beans.concernedBy(next.changesSince(before)));
-    concerned.addAll(leftAt.keySet());
+    beans.names().stream().filter(leftAt::containsKey).forEach(concerned::add);
     concerned.removeAll(lost);
     Function<String, Snapshot> from = name -> leftAt.getOrDefault(name, before);
     Map<String, Trial> trials = new LinkedHashMap<>();
-    Map<String, LogLevel> levelsBefore = levelsOf(before);
+    final Map<String, LogLevel> levelsBefore = levelsOf(before);
     Map<String, LogLevel> levels;
     try {
       levels = levelsOf(next);
-      injections.check(next, before, lost, true);
+      injections.checkApplication(next, before);
+      allExcept(lost).forEach(bean -> injections.check(bean, next, from.apply(bean), true));
       concerned.forEach(name -> trials.put(name, beans.tryOut(name, from.apply(name), next)));
       install(next, trials, lost);
     } catch (RuntimeException error) {
@@ -96,13 +106,13 @@ final class Changer {
           }
         });
     leftAt.keySet().retainAll(lost);
-    beans.names().stream().filter(lost::contains).forEach(n -> leftAt.putIfAbsent(n, before));
+    lost.forEach(bean -> leftAt.putIfAbsent(bean, before));
     logLevels.change(levelsBefore, levels);
     return new Settings(next.revision(), instances);
   }
 
   SortedSet<String> needsRestart() {
-    SortedSet<String> stale = restarts.find();
+    SortedSet<String> stale = restarts.find(keptInScope(leftAt.keySet()), atStart);
     stale.addAll(logLevels.unknown());
     return stale;
   }
@@ -111,11 +121,15 @@ final class Changer {
   private Refusal refusalAtStart(Snapshot trial, Snapshot good) {
     try {
       madeByConstructors().forEach(name -> beans.bindIfPossible(name, trial, good));
-      injections.check(trial, good, Set.of(), false);
+      allExcept(Set.of()).forEach(bean -> injections.check(bean, trial, good, false));
       return null;
     } catch (Refusal refusal) {
       return refusal;
     }
+  }
+
+  private Stream<String> allExcept(Set<String> lost) {
+    return Stream.of(factory.getBeanDefinitionNames()).filter(bean -> !lost.contains(bean));
   }
 
   private Stream<String> madeByConstructors() {
@@ -126,24 +140,35 @@ final class Changer {
     return reads.tryOut(snapshot, null, logLevels::read);
   }
 
+  /** A new instance would lack its properties, or what a callback has set up at the start. */
+  private Set<String> keptInScope(Set<String> lost) {
+    return Cloud.scopedBeans(factory).stream()
+        .filter(bean -> lost.contains(bean) || Callbacks.setUp(beans.typeOf(bean)))
+        .collect(Collectors.toSet());
+  }
+
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
   private void install(Snapshot next, Map<String, Trial> trials, Set<String> lost) {
     Snapshot before = reads.live();
-    List<String> scoped = new ArrayList<>(Cloud.scopedBeans(factory));
-    scoped.retainAll(reads.births().keySet());
-    scoped.removeAll(lost);
+    List<Probe> probes = new ArrayList<>();
+    Cloud.scopedBeans(factory).forEach(it -> probes.add(new Probe(it, () -> factory.getBean(it))));
+    allExcept(lost)
+        .forEach(it -> injections.expressionsOf(it).forEach(w -> probes.add(new Probe(it, w))));
+    // This also creates the lazy ones. What fails already is no fault of the change.
+    probes.removeIf(probe -> !quietly(probe.work));
+    Set<String> kept = keptInScope(lost);
     String bean = "the refresh";
     try {
       switchTo(next, trials, Update::apply);
-      Cloud.refreshScope(factory, lost);
-      for (String name : scoped) {
-        bean = name;
-        factory.getBean(name);
+      Cloud.refreshScope(context, kept);
+      for (Probe probe : probes) {
+        bean = probe.bean;
+        probe.work.run();
       }
     } catch (RuntimeException error) {
       switchTo(before, trials, Update::undo);
-      Cloud.refreshScope(factory, lost);
-      scoped.forEach(name -> quietly(() -> factory.getBean(name)));
+      Cloud.refreshScope(context, kept);
+      probes.forEach(probe -> quietly(probe.work));
       throw Refusal.of(bean, error);
     }
   }
@@ -176,11 +201,13 @@ final class Changer {
     return Cloud.scopedBeans(factory).contains(bean) && factory.getDependentBeans(bean).length == 0;
   }
 
-  private static void quietly(Runnable work) {
+  private static boolean quietly(Runnable work) {
     try {
       work.run();
+      return true;
     } catch (RuntimeException error) {
       Refresher.LOG.debug("A bean fails with the live properties", error);
+      return false;
     }
   }
 }

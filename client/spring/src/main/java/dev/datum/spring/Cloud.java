@@ -3,7 +3,6 @@
 package dev.datum.spring;
 
 import java.lang.reflect.Method;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -35,14 +34,20 @@ final class Cloud {
   }
 
   /** Drops the beans with @RefreshScope, except `kept`. Their next use creates them again. */
-  static void refreshScope(ConfigurableListableBeanFactory factory, Set<String> kept) {
-    Object scope = factory.getRegisteredScope(REFRESH_SCOPE);
-    List<String> dropped = new ArrayList<>(scopedBeans(factory));
-    if (scope != null && dropped.removeAll(kept)) {
-      Method refresh = ClassUtils.getMethod(scope.getClass(), "refresh", String.class);
-      dropped.forEach(bean -> ReflectionUtils.invokeMethod(refresh, scope, bean));
-    } else if (scope != null) {
+  static void refreshScope(ConfigurableApplicationContext context, Set<String> kept) {
+    Object scope = context.getBeanFactory().getRegisteredScope(REFRESH_SCOPE);
+    if (scope != null && kept.isEmpty()) {
       ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
+    } else if (scope != null) {
+      // The public refresh() would publish an event for each bean.
+      Method destroy = ReflectionUtils.findMethod(scope.getClass(), "destroy", String.class);
+      ReflectionUtils.makeAccessible(destroy);
+      scopedBeans(context.getBeanFactory()).stream()
+          .filter(bean -> !kept.contains(bean))
+          .forEach(bean -> ReflectionUtils.invokeMethod(destroy, scope, bean));
+      String event = PACKAGE + "context.scope.refresh.RefreshScopeRefreshedEvent";
+      context.publishEvent(
+          BeanUtils.instantiateClass(ClassUtils.resolveClassName(event, context.getClassLoader())));
     }
   }
 

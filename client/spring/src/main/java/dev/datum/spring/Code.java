@@ -78,7 +78,7 @@ final class Code {
   static Set<Field> fieldsOf(Set<Use> uses, Predicate<Use> isWanted) {
     return uses.stream()
         .filter(use -> !use.isCall() && isWanted.test(use))
-        .map(use -> ReflectionUtils.findField(use.owner, use.name))
+        .map(Code::fieldOf)
         .filter(Objects::nonNull)
         .collect(Collectors.toCollection(HashSet::new));
   }
@@ -106,6 +106,15 @@ final class Code {
   /** True if their packages begin alike, as with "com.example". Spring is too large for that. */
   static boolean haveOneVendor(Class<?> one, Class<?> other) {
     return !isOfSpring(one) && vendorOf(one).equals(vendorOf(other));
+  }
+
+  /** Returns null also for a class whose optional dependencies are missing. */
+  private static Field fieldOf(Use use) {
+    try {
+      return ReflectionUtils.findField(use.owner, use.name);
+    } catch (IllegalStateException | LinkageError needsMissingClasses) {
+      return null;
+    }
   }
 
   private static List<String> vendorOf(Class<?> type) {

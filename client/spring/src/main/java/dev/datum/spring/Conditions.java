@@ -13,6 +13,8 @@ import org.springframework.beans.BeanUtils;
 import org.springframework.beans.factory.annotation.AnnotatedBeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.autoconfigure.condition.SpringBootCondition;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -64,7 +66,12 @@ final class Conditions implements ConditionContext {
             && imported.contains(ClassUtils.getUserClass(type))
             && lost.containsAll(List.of(factory.getDependentBeans(bean)))
         || Stream.of(factory.getDependenciesForBean(bean)).anyMatch(lost::contains)
-            && placesOf(bean).stream().anyMatch(it -> it.isAnnotated(Conditional.class.getName()));
+            && placesOf(bean).stream().anyMatch(Conditions::needsOtherBeans);
+  }
+
+  private static boolean needsOtherBeans(AnnotatedTypeMetadata place) {
+    return place.isAnnotated(ConditionalOnBean.class.getName())
+        || place.isAnnotated(ConditionalOnSingleCandidate.class.getName());
   }
 
   private Set<Class<?>> importedBy(Set<String> beans) {

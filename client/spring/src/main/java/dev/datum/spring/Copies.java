@@ -18,17 +18,9 @@ import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.asm.Opcodes;
 import org.springframework.asm.Type;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.util.ClassUtils;
 
 /** Finds the values that other beans have taken out of one bean, the source, at their start. */
 final class Copies {
-  // Spring calls the methods of these interfaces once.
-  private static final String CALLED_AT_START =
-      ".*(Configurer|Customizer|Initializer|Aware|Runner|Lifecycle|InitializingSingleton"
-          + "|FactoryBean|ServletContextListener)";
-  private static final String START_EVENTS =
-      "(?s).*(ContextRefreshed|Application(Started|Ready)|WebServerInitialized)Event.*";
-
   private final DefaultListableBeanFactory factory;
   private final PropertiesBeans beans;
   private final String name;
@@ -68,7 +60,13 @@ final class Copies {
 
   /** An update repeats the initialisation, but not the later callbacks. */
   private Set<Field> takenByItself() {
-    List<Use> steps = callbacksOf(source).map(method -> Use.call(source, method)).toList();
+    // Spring's own classes look up their properties, and its code is too large to follow.
+    if (Code.isOfSpring(source) && factory.containsSingleton(name)) {
+      return all();
+    }
+    List<Use> steps = new ArrayList<>(Callbacks.atStart(source));
+    steps.addAll(Callbacks.atFirstUse(source, beans.recipeOf(name).assignedBySetters()));
+    steps.removeAll(Recipe.stepsOf(source, beans.definition(name)));
     return readsOf(Code.reach(steps, call -> callees(call, source, source)), true);
   }
 
@@ -94,7 +92,9 @@ final class Copies {
       return Set.of();
     }
     List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
-    callbacksOf(type).forEach(method -> steps.add(Use.call(type, method)));
+    steps.addAll(Callbacks.atCreation(type));
+    steps.addAll(Callbacks.atStart(type));
+    steps.addAll(Callbacks.atFirstUse(type, Set.of()));
     Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
     boolean isUnknown =
         uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
@@ -121,23 +121,6 @@ final class Copies {
     return places.stream()
         .map(place -> Arrays.toString(place.getAnnotations()))
         .anyMatch(text -> text.contains("#{") && text.contains(injected));
-  }
-
-  private static Stream<String> callbacksOf(Class<?> type) {
-    Set<Class<?>> interfaces = ClassUtils.getAllInterfacesForClassAsSet(type);
-    boolean isServed =
-        interfaces.stream()
-            .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"));
-    Stream<Method> declared =
-        interfaces.stream()
-            .filter(one -> one.getSimpleName().matches(CALLED_AT_START))
-            .flatMap(one -> Stream.of(one.getMethods()));
-    Stream<Method> listeners =
-        Code.methodsOf(type)
-            .filter(one -> (one + Arrays.toString(one.getAnnotations())).matches(START_EVENTS));
-    return Stream.concat(
-        Stream.concat(declared, listeners).map(Method::getName),
-        isServed ? Stream.of("init", "initFilterBean") : Stream.empty());
   }
 
   private List<Class<?>> callees(Use call, Class<?> type, Class<?> home) {

@@ -40,9 +40,7 @@ final class Imports {
   // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
   private Config first;
   private View cached;
-  // The snapshots with which the application may start, beginning with the preferred one.
-  private List<Snapshot> candidates = List.of();
-  private Snapshot newest;
+  private Choice choice;
 
   Imports(Log log) {
     this.log = log;
@@ -116,20 +114,8 @@ final class Imports {
     return cached;
   }
 
-  /** The snapshot for the start if the live one does not work, or null. */
-  Snapshot alternative() {
-    return candidates.size() == 2 ? candidates.get(1) : null;
-  }
-
-  /** The next start prefers the other snapshot, so that also the conditions get it. */
-  void noteFailedStart() {
-    if (alternative() != null) {
-      refusalFile().note(newest, alternative() != newest);
-    }
-  }
-
-  RefusalFile refusalFile() {
-    return new RefusalFile(connection.cacheFile());
+  Choice choice() {
+    return choice;
   }
 
   Config open() throws IOException, InterruptedException {
@@ -148,7 +134,7 @@ final class Imports {
 
   private void readFirst() throws IOException {
     first = null;
-    candidates = List.of();
+    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot());
     try (Config config = open()) {
       first = config;
     } catch (IOException error) {
@@ -168,17 +154,12 @@ final class Imports {
     } catch (IllegalStateException none) {
       cached = null;
     }
-    newest = first.readOnce(view -> new Snapshot(this, view, cached));
-    Snapshot saved = savedSnapshot();
-    if (saved.changesSince(newest).isEmpty()) {
-      candidates = List.of(newest);
-    } else {
-      candidates = refusalFile().names(newest) ? List.of(saved, newest) : List.of(newest, saved);
-    }
-    reads.switchTo(candidates.get(0));
+    Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
+    choice = new Choice(connection.cacheFile(), newest, savedOr(newest));
+    reads.switchTo(choice.preferred);
   }
 
-  private Snapshot savedSnapshot() {
+  private Snapshot savedOr(Snapshot newest) {
     try {
       return cached == null ? newest : new Snapshot(this, cached, null);
     } catch (IOException fitsOtherImports) {

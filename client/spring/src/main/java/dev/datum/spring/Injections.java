@@ -9,10 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.DependencyDescriptor;
+import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -24,6 +24,7 @@ import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProc
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.ResourceUtils;
+import org.springframework.util.StringValueResolver;
 
 /** Lets Spring resolve each @Value and schedule, and so finds what would stop a start. */
 final class Injections {
@@ -31,8 +32,8 @@ final class Injections {
 
   /** It has no scheduler, so its tasks never run. */
   private static final class Planner extends ScheduledAnnotationBeanPostProcessor {
-    Object plan(Scheduled schedule, DefaultListableBeanFactory factory) {
-      setEmbeddedValueResolver(factory::resolveEmbeddedValue);
+    Object plan(Scheduled schedule, StringValueResolver resolver) {
+      setEmbeddedValueResolver(resolver);
       processScheduled(schedule, ClassUtils.getMethod(Runnable.class, "run"), (Runnable) () -> {});
       return this;
     }
@@ -50,20 +51,23 @@ final class Injections {
 
   /**
    * Refuses only what works with `good`: a lazy bean may never have had its value. An expression
-   * may use beans, so it is checked only if `hasBeans`. A start would not have the beans in `lost`.
+   * may use beans, so it is checked only if `hasBeans`.
    */
-  void check(Snapshot trial, Snapshot good, Set<String> lost, boolean hasBeans) {
-    checkApplication(trial, good);
-    for (String bean : factory.getBeanDefinitionNames()) {
-      if (!lost.contains(bean)) {
-        checkValues(bean, trial, good, hasBeans);
-        checkSchedules(bean, trial, good);
-      }
-    }
+  void check(String bean, Snapshot trial, Snapshot good, boolean hasBeans) {
+    checkValues(bean, trial, good, hasBeans);
+    checkSchedules(bean, trial, good);
+  }
+
+  /** These schedules may come from other beans, so they can be tried only after the updates. */
+  List<Runnable> expressionsOf(String bean) {
+    return found(bean, () -> schedulesOf(bean)).stream()
+        .filter(one -> one.toString().contains("#{"))
+        .<Runnable>map(one -> () -> new Planner().plan(one, new EmbeddedValueResolver(factory)))
+        .toList();
   }
 
   /** Spring Boot reads these before it has any bean. */
-  private void checkApplication(Snapshot trial, Snapshot good) {
+  void checkApplication(Snapshot trial, Snapshot good) {
     Environment environment = factory.getBean(Environment.class);
     Supplier<Object> main =
         () ->
@@ -92,7 +96,7 @@ final class Injections {
 
   private void checkSchedules(String bean, Snapshot trial, Snapshot good) {
     for (Scheduled one : found(bean, () -> schedulesOf(bean))) {
-      if (newFailure(trial, good, () -> new Planner().plan(one, factory))
+      if (newFailure(trial, good, () -> new Planner().plan(one, factory::resolveEmbeddedValue))
           instanceof RuntimeException error) {
         String text = one.cron() + one.fixedDelayString() + one.fixedRateString();
         throw new Refusal("%s is no valid schedule for the bean %s".formatted(text, bean), error);

@@ -15,7 +15,7 @@ import org.springframework.core.env.MutablePropertySources;
  * bindings for good. But it looks into a source that holds an environment, and has a new cache for
  * each new object.
  */
-final class Listing extends AbstractEnvironment {
+final class Listing extends AbstractEnvironment implements LiveMap {
   private record Listed(Layer layer, MutablePropertySources documents) {}
 
   private final class Document extends EnumerablePropertySource<Map<String, Object>>
@@ -54,6 +54,16 @@ final class Listing extends AbstractEnvironment {
   Listing(String label, Imports imports) {
     this.label = label;
     this.imports = imports;
+  }
+
+  @Override
+  public Reads reads() {
+    return imports.reads;
+  }
+
+  @Override
+  public String label() {
+    return label;
   }
 
   @Override

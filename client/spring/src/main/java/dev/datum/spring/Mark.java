@@ -6,32 +6,30 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/**
- * Remembers the refused properties beside the cache file. A start cannot try all that a running
- * application can, so without this file it would begin with them.
- */
-final class RefusalFile {
+/** A file beside the cache file that names one snapshot for the next start. */
+final class Mark {
   // Null without a cache file.
   private final Path path;
 
-  RefusalFile(String cacheFile) {
-    path = cacheFile == null || cacheFile.isEmpty() ? null : Path.of(cacheFile + ".refused");
+  Mark(String cacheFile, String ending) {
+    path = cacheFile == null || cacheFile.isEmpty() ? null : Path.of(cacheFile + ending);
   }
 
   boolean names(Snapshot snapshot) {
     try {
       return path != null && Files.readString(path).equals(snapshot.digest());
-    } catch (IOException nothingWasRefused) {
+    } catch (IOException missing) {
       return false;
     }
   }
 
-  void note(Snapshot snapshot, boolean isRefused) {
+  /** Null removes the mark. */
+  void set(Snapshot snapshot) {
     try {
-      if (path != null && isRefused) {
+      if (path != null && snapshot != null) {
         Files.writeString(path, snapshot.digest());
-      } else if (names(snapshot)) {
-        Files.delete(path);
+      } else if (path != null) {
+        Files.deleteIfExists(path);
       }
     } catch (IOException error) {
       Refresher.LOG.warn("cannot write " + path + ": " + error);

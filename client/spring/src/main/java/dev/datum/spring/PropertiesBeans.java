@@ -108,6 +108,15 @@ final class PropertiesBeans {
 
   /** Throws a {@link Refusal} if the bean could not start with `next`. */
   Trial tryOut(String name, Snapshot from, Snapshot next) {
+    try {
+      return plan(name, from, next);
+    } catch (LinkageError needsMissingClasses) {
+      Refresher.LOG.debug("The bean " + name + " cannot be updated", needsMissingClasses);
+      return new Trial(null, null, false);
+    }
+  }
+
+  private Trial plan(String name, Snapshot from, Snapshot next) {
     Recipe recipe = recipeOf(name);
     boolean isPlain = !recipe.hasFactoryMethod() && recipe.hasPlainConstructor();
     boolean hasTwin = hasTwin(name);
@@ -198,6 +207,7 @@ final class PropertiesBeans {
     Object bean = target(name);
     return bean != null
         && !isImmutable(name)
+        && !recipeOf(name).isOpaque
         && !(bean instanceof Map || bean instanceof Collection)
         && !bean.getClass().getName().startsWith("org.springframework.boot.");
   }

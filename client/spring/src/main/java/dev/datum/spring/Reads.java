@@ -27,7 +27,8 @@ final class Reads {
   private static final String START = "(start) ";
   // Whoever lists the properties counts as a reader of this one.
   private static final String ALL_NAMES = "datum.all-names";
-  private static final String PASS_ON = "(java|dev\\.datum\\.spring|com\\.ulisesbocchio)\\..*";
+  private static final String PASS_ON =
+      "(java|dev\\.datum\\.spring|com\\.ulisesbocchio)\\..*|.*\\.MapPropertySource";
 
   private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
   private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();

@@ -16,6 +16,8 @@ import java.util.stream.Stream;
 import org.springframework.asm.Opcodes;
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.core.annotation.AnnotationUtils;
 
 /** How Spring makes a bean of properties, and whether making one more could harm anything. */
 final class Recipe {
@@ -34,6 +36,8 @@ final class Recipe {
               + "increment|decrement|getAnd|compareAnd).*");
 
   final Class<?> type;
+  // True for a pool or a library's client, which uses its properties once, at a time of its own.
+  final boolean isOpaque;
   // The static fields that making one may fill, with their values from before the first one.
   final Fields unbound;
   private final RootBeanDefinition definition;
@@ -41,13 +45,26 @@ final class Recipe {
   Recipe(Class<?> type, RootBeanDefinition definition) {
     this.type = type;
     this.definition = definition;
-    // Spring's classes have none, and reading them all would delay the start.
-    Set<Use> all = Code.isOfSpring(type) ? Set.of() : reach(steps());
-    Set<Field> statics = Code.fieldsOf(all, use -> use.opcode() == Opcodes.PUTSTATIC);
-    if (!Code.isOfSpring(type)) {
-      statics.addAll(boundContainers());
+    Method factory = definition.getResolvedFactoryMethod();
+    boolean isOpaque =
+        AutoCloseable.class.isAssignableFrom(type)
+            || factory != null
+                && AnnotationUtils.findAnnotation(type, ConfigurationProperties.class) == null
+                && !Code.haveOneVendor(type, factory.getDeclaringClass());
+    Fields statics = Fields.of(null, List.of());
+    try {
+      // Spring's classes have none, and reading them all would delay the start.
+      if (!isOpaque && !Code.isOfSpring(type)) {
+        Set<Field> all = Code.fieldsOf(reach(steps()), use -> use.opcode() == Opcodes.PUTSTATIC);
+        all.addAll(boundContainers());
+        statics = Fields.of(null, all);
+      }
+    } catch (RuntimeException | LinkageError needsMissingClasses) {
+      Refresher.LOG.debug("The code of " + type + " cannot be read", needsMissingClasses);
+      isOpaque = true;
     }
-    unbound = Fields.of(null, statics);
+    this.isOpaque = isOpaque;
+    unbound = statics;
   }
 
   /** The methods that Spring calls after it has set the properties. */
@@ -158,6 +175,11 @@ final class Recipe {
     return Code.reach(steps, callees).stream()
         .filter(use -> use.isWrite() || use.name().startsWith("set"))
         .anyMatch(use -> !Code.isOfJava(use.owner()) && use.owner().isAssignableFrom(type));
+  }
+
+  Set<Field> assignedBySetters() {
+    List<Use> setters = steps().stream().filter(step -> step.name().startsWith("set")).toList();
+    return Code.fieldsOf(reach(setters), Use::isWrite);
   }
 
   boolean has(Field field) {

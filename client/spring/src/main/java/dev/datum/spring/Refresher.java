@@ -107,18 +107,26 @@ final class Refresher
   /** Only a view with which the application has started is accepted, and saved in the cache. */
   @Override
   public void onApplicationEvent(ApplicationEvent event) {
+    if (imports == null) {
+      return;
+    }
     // This comes after all listeners have got the ApplicationReadyEvent.
     if (event instanceof AvailabilityChangeEvent<?> change
         && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
         && change.getSource() == context) {
       reads.endStart();
+      imports.choice().noteStart(true);
+      guardCacheFile();
     }
     if (!(event instanceof ContextRefreshedEvent refreshed)
-        || refreshed.getApplicationContext() != context
-        || imports == null) {
+        || refreshed.getApplicationContext() != context) {
       return;
     }
     begin();
+    if (imports.choice().wasRefused(reads.live())) {
+      // A lazy bean may have been the one that refused.
+      Cloud.scopedBeans(context.getBeanFactory()).forEach(context::getBean);
+    }
     try {
       if (imports.first() == null || !connect()) {
         connector.start();
@@ -166,7 +174,7 @@ final class Refresher
       return;
     }
     changer = new Changer(context, reads);
-    settings = changer.start(imports == null ? null : imports.alternative());
+    settings = changer.start(imports == null ? null : imports.choice().alternative);
   }
 
   private boolean connect() throws InterruptedException {
@@ -205,20 +213,27 @@ final class Refresher
       try {
         settings = changer.change(settings, next);
       } catch (Refusal refusal) {
-        imports.refusalFile().note(next, true);
+        imports.choice().noteVerdict(next, true);
         throw new IllegalArgumentException(changer.reasonOf(refusal, next));
       }
       LOG.info("The properties are those of revision " + next.revision());
       tell(() -> Cloud.announce(context, this, changed));
       tell(() -> context.publishEvent(settings));
     }
-    imports.refusalFile().note(next, false);
+    imports.choice().noteVerdict(next, false);
     Set<String> stale = changer.needsRestart();
     if (!stale.isEmpty() && !stale.equals(needsRestart)) {
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }
     needsRestart = stale;
     config.needsRestart(stale);
+    guardCacheFile();
+  }
+
+  private synchronized void guardCacheFile() {
+    if (config != null) {
+      config.pauseSaving(imports.choice().isInDoubt(reads.live(), !needsRestart.isEmpty()));
+    }
   }
 
   private void tell(Runnable publish) {

@@ -37,7 +37,8 @@ final class Restarts {
     }
   }
 
-  SortedSet<String> find() {
+  /** The beans in `kept` have @RefreshScope, but are not created again. */
+  SortedSet<String> find(Set<String> kept, Snapshot atStart) {
     SortedSet<String> stale = new TreeSet<>();
     Map<Snapshot, List<String>> singletons = new IdentityHashMap<>();
     Map<Snapshot, Set<String>> changes = new IdentityHashMap<>();
@@ -46,12 +47,13 @@ final class Restarts {
       Snapshot birth = born.getValue();
       Set<String> changed = changes.computeIfAbsent(birth, reads.live()::changesSince);
       boolean isStart = !factory.containsBeanDefinition(reader);
-      if (reads.hasListed(reader) && (isStart || factory.containsSingleton(reader))) {
+      boolean lasts = factory.containsSingleton(reader) || kept.contains(reader);
+      if (reads.hasListed(reader) && (isStart || lasts)) {
         add(changed.stream().filter(it -> birth.valuesOf(it).count() == 0).toList(), reader, stale);
       }
       if (isStart) {
         add(staleSinceStart(reader, birth, changed), "the start", stale);
-      } else if (factory.containsSingleton(reader)) {
+      } else if (lasts) {
         Snapshot bound = updated.getOrDefault(reader, birth);
         Set<String> sinceBinding = changes.computeIfAbsent(bound, reads.live()::changesSince);
         add(reads.concerning(reader, changed), reader, stale);
@@ -60,6 +62,12 @@ final class Restarts {
       }
     }
     List<String> sources = new ArrayList<>(Cloud.scopedBeans(factory));
+    // A callback at the start has got the first instance of such a bean.
+    for (String bean : sources) {
+      if (Callbacks.readValues(beans.typeOf(bean))) {
+        add(reads.concerningAtAll(bean, reads.live().changesSince(atStart)), bean, stale);
+      }
+    }
     sources.addAll(beans.names());
     singletons.forEach(
         (birth, names) ->
@@ -135,6 +143,7 @@ final class Restarts {
     if (!beans.names().contains(source)
         || beans.isImmutable(source)
         || !factory.containsSingleton(source)
+        || beans.recipeOf(source).isOpaque
         || !beans.recipeOf(source).initialisation().isEmpty()) {
       return concerned;
     }

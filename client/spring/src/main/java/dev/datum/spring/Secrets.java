@@ -3,6 +3,7 @@
 package dev.datum.spring;
 
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
@@ -13,7 +14,7 @@ import org.springframework.core.env.EnumerablePropertySource;
 
 /**
  * The values that a reader of the application's keys must not learn from a report: those that were
- * decrypted, and those from elsewhere that fill a placeholder or are named like a secret.
+ * decrypted, and those from elsewhere that fill a placeholder or look like a secret.
  */
 final class Secrets {
   private static final Pattern NAMES = Pattern.compile("(?i)pass|secret|key|token|credential");
@@ -30,11 +31,14 @@ final class Secrets {
     this.snapshot = snapshot;
     for (var source : environment.getPropertySources()) {
       if (source instanceof EnumerablePropertySource<?> listed) {
-        boolean mayBeDecrypted =
-            source.getSource() instanceof Listing || source.getName().startsWith("decrypted");
+        // Any @Value may have a placeholder for these.
+        boolean isFromOutside = source.getName().matches("system.*|commandLine.*|decrypted.*");
         for (String name : listed.getPropertyNames()) {
           String value = textOf(() -> source.getProperty(name));
-          if (mayBeDecrypted || NAMES.matcher(name).find()) {
+          if (isFromOutside && value.length() >= 2 * LENGTH_MIN
+              || NAMES.matcher(name).find()
+              || source.getSource() instanceof Map<?, ?> written
+                  && !value.equals(textOf(() -> written.get(name)))) {
             add(name, value);
           }
           PLACEHOLDER
@@ -51,7 +55,7 @@ final class Secrets {
     for (String value : values) {
       text = text.replace(value, "***");
     }
-    return text;
+    return text.replaceAll("(://[^/:@\\s]*:)[^/@\\s]+@", "$1***@");
   }
 
   private void add(String name, String value) {

@@ -9,23 +9,34 @@ import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
+import org.springframework.core.env.ConfigurableEnvironment;
 
-/** Tells the {@link Imports} of a start. It runs right after Spring has loaded them. */
-@Order(Ordered.HIGHEST_PRECEDENCE + 11)
+/** Notes a start that fails. Spring loads the imports at the order 10, and may fail there. */
+@Order(Ordered.HIGHEST_PRECEDENCE + 9)
 final class Starts implements ApplicationListener<SpringApplicationEvent> {
+  @Order(Ordered.HIGHEST_PRECEDENCE + 11)
+  static final class Attacher implements ApplicationListener<ApplicationEnvironmentPreparedEvent> {
+    @Override
+    public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
+      Imports.attachTo(event.getEnvironment());
+    }
+  }
+
   // The events of a child context arrive here too.
   private SpringApplication application;
-  private Imports imports;
+  private ConfigurableEnvironment environment;
 
   @Override
   public void onApplicationEvent(SpringApplicationEvent event) {
     if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
       application = event.getSpringApplication();
-      imports = Imports.attachTo(prepared.getEnvironment());
+      environment = prepared.getEnvironment();
     } else if (event instanceof ApplicationFailedEvent
-        && imports != null
         && event.getSpringApplication() == application) {
-      imports.noteFailedStart();
+      Imports imports = Imports.attachTo(environment);
+      if (imports != null) {
+        imports.choice().noteStart(false);
+      }
     }
   }
 }

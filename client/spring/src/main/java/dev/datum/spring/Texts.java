@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName.Form;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.core.env.Environment;
@@ -18,17 +19,15 @@ import org.springframework.core.env.Environment;
 /** The texts below one prefix. They also show a change that comes through a placeholder. */
 final class Texts {
   // By the first part behind the prefix, and then by the full name as it is written.
-  private final Map<String, Map<String, String>> texts = new LinkedHashMap<>();
+  private final Map<String, Map<String, List<String>>> texts = new LinkedHashMap<>();
 
   Texts(Environment environment, ConfigurationPropertyName prefix) {
     int first = prefix.getNumberOfElements();
     for (var source : ConfigurationPropertySources.get(environment)) {
       if (source instanceof IterableConfigurationPropertySource listed) {
         for (ConfigurationPropertyName name : listed.filter(prefix::isAncestorOf)) {
-          var property = source.getConfigurationProperty(name);
-          if (property != null) {
-            // "${random.uuid}" gives another value each time, but has not changed.
-            String text = property.getValue().toString().replace("${random.", "{random.");
+          String text = textOf(environment, source, name);
+          if (text != null) {
             String written =
                 IntStream.range(first + 1, name.getNumberOfElements())
                     .mapToObj(i -> "." + name.getElement(i, Form.ORIGINAL))
@@ -36,7 +35,7 @@ final class Texts {
             // Spring takes a list from one source, so the source counts too.
             texts
                 .computeIfAbsent(name.getElement(first, Form.UNIFORM), n -> new LinkedHashMap<>())
-                .put(listed.getUnderlyingSource() + written, environment.resolvePlaceholders(text));
+                .putIfAbsent(written, List.of(text, listed.getUnderlyingSource().toString()));
           }
         }
       }
@@ -53,5 +52,20 @@ final class Texts {
 
   Set<String> namesOf(Property property) {
     return texts.getOrDefault(property.name, Map.of()).keySet();
+  }
+
+  private static String textOf(
+      Environment environment, ConfigurationPropertySource source, ConfigurationPropertyName name) {
+    try {
+      var property = source.getConfigurationProperty(name);
+      // "${random.uuid}" gives another value each time, but has not changed.
+      return property == null
+          ? null
+          : environment.resolvePlaceholders(
+              property.getValue().toString().replace("${random.", "{random."));
+    } catch (RuntimeException error) {
+      // An overridden value need not be readable. The binder refuses one that is in use.
+      return "";
+    }
   }
 }

@@ -32,6 +32,7 @@ public final class Config implements AutoCloseable {
   private final List<Binding<?>> bindings = new CopyOnWriteArrayList<>();
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
+  private volatile boolean savingPauses;
   private boolean isFromServer;
   private volatile boolean closed;
 
@@ -116,6 +117,11 @@ public final class Config implements AutoCloseable {
    */
   public void needsRestart(Collection<String> settings) {
     reporter.needsRestart(String.join(", ", settings));
+  }
+
+  /** During a pause, the cache file keeps its view, also at {@link #close}. */
+  public void pauseSaving(boolean pauses) {
+    savingPauses = pauses;
   }
 
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
@@ -247,7 +253,7 @@ public final class Config implements AutoCloseable {
           return;
         }
         isLast = closed;
-        next = unsaved;
+        next = savingPauses ? null : unsaved;
       }
       pauseMs = next == null || save(next) ? SAVE_PAUSE_MS : FAILED_SAVE_PAUSE_MS;
     }
