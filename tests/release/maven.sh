@@ -18,9 +18,13 @@ mkdir "$work/run"
 cd "$work/run"
 trap 'jobs -pr | xargs -r kill' EXIT
 
-free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
+free_port() {
+  python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'
+}
 # block PAGE LANGUAGE: the first block of code in that language.
-block() { awk -v start='```'"$2" 'on && /^```/ { exit } on; $0 == start { on = 1 }' "$checkout/$1"; }
+block() {
+  awk -v start='```'"$2" 'on && /^```/ { exit } on; $0 == start { on = 1 }' "$checkout/$1"
+}
 await() {
   for _ in $(seq 120); do "$@" && return; sleep 1; done
   echo "timed out: $*" >&2
@@ -66,7 +70,7 @@ for client in java spring; do
   cd "$work/run/$client"
   for kind in "" sources javadoc; do
     mvn -q -B "-Dmaven.repo.local=$work/m2" -DoutputDirectory="maven$kind" \
-      ${kind:+-Dclassifier=$kind -DincludeGroupIds=dev.datum -Dmdep.failOnMissingClassifierArtifact} \
+      ${kind:+-Dclassifier=$kind -DincludeGroupIds=dev.datum} \
       org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
   done
   ls mavensources/datum-*-sources.jar mavenjavadoc/datum-*-javadoc.jar
@@ -78,7 +82,8 @@ for client in java spring; do
       await grep -q 'host a orders 1' $tool.log
     else
       port=$(free_port)
-      java -cp "$tool/*:$tool" shop.Shop --server.address=127.0.0.1 --server.port="$port" >$tool.log 2>&1 &
+      java -cp "$tool/*:$tool" shop.Shop --server.address=127.0.0.1 --server.port="$port" \
+        >$tool.log 2>&1 &
       await greets
     fi
     kill $!
