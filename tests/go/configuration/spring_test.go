@@ -236,7 +236,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	if hasCloud {
 		// This refresh may bring what has waited for a restart. It gives a random id another value, and runs no runner.
 		for part, got := range application.ask("refresh") {
-			if got != before[part] && got != good[part] && !strings.HasPrefix(part, "effects") && part != "prepared" {
+			if got != before[part] && got != good[part] && !strings.HasPrefix(part, "effects") && !strings.HasPrefix(part, "prepared") {
 				t.Fatalf("after a refresh %s is %q, want %q or %q", part, got, before[part], good[part])
 			}
 		}

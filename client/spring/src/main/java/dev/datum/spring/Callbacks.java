@@ -9,8 +9,9 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Stream;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.util.ClassUtils;
 
 /** The methods of a bean that run once, after Spring has made it. */
@@ -20,6 +21,8 @@ final class Callbacks {
           + "|FactoryBean|ServletContextListener)";
   private static final String START_EVENTS =
       "(?s).*(ContextRefreshed|Application(Started|Ready)|WebServerInitialized)Event.*";
+  private static final String STARTS =
+      ".*Thread\\.start|.*(Timer|Executor|Scheduler).*\\.(execute|submit|schedule.*)";
 
   private Callbacks() {}
 
@@ -59,24 +62,47 @@ final class Callbacks {
         .toList();
   }
 
-  /** True if a callback at the start may assign or fill one of the bean's fields. */
-  static boolean setUp(Class<?> type) {
+  /** True if a second instance would lack what the start has set up, or run beside the first. */
+  static boolean needFirstInstance(Class<?> type, RootBeanDefinition definition) {
+    if (Code.isOfSpring(type)) {
+      return declared(type, CALLED_AT_START).findAny().isPresent();
+    }
     Set<Use> uses = ownFieldsAtStart(type);
     return uses.stream().anyMatch(Use::isWrite)
         || Code.fieldsOf(uses, use -> true).stream()
-            .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"));
+            .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"))
+        || outlivesItsEnd(type, definition);
   }
 
   static boolean readValues(Class<?> type) {
     return !ownFieldsAtStart(type).isEmpty();
   }
 
+  /** Nothing stops the listener of a queue, nor a thread of a bean without a method for its end. */
+  private static boolean outlivesItsEnd(Class<?> type, RootBeanDefinition definition) {
+    try {
+      boolean hasEnd =
+          AutoCloseable.class.isAssignableFrom(type)
+              || DisposableBean.class.isAssignableFrom(type)
+              || Code.methodsOf(type).anyMatch(method -> Code.isAnnotated(method, "PreDestroy"));
+      return Stream.concat(Stream.of(type), Code.methodsOf(type))
+              .anyMatch(place -> Code.isAnnotated(place, "(?!.*Event).*Listener"))
+          || !hasEnd
+              && reachWithin(type, Recipe.stepsOf(type, definition)).stream()
+                  .anyMatch(use -> (use.owner().getName() + "." + use.name()).matches(STARTS));
+    } catch (IllegalStateException | LinkageError needsMissingClasses) {
+      return false;
+    }
+  }
+
+  private static Set<Use> reachWithin(Class<?> type, List<Use> calls) {
+    return Code.reach(calls, it -> it.owner().isAssignableFrom(type) ? List.of(type) : List.of());
+  }
+
   private static Set<Use> ownFieldsAtStart(Class<?> type) {
     Set<Use> uses = new HashSet<>();
     try {
-      Function<Use, List<Class<?>>> callees =
-          call -> call.owner().isAssignableFrom(type) ? List.of(type) : List.of();
-      uses.addAll(Code.isOfSpring(type) ? Set.of() : Code.reach(atStart(type), callees));
+      uses.addAll(Code.isOfSpring(type) ? Set.of() : reachWithin(type, atStart(type)));
     } catch (IllegalStateException | LinkageError needsMissingClasses) {
       Refresher.LOG.debug("The callbacks of " + type + " are not known", needsMissingClasses);
     }

@@ -5,6 +5,7 @@ package dev.datum.spring;
 import dev.datum.spring.PropertiesBeans.Trial;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -13,7 +14,6 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.logging.LogLevel;
@@ -31,6 +31,7 @@ final class Changer {
   private final Injections injections;
   private final LogLevels logLevels;
   private final Restarts restarts;
+  private final Scoped scoped;
   // A bean whose condition is turned off stays at the snapshot before that change.
   private final Map<String, Snapshot> leftAt = new HashMap<>();
   private Snapshot atStart;
@@ -43,6 +44,7 @@ final class Changer {
     beans = new PropertiesBeans(factory, reads);
     restarts = new Restarts(factory, reads, beans);
     injections = new Injections(factory, reads, beans);
+    scoped = new Scoped(factory, reads, beans);
     logLevels = new LogLevels(context);
   }
 
@@ -112,7 +114,7 @@ final class Changer {
   }
 
   SortedSet<String> needsRestart() {
-    SortedSet<String> stale = restarts.find(keptInScope(leftAt.keySet()), atStart);
+    SortedSet<String> stale = restarts.find(scoped.lasting(leftAt.keySet()), atStart);
     stale.addAll(logLevels.unknown());
     return stale;
   }
@@ -140,13 +142,6 @@ final class Changer {
     return reads.tryOut(snapshot, null, logLevels::read);
   }
 
-  /** A new instance would lack its properties, or what a callback has set up at the start. */
-  private Set<String> keptInScope(Set<String> lost) {
-    return Cloud.scopedBeans(factory).stream()
-        .filter(bean -> lost.contains(bean) || Callbacks.setUp(beans.typeOf(bean)))
-        .collect(Collectors.toSet());
-  }
-
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
   private void install(Snapshot next, Map<String, Trial> trials, Set<String> lost) {
     Snapshot before = reads.live();
@@ -156,18 +151,20 @@ final class Changer {
         .forEach(it -> injections.expressionsOf(it).forEach(w -> probes.add(new Probe(it, w))));
     // This also creates the lazy ones. What fails already is no fault of the change.
     probes.removeIf(probe -> !quietly(probe.work));
-    Set<String> kept = keptInScope(lost);
+    Set<String> changed = new HashSet<>(next.changesSince(before));
+    leftAt.values().stream().distinct().forEach(old -> changed.addAll(next.changesSince(old)));
+    Set<String> renewed = scoped.concernedBy(changed, lost);
     String bean = "the refresh";
     try {
       switchTo(next, trials, Update::apply);
-      Cloud.refreshScope(context, kept);
+      Cloud.refreshScope(context, renewed);
       for (Probe probe : probes) {
         bean = probe.bean;
         probe.work.run();
       }
     } catch (RuntimeException error) {
       switchTo(before, trials, Update::undo);
-      Cloud.refreshScope(context, kept);
+      Cloud.refreshScope(context, renewed);
       probes.forEach(probe -> quietly(probe.work));
       throw Refusal.of(bean, error);
     }

@@ -2,6 +2,8 @@
 
 package dev.datum.spring;
 
+import java.util.Set;
+
 /**
  * Chooses between the newest snapshot and that of the cache file, before Spring's conditions read
  * either. A start cannot try all that a running application can, so two marks remember the outcome.
@@ -11,15 +13,18 @@ final class Choice {
   // Null if both are alike.
   final Snapshot alternative;
   private final Snapshot newest;
+  private final Set<String> differences;
   private final Mark refused;
   private final Mark failed;
-  private volatile boolean hasStarted;
+  // Null until the start has ended.
+  private volatile Boolean hasWorked;
 
   Choice(String cacheFile, Snapshot newest, Snapshot saved) {
     this.newest = newest;
     refused = new Mark(cacheFile, ".refused");
     failed = new Mark(cacheFile, ".failed");
-    boolean differ = !saved.changesSince(newest).isEmpty();
+    differences = saved.changesSince(newest);
+    boolean differ = !differences.isEmpty();
     // A new version of the application may need what the last one has refused.
     boolean avoidsNewest =
         differ && (failed.names(newest) || wasRefused(newest) && !failed.names(saved));
@@ -37,14 +42,25 @@ final class Choice {
     }
   }
 
-  void noteStart(boolean hasWorked) {
-    hasStarted = hasWorked;
-    failed.set(hasWorked || alternative == null ? null : preferred);
+  /** A change must then wait for the end of the start, or the runners would get it. */
+  boolean avoidsFailure() {
+    return alternative == newest && failed.names(newest);
+  }
+
+  /** A failure counts also after a start that has seemed to work. */
+  synchronized void noteStart(boolean works) {
+    if (hasWorked == null || !works) {
+      hasWorked = works;
+      if (alternative != null) {
+        failed.set(works ? null : preferred);
+      }
+    }
   }
 
   /** True if the cache file must stay, because a start with this snapshot may still fail. */
   boolean isInDoubt(Snapshot snapshot, boolean needsRestart) {
-    boolean isUntried = preferred == newest ? !hasStarted : needsRestart;
-    return alternative != null && isUntried && snapshot.changesSince(newest).isEmpty();
+    boolean isUntried = preferred == newest ? !Boolean.TRUE.equals(hasWorked) : needsRestart;
+    return isUntried && !snapshot.changesSince(newest).containsAll(differences)
+        || needsRestart && failed.names(snapshot);
   }
 }

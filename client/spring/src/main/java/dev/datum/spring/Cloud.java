@@ -33,18 +33,14 @@ final class Cloud {
         .toList();
   }
 
-  /** Drops the beans with @RefreshScope, except `kept`. Their next use creates them again. */
-  static void refreshScope(ConfigurableApplicationContext context, Set<String> kept) {
+  /** Drops these beans with @RefreshScope. Their next use creates them again. */
+  static void refreshScope(ConfigurableApplicationContext context, Set<String> beans) {
     Object scope = context.getBeanFactory().getRegisteredScope(REFRESH_SCOPE);
-    if (scope != null && kept.isEmpty()) {
-      ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
-    } else if (scope != null) {
+    if (scope != null) {
       // The public refresh() would publish an event for each bean.
       Method destroy = ReflectionUtils.findMethod(scope.getClass(), "destroy", String.class);
       ReflectionUtils.makeAccessible(destroy);
-      scopedBeans(context.getBeanFactory()).stream()
-          .filter(bean -> !kept.contains(bean))
-          .forEach(bean -> ReflectionUtils.invokeMethod(destroy, scope, bean));
+      beans.forEach(bean -> ReflectionUtils.invokeMethod(destroy, scope, bean));
       String event = PACKAGE + "context.scope.refresh.RefreshScopeRefreshedEvent";
       context.publishEvent(
           BeanUtils.instantiateClass(ClassUtils.resolveClassName(event, context.getClassLoader())));

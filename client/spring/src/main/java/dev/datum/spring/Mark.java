@@ -5,6 +5,7 @@ package dev.datum.spring;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 
 /** A file beside the cache file that names one snapshot for the next start. */
 final class Mark {
@@ -27,7 +28,10 @@ final class Mark {
   void set(Snapshot snapshot) {
     try {
       if (path != null && snapshot != null) {
-        Files.writeString(path, snapshot.digest());
+        // Only its owner can read a temporary file. The digest could confirm a guessed secret.
+        Path part = Files.createTempFile(path.toAbsolutePath().getParent(), ".mark", null);
+        Files.writeString(part, snapshot.digest());
+        Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
       } else if (path != null) {
         Files.deleteIfExists(path);
       }

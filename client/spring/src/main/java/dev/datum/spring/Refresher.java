@@ -9,6 +9,8 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -18,6 +20,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
@@ -67,13 +70,17 @@ final class Refresher
 
   static final Log LOG = LogFactory.getLog(Datum.class);
   private static final long RETRY_MS = 5_000;
+  // A runner may never return.
+  private static final long RUNNER_SECONDS_MAX = 10;
 
   private final ConfigurableApplicationContext context;
   // Null if the application imports nothing, as in its own tests.
   private final Imports imports;
   private final Reads reads;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
+  private final AtomicBoolean connectsLater = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
+  private volatile boolean hasReachedRunners;
   private volatile Changer changer;
   private volatile Settings settings;
   private volatile Set<String> needsRestart = Set.of();
@@ -115,8 +122,13 @@ final class Refresher
         && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
         && change.getSource() == context) {
       reads.endStart();
-      imports.choice().noteStart(true);
-      guardCacheFile();
+      endStart();
+    }
+    if (event instanceof ApplicationStartedEvent started
+        && started.getApplicationContext() == context) {
+      hasReachedRunners = true;
+      CompletableFuture.delayedExecutor(RUNNER_SECONDS_MAX, TimeUnit.SECONDS)
+          .execute(this::endStart);
     }
     if (!(event instanceof ContextRefreshedEvent refreshed)
         || refreshed.getApplicationContext() != context) {
@@ -126,9 +138,12 @@ final class Refresher
     if (imports.choice().wasRefused(reads.live())) {
       // A lazy bean may have been the one that refused.
       Cloud.scopedBeans(context.getBeanFactory()).forEach(context::getBean);
+      changer.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
     }
     try {
-      if (imports.first() == null || !connect()) {
+      if (imports.choice().avoidsFailure()) {
+        connectsLater.set(true);
+      } else if (imports.first() == null || !connect()) {
         connector.start();
       }
     } catch (InterruptedException error) {
@@ -139,6 +154,10 @@ final class Refresher
   @Override
   public void destroy() throws InterruptedException {
     Imports.RUNNING.remove(imports);
+    connectsLater.set(false);
+    if (hasReachedRunners) {
+      endStart();
+    }
     connector.interrupt();
     connector.join();
     if (config != null) {
@@ -175,6 +194,14 @@ final class Refresher
     }
     changer = new Changer(context, reads);
     settings = changer.start(imports == null ? null : imports.choice().alternative);
+  }
+
+  private void endStart() {
+    imports.choice().noteStart(true);
+    guardCacheFile();
+    if (connectsLater.getAndSet(false)) {
+      connector.start();
+    }
   }
 
   private boolean connect() throws InterruptedException {

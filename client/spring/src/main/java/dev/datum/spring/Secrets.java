@@ -31,11 +31,10 @@ final class Secrets {
     this.snapshot = snapshot;
     for (var source : environment.getPropertySources()) {
       if (source instanceof EnumerablePropertySource<?> listed) {
-        // Any @Value may have a placeholder for these.
-        boolean isFromOutside = source.getName().matches("system.*|commandLine.*|decrypted.*");
         for (String name : listed.getPropertyNames()) {
           String value = textOf(() -> source.getProperty(name));
-          if (isFromOutside && value.length() >= 2 * LENGTH_MIN
+          // Any @Value may have a placeholder for it.
+          if (value.length() >= 2 * LENGTH_MIN
               || NAMES.matcher(name).find()
               || source.getSource() instanceof Map<?, ?> written
                   && !value.equals(textOf(() -> written.get(name)))) {

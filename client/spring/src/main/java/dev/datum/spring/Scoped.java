@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import java.lang.reflect.Field;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.springframework.aop.scope.ScopedProxyUtils;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.core.env.Environment;
+
+/** Decides which beans with @RefreshScope a change creates again. */
+final class Scoped {
+  private final DefaultListableBeanFactory factory;
+  private final Reads reads;
+  private final PropertiesBeans beans;
+
+  Scoped(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
+    this.factory = factory;
+    this.reads = reads;
+    this.beans = beans;
+  }
+
+  /** Those that only a restart renews. A new instance of one in `lost` would lack properties. */
+  Set<String> lasting(Set<String> lost) {
+    return Cloud.scopedBeans(factory).stream()
+        .filter(
+            bean ->
+                lost.contains(bean)
+                    || Callbacks.needFirstInstance(beans.typeOf(bean), beans.definition(bean)))
+        .collect(Collectors.toSet());
+  }
+
+  /** The others stay, because the end of a pool or a scheduler interrupts its work. */
+  Set<String> concernedBy(Set<String> changed, Set<String> lost) {
+    List<String> others = new ArrayList<>(Cloud.scopedBeans(factory));
+    others.removeAll(lasting(lost));
+    Set<String> sources = new HashSet<>(beans.concernedBy(changed));
+    Set<String> found = new HashSet<>();
+    for (int known = -1; known < found.size(); ) {
+      known = found.size();
+      for (String bean : others) {
+        if (!found.contains(bean) && isConcerned(bean, changed, sources)) {
+          found.add(bean);
+          sources.add(bean);
+        }
+      }
+    }
+    return found;
+  }
+
+  private boolean isConcerned(String bean, Set<String> changed, Set<String> sources) {
+    return !reads.concerningAtAll(bean, changed).isEmpty()
+        || mayReadLater(beans.typeOf(bean))
+        || reaches(bean, sources, new HashSet<>())
+        || sources.stream().anyMatch(it -> !new Copies(factory, beans, it).takenBy(bean).isEmpty());
+  }
+
+  private boolean reaches(String bean, Set<String> sources, Set<String> seen) {
+    String target = ScopedProxyUtils.getTargetBeanName(bean);
+    String real = factory.containsBeanDefinition(target) ? target : bean;
+    return sources.contains(real)
+        || seen.add(real)
+            && Stream.of(factory.getDependenciesForBean(real))
+                .anyMatch(other -> reaches(other, sources, seen));
+  }
+
+  private static boolean mayReadLater(Class<?> type) {
+    try {
+      return !Code.isOfSpring(type)
+          && Fields.declaredBy(type).stream()
+              .filter(field -> !Code.isOfSpring(field.getDeclaringClass()))
+              .map(Field::getType)
+              .anyMatch(
+                  held ->
+                      Environment.class.isAssignableFrom(held)
+                          || BeanFactory.class.isAssignableFrom(held));
+    } catch (IllegalStateException | LinkageError needsMissingClasses) {
+      return true;
+    }
+  }
+}
