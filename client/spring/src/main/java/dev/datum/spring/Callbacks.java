@@ -27,18 +27,19 @@ final class Callbacks {
   private Callbacks() {}
 
   static List<Use> atStart(Class<?> type) {
-    Set<Class<?>> interfaces = ClassUtils.getAllInterfacesForClassAsSet(type);
-    boolean isServed =
-        interfaces.stream()
-            .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"));
     Stream<Method> listeners =
         Code.methodsOf(type)
             .filter(one -> (one + Arrays.toString(one.getAnnotations())).matches(START_EVENTS));
     return Stream.concat(
             Stream.concat(declared(type, CALLED_AT_START), listeners).map(Method::getName),
-            isServed ? Stream.of("init", "initFilterBean") : Stream.empty())
+            isServed(type) ? Stream.of("init", "initFilterBean") : Stream.empty())
         .map(name -> Use.call(type, name))
         .toList();
+  }
+
+  static boolean isServed(Class<?> type) {
+    return ClassUtils.getAllInterfacesForClassAsSet(type).stream()
+        .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"));
   }
 
   /** Spring repeats these for each new instance. */

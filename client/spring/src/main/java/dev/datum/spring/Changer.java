@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.logging.LogLevel;
@@ -144,7 +145,7 @@ final class Changer {
 
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
   private void install(Snapshot next, Map<String, Trial> trials, Set<String> lost) {
-    Snapshot before = reads.live();
+    final Snapshot before = reads.live();
     List<Probe> probes = new ArrayList<>();
     Cloud.scopedBeans(factory).forEach(it -> probes.add(new Probe(it, () -> factory.getBean(it))));
     allExcept(lost)
@@ -153,49 +154,47 @@ final class Changer {
     probes.removeIf(probe -> !quietly(probe.work));
     Set<String> changed = new HashSet<>(next.changesSince(before));
     leftAt.values().stream().distinct().forEach(old -> changed.addAll(next.changesSince(old)));
-    Set<String> renewed = scoped.concernedBy(changed, lost);
+    Set<String> renewed = scoped.renewedBy(changed, lost);
     String bean = "the refresh";
     try {
-      switchTo(next, trials, Update::apply);
-      Cloud.refreshScope(context, renewed);
+      switchTo(next, trials, Update::apply, renewed);
       for (Probe probe : probes) {
         bean = probe.bean;
         probe.work.run();
       }
     } catch (RuntimeException error) {
-      switchTo(before, trials, Update::undo);
-      Cloud.refreshScope(context, renewed);
+      switchTo(before, trials, Update::undo, renewed);
       probes.forEach(probe -> quietly(probe.work));
       throw Refusal.of(bean, error);
     }
   }
 
-  private void switchTo(Snapshot snapshot, Map<String, Trial> trials, Consumer<Update> step) {
+  private void switchTo(
+      Snapshot snapshot, Map<String, Trial> trials, Consumer<Update> step, Set<String> renewed) {
     reads.switchTo(snapshot);
     trials.forEach(
         (name, trial) -> {
           if (trial.update() != null) {
             step.accept(trial.update());
-          } else if (beans.isImmutable(name) && !isHeld(name)) {
+          } else if (beans.isImmutable(name) && !isHeld(name, renewed)) {
             // The next lookup creates it again, and Spring does not always tell of that.
             factory.destroySingleton(name);
             reads.births().put(name, snapshot);
           }
         });
+    Cloud.refreshScope(context, renewed);
   }
 
   /** Spring knows of injections, but not of what a bean has looked up and kept. */
-  private boolean isHeld(String name) {
+  private boolean isHeld(String name, Set<String> renewed) {
+    Predicate<String> letsGo =
+        user -> renewed.contains(user) && factory.getDependentBeans(user).length == 0;
     Object bean = factory.getSingleton(name);
     return bean != null
-        && (!Stream.of(factory.getDependentBeans(name)).allMatch(this::letsGo)
+        && (!Stream.of(factory.getDependentBeans(name)).allMatch(letsGo)
             || Stream.of(factory.getSingletonNames())
                 .map(beans::target)
                 .anyMatch(other -> other != null && other != bean && Fields.holds(other, bean)));
-  }
-
-  private boolean letsGo(String bean) {
-    return Cloud.scopedBeans(factory).contains(bean) && factory.getDependentBeans(bean).length == 0;
   }
 
   private static boolean quietly(Runnable work) {

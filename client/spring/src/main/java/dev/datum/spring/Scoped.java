@@ -4,13 +4,15 @@ package dev.datum.spring;
 
 import java.lang.reflect.Field;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.core.env.Environment;
 
@@ -19,6 +21,8 @@ final class Scoped {
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
   private final PropertiesBeans beans;
+  // Spring forgets who has used a record when that is created again.
+  private final Map<String, Set<String>> dependencies = new HashMap<>();
 
   Scoped(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
     this.factory = factory;
@@ -36,10 +40,15 @@ final class Scoped {
         .collect(Collectors.toSet());
   }
 
-  /** The others stay, because the end of a pool or a scheduler interrupts its work. */
-  Set<String> concernedBy(Set<String> changed, Set<String> lost) {
+  /** All others, except those that have something to lose and do not use what has changed. */
+  Set<String> renewedBy(Set<String> changed, Set<String> lost) {
     List<String> others = new ArrayList<>(Cloud.scopedBeans(factory));
     others.removeAll(lasting(lost));
+    for (String bean : factory.getBeanDefinitionNames()) {
+      dependencies
+          .computeIfAbsent(bean, name -> new HashSet<>())
+          .addAll(List.of(factory.getDependenciesForBean(bean)));
+    }
     Set<String> sources = new HashSet<>(beans.concernedBy(changed));
     Set<String> found = new HashSet<>();
     for (int known = -1; known < found.size(); ) {
@@ -51,11 +60,25 @@ final class Scoped {
         }
       }
     }
+    others.stream().filter(bean -> !hasSomethingToLose(bean)).forEach(found::add);
     return found;
+  }
+
+  /** The end of a pool interrupts its work, and another bean's runner does not run again. */
+  private boolean hasSomethingToLose(String bean) {
+    Class<?> type = beans.typeOf(bean);
+    Copies copies = new Copies(factory, beans, bean);
+    return AutoCloseable.class.isAssignableFrom(type)
+        || DisposableBean.class.isAssignableFrom(type) && !Callbacks.isServed(type)
+        || reads.births().keySet().stream()
+            .filter(one -> factory.containsBeanDefinition(one) && factory.containsSingleton(one))
+            .flatMap(one -> copies.takenBy(one).stream())
+            .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"));
   }
 
   private boolean isConcerned(String bean, Set<String> changed, Set<String> sources) {
     return !reads.concerningAtAll(bean, changed).isEmpty()
+        || reads.hasListed(bean)
         || mayReadLater(beans.typeOf(bean))
         || reaches(bean, sources, new HashSet<>())
         || sources.stream().anyMatch(it -> !new Copies(factory, beans, it).takenBy(bean).isEmpty());
@@ -66,7 +89,7 @@ final class Scoped {
     String real = factory.containsBeanDefinition(target) ? target : bean;
     return sources.contains(real)
         || seen.add(real)
-            && Stream.of(factory.getDependenciesForBean(real))
+            && dependencies.getOrDefault(real, Set.of()).stream()
                 .anyMatch(other -> reaches(other, sources, seen));
   }
 
