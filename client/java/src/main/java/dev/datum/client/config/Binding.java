@@ -78,7 +78,8 @@ public final class Binding<T> implements Supplier<T> {
       T next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
       // onChange may wake another thread, which then calls get().
       value = next;
-      if (hasChangeFailed || !next.equals(before)) {
+      // Equal maps may have another order, which matters for rules that are tried one by one.
+      if (hasChangeFailed || !next.equals(before) || !next.toString().equals(before.toString())) {
         hasChangeFailed = true;
         onChange.accept(next);
         hasChangeFailed = false;

@@ -11,6 +11,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Keeps an application's view of a prefix current, whatever happens to the members of the cluster.
@@ -127,6 +128,10 @@ public final class Config implements AutoCloseable {
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
   @Override
   public void close() {
+    // A shutdown hook would wait for that callback, and the callback for the hook.
+    if (Thread.getAllStackTraces().values().stream().anyMatch(Config::exitsInCallback)) {
+      return;
+    }
     synchronized (lock) {
       closed = true;
       lock.notifyAll();
@@ -185,7 +190,17 @@ public final class Config implements AutoCloseable {
         report(failure);
       }
       judge();
+      // A callback may have set the flag. It would end the session, and so the report.
+      if (!closed) {
+        Thread.interrupted();
+      }
     }
+  }
+
+  private static boolean exitsInCallback(StackTraceElement[] stack) {
+    return Stream.of(stack)
+        .dropWhile(at -> !at.toString().contains("java.lang.Runtime.exit("))
+        .anyMatch(at -> at.getClassName().equals(Config.class.getName()));
   }
 
   private <T> Binding<T> begin(Binding.Reader<T> reader, Consumer<T> onChange) {

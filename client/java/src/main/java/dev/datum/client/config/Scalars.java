@@ -3,11 +3,15 @@
 package dev.datum.client.config;
 
 import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.deser.std.StringDeserializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.DateTimeException;
@@ -58,6 +62,18 @@ final class Scalars {
     add(module, Float.class, "a number that fits a float", Scalars::single);
     add(module, float.class, "a number that fits a float", Scalars::single);
     return module.addDeserializer(String.class, new UntaggedText());
+  }
+
+  /** YAML has booleans such as OFF, which may also be constants of an enum. */
+  static final class EnumsLikeBooleans extends DeserializationProblemHandler {
+    @Override
+    public Object handleUnexpectedToken(
+        DeserializationContext context, JavaType type, JsonToken token, JsonParser parser, String m)
+        throws IOException {
+      return type.isEnumType() && token != null && token.isBoolean()
+          ? context.readTreeAsValue(TextNode.valueOf(parser.getText()), type)
+          : NOT_HANDLED;
+    }
   }
 
   /** Jackson would read "!env HOST" as "HOST", and the password "!secret" as an empty text. */
