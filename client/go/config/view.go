@@ -98,6 +98,10 @@ func store(from document, target any) error {
 		return errors.New("the target is nil")
 	}
 	err := from(target)
+	// BindKey[*T] gives a pointer to a pointer.
+	if outer := reflect.Indirect(reflect.ValueOf(target)); outer.Kind() == reflect.Pointer && !outer.IsNil() {
+		target = outer.Interface()
+	}
 	if validator, has := target.(interface{ Validate() error }); has && err == nil {
 		return validator.Validate()
 	}

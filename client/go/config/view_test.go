@@ -56,3 +56,10 @@ func TestABindingKeepsItsValueAndReportsABadOneOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueBehindAPointerIsValidatedToo(t *testing.T) {
+	var target *pool
+	if err := (&View{values: map[string]string{"a.yaml": "version: a"}}).Decode("a.yaml", &target); err == nil {
+		t.Fatalf("%v is taken", target)
+	}
+}
