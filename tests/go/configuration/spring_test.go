@@ -156,7 +156,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "feature": "feature.on=true\nfeature.key=a",
 		"id": "effects.id=${random.uuid}"}, {}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
-	flags := []string{"--spring.config.import=datum:/kinds/", "--datum.endpoints=" + r.Member(0).Endpoint(),
+	flags := []string{"--spring.config.import=datum:/kinds/,optional:datum:/none/", "--datum.endpoints=" + r.Member(0).Endpoint(),
 		"--datum.open-timeout=2m", "--datum.timeout=30s", "--datum.cache-file=" + t.TempDir() + "/cache", "--spring.config.name=none",
 		"--logging.level.dev.datum=debug", "--outer=unspeakable"}
 	application, fresh := p.startKinds(t, classPath, flags...), p.startKinds(t, classPath, "fresh")

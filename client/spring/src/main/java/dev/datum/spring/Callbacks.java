@@ -37,7 +37,7 @@ final class Callbacks {
         .toList();
   }
 
-  static boolean isServed(Class<?> type) {
+  private static boolean isServed(Class<?> type) {
     return ClassUtils.getAllInterfacesForClassAsSet(type).stream()
         .anyMatch(one -> one.getName().matches("jakarta\\.servlet\\.(Filter|Servlet)"));
   }
@@ -75,6 +75,16 @@ final class Callbacks {
         || outlivesItsEnd(type, definition);
   }
 
+  static boolean hasEnd(Class<?> type) {
+    try {
+      return AutoCloseable.class.isAssignableFrom(type)
+          || DisposableBean.class.isAssignableFrom(type) && !isServed(type)
+          || Code.methodsOf(type).anyMatch(method -> Code.isAnnotated(method, "PreDestroy"));
+    } catch (IllegalStateException | LinkageError needsMissingClasses) {
+      return false;
+    }
+  }
+
   static boolean readValues(Class<?> type) {
     return !ownFieldsAtStart(type).isEmpty();
   }
@@ -82,13 +92,9 @@ final class Callbacks {
   /** Nothing stops the listener of a queue, nor a thread of a bean without a method for its end. */
   private static boolean outlivesItsEnd(Class<?> type, RootBeanDefinition definition) {
     try {
-      boolean hasEnd =
-          AutoCloseable.class.isAssignableFrom(type)
-              || DisposableBean.class.isAssignableFrom(type)
-              || Code.methodsOf(type).anyMatch(method -> Code.isAnnotated(method, "PreDestroy"));
       return Stream.concat(Stream.of(type), Code.methodsOf(type))
               .anyMatch(place -> Code.isAnnotated(place, "(?!.*Event).*Listener"))
-          || !hasEnd
+          || !hasEnd(type)
               && reachWithin(type, Recipe.stepsOf(type, definition)).stream()
                   .anyMatch(use -> (use.owner().getName() + "." + use.name()).matches(STARTS));
     } catch (IllegalStateException | LinkageError needsMissingClasses) {

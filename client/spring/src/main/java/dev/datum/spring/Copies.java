@@ -79,28 +79,53 @@ final class Copies {
     return taken;
   }
 
-  private Set<Field> takenByOther(String bean) {
-    Class<?> type = beans.typeOf(bean);
-    Method maker = beans.definition(bean).getResolvedFactoryMethod();
-    Class<?> home = maker == null ? type : maker.getDeclaringClass();
-    boolean isDependent = dependents.contains(bean);
-    if (bean.equals(injected)
-        || !isDependent
-            && !dependents.contains(beans.definition(bean).getFactoryBeanName())
-            && !isOfApplication(home)
-            && !isOfApplication(type)) {
-      return Set.of();
+  /** True if the bean's start assigns one of the source's fields. */
+  boolean isFilledBy(String bean) {
+    try {
+      Set<Use> uses = usesAtStart(bean, false);
+      // A @Bean method that the start calls makes the source, and fills nothing.
+      return uses.stream().anyMatch(it -> it.isWrite() && it.owner() == source)
+          && uses.stream().noneMatch(it -> it.name().equals("<init>") && it.owner() == source);
+    } catch (RuntimeException | LinkageError unknown) {
+      return false;
     }
-    List<Use> steps = Recipe.stepsOf(type, beans.definition(bean));
-    steps.addAll(Callbacks.atCreation(type));
-    steps.addAll(Callbacks.atStart(type));
-    steps.addAll(Callbacks.atFirstUse(type, Set.of()));
-    Set<Use> uses = Code.reach(steps, call -> callees(call, type, home));
+  }
+
+  private Set<Field> takenByOther(String bean) {
+    Set<Use> uses = usesAtStart(bean, true);
+    boolean isDependent = dependents.contains(bean);
     boolean isUnknown =
         uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
             || isDependent && !keepsSource(bean)
-            || isInExpression(type, maker);
+            || mayMeet(bean)
+                && isInExpression(
+                    beans.typeOf(bean), beans.definition(bean).getResolvedFactoryMethod());
     return isUnknown ? all() : readsOf(uses, uses.stream().anyMatch(this::mayMeanSource));
+  }
+
+  private Class<?> homeOf(String bean) {
+    Method maker = beans.definition(bean).getResolvedFactoryMethod();
+    return maker == null ? beans.typeOf(bean) : maker.getDeclaringClass();
+  }
+
+  private boolean mayMeet(String bean) {
+    return !bean.equals(injected)
+        && (dependents.contains(bean)
+            || dependents.contains(beans.definition(bean).getFactoryBeanName())
+            || isOfApplication(homeOf(bean))
+            || isOfApplication(beans.typeOf(bean)));
+  }
+
+  private Set<Use> usesAtStart(String bean, boolean withFirstUse) {
+    if (!mayMeet(bean)) {
+      return Set.of();
+    }
+    Class<?> type = beans.typeOf(bean);
+    List<Use> steps = new ArrayList<>(Callbacks.atStart(type));
+    steps.addAll(Callbacks.atCreation(type));
+    steps.addAll(Recipe.stepsOf(type, beans.definition(bean)));
+    steps.addAll(withFirstUse ? Callbacks.atFirstUse(type, Set.of()) : List.of());
+    return Code.reach(steps, call -> callees(call, type, homeOf(bean)));
   }
 
   /** A bean that keeps the source can ask it again. One that does not has taken what it needs. */

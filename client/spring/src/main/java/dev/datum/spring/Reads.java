@@ -26,7 +26,7 @@ final class Reads {
   private static final String BINDING = "(binding) ";
   private static final String START = "(start) ";
   // Whoever lists the properties counts as a reader of this one.
-  private static final String ALL_NAMES = "datum.all-names";
+  private static final String ALL_NAMES = "datum-all-names";
   private static final String PASS_ON =
       "(java|dev\\.datum\\.spring|com\\.ulisesbocchio)\\..*|.*\\.MapPropertySource";
 

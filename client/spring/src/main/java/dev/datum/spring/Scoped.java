@@ -2,6 +2,7 @@
 
 package dev.datum.spring;
 
+import dev.datum.spring.Code.Use;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -10,9 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.BeanFactory;
-import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.core.env.Environment;
 
@@ -36,6 +37,7 @@ final class Scoped {
         .filter(
             bean ->
                 lost.contains(bean)
+                    || singletons().anyMatch(new Copies(factory, beans, bean)::isFilledBy)
                     || Callbacks.needFirstInstance(beans.typeOf(bean), beans.definition(bean)))
         .collect(Collectors.toSet());
   }
@@ -66,20 +68,22 @@ final class Scoped {
 
   /** The end of a pool interrupts its work, and another bean's runner does not run again. */
   private boolean hasSomethingToLose(String bean) {
-    Class<?> type = beans.typeOf(bean);
     Copies copies = new Copies(factory, beans, bean);
-    return AutoCloseable.class.isAssignableFrom(type)
-        || DisposableBean.class.isAssignableFrom(type) && !Callbacks.isServed(type)
-        || reads.births().keySet().stream()
-            .filter(one -> factory.containsBeanDefinition(one) && factory.containsSingleton(one))
+    return Callbacks.hasEnd(beans.typeOf(bean))
+        || singletons()
             .flatMap(one -> copies.takenBy(one).stream())
             .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"));
+  }
+
+  private Stream<String> singletons() {
+    return reads.births().keySet().stream()
+        .filter(bean -> factory.containsBeanDefinition(bean) && factory.containsSingleton(bean));
   }
 
   private boolean isConcerned(String bean, Set<String> changed, Set<String> sources) {
     return !reads.concerningAtAll(bean, changed).isEmpty()
         || reads.hasListed(bean)
-        || mayReadLater(beans.typeOf(bean))
+        || mayReadLater(bean)
         || reaches(bean, sources, new HashSet<>())
         || sources.stream().anyMatch(it -> !new Copies(factory, beans, it).takenBy(bean).isEmpty());
   }
@@ -93,8 +97,15 @@ final class Scoped {
                 .anyMatch(other -> reaches(other, sources, seen));
   }
 
-  private static boolean mayReadLater(Class<?> type) {
+  private boolean mayReadLater(String bean) {
+    Class<?> type = beans.typeOf(bean);
     try {
+      // A pool also fills a field at its first use, but from its own settings.
+      boolean isPool = AutoCloseable.class.isAssignableFrom(type);
+      List<Use> creation = Recipe.stepsOf(type, beans.definition(bean));
+      if (!isPool && !creation.containsAll(Callbacks.atFirstUse(type, Set.of()))) {
+        return true;
+      }
       return !Code.isOfSpring(type)
           && Fields.declaredBy(type).stream()
               .filter(field -> !Code.isOfSpring(field.getDeclaringClass()))
