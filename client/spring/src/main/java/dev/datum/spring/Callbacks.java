@@ -70,8 +70,7 @@ final class Callbacks {
     }
     Set<Use> uses = ownFieldsAtStart(type);
     return uses.stream().anyMatch(Use::isWrite)
-        || Code.fieldsOf(uses, use -> true).stream()
-            .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"))
+        || Code.fieldsOf(uses, use -> true).stream().anyMatch(Fields::mayBeFilled)
         || outlivesItsEnd(type, definition);
   }
 

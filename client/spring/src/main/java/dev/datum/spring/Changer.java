@@ -82,7 +82,8 @@ final class Changer {
   Settings change(Settings settings, Snapshot next) {
     Snapshot before = reads.live();
     Set<String> lost = conditions.lostWith(next);
-    Set<String> concerned = new LinkedHashSet<>(beans.concernedBy(next.changesSince(before)));
+    Set<String> changed = next.changesSince(before);
+    Set<String> concerned = new LinkedHashSet<>(beans.concernedBy(changed));
     beans.names().stream().filter(leftAt::containsKey).forEach(concerned::add);
     concerned.removeAll(lost);
     Function<String, Snapshot> from = name -> leftAt.getOrDefault(name, before);
@@ -91,10 +92,10 @@ final class Changer {
     Map<String, LogLevel> levels;
     try {
       levels = levelsOf(next);
-      injections.checkApplication(next, before);
+      injections.checkApplication(next, before, changed);
       allExcept(lost).forEach(bean -> injections.check(bean, next, from.apply(bean), true));
       concerned.forEach(name -> trials.put(name, beans.tryOut(name, from.apply(name), next)));
-      install(next, trials, lost);
+      install(next, changed, trials, lost);
     } catch (RuntimeException error) {
       // A setter may have given a refused value to any other class. This gives it the old one.
       concerned.forEach(name -> quietly(() -> beans.bind(name, from.apply(name))));
@@ -144,7 +145,8 @@ final class Changer {
   }
 
   /** Beans with @RefreshScope can be tried only here, because they use the other beans. */
-  private void install(Snapshot next, Map<String, Trial> trials, Set<String> lost) {
+  private void install(
+      Snapshot next, Set<String> changed, Map<String, Trial> trials, Set<String> lost) {
     final Snapshot before = reads.live();
     List<Probe> probes = new ArrayList<>();
     Cloud.scopedBeans(factory).forEach(it -> probes.add(new Probe(it, () -> factory.getBean(it))));
@@ -152,9 +154,9 @@ final class Changer {
         .forEach(it -> injections.expressionsOf(it).forEach(w -> probes.add(new Probe(it, w))));
     // This also creates the lazy ones. What fails already is no fault of the change.
     probes.removeIf(probe -> !quietly(probe.work));
-    Set<String> changed = new HashSet<>(next.changesSince(before));
-    leftAt.values().stream().distinct().forEach(old -> changed.addAll(next.changesSince(old)));
-    Set<String> renewed = scoped.renewedBy(changed, lost);
+    Set<String> unseen = new HashSet<>(changed);
+    leftAt.values().stream().distinct().forEach(old -> unseen.addAll(next.changesSince(old)));
+    Set<String> renewed = scoped.renewedBy(unseen, lost);
     String bean = "the refresh";
     try {
       switchTo(next, trials, Update::apply, renewed);

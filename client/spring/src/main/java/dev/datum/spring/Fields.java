@@ -55,6 +55,11 @@ final class Fields {
         || Collection.class.isAssignableFrom(field.getType());
   }
 
+  /** True for a map or collection that code may fill, because no @Value does. */
+  static boolean mayBeFilled(Field field) {
+    return isContainer(field) && !Code.isAnnotated(field, "Value");
+  }
+
   /** The fields of the holder that refer to `wanted`. */
   static Fields holding(Object holder, Object wanted) {
     try {

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.DependencyDescriptor;
@@ -67,13 +68,13 @@ final class Injections {
   }
 
   /** Spring Boot reads these before it has any bean. */
-  void checkApplication(Snapshot trial, Snapshot good) {
+  void checkApplication(Snapshot trial, Snapshot good, Set<String> changed) {
     Environment environment = factory.getBean(Environment.class);
     Supplier<Object> main =
         () ->
             Binder.get(environment)
                 .bind("spring.main", Bindable.ofInstance(new SpringApplication()));
-    if (trial.changesSince(good).stream().anyMatch(name -> name.startsWith("spring.main."))
+    if (changed.stream().anyMatch(name -> name.startsWith("spring.main."))
         && newFailure(trial, good, main) instanceof RuntimeException error) {
       throw Refusal.of("spring.main", error);
     }

@@ -57,6 +57,10 @@ final class Layer {
             names.forEach(to::addAll);
           }
         });
+  }
+
+  /** Adds the maps whose entries have another order in `other`. One direction finds them all. */
+  void addReordered(Layer other, Set<String> to) {
     var otherOrder = other.orderBeside(this);
     orderBeside(other)
         .forEach(

@@ -72,7 +72,7 @@ final class Scoped {
     return Callbacks.hasEnd(beans.typeOf(bean))
         || singletons()
             .flatMap(one -> copies.takenBy(one).stream())
-            .anyMatch(field -> Fields.isContainer(field) && !Code.isAnnotated(field, "Value"));
+            .anyMatch(Fields::mayBeFilled);
   }
 
   private Stream<String> singletons() {

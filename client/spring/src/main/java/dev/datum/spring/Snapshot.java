@@ -80,6 +80,7 @@ final class Snapshot {
     if (before != this) {
       layers.forEach((label, layer) -> layer.addDifferences(before.layer(label), names));
       before.layers.forEach((label, layer) -> layer.addDifferences(layer(label), names));
+      layers.forEach((label, layer) -> layer.addReordered(before.layer(label), names));
     }
     return names;
   }
