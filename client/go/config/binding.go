@@ -24,9 +24,9 @@ func (b *Binding[T]) Get() (value T) {
 }
 
 // Bind calls read with the present view and with each later one. To keep several keys consistent,
-// read them into one struct. If read fails or panics, the binding keeps its value, and
-// Options.OnError is told. onChange may be nil. It gets the first good value, and each one that
-// differs from the last.
+// read them into one struct. If read fails or panics, the binding keeps its value and calls
+// Options.OnError. The binding calls onChange with the first good value, and with each later value
+// that differs from the last. onChange may be nil.
 //
 // If read refuses the present view, the binding begins with the view of the cache file. If that
 // fails too, Bind returns the error of the present view. The binding works nevertheless.
