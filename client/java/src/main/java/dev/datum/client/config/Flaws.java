@@ -36,7 +36,11 @@ final class Flaws {
     if (strict || !isHarmless) {
       throw new IOException(flaw);
     }
-    String warning = "Options.strict would refuse \"" + name + "\": " + flaw;
+    warn("Options.strict would refuse", flaw);
+  }
+
+  void warn(String beginning, String flaw) {
+    String warning = beginning + " \"" + name + "\": " + flaw;
     if (WARNED.add(warning)) {
       System.getLogger("dev.datum").log(Level.WARNING, warning);
     }

@@ -126,7 +126,8 @@ final class Values {
       return reader.with(DeserializationFeature.FAIL_ON_NUMBERS_FOR_ENUMS).readValue(document);
     } catch (JsonMappingException error) {
       T value = reader.readValue(document);
-      flaws.found(reasonOf(error), true);
+      // The strict mode of 0.3 has accepted a number for an enum.
+      flaws.warn("Check", reasonOf(error));
       return value;
     }
   }
