@@ -31,6 +31,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
 		"token file": made.runWithATokenFile, "beside": made.runBesideOtherLibraries, "callbacks": made.runCallbacksInJava,
 		"slow callback":      made.outlastATokenInJava,
+		"effects":            made.compareEffectsWithRuns,
 		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },
 		"Boot 3 with Cloud":  func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "cloud3") },
 		"Boot 4":             func(t *testing.T) { made.compareWithFreshStarts(t, "lib") },
@@ -70,7 +71,7 @@ func (p projects) runCallbacksInJava(t *testing.T) {
 	r.write("/app/a.yaml", "mode: OFF\npaths: {b: 2, a: 1}")
 	application.await("paths={b=2, a=1}")
 	r.write("/app/a.yaml", "begins: 05.09.2030\nmode: 0")
-	application.await("strict would refuse")
+	application.await(`Check "a.yaml"`)
 	application.await("begins=2030-09-05")
 	for _, day := range []string{"begins: 31.02.2030", "ends: 2030-02-31"} {
 		r.refused("Refused by", "apply", folder(t, files{"a.yaml": day}), "--prefix=/app", "--wait")

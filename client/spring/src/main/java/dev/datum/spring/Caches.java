@@ -3,9 +3,10 @@
 package dev.datum.spring;
 
 import dev.datum.spring.Code.Use;
+import dev.datum.spring.Effects.Effect;
 import java.lang.StackWalker.StackFrame;
 import java.lang.reflect.Field;
-import java.util.Collections;
+import java.lang.reflect.Modifier;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -13,7 +14,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
-import org.springframework.asm.Opcodes;
 import org.springframework.beans.factory.config.Scope;
 
 /** Finds the methods that may keep what they read. Nobody knows whether they will run again. */
@@ -22,20 +22,11 @@ final class Caches {
   static final String STATIC_INITIALISER = "<clinit>";
   private static final Pattern STORES =
       Pattern.compile("Cache|Memoiz|Lazy|SingletonSupplier|ThreadLocal");
-  private static final Pattern FILLS =
-      Pattern.compile(
-          "(put|add(?!AndGet)|set|register|offer|push|compute|compareAndSet|updateAndGet"
-              + "|get\\(.*(Function|Callable)).*");
   private static final StackWalker STACK =
       StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE);
 
   private static final ClassValue<Map<String, Boolean>> VERDICTS =
-      new ClassValue<>() {
-        @Override
-        protected Map<String, Boolean> computeValue(Class<?> type) {
-          return new ConcurrentHashMap<>();
-        }
-      };
+      Code.perClass(type -> new ConcurrentHashMap<>());
 
   private Caches() {}
 
@@ -66,59 +57,34 @@ final class Caches {
 
   /** True if what the method keeps may outlast its instance. */
   static boolean keepsElsewhere(Class<?> type, String method) {
+    return VERDICTS.get(type).computeIfAbsent("far " + method, key -> reachesOut(type, method));
+  }
+
+  private static boolean reachesOut(Class<?> type, String method) {
+    Traces making = new Traces(List.of(Use.call(type, "<init>")));
     return method.equals(STATIC_INITIALISER)
         || isCached(type, method)
         || filledBy(Use.call(type, method)).stream()
-            .anyMatch(it -> Fields.isStatic(it) || !it.getDeclaringClass().isAssignableFrom(type));
+            .anyMatch(it -> it == null || Fields.isStatic(it) || making.isInjected(it));
   }
 
-  /** True if static state is also read, or not always assigned. A second run may then differ. */
-  static boolean buildOnStatics(Set<Use> uses) {
-    return uses.contains(Code.CONDITIONAL)
-        || !Collections.disjoint(
-            Code.fieldsOf(uses, use -> use.opcode() == Opcodes.GETSTATIC),
-            Code.fieldsOf(uses, use -> use.opcode() == Opcodes.PUTSTATIC));
-  }
-
-  /** True for a container that this code neither replaces nor empties. */
-  static boolean onlyGrows(Field field, Set<Use> uses) {
-    return Fields.isContainer(field)
-        && !Code.fieldsOf(uses, Use::isWrite).contains(field)
-        && uses.stream()
-            .noneMatch(it -> it.name().equals("clear") && it.owner() == field.getType());
-  }
-
-  /** The fields that the method fills, also by passing a value to a method that does. */
+  /** The fields that may get a value from the method. Null stands for those of a library. */
   static Set<Field> filledBy(Use call) {
-    return filledBy(call, true);
-  }
-
-  private static Set<Field> filledBy(Use call, boolean followsCalls) {
-    Set<Use> body = Code.reach(List.of(call), use -> List.of());
-    Set<Field> read = Code.fieldsOf(body, use -> !use.isWrite());
     Set<Field> filled = new HashSet<>();
-    for (Use use : body) {
-      List<Field> receivers = read.stream().filter(it -> it.getType() == use.owner()).toList();
-      boolean lasts =
-          use.opcode() == Opcodes.PUTSTATIC
-              || use.opcode() == Opcodes.INVOKESTATIC
-              || use.owner().isAssignableFrom(call.owner())
-              || !receivers.isEmpty();
-      boolean isOwn = Code.haveOneVendor(use.owner(), call.owner());
-      boolean passesValue = !use.descriptor().startsWith("()") || use.name().startsWith("lambda$");
-      if (use == Code.ARRAY_STORE) {
-        read.stream().filter(field -> field.getType().isArray()).forEach(filled::add);
-      } else if (!use.isCall()) {
-        filled.addAll(Code.fieldsOf(Set.of(use), it -> lasts && it.isWrite()));
-      } else if (isOwn && !use.owner().isInterface()) {
-        if (followsCalls && lasts && passesValue && !use.name().equals("<init>")) {
-          filled.addAll(filledBy(use, false));
-        }
-      } else if (FILLS.matcher(use.name() + use.descriptor()).matches()) {
-        filled.addAll(receivers);
+    for (Effect one : Effects.of(call).effects()) {
+      if (one.getsValue() && (one.parameter() == Effects.STATIC || isOnInstance(call, one))) {
+        filled.add(one.field());
       }
     }
     return filled;
+  }
+
+  /** The caller decides what a change of an argument means. */
+  private static boolean isOnInstance(Use call, Effect effect) {
+    return effect.parameter() == 0
+        && Callbacks.hasMethod(
+            call.owner(),
+            one -> one.getName().equals(call.name()) && !Modifier.isStatic(one.getModifiers()));
   }
 
   static boolean isCached(Class<?> type, String name) {

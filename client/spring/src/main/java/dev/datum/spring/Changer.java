@@ -26,13 +26,13 @@ final class Changer {
   private record Probe(String bean, Runnable work) {}
 
   final PropertiesBeans beans;
+  final Restarts restarts;
   private final DefaultListableBeanFactory factory;
   private final ConfigurableApplicationContext context;
   private final Reads reads;
   private final Conditions conditions;
   private final Injections injections;
   private final LogLevels logLevels;
-  private final Restarts restarts;
   private final Scoped scoped;
   private final Renewal renewal;
   // A bean whose condition is turned off stays at the snapshot before that change.
@@ -107,11 +107,13 @@ final class Changer {
       trials.forEach((name, trial) -> instances.put(name, trial.instance()));
       Settings changedSettings = new Settings(next.revision(), instances);
       install(next, changed, trials, lost, it -> show.accept(it ? changedSettings : settings));
+      bindSharedDefaults(concerned, changed, changedSettings, show);
     } catch (RuntimeException error) {
       // A setter may have given a refused value to any other class. This gives it the old one.
       concerned.forEach(name -> quietly(() -> beans.bind(name, from.apply(name))));
-      concerned.forEach(name -> quietly(() -> restarts.noteRefusedTrial(name, before, changed)));
       throw Refusal.of("the change", error);
+    } finally {
+      concerned.forEach(name -> search(changed, () -> restarts.noteTrial(name, changed)));
     }
     trials.forEach(
         (name, trial) -> {
@@ -122,6 +124,21 @@ final class Changer {
     leftAt.keySet().retainAll(lost);
     lost.forEach(bean -> leftAt.putIfAbsent(bean, before));
     logLevels.change(levelsBefore, levels);
+  }
+
+  /** Such a class has no trial, so the settings get it only when the change is accepted. */
+  private void bindSharedDefaults(
+      Set<String> concerned, Set<String> changed, Settings settings, Consumer<Settings> show) {
+    Map<String, Object> instances = new LinkedHashMap<>(settings.instances);
+    for (String name : concerned) {
+      if (instances.get(name) != null
+          && !beans.isImmutable(name)
+          && beans.recipeOf(name).sharesDefaults) {
+        quietly(() -> instances.put(name, beans.bindWithSetters(name, reads.live())));
+        restarts.keepForGood(reads.concerningBinding(name, changed));
+        show.accept(new Settings(settings.revision(), new LinkedHashMap<>(instances)));
+      }
+    }
   }
 
   void restoreLogGroups() {
@@ -166,12 +183,7 @@ final class Changer {
       Set<String> lost,
       Consumer<Boolean> showNew) {
     final Snapshot before = reads.live();
-    List<Probe> probes = new ArrayList<>();
-    Cloud.scopedBeans(factory).forEach(it -> probes.add(new Probe(it, () -> factory.getBean(it))));
-    allExcept(lost)
-        .forEach(it -> injections.expressionsOf(it).forEach(w -> probes.add(new Probe(it, w))));
-    // This also creates the lazy ones. What fails already is no fault of the change.
-    probes.removeIf(probe -> !quietly(probe.work));
+    List<Probe> probes = probesExcept(lost);
     Set<String> unseen = new HashSet<>(changed);
     leftAt.values().stream().distinct().forEach(old -> unseen.addAll(next.changesSince(old)));
     Map<String, Set<String>> changes = scoped.renewedBy(unseen, lost);
@@ -202,21 +214,46 @@ final class Changer {
             switchTo(before, trials, Update::undo, renewed);
             showNew.accept(false);
           };
-      Set<String> busy = renewal.drop(changes, false, back).busy();
-      // The calls that were busy before the trial have the right values.
-      busy.removeAll(old.busy());
-      renewal.noteUnseen(busy, changes);
-      for (Probe probe : probes) {
-        if (!quietly(probe.work) && !Callbacks.hasJob(beans.typeOf(probe.bean))) {
-          renewal.putBack(probe.bean, old);
-        }
-      }
-      Cloud.announceRefresh(context);
-      restarts.noteRefusal(changes);
+      takeBack(changes, old, probes, back);
       throw Refusal.of(bean, error);
     } finally {
       held.close();
-      restarts.noteCaches(before, next, changed);
+      search(changed, () -> restarts.noteCaches(before, next, changed));
+    }
+  }
+
+  private List<Probe> probesExcept(Set<String> lost) {
+    List<Probe> probes = new ArrayList<>();
+    Cloud.scopedBeans(factory).forEach(it -> probes.add(new Probe(it, () -> factory.getBean(it))));
+    allExcept(lost)
+        .forEach(it -> injections.expressionsOf(it).forEach(w -> probes.add(new Probe(it, w))));
+    // This also creates the lazy ones. What fails already is no fault of the change.
+    probes.removeIf(probe -> !quietly(probe.work));
+    return probes;
+  }
+
+  private void takeBack(
+      Map<String, Set<String>> changes, Dropped old, List<Probe> probes, Runnable back) {
+    Set<String> busy = renewal.drop(changes, false, back).busy();
+    // The calls that were busy before the trial have the right values.
+    busy.removeAll(old.busy());
+    renewal.noteUnseen(busy, changes);
+    for (Probe probe : probes) {
+      if (!quietly(probe.work) && !Callbacks.hasJob(beans.typeOf(probe.bean))) {
+        renewal.putBack(probe.bean, old);
+      }
+    }
+    Cloud.announceRefresh(context);
+    restarts.noteRefusal(changes);
+  }
+
+  /** A search that fails proves nothing, and must not change the verdict. */
+  private void search(Set<String> changed, Runnable work) {
+    try {
+      work.run();
+    } catch (RuntimeException | LinkageError error) {
+      Refresher.LOG.debug("The search for copies has failed", error);
+      restarts.keepForGood(changed);
     }
   }
 

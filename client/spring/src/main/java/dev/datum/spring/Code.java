@@ -7,6 +7,7 @@ import java.io.InputStream;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,14 +19,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.ClassVisitor;
-import org.springframework.asm.Handle;
-import org.springframework.asm.Label;
 import org.springframework.asm.MethodVisitor;
 import org.springframework.asm.Opcodes;
 import org.springframework.asm.SpringAsmInfo;
@@ -52,20 +53,19 @@ final class Code {
   /** Stands for the code of a class whose file cannot be read. */
   static final Use UNKNOWN = new Use(Opcodes.NOP, Void.class, "?", "()V");
 
-  /** Stands for a write of static state that a branch can skip. */
-  static final Use CONDITIONAL = new Use(Opcodes.NOP, Void.class, "?", "Z");
-
-  static final Use ARRAY_STORE = new Use(Opcodes.AASTORE, Void.class, "?", "Z");
-
-  private static final ClassValue<Map<String, List<Use>>> METHODS =
-      new ClassValue<>() {
-        @Override
-        protected Map<String, List<Use>> computeValue(Class<?> type) {
-          return parse(type);
-        }
-      };
+  private static final ClassValue<ClassReader> FILES = perClass(Code::read);
+  private static final ClassValue<Map<String, List<Use>>> METHODS = perClass(Code::parse);
 
   private Code() {}
+
+  static <T> ClassValue<T> perClass(Function<Class<?>, T> compute) {
+    return new ClassValue<>() {
+      @Override
+      protected T computeValue(Class<?> type) {
+        return compute.apply(type);
+      }
+    };
+  }
 
   /** All that the calls use. `callees` names the classes in which a call is to be followed. */
   static Set<Use> reach(Collection<Use> calls, Function<Use, List<Class<?>>> callees) {
@@ -122,7 +122,7 @@ final class Code {
   }
 
   /** Returns null also for a class whose optional dependencies are missing. */
-  private static Field fieldOf(Use use) {
+  static Field fieldOf(Use use) {
     try {
       return ReflectionUtils.findField(use.owner, use.name);
     } catch (IllegalStateException | LinkageError needsMissingClasses) {
@@ -135,116 +135,94 @@ final class Code {
     return parts.subList(0, parts.get(0).length() <= 3 ? Math.min(2, parts.size()) : 1);
   }
 
-  private static List<Use> bodyOf(Class<?> type, String method) {
-    List<Use> body = new ArrayList<>();
+  /** Returns null for an optional dependency that is missing. */
+  static Class<?> load(String internalName, Class<?> user) {
+    try {
+      Class<?> found = Class.forName(internalName.replace('/', '.'), false, user.getClassLoader());
+      return found.isArray() ? Object.class : found;
+    } catch (ClassNotFoundException | LinkageError missing) {
+      return null;
+    }
+  }
+
+  /** An anonymous class or a task is like a lambda: its methods count as called at once. */
+  static List<Method> tasksMadeBy(Use call, Class<?> caller) {
+    Class<?> made = call.owner;
+    if (!call.name.equals("<init>") || isOfJava(made) || made.isAssignableFrom(caller)) {
+      return List.of();
+    }
+    try {
+      return Stream.of(made.getDeclaredMethods())
+          .filter(method -> !Modifier.isStatic(method.getModifiers()))
+          .filter(method -> made.isAnonymousClass() || method.getName().matches("run|call"))
+          .toList();
+    } catch (LinkageError needsMissingClasses) {
+      return List.of();
+    }
+  }
+
+  /** Visits each method whose descriptor begins like the call's. Returns false if there is none. */
+  static boolean visit(Use call, BiFunction<Integer, String, MethodVisitor> reader) {
+    AtomicBoolean hasCode = new AtomicBoolean();
+    ClassVisitor visitor =
+        new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
+          @Override
+          public MethodVisitor visitMethod(int flags, String name, String d, String s, String[] e) {
+            if (!name.equals(call.name)
+                || !d.startsWith(call.descriptor)
+                || (flags & (Opcodes.ACC_ABSTRACT | Opcodes.ACC_NATIVE)) != 0) {
+              return null;
+            }
+            hasCode.set(true);
+            return reader.apply(flags, d);
+          }
+        };
+    homesOf(call.owner).stream()
+        .filter(home -> home == call.owner || !call.name.startsWith("<") && !isOfSpring(home))
+        .map(FILES::get)
+        .filter(Objects::nonNull)
+        .forEach(file -> file.accept(visitor, ClassReader.SKIP_DEBUG));
+    return hasCode.get();
+  }
+
+  private static List<Class<?>> homesOf(Class<?> type) {
     List<Class<?>> homes = new ArrayList<>(ClassUtils.getAllInterfacesForClassAsSet(type));
     Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass).forEach(homes::add);
-    homes.removeIf(Code::isOfJava);
-    for (Class<?> one : homes) {
+    // A lambda's code is in the class that has made it.
+    homes.removeIf(home -> isOfJava(home) || home.isHidden() || Proxy.isProxyClass(home));
+    return homes;
+  }
+
+  private static List<Use> bodyOf(Class<?> type, String method) {
+    List<Use> body = new ArrayList<>();
+    for (Class<?> one : homesOf(type)) {
       Map<String, List<Use>> methods = METHODS.get(one);
       body.addAll(methods == null ? List.of(UNKNOWN) : methods.getOrDefault(method, List.of()));
     }
     return body;
   }
 
-  private static Map<String, List<Use>> parse(Class<?> type) {
-    Map<String, List<Use>> methods = new HashMap<>();
-    // A lambda's code is in the class that has made it.
-    if (type.isHidden() || Proxy.isProxyClass(type)) {
-      return methods;
-    }
-    ClassVisitor visitor =
-        new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
-          @Override
-          public MethodVisitor visitMethod(int a, String name, String d, String s, String[] e) {
-            List<Use> uses = methods.computeIfAbsent(name, n -> new ArrayList<>());
-            return new Escapes(a, d, new Body(type, uses));
-          }
-        };
+  private static ClassReader read(Class<?> type) {
     try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
-      new ClassReader(file).accept(visitor, ClassReader.SKIP_DEBUG);
-      return methods;
+      return new ClassReader(file);
     } catch (IOException | IllegalArgumentException unreadable) {
       return null;
     }
   }
 
-  private static final class Body extends MethodVisitor {
-    private final Class<?> type;
-    private final List<Use> uses;
-    private final Set<Label> passed = new HashSet<>();
-    // The targets of the jumps that skip the present instruction.
-    private final Set<Label> ahead = new HashSet<>();
-    private boolean mayHaveReturned;
-
-    Body(Class<?> type, List<Use> uses) {
-      super(SpringAsmInfo.ASM_VERSION);
-      this.type = type;
-      this.uses = uses;
+  private static Map<String, List<Use>> parse(Class<?> type) {
+    if (FILES.get(type) == null) {
+      return null;
     }
-
-    @Override
-    public void visitMethodInsn(int opcode, String owner, String name, String types, boolean i) {
-      add(opcode, owner, name, types);
-    }
-
-    @Override
-    public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
-      add(opcode, owner, name, descriptor);
-    }
-
-    @Override
-    public void visitJumpInsn(int opcode, Label target) {
-      if (!passed.contains(target)) {
-        ahead.add(target);
-      }
-    }
-
-    @Override
-    public void visitLabel(Label label) {
-      passed.add(label);
-      ahead.remove(label);
-    }
-
-    @Override
-    public void visitInsn(int opcode) {
-      mayHaveReturned |= opcode >= Opcodes.IRETURN && opcode <= Opcodes.RETURN;
-      if (opcode >= Opcodes.IASTORE && opcode <= Opcodes.SASTORE) {
-        uses.add(ARRAY_STORE);
-      }
-    }
-
-    /** A lambda counts as called at once. A record's toString() names its fields here. */
-    @Override
-    public void visitInvokeDynamicInsn(String n, String d, Handle maker, Object... arguments) {
-      for (Object argument : arguments) {
-        if (argument instanceof Handle target) {
-          boolean isStatic = target.getTag() == Opcodes.H_INVOKESTATIC;
-          int opcode = isStatic ? Opcodes.INVOKESTATIC : Opcodes.INVOKEVIRTUAL;
-          add(opcode, target.getOwner(), target.getName(), target.getDesc());
-        }
-      }
-    }
-
-    private void add(int opcode, String owner, String name, String descriptor) {
-      boolean setsStatic =
-          opcode == Opcodes.PUTSTATIC || opcode == Opcodes.INVOKESTATIC && name.startsWith("set");
-      if (setsStatic && (mayHaveReturned || !ahead.isEmpty())) {
-        uses.add(CONDITIONAL);
-      }
-      try {
-        Class<?> found = Class.forName(owner.replace('/', '.'), false, type.getClassLoader());
-        uses.add(new Use(opcode, found.isArray() ? Object.class : found, name, descriptor));
-        // An anonymous class or a task is like a lambda.
-        if (name.equals("<init>") && !isOfJava(found) && !found.isAssignableFrom(type)) {
-          Stream.of(found.getDeclaredMethods())
-              .map(Method::getName)
-              .filter(method -> found.isAnonymousClass() || method.matches("run|call"))
-              .forEach(method -> uses.add(Use.call(found, method)));
-        }
-      } catch (ClassNotFoundException | LinkageError missing) {
-        Refresher.LOG.trace(type.getName() + " cannot use " + owner, missing);
-      }
-    }
+    Map<String, List<Use>> methods = new HashMap<>();
+    ClassVisitor visitor =
+        new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
+          @Override
+          public MethodVisitor visitMethod(int flags, String name, String d, String s, String[] e) {
+            return new Body(type, flags, d, methods.computeIfAbsent(name, n -> new ArrayList<>()));
+          }
+        };
+    FILES.get(type).accept(visitor, ClassReader.SKIP_DEBUG);
+    return methods;
   }
 }

@@ -87,26 +87,11 @@ final class Copies {
   boolean leavesTraces() {
     try {
       List<Use> steps = stepsAtStart(name);
-      if (beans.names().contains(name) && !beans.recipeOf(name).isOpaque) {
-        steps.addAll(beans.recipeOf(name).repeatedCalls());
-      }
-      Set<Use> uses = Code.isOfSpring(homeOf(name)) ? Set.of() : reach(name, steps);
-      return Caches.buildOnStatics(uses)
-          || Stream.concat(steps.stream(), uses.stream())
-              .filter(use -> use.isCall() && Code.haveOneVendor(use.owner(), homeOf(name)))
-              .flatMap(call -> Caches.filledBy(call).stream())
-              .filter(this::isShared)
-              .anyMatch(field -> Caches.onlyGrows(field, uses));
+      return !Code.isOfSpring(homeOf(name))
+          && (Traces.buildOnStatics(reach(name, steps)) || Traces.areLeftBySteps(source, steps));
     } catch (RuntimeException | LinkageError unknown) {
       return false;
     }
-  }
-
-  private boolean isShared(Field field) {
-    Class<?> home = field.getDeclaringClass();
-    return Fields.isStatic(field)
-        || Code.isAnnotated(field, "Autowired|Inject|Resource")
-        || !home.isAssignableFrom(source) && beans.createdTypes().anyMatch(home::isAssignableFrom);
   }
 
   /** Those of main(), of static initialisers, and of the caches in classes that are no beans. */

@@ -182,7 +182,7 @@ final class PropertiesBeans {
         hasTwin
             ? update.leaveOutRandom(old, stateWith.apply(from, Set.of()))
             : !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
-    isComplete &= isAsMade && properties.stream().noneMatch(Property::addsToStatic);
+    isComplete &= isAsMade;
     Set<Field> gone = new HashSet<>();
     for (Property property : properties) {
       Set<String> names = after.namesOf(property);
@@ -272,6 +272,12 @@ final class PropertiesBeans {
     if (recipeOf(name).sharesDefaults && boundTypes.containsKey(name)) {
       return factory.getBean(name);
     }
+    return bindWithSetters(name, snapshot);
+  }
+
+  /** Only accepted values may get into a shared default, because nothing takes them out. */
+  Object bindWithSetters(String name, Snapshot snapshot) {
+    Class<?> type = typeOf(name);
     if (!recipeOf(name).hasPlainConstructor()) {
       return null;
     }

@@ -83,13 +83,6 @@ final class Property {
     return canBeSet() || !hasEffects();
   }
 
-  /** The old value then stays beside the new one. */
-  boolean addsToStatic() {
-    return setter != null
-        && Caches.filledBy(Use.call(recipe.type, setter.getName())).stream()
-            .anyMatch(one -> Fields.isStatic(one) && Caches.onlyGrows(one, usesOf(setter)));
-  }
-
   boolean hasEffects() {
     return !recipe.isHarmless(usesOf(setter));
   }

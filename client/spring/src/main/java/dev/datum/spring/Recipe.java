@@ -6,6 +6,8 @@ import dev.datum.spring.Code.Use;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -155,7 +157,10 @@ final class Recipe {
     boolean makesNewOne =
         !hasFactoryMethod()
             || all.stream().anyMatch(use -> use.owner() == type && use.name().equals("<init>"));
-    return makesNewOne && isHarmless(all) && !Caches.buildOnStatics(initialisation());
+    return makesNewOne
+        && isHarmless(all)
+        && !Traces.buildOnStatics(initialisation())
+        && !Traces.areLeftBySteps(type, stepsOf(type, definition));
   }
 
   Set<Use> initialisation() {
@@ -190,10 +195,9 @@ final class Recipe {
         || (call.name() + call.descriptor()).matches("(get|is)[A-Z]\\w*\\(\\)(?!Ljava/util/).*");
   }
 
-  /** True if a removed entry could stay in a static map, or in a nested class's static field. */
+  /** True if a removed entry could stay in a static map. */
   boolean mayKeepEntries(Set<Field> statics) {
-    return statics.stream().anyMatch(field -> Map.class.isAssignableFrom(field.getType()))
-        || unbound.names().stream().anyMatch(field -> isWithin(field.getDeclaringClass()));
+    return statics.stream().anyMatch(field -> Map.class.isAssignableFrom(field.getType()));
   }
 
   boolean isSetBy(Class<?> processor) {
@@ -217,13 +221,11 @@ final class Recipe {
     return calls;
   }
 
-  /** True if binding one may call a method such as System.setProperty. */
-  boolean setsForeignState() {
-    return !isOpaque
-        && !Code.isOfSpring(type)
-        && reach(steps()).stream()
-            .filter(use -> use.opcode() == Opcodes.INVOKESTATIC && callees(use).isEmpty())
-            .anyMatch(use -> use.name().startsWith("set"));
+  /** True if binding one, even for a trial, changes something that no update takes back. */
+  boolean bindingLeavesTraces() {
+    List<Use> steps = stepsOf(type, definition);
+    steps.addAll(Callbacks.atCreation(type));
+    return !isOpaque && !Code.isOfSpring(type) && Traces.areLeftBySetters(this, steps);
   }
 
   Set<Field> assignedBySetters() {
@@ -237,13 +239,40 @@ final class Recipe {
 
   private List<Use> steps() {
     List<Use> steps = stepsOf(type, definition);
-    Stream.concat(Stream.of(type), Stream.of(type.getNestMembers()).filter(this::isWithin))
-        .forEach(
-            one ->
-                Code.methodsOf(one)
-                    .filter(method -> method.getName().startsWith("set"))
-                    .forEach(method -> steps.add(Use.call(one, method.getName()))));
+    steps.addAll(setters());
     return steps;
+  }
+
+  /** Also those of the classes of nested properties. */
+  List<Use> setters() {
+    Set<Class<?>> parts = new HashSet<>();
+    addParts(type, parts);
+    List<Use> setters = new ArrayList<>();
+    for (Class<?> part : parts) {
+      Code.methodsOf(part)
+          .filter(method -> method.getName().startsWith("set"))
+          .forEach(method -> setters.add(Use.call(part, method.getName())));
+    }
+    return setters;
+  }
+
+  private void addParts(Type declared, Set<Class<?>> parts) {
+    if (declared instanceof ParameterizedType generic) {
+      Stream.of(generic.getActualTypeArguments()).forEach(one -> addParts(one, parts));
+    } else if (declared instanceof Class<?> part && part.isArray()) {
+      addParts(part.getComponentType(), parts);
+    } else if (declared instanceof Class<?> part
+        && (part == type || isWithin(part) || Code.haveOneVendor(part, type) && !part.isEnum())
+        && parts.add(part)) {
+      Code.methodsOf(part)
+          .filter(method -> method.getName().matches("[gs]et.+"))
+          .flatMap(
+              method ->
+                  Stream.concat(
+                      Stream.of(method.getGenericReturnType()),
+                      Stream.of(method.getGenericParameterTypes())))
+          .forEach(one -> addParts(one, parts));
+    }
   }
 
   /** Spring fills a static map, collection or object that a getter of an instance returns. */

@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
@@ -113,8 +112,6 @@ final class Refresher
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final AtomicBoolean connectsLater = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
-  // The settings that need a restart, whatever later changes bring.
-  private final Set<String> untold = ConcurrentHashMap.newKeySet();
   private volatile boolean hasReachedRunners;
   private volatile Changer changer;
   private volatile Settings settings;
@@ -153,9 +150,10 @@ final class Refresher
       return;
     }
     // Spring Cloud's own refresh may take these up, and no rollback would undo that.
-    if (event.getSource() == context
+    if (changer != null
+        && event.getSource() == context
         && event.getClass().getSimpleName().equals("EnvironmentChangeEvent")) {
-      untold.addAll(needsRestart);
+      changer.restarts.keepForGood(needsRestart);
     }
     // This comes after all listeners have got the ApplicationReadyEvent.
     if (event instanceof AvailabilityChangeEvent<?> change
@@ -309,9 +307,8 @@ final class Refresher
       tell(changed, () -> context.publishEvent(settings));
     }
     imports.choice().noteVerdict(next, false);
+    changer.restarts.keepForGood(Cloud.overrides(context.getEnvironment()));
     Set<String> stale = changer.needsRestart();
-    untold.addAll(Cloud.overrides(context.getEnvironment()));
-    stale.addAll(untold);
     if (!stale.isEmpty() && !stale.equals(needsRestart)) {
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }
@@ -334,7 +331,7 @@ final class Refresher
       publish.run();
     } catch (RuntimeException error) {
       // The settings are in use, so this is no refusal. But the later listeners have missed them.
-      untold.addAll(changed);
+      changer.restarts.keepForGood(changed);
       LOG.error("A listener has failed at revision " + settings.revision(), error);
     }
   }

@@ -6,6 +6,7 @@ import static dev.datum.spring.Reads.CACHES;
 
 import java.lang.reflect.Field;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -26,7 +28,7 @@ final class Restarts {
   // The last snapshot that a bean of properties has got completely, if that is not its first.
   private final Map<String, Snapshot> updated = new HashMap<>();
   // No rollback takes these back.
-  private final Set<String> cached = new HashSet<>();
+  private final Set<String> forGood = ConcurrentHashMap.newKeySet();
 
   Restarts(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
     this.factory = factory;
@@ -47,43 +49,45 @@ final class Restarts {
     renewed.forEach(
         (bean, changed) -> {
           if (Callbacks.startsWork(beans.typeOf(bean), beans.definition(bean))) {
-            add(List.copyOf(changed), bean, cached);
+            add(List.copyOf(changed), bean, forGood);
           }
         });
   }
 
-  /** No setter runs for a missing property, so nothing takes back what its trial has set. */
-  void noteRefusedTrial(String bean, Snapshot good, Set<String> changed) {
-    if (beans.recipeOf(bean).setsForeignState()) {
-      List<String> added = changed.stream().filter(it -> good.valuesOf(it).count() == 0).toList();
-      add(reads.concerningBinding(bean, added), bean, cached);
+  /** For a change that is accepted or refused. */
+  void noteTrial(String bean, Set<String> changed) {
+    if (beans.recipeOf(bean).bindingLeavesTraces()) {
+      add(reads.concerningBinding(bean, changed), bean, forGood);
     }
+  }
+
+  /** Any thread may call this. */
+  void keepForGood(Collection<String> properties) {
+    properties.forEach(name -> forGood.add(settingOf(name)));
   }
 
   /** Both snapshots were live, so a cache may have values of each, also after a rollback. */
   void noteCaches(Snapshot one, Snapshot other, Set<String> changed) {
     boolean hasListed = reads.hasListed(CACHES);
-    add(hasListed ? List.copyOf(changed) : reads.concerning(CACHES, changed), CACHES, cached);
-    add(reads.concerningPrototypes(CACHES, changed), CACHES, cached);
-    List<String> sources = new ArrayList<>(Cloud.scopedBeans(factory));
-    sources.addAll(beans.names());
-    for (String source : sources) {
+    add(hasListed ? List.copyOf(changed) : reads.concerning(CACHES, changed), CACHES, forGood);
+    add(reads.concerningPrototypes(CACHES, changed), CACHES, forGood);
+    for (String source : sources()) {
       List<String> concerned = reads.concerningAtAll(source, changed);
       if (concerned.isEmpty()) {
         continue;
       }
       Set<Field> taken = new Copies(factory, beans, source).takenByCaches(reads.births().keySet());
       if (carriersOf(source, new HashSet<>()).stream().anyMatch(it -> reads.hasGot(CACHES, it))) {
-        add(concerned, CACHES, cached);
+        add(concerned, CACHES, forGood);
       } else if (!taken.isEmpty()) {
-        add(thoseIn(taken, source, one, other, concerned), CACHES, cached);
+        add(thoseIn(taken, source, one, other, concerned), CACHES, forGood);
       }
     }
   }
 
   /** The beans in `kept` have @RefreshScope, but are not created again. */
   SortedSet<String> find(Set<String> kept, Snapshot atStart) {
-    SortedSet<String> stale = new TreeSet<>(cached);
+    SortedSet<String> stale = new TreeSet<>(forGood);
     Map<Snapshot, List<String>> singletons = new IdentityHashMap<>();
     Map<Snapshot, Set<String>> changes = new IdentityHashMap<>();
     for (var born : reads.births().entrySet()) {
@@ -106,19 +110,22 @@ final class Restarts {
         singletons.computeIfAbsent(birth, b -> new ArrayList<>()).add(reader);
       }
     }
-    List<String> sources = new ArrayList<>(Cloud.scopedBeans(factory));
     Set<String> sinceStart = changes.computeIfAbsent(atStart, reads.live()::changesSince);
     add(Ciphers.hidden(factory.getBean(ConfigurableEnvironment.class), sinceStart), "Cloud", stale);
-    for (String bean : sources) {
+    for (String bean : Cloud.scopedBeans(factory)) {
       if (Callbacks.readValues(beans.typeOf(bean))) {
         add(reads.concerningAtAll(bean, sinceStart), bean, stale);
       }
     }
-    sources.addAll(beans.names());
+    List<String> sources = sources();
     singletons.forEach(
         (birth, names) ->
             sources.forEach(source -> addCopied(source, birth, changes.get(birth), names, stale)));
     return stale;
+  }
+
+  private List<String> sources() {
+    return Stream.concat(Cloud.scopedBeans(factory).stream(), beans.names().stream()).toList();
   }
 
   /** A list counts as one setting. */
