@@ -79,6 +79,9 @@ func (p projects) runCallbacksInJava(t *testing.T) {
 	r.refused("interrupted", "apply", folder(t, files{"a.yaml": "mode: INTERRUPT"}), "--prefix=/app", "--wait")
 	r.write("/app/a.yaml", "mode: EXIT")
 	application.await("closed\n")
+	if calls := strings.Count(application.output(), "Equal["); calls != 1 {
+		t.Fatalf("the callback ran %d times for equal values", calls)
+	}
 	if calls := strings.Count(application.output(), "INTERRUPT"); calls != 1 {
 		t.Fatalf("the interrupt has ended the connection, and the callback ran %d times", calls)
 	}

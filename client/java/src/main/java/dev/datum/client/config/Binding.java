@@ -2,6 +2,7 @@
 
 package dev.datum.client.config;
 
+import java.util.Arrays;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -72,14 +73,22 @@ public final class Binding<T> implements Supplier<T> {
     return refusal == null;
   }
 
+  /** Equal maps may have another order, which matters for rules that are tried one by one. */
+  private static boolean isReordered(Object before, Object next) {
+    String identity = "@\\p{XDigit}+\\b";
+    String was = String.valueOf(before.toString()).replaceAll(identity, "");
+    String is = String.valueOf(next.toString()).replaceAll(identity, "");
+    return !was.equals(is)
+        && Arrays.equals(was.chars().sorted().toArray(), is.chars().sorted().toArray());
+  }
+
   private Throwable refusalOf(View view) {
     T before = value;
     try {
       T next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
       // onChange may wake another thread, which then calls get().
       value = next;
-      // Equal maps may have another order, which matters for rules that are tried one by one.
-      if (hasChangeFailed || !next.equals(before) || !next.toString().equals(before.toString())) {
+      if (hasChangeFailed || !next.equals(before) || isReordered(before, next)) {
         hasChangeFailed = true;
         onChange.accept(next);
         hasChangeFailed = false;
