@@ -2,42 +2,41 @@
 
 package dev.datum.spring;
 
-import java.util.HashSet;
-import java.util.Set;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
- * Chooses between the newest snapshot and that of the cache file, before Spring's conditions read
- * either. A start cannot try all that a running application can, so marks remember the outcome.
+ * Chooses the snapshot of a start, before Spring's conditions read any. A start cannot try all that
+ * a running application can, so marks remember the outcome.
  */
 final class Choice {
   final Snapshot preferred;
-  // Null if both are alike.
+  // Null if all are alike.
   final Snapshot alternative;
-  private final Snapshot newest;
-  private final Set<String> differences;
+  // A change must then wait for the end of the start, or the runners would get it.
+  final boolean avoidsFailure;
   private final Mark refused;
   private final Mark failed;
-  private final Mark worked;
-  // Null until the start has ended.
-  private volatile Boolean hasWorked;
+  // Those that have failed since the last start that worked, and the preferred one.
+  private final List<Snapshot> tried = new ArrayList<>();
+  private boolean hasEnded;
 
-  Choice(String cacheFile, Snapshot newest, Snapshot saved) {
-    this.newest = newest;
+  /** The cache file has `saved`, and the last start has worked with `started`. */
+  Choice(String cacheFile, Snapshot newest, Snapshot saved, Snapshot started) {
     refused = new Mark(cacheFile, ".refused");
     failed = new Mark(cacheFile, ".failed");
-    worked = new Mark(cacheFile, ".worked");
-    differences = saved.changesSince(newest);
-    boolean differ = !differences.isEmpty();
     // A new version of the application may need what the last one has refused.
-    boolean avoidsNewest =
-        differ && (failed.names(newest) || wasRefused(newest) && !failed.names(saved));
-    preferred = avoidsNewest ? saved : newest;
-    alternative = differ ? avoidsNewest ? newest : saved : null;
-  }
-
-  /** A snapshot with which a start has worked is not the cause of a later failure. */
-  boolean hasOnlyFailed(Snapshot snapshot) {
-    return failed.names(snapshot) && !worked.names(snapshot);
+    List<Snapshot> all =
+        wasRefused(newest) ? List.of(saved, newest, started) : List.of(newest, saved, started);
+    // If all have failed, the cause was elsewhere.
+    if (!all.stream().allMatch(failed::names)) {
+      all.stream().filter(failed::names).forEach(tried::add);
+    }
+    avoidsFailure = !tried.isEmpty();
+    preferred = all.stream().filter(it -> !tried.contains(it)).findFirst().orElseThrow();
+    alternative =
+        all.stream().filter(it -> !it.changesSince(preferred).isEmpty()).findFirst().orElse(null);
+    tried.add(preferred);
   }
 
   boolean wasRefused(Snapshot snapshot) {
@@ -46,36 +45,17 @@ final class Choice {
 
   void noteVerdict(Snapshot snapshot, boolean isRefused) {
     if (isRefused || wasRefused(snapshot)) {
-      refused.set(isRefused ? snapshot : null);
+      refused.set(isRefused ? List.of(snapshot) : List.of());
     }
   }
 
-  /** A change must then wait for the end of the start, or the runners would get it. */
-  boolean avoidsFailure() {
-    return alternative == newest && failed.names(newest);
-  }
-
-  /** A failure counts also after a start that has seemed to work. */
-  synchronized void noteStart(boolean works) {
-    if (hasWorked == null || !works) {
-      hasWorked = works;
-      if (preferred.view != null) {
-        failed.set(works ? null : preferred);
-        if (works) {
-          worked.set(preferred);
-        }
-      }
+  /** Returns whether the outcome counts. A failure does so also after a seeming success. */
+  boolean noteStart(boolean works) {
+    boolean counts = preferred.view != null && !(hasEnded && works);
+    hasEnded = true;
+    if (counts) {
+      failed.set(works ? List.of() : tried);
     }
-  }
-
-  /** True if the cache file must stay, because a start with this snapshot may still fail. */
-  boolean isInDoubt(Snapshot snapshot, Set<String> needsRestart) {
-    Set<String> suspects = new HashSet<>(differences);
-    suspects.removeAll(snapshot.changesSince(newest));
-    boolean isUntried =
-        preferred == newest
-            ? !Boolean.TRUE.equals(hasWorked) && !suspects.isEmpty()
-            : suspects.stream().map(Restarts::settingOf).anyMatch(needsRestart::contains);
-    return isUntried || !needsRestart.isEmpty() && failed.names(snapshot);
+    return counts;
   }
 }

@@ -13,7 +13,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.springframework.boot.cloud.CloudPlatform;
@@ -41,6 +40,7 @@ final class Imports {
   // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
   private Config first;
   private View cached;
+  private View lastStart;
   private Choice choice;
 
   Imports(Log log) {
@@ -135,7 +135,7 @@ final class Imports {
 
   private void readFirst() throws IOException {
     first = null;
-    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot());
+    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot(), new Snapshot());
     try (Config config = open()) {
       first = config;
     } catch (IOException error) {
@@ -149,21 +149,37 @@ final class Imports {
       Thread.currentThread().interrupt();
       throw new IOException("the start was interrupted", error);
     }
-    cached = findSaved(view -> true);
-    Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
-    // A value that needs a restart is saved before any start has tried it.
-    if (choice.hasOnlyFailed(newest)) {
-      View other = findSaved(view -> !snapshotOr(newest, view).changesSince(newest).isEmpty());
-      cached = other == null ? cached : other;
+    cached = readCacheFile();
+    try {
+      lastStart = first.lastStart();
+    } catch (IOException error) {
+      log.warn(error.getMessage());
     }
-    choice = new Choice(connection.cacheFile(), newest, snapshotOr(newest, cached));
+    Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
+    Snapshot saved = snapshotOr(newest, cached);
+    choice = new Choice(connection.cacheFile(), newest, saved, snapshotOr(saved, lastStart));
+    if (choice.avoidsFailure) {
+      log.warn("The last start has failed. This one uses revision " + choice.preferred.revision());
+    }
     reads.switchTo(choice.preferred);
   }
 
-  /** A reader gets the saved views by refusing the present one. Returns null if none fits. */
-  private View findSaved(Predicate<View> fits) {
+  /** `used` is null for a failure, which takes back a seeming success. */
+  synchronized void noteStart(Snapshot used) {
+    View good = used == null ? lastStart : used.view;
     try {
-      return first.readOnce(view -> view != first.view() && fits.test(view) ? view : null);
+      if (choice.noteStart(used != null) && good != null) {
+        first.saveStart(good);
+      }
+    } catch (IOException error) {
+      Refresher.LOG.warn(error.getMessage());
+    }
+  }
+
+  /** A reader gets the saved view by refusing the present one. Returns null if there is none. */
+  private View readCacheFile() {
+    try {
+      return first.readOnce(view -> view != first.view() ? view : null);
     } catch (IllegalStateException none) {
       return null;
     }

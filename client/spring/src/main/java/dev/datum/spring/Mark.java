@@ -6,8 +6,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.List;
 
-/** A file beside the cache file that names one snapshot for the next start. */
+/** A file beside the cache file that names snapshots for the next start. */
 final class Mark {
   // Null without a cache file.
   private final Path path;
@@ -18,19 +19,18 @@ final class Mark {
 
   boolean names(Snapshot snapshot) {
     try {
-      return path != null && Files.readString(path).equals(snapshot.digest());
+      return path != null && Files.readAllLines(path).contains(snapshot.digest());
     } catch (IOException missing) {
       return false;
     }
   }
 
-  /** Null removes the mark. */
-  void set(Snapshot snapshot) {
+  void set(List<Snapshot> snapshots) {
     try {
-      if (path != null && snapshot != null) {
+      if (path != null && !snapshots.isEmpty()) {
         // Only its owner can read a temporary file. The digest could confirm a guessed secret.
         Path part = Files.createTempFile(path.toAbsolutePath().getParent(), ".mark", null);
-        Files.writeString(part, snapshot.digest());
+        Files.write(part, snapshots.stream().map(Snapshot::digest).toList());
         Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
       } else if (path != null) {
         Files.deleteIfExists(path);

@@ -114,6 +114,7 @@ final class Refresher
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
   private volatile Changer changer;
+  private volatile Snapshot atStart;
   private volatile Settings settings;
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
@@ -143,7 +144,6 @@ final class Refresher
     }
   }
 
-  /** Only a view with which the application has started is accepted, and saved in the cache. */
   @Override
   public void onApplicationEvent(ApplicationEvent event) {
     if (imports == null) {
@@ -185,7 +185,7 @@ final class Refresher
       changer.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
     }
     try {
-      if (imports.choice().avoidsFailure()) {
+      if (imports.choice().avoidsFailure) {
         connectsLater.set(true);
       } else if (imports.first() == null || !connect()) {
         connector.start();
@@ -238,6 +238,7 @@ final class Refresher
     }
     changer = new Changer(context, reads);
     settings = changer.start(imports == null ? null : imports.choice().alternative);
+    atStart = reads.live();
   }
 
   /** A servlet, a Feign client or a load balancer may start its own context at its first use. */
@@ -255,8 +256,7 @@ final class Refresher
   }
 
   private void endStart() {
-    imports.choice().noteStart(true);
-    guardCacheFile();
+    imports.noteStart(atStart);
     if (connectsLater.getAndSet(false)) {
       connector.start();
     }
@@ -317,13 +317,6 @@ final class Refresher
     Set<String> newest = new HashSet<>(changed.stream().map(Restarts::settingOf).toList());
     config.needsRestart(
         stale.stream().sorted(Comparator.comparing(name -> !newest.contains(name))).toList());
-    guardCacheFile();
-  }
-
-  private synchronized void guardCacheFile() {
-    if (config != null) {
-      config.pauseSaving(imports.choice().isInDoubt(reads.live(), needsRestart));
-    }
   }
 
   private void tell(Set<String> changed, Runnable publish) {

@@ -33,7 +33,6 @@ public final class Config implements AutoCloseable {
   private final List<Binding<?>> bindings = new CopyOnWriteArrayList<>();
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
-  private volatile boolean savingPauses;
   private boolean isFromServer;
   private volatile boolean closed;
 
@@ -79,8 +78,9 @@ public final class Config implements AutoCloseable {
    * its value, and {@link Options#onError} is told. If it fails for the present view, the binding
    * begins with the view of the cache file.
    *
-   * @param onChange gets the first good value, and each one that does not equal the last. It can
-   *     refuse a value by throwing, and then gets the next good one even if that equals the last
+   * @param onChange gets the first good value, and each one that does not equal the last or has
+   *     another order. It can refuse a value by throwing, and then gets the next good one even if
+   *     that equals the last
    */
   public <T> Binding<T> bind(Binding.Reader<T> reader, Consumer<T> onChange) {
     synchronized (lock) {
@@ -120,9 +120,14 @@ public final class Config implements AutoCloseable {
     reporter.needsRestart(String.join(", ", settings));
   }
 
-  /** During a pause, the cache file keeps its view, also at {@link #close}. */
-  public void pauseSaving(boolean pauses) {
-    savingPauses = pauses;
+  /** Keeps the view with which a start has worked, beside the cache file if there is one. */
+  public void saveStart(View started) throws IOException {
+    cache.saveStart(started);
+  }
+
+  /** Returns the view of the last {@link #saveStart}, or null. */
+  public View lastStart() throws IOException {
+    return cache.lastStart();
   }
 
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
@@ -268,7 +273,7 @@ public final class Config implements AutoCloseable {
           return;
         }
         isLast = closed;
-        next = savingPauses ? null : unsaved;
+        next = unsaved;
       }
       pauseMs = next == null || save(next) ? SAVE_PAUSE_MS : FAILED_SAVE_PAUSE_MS;
     }
