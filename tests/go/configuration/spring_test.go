@@ -64,7 +64,7 @@ var springChoices = map[string][]string{
 	"feature":       {"", "feature.on=false"},
 	"main":          {"", "", "spring.main.banner-mode=none"},
 	"once":          {"", "closed.text=a\nfirst.text=a\noptional.text=a\nprepared.text=a"},
-	"caches":        {"", "mapped.text=a\nhelped.text=a\nasked.text=a\nsupplied.text=a\ntenant.text=a\ndefaulted.text=a\nconstant.entries.a=1\nchecked.text=a\nproxied.text=a\nrow.text=a\nrecent.text=a\ntriggered.text=a"},
+	"caches":        {"", "mapped.text=a\nhelped.text=a\nasked.text=a\nsupplied.text=a\ntenant.text=a\ndefaulted.text=a\nconstant.entries.a=1\nchecked.text=a\nproxied.text=a\nrow.text=a\nrecent.text=a\ntriggered.text=a\nfuture.text=a\nheld.text=a"},
 	"roundabout":    {"", "heard.text=a\nlent.text=a\nprovided.text=a"},
 	"lasting":       {"", "filled.text=a\npolled.text=a\ntraced.text=a"},
 	"client":        {"", "client.url=a", "client.url=b"},
@@ -85,7 +85,7 @@ var readOnce = []string{"record.number", "copied.text", "value.port", "value.pro
 	"closed.text", "first.text", "optional.text", "prepared.text", "job.cron", "filled.text", "polled.text", "added.paths", "child.text",
 	"wrapped.number", "product.text", "handed.text", "mapped.text", "helped.text", "asked.text", "supplied.text",
 	"heard.text", "lent.text", "provided.text", "traced.text", "tenant.text", "constant.entries.a", "checked.text", "proxied.text",
-	"row.text", "recent.text", "triggered.text"}
+	"row.text", "recent.text", "triggered.text", "future.text", "held.text"}
 
 // The choices for the common file, and for that of the profile.
 type springFiles [2]map[string]string
@@ -167,7 +167,8 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	hasCloud := strings.Contains(classPath, "cloud")
 	r := newRig(t, 1)
 	present := springFiles{{"value.port": "value.port=1", "static": "static.folder=first", "feature": "feature.on=true\nfeature.key=a",
-		"id": "effects.id=${random.uuid}", "store": "store.place=a", "root": "store.url=http://ann:old@127.0.0.1/"}, {}}
+		"id": "effects.id=${random.uuid}", "store": "store.place=a", "root": "store.url=http://ann:old@127.0.0.1/"},
+		{"jasypt": "jasypt.encryptor.pool-size=2"}}
 	r.ctl("apply", folder(t, present.files()), "--prefix=/kinds")
 	cacheFile := t.TempDir() + "/cache"
 	flags := []string{"--spring.config.import=datum:/kinds/,optional:datum:/none/", "--datum.endpoints=" + r.Member(0).Endpoint(),
@@ -187,8 +188,8 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 			r.ctl("apply", source, "--prefix=/kinds", "--wait")
 			present = next
 			for _, setting := range r.needsRestart() {
-				// A setter of this class changes another bean. The state must be right all the same.
-				if strings.HasPrefix(setting, "effects.") {
+				// A setter changes another bean, and a thread may keep what it reads. The state must be right all the same.
+				if strings.HasPrefix(setting, "effects.") || strings.HasPrefix(setting, "busy.") {
 					continue
 				}
 				if !slices.Contains(readOnce, setting) {
@@ -315,6 +316,10 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	failing.await("a fatal text")
 	failing.command.Wait()
 	application = p.startKinds(t, classPath, flags...)
+	// The cache file follows the keys, although the start has used earlier values.
+	later := present.with(1, "early", "early.text=fatal").with(1, "last", "other=2").files()
+	r.ctl("apply", folder(t, later), "--prefix=/kinds")
+	awaitCached(t, later["application-prod.properties"], cacheFile)
 	if hasCloud {
 		r.changeBusyBeans(application, present)
 	}

@@ -95,27 +95,33 @@ final class Caches {
 
   /** The caller that may keep the property which this thread is reading, or null. */
   static StackFrame amongCallers() {
-    return STACK.walk(
-        all -> find(all.takeWhile(it -> !isScope(it)).filter(it -> !passesOn(it)).iterator()));
+    return STACK.walk(all -> find(all.takeWhile(it -> !isScope(it)).iterator()));
   }
 
   /** Looks at the reader's own code, and at the first library that has called that code. */
   private static StackFrame find(Iterator<StackFrame> frames) {
     StackFrame last = null;
+    boolean hasFramework = false;
     while (frames.hasNext()) {
       StackFrame frame = frames.next();
       Class<?> type = frame.getDeclaringClass();
+      // The application's own task may keep a value in a variable, or in its future.
+      if (Thread.class.isAssignableFrom(type) && last != null && !hasFramework) {
+        return last;
+      }
       // Spring's own caches of property sources keep no value.
-      if (last == null && Code.isOfSpring(type)) {
+      if (passesOn(frame) || last == null && Code.isOfSpring(type)) {
+        hasFramework |= !type.getName().startsWith("java.");
         continue;
       }
       if (last != null && !Code.haveOneVendor(type, last.getDeclaringClass())) {
         return STORES.matcher(type.getName()).find() ? last : null;
       }
-      if (mayKeep(type, frame.getMethodName())) {
+      if (mayKeep(type, frame.getMethodName()) || Thread.class.isAssignableFrom(type)) {
         return frame;
       }
       last = frame;
+      hasFramework = false;
     }
     return null;
   }

@@ -157,12 +157,23 @@ final class Copies {
   }
 
   private Set<Field> readsOf(Set<Use> uses, boolean meetsSource) {
+    if (keepsSettings(uses)) {
+      return all();
+    }
     Set<Field> taken = Code.fieldsOf(uses, use -> !use.isWrite());
     taken.removeIf(
         field ->
             !statics.contains(field)
                 && !(meetsSource && field.getDeclaringClass().isAssignableFrom(source)));
     return taken;
+  }
+
+  /** Unlike a bean, an instance from Datum.settings() never changes. */
+  private boolean keepsSettings(Set<Use> uses) {
+    return uses.stream().anyMatch(use -> use.owner() == Datum.class)
+        && Code.fieldsOf(uses, use -> true).stream()
+            .flatMap(field -> Stream.of(field.getGenericType().getTypeName().split("[<>, \\[]")))
+            .anyMatch(List.of(source.getName(), Settings.class.getName())::contains);
   }
 
   /** The fields of the source that the bean's start assigns. */

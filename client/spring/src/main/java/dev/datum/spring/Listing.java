@@ -32,7 +32,7 @@ final class Listing extends AbstractEnvironment implements LiveMap {
     /** The source notes the read, also of a missing property. */
     @Override
     public Object getProperty(String property) {
-      Object value = imports.wrapped(label).getProperty(property);
+      Object value = valueOf(property);
       return source.containsKey(property) ? value : null;
     }
 
@@ -47,6 +47,8 @@ final class Listing extends AbstractEnvironment implements LiveMap {
     }
   }
 
+  private static final ThreadLocal<Boolean> IS_IN_WRAPPER = ThreadLocal.withInitial(() -> false);
+
   final Imports imports;
   private final String label;
   private volatile Listed last = new Listed(null, null);
@@ -54,6 +56,19 @@ final class Listing extends AbstractEnvironment implements LiveMap {
   Listing(String label, Imports imports) {
     this.label = label;
     this.imports = imports;
+  }
+
+  /** A wrapper such as jasypt's binds its own settings, and must not meet itself then. */
+  private Object valueOf(String property) {
+    if (IS_IN_WRAPPER.get()) {
+      return Source.plain(get(property));
+    }
+    IS_IN_WRAPPER.set(true);
+    try {
+      return imports.wrapped(label).getProperty(property);
+    } finally {
+      IS_IN_WRAPPER.remove();
+    }
   }
 
   @Override

@@ -18,7 +18,10 @@ final class Source extends MapPropertySource implements OriginLookup<String> {
 
   @Override
   public Object getProperty(String property) {
-    Object value = source.get(property);
+    return plain(source.get(property));
+  }
+
+  static Object plain(Object value) {
     return value instanceof OriginTrackedValue tracked ? tracked.getValue() : value;
   }
 
