@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <iostream>
 #include <memory>
 #include <set>
@@ -40,6 +41,10 @@ struct SyncArguments {
 
 absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string& prefix) {
   RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
+  absl::StatusOr<KeysAtMoment> keys = ReadPrefix(client, prefix, std::nullopt);
+  if (!absl::IsResourceExhausted(keys.status())) return keys;
+  // Under a limit of requests, the question above may use up the allowance each time.
+  absl::SleepFor(absl::Seconds(1));
   return ReadPrefix(client, prefix, std::nullopt);
 }
 
@@ -262,6 +267,8 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
     RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
   ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
+  // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
+  std::signal(SIGXFSZ, [](int) {});
   Installer installer(wanted, prefix, folder.get());
   if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
   ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));

@@ -6,9 +6,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.List;
 
-/** A file beside the cache file that names snapshots for the next start. */
+/** A file beside the cache file that names one snapshot for the next start. */
 final class Mark {
   // Null without a cache file.
   private final Path path;
@@ -19,18 +18,19 @@ final class Mark {
 
   boolean names(Snapshot snapshot) {
     try {
-      return path != null && Files.readAllLines(path).contains(snapshot.digest());
+      return path != null && Files.readString(path).equals(snapshot.digest());
     } catch (IOException missing) {
       return false;
     }
   }
 
-  void set(List<Snapshot> snapshots) {
+  /** Null removes the mark. */
+  void set(Snapshot snapshot) {
     try {
-      if (path != null && !snapshots.isEmpty()) {
+      if (path != null && snapshot != null) {
         // Only its owner can read a temporary file. The digest could confirm a guessed secret.
         Path part = Files.createTempFile(path.toAbsolutePath().getParent(), ".mark", null);
-        Files.write(part, snapshots.stream().map(Snapshot::digest).toList());
+        Files.writeString(part, snapshot.digest());
         Files.move(part, path, StandardCopyOption.ATOMIC_MOVE);
       } else if (path != null) {
         Files.deleteIfExists(path);

@@ -35,7 +35,7 @@ final class Starts implements ApplicationListener<SpringApplicationEvent> {
         && event.getSpringApplication() == application) {
       Imports imports = Imports.attachTo(environment);
       if (imports != null) {
-        imports.noteStart(null);
+        imports.choice().noteStart(false);
       }
     }
   }

@@ -16,29 +16,17 @@ import java.util.function.Predicate;
 final class Cache {
   private final Options options;
   private final Path previousFile;
-  private final Path startFile;
   private boolean hasReplaced;
 
   Cache(Options options) {
     this.options = options;
     Path file = options.cacheFile;
     previousFile = file == null ? null : file.resolveSibling(file.getFileName() + ".previous");
-    startFile = file == null ? null : file.resolveSibling(file.getFileName() + ".started");
   }
 
   /** Returns null if there is no file. */
   View newest() throws IOException {
     return read(options.cacheFile);
-  }
-
-  View lastStart() throws IOException {
-    return read(startFile);
-  }
-
-  void saveStart(View view) throws IOException {
-    if (startFile != null) {
-      CacheFile.write(startFile, options.prefix, view);
-    }
   }
 
   synchronized void save(View view) throws IOException {
