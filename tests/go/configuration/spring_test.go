@@ -307,19 +307,17 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	r.ctl("apply", folder(t, mended), "--prefix=/kinds")
 	awaitCached(t, mended["application-prod.properties"], cacheFile)
 
-	// Only a start finds this fault, when the cache file has the value already.
-	fatal := present.with(1, "early", "early.text=fatal").files()
-	r.ctl("apply", folder(t, fatal), "--prefix=/kinds")
-	awaitCached(t, fatal["application-prod.properties"], cacheFile)
+	// A start that fails for another cause brings no old values back.
 	application.kill()
-	failing = start(t, p.kindsCommand(classPath, flags))
+	later := folder(t, present.with(1, "value.host", "value.host=later").files())
+	r.ctl("apply", later, "--prefix=/kinds")
+	failing = start(t, p.kindsCommand(classPath, append(flags, "--early.text=fatal")))
 	failing.await("a fatal text")
 	failing.command.Wait()
 	application = p.startKinds(t, classPath, flags...)
-	// The cache file follows the keys, although the start has used earlier values.
-	later := present.with(1, "early", "early.text=fatal").with(1, "last", "other=2").files()
-	r.ctl("apply", folder(t, later), "--prefix=/kinds")
-	awaitCached(t, later["application-prod.properties"], cacheFile)
+	if got, want := application.ask(""), fresh.ask(later); !maps.Equal(got, want) {
+		t.Fatalf("after an unrelated failure it has %v, want %v", got, want)
+	}
 	if hasCloud {
 		r.changeBusyBeans(application, present)
 	}

@@ -2,41 +2,35 @@
 
 package dev.datum.spring;
 
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Set;
+import org.springframework.beans.factory.BeanCreationException;
 
 /**
- * Chooses the snapshot of a start, before Spring's conditions read any. A start cannot try all that
- * a running application can, so marks remember the outcome.
+ * Chooses between the newest snapshot and that of the cache file, before Spring's conditions read
+ * either. A start cannot try all that a running application can, so marks remember the outcome.
  */
 final class Choice {
   final Snapshot preferred;
-  // Null if all are alike.
+  // Null if both are alike.
   final Snapshot alternative;
   // A change must then wait for the end of the start, or the runners would get it.
   final boolean avoidsFailure;
+  private final boolean avoidsNewest;
+  private final Set<String> differences;
   private final Mark refused;
   private final Mark failed;
-  // Those that have failed since the last start that worked, and the preferred one.
-  private final List<Snapshot> tried = new ArrayList<>();
-  private boolean hasEnded;
+  private boolean hasFailed;
 
-  /** The cache file has `saved`, and the last start has worked with `started`. */
-  Choice(String cacheFile, Snapshot newest, Snapshot saved, Snapshot started) {
+  Choice(String cacheFile, Snapshot newest, Snapshot saved) {
     refused = new Mark(cacheFile, ".refused");
     failed = new Mark(cacheFile, ".failed");
+    differences = saved.changesSince(newest);
+    boolean differ = !differences.isEmpty();
+    avoidsFailure = differ && failed.names(newest);
     // A new version of the application may need what the last one has refused.
-    List<Snapshot> all =
-        wasRefused(newest) ? List.of(saved, newest, started) : List.of(newest, saved, started);
-    // If all have failed, the cause was elsewhere.
-    if (!all.stream().allMatch(failed::names)) {
-      all.stream().filter(failed::names).forEach(tried::add);
-    }
-    avoidsFailure = !tried.isEmpty();
-    preferred = all.stream().filter(it -> !tried.contains(it)).findFirst().orElseThrow();
-    alternative =
-        all.stream().filter(it -> !it.changesSince(preferred).isEmpty()).findFirst().orElse(null);
-    tried.add(preferred);
+    avoidsNewest = avoidsFailure || differ && wasRefused(newest) && !failed.names(saved);
+    preferred = avoidsNewest ? saved : newest;
+    alternative = differ ? avoidsNewest ? newest : saved : null;
   }
 
   boolean wasRefused(Snapshot snapshot) {
@@ -45,17 +39,27 @@ final class Choice {
 
   void noteVerdict(Snapshot snapshot, boolean isRefused) {
     if (isRefused || wasRefused(snapshot)) {
-      refused.set(isRefused ? List.of(snapshot) : List.of());
+      refused.set(isRefused ? snapshot : null);
     }
   }
 
-  /** Returns whether the outcome counts. A failure does so also after a seeming success. */
-  boolean noteStart(boolean works) {
-    boolean counts = preferred.view != null && !(hasEnded && works);
-    hasEnded = true;
-    if (counts) {
-      failed.set(works ? List.of() : tried);
+  synchronized void noteSuccess() {
+    if (!hasFailed && preferred.view != null) {
+      failed.set(null);
     }
-    return counts;
+  }
+
+  /** A database that is down is no reason to give the next start outdated values. */
+  synchronized void noteFailure(Throwable error, Reads reads) {
+    hasFailed = true;
+    boolean hasReadChange = false;
+    for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+      if (cause instanceof BeanCreationException creation && creation.getBeanName() != null) {
+        hasReadChange = !reads.concerningAtAll(creation.getBeanName(), differences).isEmpty();
+      }
+    }
+    if (avoidsNewest || hasReadChange || wasRefused(preferred)) {
+      failed.set(preferred);
+    }
   }
 }

@@ -40,7 +40,6 @@ final class Imports {
   // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
   private Config first;
   private View cached;
-  private View lastStart;
   private Choice choice;
 
   Imports(Log log) {
@@ -135,7 +134,7 @@ final class Imports {
 
   private void readFirst() throws IOException {
     first = null;
-    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot(), new Snapshot());
+    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot());
     try (Config config = open()) {
       first = config;
     } catch (IOException error) {
@@ -150,30 +149,12 @@ final class Imports {
       throw new IOException("the start was interrupted", error);
     }
     cached = readCacheFile();
-    try {
-      lastStart = first.lastStart();
-    } catch (IOException error) {
-      log.warn(error.getMessage());
-    }
     Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
-    Snapshot saved = snapshotOr(newest, cached);
-    choice = new Choice(connection.cacheFile(), newest, saved, snapshotOr(saved, lastStart));
+    choice = new Choice(connection.cacheFile(), newest, snapshotOr(newest, cached));
     if (choice.avoidsFailure) {
       log.warn("The last start has failed. This one uses revision " + choice.preferred.revision());
     }
     reads.switchTo(choice.preferred);
-  }
-
-  /** `used` is null for a failure, which takes back a seeming success. */
-  synchronized void noteStart(Snapshot used) {
-    View good = used == null ? lastStart : used.view;
-    try {
-      if (choice.noteStart(used != null) && good != null) {
-        first.saveStart(good);
-      }
-    } catch (IOException error) {
-      Refresher.LOG.warn(error.getMessage());
-    }
   }
 
   /** A reader gets the saved view by refusing the present one. Returns null if there is none. */

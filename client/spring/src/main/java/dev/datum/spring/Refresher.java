@@ -114,7 +114,6 @@ final class Refresher
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
   private volatile Changer changer;
-  private volatile Snapshot atStart;
   private volatile Settings settings;
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
@@ -238,7 +237,6 @@ final class Refresher
     }
     changer = new Changer(context, reads);
     settings = changer.start(imports == null ? null : imports.choice().alternative);
-    atStart = reads.live();
   }
 
   /** A servlet, a Feign client or a load balancer may start its own context at its first use. */
@@ -256,7 +254,7 @@ final class Refresher
   }
 
   private void endStart() {
-    imports.noteStart(atStart);
+    imports.choice().noteSuccess();
     if (connectsLater.getAndSet(false)) {
       connector.start();
     }

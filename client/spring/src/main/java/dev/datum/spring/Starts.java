@@ -31,11 +31,11 @@ final class Starts implements ApplicationListener<SpringApplicationEvent> {
     if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
       application = event.getSpringApplication();
       environment = prepared.getEnvironment();
-    } else if (event instanceof ApplicationFailedEvent
+    } else if (event instanceof ApplicationFailedEvent failure
         && event.getSpringApplication() == application) {
       Imports imports = Imports.attachTo(environment);
       if (imports != null) {
-        imports.choice().noteStart(false);
+        imports.choice().noteFailure(failure.getException(), imports.reads);
       }
     }
   }

@@ -120,16 +120,6 @@ public final class Config implements AutoCloseable {
     reporter.needsRestart(String.join(", ", settings));
   }
 
-  /** Keeps the view with which a start has worked, beside the cache file if there is one. */
-  public void saveStart(View started) throws IOException {
-    cache.saveStart(started);
-  }
-
-  /** Returns the view of the last {@link #saveStart}, or null. */
-  public View lastStart() throws IOException {
-    return cache.lastStart();
-  }
-
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
   @Override
   public void close() {
