@@ -292,11 +292,11 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 		t.Fatalf("after a restart it has %v, want %v", got, good)
 	}
 
-	// A start that fails on other content makes the next one use the cache file.
+	// A start that refuses other content too late makes the next one use the cache file.
 	application.kill()
-	r.ctl("apply", folder(t, refused.with(1, "last", "other=1").files()), "--prefix=/kinds")
+	r.ctl("apply", folder(t, refused.with(1, "last", "other=1").with(1, "record", "record.number=x").files()), "--prefix=/kinds")
 	failing := start(t, p.kindsCommand(classPath, flags))
-	failing.await("the words are bad")
+	failing.await("the next start uses")
 	failing.command.Wait()
 	application = p.startKinds(t, classPath, flags...)
 	if got := application.ask(""); !maps.Equal(got, good) {
@@ -309,7 +309,7 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 
 	// A start that fails for another cause brings no old values back.
 	application.kill()
-	later := folder(t, present.with(1, "value.host", "value.host=later").files())
+	later := folder(t, present.with(1, "value.host", "value.host=later").with(1, "early", "early.text=later").files())
 	r.ctl("apply", later, "--prefix=/kinds")
 	failing = start(t, p.kindsCommand(classPath, append(flags, "--early.text=fatal")))
 	failing.await("a fatal text")

@@ -53,16 +53,18 @@ final class Changer {
   }
 
   /**
-   * Goes to `other`, which may be null, if a start would fail only with the live snapshot. If both
-   * have a fault, Spring reports it.
+   * Goes to the alternative if a start would fail only with the live snapshot. If both
+   * have a fault, Spring reports it. `choice` is null without imports.
    */
-  Settings start(Snapshot other) {
+  Settings start(Choice choice) {
+    Snapshot other = choice == null ? null : choice.alternative;
     Snapshot first = reads.live();
     Refusal refusal = other == null ? null : refusalAtStart(first, other);
     if (refusal != null && refusalAtStart(other, first) == null) {
       String reason = "revision " + first.revision() + " is refused: " + reasonOf(refusal, first);
       // The application would run with one half of each.
       if (reads.concernsTheStart(other.changesSince(first))) {
+        choice.noteVerdict(first, true);
         throw new IllegalStateException(
             reason + ". It has chosen the beans, so the next start uses " + other.revision());
       }

@@ -151,9 +151,6 @@ final class Imports {
     cached = readCacheFile();
     Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
     choice = new Choice(connection.cacheFile(), newest, snapshotOr(newest, cached));
-    if (choice.avoidsFailure) {
-      log.warn("The last start has failed. This one uses revision " + choice.preferred.revision());
-    }
     reads.switchTo(choice.preferred);
   }
 

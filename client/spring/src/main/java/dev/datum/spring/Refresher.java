@@ -110,7 +110,6 @@ final class Refresher
   private final Imports imports;
   private final Reads reads;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
-  private final AtomicBoolean connectsLater = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
   private volatile Changer changer;
@@ -184,9 +183,7 @@ final class Refresher
       changer.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
     }
     try {
-      if (imports.choice().avoidsFailure) {
-        connectsLater.set(true);
-      } else if (imports.first() == null || !connect()) {
+      if (imports.first() == null || !connect()) {
         connector.start();
       }
     } catch (InterruptedException error) {
@@ -197,7 +194,6 @@ final class Refresher
   @Override
   public void destroy() throws InterruptedException {
     Imports.RUNNING.remove(imports);
-    connectsLater.set(false);
     if (hasReachedRunners) {
       endStart();
     }
@@ -236,7 +232,7 @@ final class Refresher
       return;
     }
     changer = new Changer(context, reads);
-    settings = changer.start(imports == null ? null : imports.choice().alternative);
+    settings = changer.start(imports == null ? null : imports.choice());
   }
 
   /** A servlet, a Feign client or a load balancer may start its own context at its first use. */
@@ -254,10 +250,7 @@ final class Refresher
   }
 
   private void endStart() {
-    imports.choice().noteSuccess();
-    if (connectsLater.getAndSet(false)) {
-      connector.start();
-    }
+    imports.choice().noteStart(true);
   }
 
   private boolean connect() throws InterruptedException {

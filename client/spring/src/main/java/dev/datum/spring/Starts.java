@@ -31,11 +31,11 @@ final class Starts implements ApplicationListener<SpringApplicationEvent> {
     if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
       application = event.getSpringApplication();
       environment = prepared.getEnvironment();
-    } else if (event instanceof ApplicationFailedEvent failure
+    } else if (event instanceof ApplicationFailedEvent
         && event.getSpringApplication() == application) {
       Imports imports = Imports.attachTo(environment);
       if (imports != null) {
-        imports.choice().noteFailure(failure.getException(), imports.reads);
+        imports.choice().noteStart(false);
       }
     }
   }
