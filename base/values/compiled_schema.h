@@ -1,32 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// compiled_schema.h: the inside of a Schema. docs/adr/0014 says which part valijson has in it.
+// compiled_schema.h: the inside of a Schema.
 //
 // Threads: any may read it.
 
 #pragma once
 
 #include <deque>
+#include <string>
+#include <vector>
 
 #include "absl/status/status.h"
-#include "base/values/outline.h"
-#include "base/values/patterns.h"
-#include "base/values/tree.h"
-#include "valijson/schema.hpp"
+#include "base/values/schema.h"
+#include "base/values/subschema.h"
 
 namespace values {
 
+// A bundle is {"$files": {ADDRESS: TEXT}}. Its first file has the empty address.
+inline constexpr char kBundleName[] = "$files";
+
 struct CompiledSchema {
-  // The outlines point into it.
-  ValueTree source;
-  // The root, and then the definitions and other targets of $ref.
-  std::deque<valijson::Schema> targets;
-  // The title of each valijson::Subschema is its index here. The first is the root's.
-  std::deque<Outline> outlines;
+  // The rules point into them.
+  std::deque<ValueTree> sources;
+  std::deque<Resource> resources;
+  // The first is the root.
+  std::deque<Subschema> subschemas;
   SchemaPatterns patterns;
+  std::vector<std::string> unchecked;
+  bool is_basic = true;
 };
 
-// Fills in `schema` from the one document of its source. Errors: those of Schema::Compile.
-absl::Status CompileSource(CompiledSchema* schema);
+// Errors: those of Schema::Compile.
+absl::Status CompileText(std::string_view text, const Schema::Loader& load, CompiledSchema* schema);
 
 }  // namespace values

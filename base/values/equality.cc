@@ -12,7 +12,7 @@ namespace {
 
 size_t HashOfNode(const TreeNode& node, StepBudget* budget) {
   if (!budget->SpendOnBytes(node.text.size())) return 0;
-  if (node.Is(TreeNode::kString) || node.Is(TreeNode::kTagged)) return absl::HashOf(node.text);
+  if (node.Is(TreeNode::kString) || node.kind >= TreeNode::kTagged) return absl::HashOf(node.text);
   size_t hash = absl::HashOf(node.kind, node.truth, node.number);
   for (const TreeNode::Child& child : node.children) {
     budget->SpendOnBytes(child.name.size());
@@ -27,7 +27,7 @@ bool AreEqual(const TreeNode& a, const TreeNode& b, StepBudget* budget) {
   if (!budget->SpendOnBytes(std::min(a.text.size(), b.text.size()))) return false;
   if (a.Is(TreeNode::kString) && b.Is(TreeNode::kString)) return a.text == b.text;
   if (a.kind != b.kind) return false;
-  if (a.Is(TreeNode::kTagged)) return a.text == b.text;
+  if (a.kind >= TreeNode::kTagged) return a.text == b.text;
   if (a.Is(TreeNode::kBoolean)) return a.truth == b.truth;
   if (a.integer.has_value() && b.integer.has_value()) return a.integer == b.integer;
   if (a.Is(TreeNode::kNumber)) return a.number == b.number;

@@ -7,13 +7,12 @@
 #include <vector>
 
 #include "base/did_you_mean.h"
-#include "base/values/string_formats.h"
 #include "re2/re2.h"
 
 namespace values {
 namespace {
 
-using Keyword = SchemaKeyword;
+using K = Keyword;
 
 constexpr Keyword kKeywords[] = {
     {"$comment"},
@@ -25,146 +24,160 @@ constexpr Keyword kKeywords[] = {
     {"readOnly"},
     {"title"},
     {"writeOnly"},
-    {"$schema", Keyword::kDraft},
-    {"$id", Keyword::kId},
-    {"$defs", Keyword::kDefinitions},
-    {"definitions", Keyword::kDefinitions},
-    {"$ref", Keyword::kReference},
-    {"type", Keyword::kType},
-    {"enum", Keyword::kEnum},
-    {"const", Keyword::kConst},
-    {"minimum", Keyword::kNumber},
-    {"maximum", Keyword::kNumber},
-    {"exclusiveMinimum", Keyword::kNumber},
-    {"exclusiveMaximum", Keyword::kNumber},
-    {"multipleOf", Keyword::kDivisor},
-    {"minLength", Keyword::kCount},
-    {"maxLength", Keyword::kCount},
-    {"pattern", Keyword::kPattern},
-    {"format", Keyword::kFormat},
-    {"items", Keyword::kItems, Keyword::kParts},
-    {"additionalItems", Keyword::kSchema, Keyword::kParts},
-    {"contains", Keyword::kSchema, Keyword::kParts},
-    {"minItems", Keyword::kCount},
-    {"maxItems", Keyword::kCount},
-    {"uniqueItems", Keyword::kFlag},
-    {"properties", Keyword::kProperties},
-    {"patternProperties", Keyword::kPatternProperties, Keyword::kParts},
-    {"additionalProperties", Keyword::kSchema, Keyword::kParts},
-    {"propertyNames", Keyword::kSchema},
-    {"required", Keyword::kNames},
-    {"dependencies", Keyword::kDependencies, Keyword::kSameValue},
-    {"minProperties", Keyword::kCount},
-    {"maxProperties", Keyword::kCount},
-    {"allOf", Keyword::kSchemas, Keyword::kSameValue},
-    {"anyOf", Keyword::kSchemas, Keyword::kSameValue},
-    {"oneOf", Keyword::kSchemas, Keyword::kSameValue},
-    {"not", Keyword::kSchema, Keyword::kSameValue},
-    {"if", Keyword::kSchema, Keyword::kSameValue},
-    {"then", Keyword::kSchema, Keyword::kSameValue},
-    {"else", Keyword::kSchema, Keyword::kSameValue},
+    {"$schema"},
+    {"id", K::kNote, K::kAnything, K::kNothing, Draft::k4, Draft::k4},
+    {"$id", K::kNote, K::kAnything, K::kNothing, Draft::k6},
+    {"$anchor", K::kNote, K::kText, K::kNothing, Draft::k2019},
+    {"$recursiveAnchor", K::kNote, K::kFlag, K::kNothing, Draft::k2019, Draft::k2019},
+    {"$dynamicAnchor", K::kNote, K::kText, K::kNothing, Draft::k2020},
+    {"$vocabulary", K::kNote, K::kAnything, K::kNothing, Draft::k2019},
+    {"$defs", K::kNote, K::kSchemaMap},
+    {"definitions", K::kNote, K::kSchemaMap},
+    {"$ref", K::kRef, K::kText, K::kSameValue},
+    {"$recursiveRef", K::kDynamicRef, K::kText, K::kSameValue, Draft::k2019, Draft::k2019},
+    {"$dynamicRef", K::kDynamicRef, K::kText, K::kSameValue, Draft::k2020},
+    {"type", K::kType, K::kTypes},
+    {"enum", K::kEnum, K::kList},
+    {"const", K::kConst, K::kAnything, K::kNothing, Draft::k6},
+    {"minimum", K::kMinimum, K::kNumber},
+    {"maximum", K::kMaximum, K::kNumber},
+    {"exclusiveMinimum", K::kExclusiveMinimum, K::kNumber, K::kNothing, Draft::k6},
+    {"exclusiveMaximum", K::kExclusiveMaximum, K::kNumber, K::kNothing, Draft::k6},
+    {"exclusiveMinimum", K::kNote, K::kFlag, K::kNothing, Draft::k4, Draft::k4},
+    {"exclusiveMaximum", K::kNote, K::kFlag, K::kNothing, Draft::k4, Draft::k4},
+    {"multipleOf", K::kMultipleOf, K::kDivisor},
+    {"minLength", K::kMinLength, K::kCount},
+    {"maxLength", K::kMaxLength, K::kCount},
+    {"pattern", K::kPattern, K::kText},
+    {"format", K::kFormat, K::kText},
+    {"items", K::kItems, K::kSchema, K::kParts},
+    {"items", K::kPrefixItems, K::kSchemas, K::kParts, Draft::k4, Draft::k2019},
+    {"prefixItems", K::kPrefixItems, K::kSchemas, K::kParts, Draft::k2020},
+    {"additionalItems", K::kItems, K::kSchema, K::kParts, Draft::k4, Draft::k2019},
+    {"unevaluatedItems", K::kUnevaluatedItems, K::kSchema, K::kParts, Draft::k2019},
+    {"contains", K::kContains, K::kSchema, K::kParts, Draft::k6},
+    {"minContains", K::kMinContains, K::kCount, K::kNothing, Draft::k2019},
+    {"maxContains", K::kMaxContains, K::kCount, K::kNothing, Draft::k2019},
+    {"minItems", K::kMinItems, K::kCount},
+    {"maxItems", K::kMaxItems, K::kCount},
+    {"uniqueItems", K::kUniqueItems, K::kFlag},
+    {"properties", K::kProperties, K::kSchemaMap},
+    {"patternProperties", K::kPatternProperties, K::kSchemaMap, K::kParts},
+    {"additionalProperties", K::kAdditionalProperties, K::kSchema, K::kParts},
+    {"unevaluatedProperties", K::kUnevaluatedProperties, K::kSchema, K::kParts, Draft::k2019},
+    {"propertyNames", K::kPropertyNames, K::kSchema, K::kNothing, Draft::k6},
+    {"required", K::kRequired, K::kNames},
+    {"dependencies", K::kDependencies, K::kSchemaMap, K::kSameValue, Draft::k4, Draft::k7},
+    {"dependentRequired", K::kDependencies, K::kSchemaMap, K::kSameValue, Draft::k2019},
+    {"dependentSchemas", K::kDependencies, K::kSchemaMap, K::kSameValue, Draft::k2019},
+    {"minProperties", K::kMinProperties, K::kCount},
+    {"maxProperties", K::kMaxProperties, K::kCount},
+    {"allOf", K::kAllOf, K::kSchemas, K::kSameValue},
+    {"anyOf", K::kAnyOf, K::kSchemas, K::kSameValue},
+    {"oneOf", K::kOneOf, K::kSchemas, K::kSameValue},
+    {"not", K::kNot, K::kSchema, K::kSameValue},
+    // Draft 7 has added these, but stored schemas of draft 6 rely on them.
+    {"if", K::kIf, K::kSchema, K::kSameValue, Draft::k6},
+    {"then", K::kThen, K::kSchema, K::kSameValue, Draft::k6},
+    {"else", K::kElse, K::kSchema, K::kSameValue, Draft::k6},
 };
 
-// valijson cuts a text at a zero byte.
-bool IsWholeText(const TreeNode* node) {
-  return node->Is(TreeNode::kString) && node->text.find('\0') == std::string::npos;
-}
+// In the order of their bits.
+constexpr std::string_view kTypeNames[] = {"an array", "a boolean", "an integer", "null",
+                                           "a number", "an object", "a string"};
 
-bool IsTypeName(const TreeNode* node) {
-  static const LazyRE2 kTypes = {"array|boolean|integer|null|number|object|string"};
-  return node->Is(TreeNode::kString) && RE2::FullMatch(node->text, *kTypes);
-}
-
-bool IsArrayOf(const TreeNode& node, bool (*test)(const TreeNode*)) {
-  return node.Is(TreeNode::kArray) &&
-         std::ranges::all_of(node.children, test, &TreeNode::Child::node);
-}
-
-std::string ProblemOfMap(const TreeNode& map) {
-  if (!map.Is(TreeNode::kObject)) return "must be an object";
-  for (const TreeNode::Child& child : map.children) {
-    if (child.name.find('\0') != std::string::npos) return "has a name with a zero byte";
-    // valijson copies the path of names for each subschema below it.
-    if (child.name.size() > 2000) return "has a name of more than 2000 bytes";
-    if (child.node->Is(TreeNode::kArray) && !IsArrayOf(*child.node, IsWholeText)) {
-      return "has an array that is no list of names";
-    }
+unsigned TypeNamedBy(const TreeNode& node) {
+  for (size_t bit = 0; bit < std::size(kTypeNames) && node.Is(TreeNode::kString); ++bit) {
+    if (node.text == kTypeNames[bit].substr(kTypeNames[bit].find(' ') + 1)) return 1U << bit;
   }
-  return "";
+  return 0;
 }
 
-// Empty if there is none.
-std::string ProblemOfValue(Keyword::Value wanted, const TreeNode& node) {
-  static const LazyRE2 kDrafts = {R"(https?://json-schema\.org/draft-0[67]/schema#?)"};
-  const bool is_number = node.Is(TreeNode::kNumber) && std::isfinite(node.number);
-  switch (wanted) {
-    case Keyword::kDraft:
-      if (RE2::FullMatch(node.text, *kDrafts)) return "";
-      return "only draft 7 is checked. Write http://json-schema.org/draft-07/schema#";
-    case Keyword::kId:
-    case Keyword::kReference:
-    case Keyword::kPattern:
-      return IsWholeText(&node) ? "" : "must be a string without zero bytes";
-    case Keyword::kType:
-      if (IsTypeName(&node) || (IsArrayOf(node, IsTypeName) && !node.children.empty())) return "";
+}  // namespace
+
+std::optional<Draft> DraftOf(const std::string& address) {
+  static const LazyRE2 kAddress = {R"(https?://json-schema\.org/(?:draft[-/](.+)/)?schema#?)"};
+  constexpr std::string_view kVersions[] = {"04", "06", "07", "2019-09", "2020-12", ""};
+  std::string version;
+  if (!RE2::FullMatch(address, *kAddress, &version)) return std::nullopt;
+  const auto* const found = std::ranges::find(kVersions, version);
+  if (found == std::end(kVersions)) return std::nullopt;
+  return static_cast<Draft>(found - kVersions);
+}
+
+const Keyword* FindKeyword(const TreeNode::Child& property, Draft draft) {
+  if (property.name.starts_with("x-")) return &kKeywords[0];
+  const Keyword* found = nullptr;
+  for (const Keyword& one : kKeywords) {
+    if (one.name != property.name) continue;
+    if (draft != Draft::kAny && (draft < one.first || draft > one.last)) continue;
+    if (found == nullptr || ProblemOfValue(one.shape, *property.node).empty()) found = &one;
+  }
+  return found;
+}
+
+std::string WhyUnknown(const TreeNode::Child& property) {
+  if (FindKeyword(property, Draft::kAny) != nullptr) return "is a keyword of another draft";
+  std::vector<std::string> names;
+  for (const Keyword& known : kKeywords) names.emplace_back(known.name);
+  return "is not a keyword that is checked" + base::DidYouMean(Abridged(property.name), names);
+}
+
+std::string ProblemOfValue(Keyword::Shape shape, const TreeNode& value) {
+  const bool is_number = value.Is(TreeNode::kNumber) && std::isfinite(value.number);
+  const auto is_text = [](const TreeNode::Child& item) { return item.node->Is(TreeNode::kString); };
+  switch (shape) {
+    case K::kText:
+      return value.Is(TreeNode::kString) ? "" : "must be a string";
+    case K::kTypes:
+      if (TypesNamedBy(value) != 0) return "";
       return R"(must be array, boolean, integer, "null", number, object, string, or a list)";
-    case Keyword::kEnum:
-    case Keyword::kSchemas:
-      return node.Is(TreeNode::kArray) && !node.children.empty() ? ""
-                                                                 : "must be an array with items";
-    case Keyword::kNumber:
+    case K::kList:
+    case K::kSchemas:
+      return value.Is(TreeNode::kArray) ? "" : "must be an array";
+    case K::kNumber:
       return is_number ? "" : "must be a number";
-    case Keyword::kDivisor:
-      return is_number && node.number > 0 ? "" : "must be a number above 0";
-    case Keyword::kCount:
-      return node.IsInteger() && node.number >= 0 ? "" : "must be an integer of at least 0";
-    case Keyword::kFlag:
-      return node.Is(TreeNode::kBoolean) ? "" : "must be true or false";
-    case Keyword::kFormat:
-      if (IsWholeText(&node) && FindStringFormat(node.text) != nullptr) return "";
-      return "only these formats are checked: " + StringFormatNames();
-    case Keyword::kNames:
-      return IsArrayOf(node, IsWholeText) ? "" : "must be an array of names";
-    case Keyword::kDefinitions:
-    case Keyword::kProperties:
-    case Keyword::kPatternProperties:
-    case Keyword::kDependencies:
-      return ProblemOfMap(node);
+    case K::kDivisor:
+      return is_number && value.number > 0 ? "" : "must be a number above 0";
+    case K::kCount:
+      return value.IsInteger() && value.number >= 0 ? "" : "must be an integer of at least 0";
+    case K::kFlag:
+      return value.Is(TreeNode::kBoolean) ? "" : "must be true or false";
+    case K::kNames:
+      if (value.Is(TreeNode::kArray) && std::ranges::all_of(value.children, is_text)) return "";
+      return "must be an array of names";
+    case K::kSchemaMap:
+      return value.Is(TreeNode::kObject) ? "" : "must be an object";
     default:
       return "";
   }
 }
 
-// Draft 7 ignores these, although their author surely wants a check.
-std::string ProblemOfPlace(const Keyword& keyword, const TreeNode& schema) {
-  if (keyword.IsConstraint() && keyword.name != "$ref" && schema.Find("$ref") != nullptr) {
-    return "has no effect beside $ref. Put the $ref into allOf";
+unsigned TypesNamedBy(const TreeNode& value) {
+  if (!value.Is(TreeNode::kArray)) return TypeNamedBy(value);
+  unsigned types = 0;
+  for (const TreeNode::Child& item : value.children) {
+    if (TypeNamedBy(*item.node) == 0) return 0;
+    types |= TypeNamedBy(*item.node);
   }
-  if ((keyword.name == "then" || keyword.name == "else") && schema.Find("if") == nullptr) {
-    return "has no effect without if";
-  }
-  if (keyword.name != "additionalItems") return "";
-  const TreeNode::Child* const items = schema.Find("items");
-  return items != nullptr && items->node->Is(TreeNode::kArray)
-             ? ""
-             : "has no effect unless items is an array";
+  return types;
 }
 
-}  // namespace
+unsigned TypesOf(const TreeNode& node) {
+  constexpr unsigned kOfKind[TreeNode::kUnknown + 1] = {kNullType,   kBooleanType, kNumberType,
+                                                        kStringType, kArrayType,   kObjectType};
+  unsigned types = kOfKind[node.kind];
+  if (node.IsInteger()) types |= kIntegerType;
+  if (node.is_also_string) types |= kStringType;
+  return types;
+}
 
-absl::StatusOr<SchemaKeyword> VetKeyword(const TreeNode& schema, const TreeNode::Child& property) {
-  if (property.name.starts_with("x-")) return Keyword{property.name};
-  const Keyword* const keyword = std::ranges::find(kKeywords, property.name, &Keyword::name);
-  if (keyword == std::end(kKeywords)) {
-    std::vector<std::string> names;
-    for (const Keyword& known : kKeywords) names.emplace_back(known.name);
-    return absl::InvalidArgumentError("is not a keyword that is checked" +
-                                      base::DidYouMean(Abridged(property.name), names));
+std::string NamesOfTypes(unsigned types) {
+  std::string names;
+  for (size_t bit = 0; bit < std::size(kTypeNames); ++bit) {
+    if ((types >> bit & 1) != 0) names.append(names.empty() ? "" : " or ").append(kTypeNames[bit]);
   }
-  std::string problem = ProblemOfValue(keyword->value, *property.node);
-  if (problem.empty()) problem = ProblemOfPlace(*keyword, schema);
-  if (problem.empty()) return *keyword;
-  return absl::InvalidArgumentError(problem);
+  return names;
 }
 
 }  // namespace values

@@ -3,27 +3,15 @@
 #include "base/values/properties_tree.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
 
+#include "base/values/expectations.h"
 #include "base/values/scalars.h"
 
 namespace values {
 namespace {
-
-// A place in a document, and what all subschemas that may apply there expect.
-struct Expectation {
-  std::vector<const Outline*> outlines;
-  // The rest is filled in at the first use, since a schema may be recursive.
-  bool is_known = false;
-  bool has_parts = false;
-  bool has_type = false;
-  std::map<std::string_view, Expectation*> named;
-  Expectation* others = nullptr;
-};
 
 // A property on its way down the tree.
 struct Descent {
@@ -37,8 +25,8 @@ struct Descent {
 
 class PropertyNester {
  public:
-  PropertyNester(const Outline& schema, StepBudget* budget, ValueTree* tree)
-      : budget_(budget), tree_(tree), places_{{.outlines = {&schema}}} {}
+  PropertyNester(const Subschema& schema, StepBudget* budget, ValueTree* tree)
+      : budget_(budget), tree_(tree), places_(schema, budget) {}
 
   std::optional<Mistake> AddDocument(const PropertyLines& properties) {
     std::vector<Descent> all;
@@ -46,38 +34,10 @@ class PropertyNester {
     for (const PropertyLine& property : properties) all.push_back({&property, property.name});
     TreeNode* const root = tree_->Add({});
     tree_->documents.push_back({root, properties[0].line});
-    return FillCollection(all, Known(&places_[0]), 0, root);
+    return FillCollection(all, places_.Known(places_.root()), 0, root);
   }
 
  private:
-  const Expectation& Known(Expectation* place) {
-    if (std::exchange(place->is_known, true)) return *place;
-    // The price is high because it also bounds the memory of the places.
-    constexpr size_t kStepsPerEntry = 100;
-    place->others = &places_.emplace_back();
-    std::set<const Outline*> seen;
-    for (std::vector<const Outline*> left = std::move(place->outlines); !left.empty();) {
-      const Outline& outline = *left.back();
-      left.pop_back();
-      if (!seen.insert(&outline).second) continue;
-      if (!budget_->Spend(kStepsPerEntry * (1 + outline.named.size() + outline.others.size())))
-        break;
-      left.insert(left.end(), outline.in_place.begin(), outline.in_place.end());
-      place->has_parts |= outline.has_parts;
-      place->has_type |= outline.has_type;
-      for (const Outline* other : outline.others) place->others->outlines.push_back(other);
-      for (const auto& [name, inner] : outline.named) {
-        Expectation*& child = place->named[name];
-        if (child == nullptr) child = &places_.emplace_back();
-        if (inner != nullptr) child->outlines.push_back(inner);
-      }
-    }
-    for (auto& [name, child] : place->named) {
-      if (child->outlines.empty()) child = place->others;
-    }
-    return *place;
-  }
-
   // The longest name that the schema knows wins. An unknown name stays whole, unless the schema
   // expects parts in it.
   size_t StepLength(std::string_view name, const Expectation& place) {
@@ -89,10 +49,10 @@ class PropertyNester {
       const auto found = place.named.find(name.substr(0, end));
       if (found == place.named.end()) continue;
       if (end == name.size()) return end;
-      const Expectation& inner = Known(found->second);
-      if (inner.has_parts || !inner.has_type) return end;
+      const Expectation& inner = places_.Known(found->second);
+      if (inner.has_parts || inner.types == 0) return end;
     }
-    return Known(place.others).has_parts ? first : name.size();
+    return places_.Known(place.others).has_parts ? first : name.size();
   }
 
   void TakeStep(const Expectation& place, size_t depth, Descent* descent) {
@@ -147,7 +107,7 @@ class PropertyNester {
   std::optional<Mistake> Fill(std::span<Descent> all, Expectation* place, size_t depth,
                               TreeNode* node) {
     const auto values = std::ranges::count(all, std::string_view(), &Descent::rest);
-    if (values == 0) return FillCollection(all, Known(place), depth, node);
+    if (values == 0) return FillCollection(all, places_.Known(place), depth, node);
     if (all.size() > 1) {
       return Mistake{.line = all.back().property->line,
                      .reason = values > 1 ? "is set twice" : "has both a value and parts"};
@@ -158,14 +118,14 @@ class PropertyNester {
 
   StepBudget* const budget_;
   ValueTree* const tree_;
-  // The first is the root.
-  std::deque<Expectation> places_;
+  Expectations places_;
 };
 
 }  // namespace
 
 std::optional<Mistake> NestProperties(const std::vector<PropertyLines>& documents,
-                                      const Outline& schema, StepBudget* budget, ValueTree* tree) {
+                                      const Subschema& schema, StepBudget* budget,
+                                      ValueTree* tree) {
   PropertyNester nester(schema, budget, tree);
   for (const PropertyLines& properties : documents) {
     if (auto mistake = nester.AddDocument(properties)) return mistake;

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "base/values/bounds.h"
-#include "base/values/outline.h"
 #include "base/values/properties_reader.h"
+#include "base/values/subschema.h"
 #include "base/values/tree.h"
 
 namespace values {
 
 std::optional<Mistake> NestProperties(const std::vector<PropertyLines>& documents,
-                                      const Outline& schema, StepBudget* budget, ValueTree* tree);
+                                      const Subschema& schema, StepBudget* budget, ValueTree* tree);
 
 }  // namespace values

@@ -60,7 +60,7 @@ bool ReadNumber(absl::string_view text, int base_after_zero, TreeNode* node) {
 }  // namespace
 
 TreeNode PlainYamlScalar(std::string_view text) {
-  TreeNode node = {.kind = TreeNode::kString, .text = std::string(text)};
+  TreeNode node = {.kind = TreeNode::kString, .is_plain = true, .text = std::string(text)};
   if (text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL") {
     node.kind = TreeNode::kNull;
   } else if (ReadTruth(node.text, &node)) {

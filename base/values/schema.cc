@@ -4,37 +4,39 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/values/compiled_schema.h"
-#include "base/values/encoding.h"
-#include "base/values/yaml_reader.h"
 
 namespace values {
 
-absl::StatusOr<std::shared_ptr<const Schema>> Schema::Compile(std::string_view text) {
-  constexpr size_t kTextBytesMax = 256 << 10;
+absl::StatusOr<std::shared_ptr<const Schema>> Schema::Compile(std::string_view text,
+                                                              const Loader& load) {
   if (text.size() > kTextBytesMax)
-    return absl::InvalidArgumentError("a schema may have at most 256 KiB");
-  const std::optional<std::string> decoded = DecodeText(text, Language::kNone);
-  if (!decoded.has_value()) return absl::InvalidArgumentError("not valid UTF-16");
+    return absl::InvalidArgumentError("a schema may have at most 2 MiB, with all its files");
   auto compiled = std::make_unique<CompiledSchema>();
-  std::optional<Mistake> mistake = ReadJsonOrYamlTree(*decoded, &compiled->source);
-  if (!mistake.has_value()) mistake = compiled->source.unfit_for_schema;
-  if (mistake.has_value()) {
-    return absl::InvalidArgumentError(absl::StrCat("line ", mistake->line, ": ", mistake->reason));
-  }
-  if (compiled->source.documents.size() != 1)
-    return absl::InvalidArgumentError("a schema must have exactly one document");
-  RETURN_IF_ERROR(CompileSource(compiled.get()));
+  RETURN_IF_ERROR(CompileText(text, load, compiled.get()));
   return std::make_shared<const Schema>(std::move(compiled), text.size());
 }
 
 Schema::Schema(std::unique_ptr<const CompiledSchema> compiled, size_t text_bytes)
-    : compiled_(std::move(compiled)),
-      // Two bytes of text can make a node.
-      memory_bytes_(64 * text_bytes + compiled_->patterns.memory_bytes_max()) {}
+    : compiled_(std::move(compiled)), text_bytes_(text_bytes) {}
 
 Schema::~Schema() = default;
+
+size_t Schema::memory_bytes() const {
+  // With its entry in its parent, and its rule.
+  constexpr size_t kNodeBytes = 256;
+  size_t bytes = 2 * text_bytes_ + compiled_->patterns.memory_bytes_max();
+  for (const ValueTree& source : compiled_->sources) bytes += kNodeBytes * source.nodes.size();
+  return bytes;
+}
+
+const std::vector<std::string>& Schema::unchecked() const { return compiled_->unchecked; }
+
+bool Schema::is_basic() const {
+  return compiled_->is_basic && unchecked().empty() && text_bytes_ <= 256 << 10 &&
+         compiled_->sources.size() == 1 && compiled_->resources.size() == 1 &&
+         compiled_->subschemas.size() <= 10'000 && compiled_->patterns.are_all_linear();
+}
 
 }  // namespace values

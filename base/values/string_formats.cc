@@ -102,11 +102,4 @@ FormatTest FindStringFormat(std::string_view name) {
   return nullptr;
 }
 
-std::string StringFormatNames() {
-  std::string names;
-  for (const auto& [name, test] : kStringFormats)
-    absl::StrAppend(&names, names.empty() ? "" : ", ", name);
-  return names;
-}
-
 }  // namespace values

@@ -16,7 +16,4 @@ using FormatTest = bool (*)(const std::string& text);
 // Null for a format that is not checked.
 FormatTest FindStringFormat(std::string_view name);
 
-// "date, date-time, ...", for messages.
-std::string StringFormatNames();
-
 }  // namespace values

@@ -21,7 +21,8 @@ namespace values {
 
 struct TreeNode {
   // kTagged is a YAML scalar such as `!env HOST`. Only its reader knows what it means.
-  enum Kind : uint8_t { kNull, kBoolean, kNumber, kString, kArray, kObject, kTagged };
+  // kUnknown is one that Spring fills in from outside the file. It satisfies each schema.
+  enum Kind : uint8_t { kNull, kBoolean, kNumber, kString, kArray, kObject, kTagged, kUnknown };
 
   struct Child {
     // Empty in an array. The tree keeps the bytes.
@@ -39,6 +40,8 @@ struct TreeNode {
   Kind kind = kNull;
   // The language leaves the type to the reader: `80` in properties, or `on` in YAML.
   bool is_also_string = false;
+  // A YAML scalar without quotes or a tag.
+  bool is_plain = false;
   bool truth = false;
   double number = 0;
   // The exact number, if it is written as an integer and fits.

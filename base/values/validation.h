@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// validation.h: applies valijson's constraints to a document, within a budget.
-//
-// It takes the place of valijson's own visitor, for the reasons in docs/adr/0014.
+// validation.h: applies a schema to a document, within a budget. docs/adr/0014 says why no library
+// does that.
 //
 // Threads: any.
 

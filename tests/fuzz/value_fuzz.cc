@@ -25,6 +25,10 @@ void CheckInEachLanguage(std::string_view schema_text, std::string_view value) {
     const auto mistake = schema.ok() ? CheckValue(value, language, schema->get()) : of_syntax;
     CHECK(mistake.has_value() || !of_syntax.has_value()) << "a schema hides broken syntax";
     if (mistake.has_value()) CheckMessage(mistake->path + mistake->reason);
+    if (!schema.ok()) continue;
+    const auto as_spring = CheckAsSpring({{std::string(value), language}}, "", **schema);
+    CHECK(as_spring.has_value() || !of_syntax.has_value()) << "Spring's rules hide broken syntax";
+    if (as_spring.has_value()) CheckMessage(as_spring->path + as_spring->reason);
   }
 }
 

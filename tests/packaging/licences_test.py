@@ -23,9 +23,9 @@ class LicencesTest(unittest.TestCase):
 
     def test_reviewed_libraries_pass(self):
         listed = self.write(linked.library_file("libre2.so"), linked.library_file("libstdc++.so"),
-                            Path("/usr/include/valijson/schema.hpp"),
+                            Path("/usr/include/CLI/CLI.hpp"),
                             Path("/usr/include/boost/version.hpp"))
-        self.assertRegex(listed, r"\nlibvalijson-dev +valijson=\d")
+        self.assertRegex(listed, r"\nlibcli11-dev +cli11=\d")
 
     def test_another_library_fails(self):
         # Each Debian has this library, which is under the GPL.

@@ -50,11 +50,11 @@ double ThreadMilliseconds() {
   return static_cast<double>(now.tv_sec) * 1e3 + static_cast<double>(now.tv_nsec) / 1e6;
 }
 
-double MedianMilliseconds(const std::string& value, Language language, const Schema* schema) {
+double MedianMilliseconds(const auto& check) {
   std::vector<double> times(101);
   for (double& time : times) {
     const double began = ThreadMilliseconds();
-    CHECK(!CheckValue(value, language, schema).has_value());
+    CHECK(!check().has_value());
     time = ThreadMilliseconds() - began;
   }
   std::ranges::sort(times);
@@ -62,10 +62,15 @@ double MedianMilliseconds(const std::string& value, Language language, const Sch
 }
 
 bool Measure(const char* name, Language language, const std::string& value) {
-  const double with_schema = MedianMilliseconds(value, language, Schema::Compile(kSchema)->get());
-  std::printf("%-10s  syntax %.1f ms, with the schema %.1f ms\n", name,
-              MedianMilliseconds(value, language, nullptr), with_schema);
-  return with_schema <= 10;
+  const auto schema = Schema::Compile(kSchema).value();
+  const double syntax = MedianMilliseconds([&] { return CheckValue(value, language, nullptr); });
+  const double plain =
+      MedianMilliseconds([&] { return CheckValue(value, language, schema.get()); });
+  const double spring =
+      MedianMilliseconds([&] { return CheckAsSpring({{value, language}}, "", *schema); });
+  std::printf("%-10s  syntax %.1f ms, with the schema %.1f ms, as Spring %.1f ms\n", name, syntax,
+              plain, spring);
+  return std::max(plain, spring) <= 10;
 }
 
 }  // namespace

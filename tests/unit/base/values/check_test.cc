@@ -118,6 +118,17 @@ TEST(CheckValue, AppliesEachKeyword) {
       {"{if: {minimum: 5}, then: {const: 7}, else: {const: 1}}", "7", "2", ": must be 1"},
       {"{type: array, items: {$ref: '#'}}", "[[]]", "[[1]]", "/0/0: must be an array"},
       {"{$ref: '#/$defs/a~1%20b', $defs: {a/ b: {const: 1}}}", "1", "2", ": must be 1"},
+      {"pattern: ^(?!a)", "b", "a", ": must match"},
+      {"{minimum: 1, exclusiveMinimum: true}", "2", "1", ": must be more than 1"},
+      {"{prefixItems: [true], items: false}", "[1]", "[1, 2]", "/1: is not allowed"},
+      {"{contains: true, maxContains: 1}", "[1]", "[1, 2]", ": has too many items"},
+      {"{allOf: [prefixItems: [true]], unevaluatedItems: false}", "[1]", "[1, 2]", "/1: is not"},
+      {"{anyOf: [true, properties: {a: {const: 1}}], unevaluatedProperties: false}", "a: 1", "a: 2",
+       "/a: is not allowed"},
+      {"{$ref: 'b#c', $defs: {a: {$id: b, $anchor: c, minimum: 1}}}", "1", "0", ": must be at"},
+      {"{$dynamicAnchor: a, maximum: 1, $ref: b, $defs: {b: {$id: b, $dynamicAnchor: a, "
+       "items: {$dynamicRef: '#a'}}}}",
+       "[1]", "[2]", "/0: must be at most 1"},
       {"format: date", "2024-02-29", "2023-02-29", ": must have the format date"},
       {"format: date-time", "2024-01-01T10:00:00Z", "2024-01-01T10:00:00", ": must have the"},
       {"format: email", "a.b@example.com", "a..b@example.com", ": must have the"},
@@ -215,6 +226,8 @@ TEST(CheckValue, BoundsTheWork) {
       "definitions:\n d40: false\n" +
       Copies(40, " d$0: {anyOf: [$$ref: '#/definitions/d$1', $$ref: '#/definitions/d$1']}\n");
   EXPECT_THAT(Json("1", doubling + "not: {$ref: '#/definitions/d0'}"), HasSubstr("too many steps"));
+  EXPECT_THAT(Yaml(std::string(99, 'a') + "b", "not: {pattern: '^(?=a)(a+)+$'}"),
+              HasSubstr("too many steps"));
   EXPECT_EQ(Json("[" + Copies(50'000, "$0,") + "-1]", "uniqueItems: true"), "ok");
   EXPECT_EQ(Yaml(std::string(1 << 20, 'a') + "b", "pattern: ^(a+)+$"), "1: must match ^(a+)+$");
 }

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -23,40 +22,45 @@ TEST(Schema, TakesAnnotationsAndPropertiesNamedLikeKeywords) {
             absl::OkStatus());
 }
 
-TEST(Schema, RefusesWhatWouldNotBeChecked) {
-  std::string patterns = "allOf:";
-  for (int i = 0; i <= 100; ++i) absl::StrAppend(&patterns, "\n- pattern: a", i);
-  std::string subschemas = "allOf:";
-  for (int i = 0; i < 10'000; ++i) subschemas += "\n- true";
-  const std::vector<std::pair<std::string, const char*>> cases = {
+TEST(Schema, ListsWhatChecksNothing) {
+  const std::pair<const char*, const char*> cases[] = {
       {"items:\n  maximun: 1",
        "line 2, /items/maximun: is not a keyword that is checked; did you mean maximum?"},
-      {"definitions: {unused: {prefixItems: []}}", "/prefixItems: is not a keyword"},
-      {"$schema: https://json-schema.org/draft/2020-12/schema", "only draft 7"},
-      {"format: iri", "only these formats"},
-      {"items: {$ref: '#', maximum: 1}", "no effect beside $ref"},
+      {"format: iri", "not a format"},
+      {"{$schema: 'https://json-schema.org/draft/2020-12/schema', format: uri}", "only a note"},
+      {"{$schema: 'http://json-schema.org/draft-04/schema', const: 1}", "another draft"},
+      {"{$schema: 'http://json-schema.org/draft-07/schema', items: {$ref: '#', maximum: 1}}",
+       "no effect beside $ref"},
       {"then: false", "no effect without if"},
       {"additionalItems: false", "no effect unless items"},
-      {"$ref: other.json#/a", "must point into this schema"},
+  };
+  for (const auto& [text, expected] : cases) {
+    const auto schema = Schema::Compile(text).value();
+    EXPECT_THAT(schema->unchecked(), testing::ElementsAre(testing::HasSubstr(expected)));
+    EXPECT_FALSE(schema->is_basic()) << text;
+  }
+  EXPECT_TRUE(Schema::Compile("{items: {$ref: '#', title: a}, pattern: a}").value()->is_basic());
+}
+
+TEST(Schema, RefusesWhatHasNoMeaning) {
+  std::string subschemas = "allOf:";
+  for (int i = 0; i < 30'000; ++i) subschemas += "\n- true";
+  const std::vector<std::pair<std::string, const char*>> cases = {
+      {"$schema: http://json-schema.org/draft-03/schema", "must name draft 4"},
+      {"$ref: other.json#/a", "fetches nothing"},
       {"$ref: '#/a'", "the schema has no #/a"},
-      {"{$ref: '#/default', default: {maximun: 1}}", "/default/maximun"},
       {"$ref: '#'", "circle"},
       {"anyOf: [{not: {$ref: '#'}}]", "circle"},
-      {"items: {$id: other.json}", "only the whole schema"},
-      {"pattern: (?=a)", "no lookaround"},
-      {"patternProperties: {'(': true}", "no pattern for RE2"},
-      {R"(pattern: \pL{1,500})", "too large a pattern"},
+      {"patternProperties: {'(': true}", "no valid pattern"},
       {"type: int", "/type: must be array"},
       {"required: true", "array of names"},
-      {R"(required: ["a\0b"])", "array of names"},
-      {"exclusiveMinimum: true", "must be a number"},
+      {"exclusiveMinimum: a", "must be a number"},
       {"multipleOf: 0", "above 0"},
       {"properties: {a: string}", "/properties/a: a schema must be an object"},
       {"{\"a\": 1,\n", "not valid JSON"},
       {"", "exactly one document"},
-      {std::string(300 << 10, ' '), "256 KiB"},
-      {patterns, "100 different patterns"},
-      {subschemas, "10000 subschemas"},
+      {std::string(3 << 20, ' '), "2 MiB"},
+      {subschemas, "30000 subschemas"},
   };
   for (const auto& [text, expected] : cases) {
     const absl::Status status = Schema::Compile(text).status();
