@@ -201,6 +201,7 @@ class Client {
   absl::StatusOr<datum::signon::BeginDeviceResponse> SignOnBeginDevice() const;
   absl::StatusOr<datum::signon::TokenResponse> SignOnToken(
       const datum::signon::TokenRequest& request) const;
+  absl::StatusOr<datum::signon::WhoAmIResponse> WhoAmI() const;
   absl::Status SignOnRevoke(const std::string& refresh_token) const;
 
   // A user with the option no_password is only known by its certificate.

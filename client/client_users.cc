@@ -149,6 +149,11 @@ absl::StatusOr<datum::signon::TokenResponse> Client::SignOnToken(
                            &datum::signon::SignOn::Stub::Token, request);
 }
 
+absl::StatusOr<datum::signon::WhoAmIResponse> Client::WhoAmI() const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::sign_on,
+                           &datum::signon::SignOn::Stub::WhoAmI, datum::signon::WhoAmIRequest());
+}
+
 absl::Status Client::SignOnRevoke(const std::string& refresh_token) const {
   datum::signon::RevokeRequest request;
   request.set_refresh_token(refresh_token);

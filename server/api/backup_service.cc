@@ -63,6 +63,7 @@ class BackupService::Flow {
     changed_.notify_all();
   }
   void Finish(const absl::Status& status) { stream_->Finish(status); }
+  const rpc::Call& call() const { return *stream_; }
 
  private:
   const std::shared_ptr<rpc::Stream> stream_;
@@ -82,6 +83,9 @@ class BackupService::Session final : public rpc::StreamHandler {
     if (std::exchange(started_, true)) return;
     const auto request = rpc::Decode<etcdserverpb::SnapshotRequest>(message);
     if (!request.ok()) return flow_->Finish(request.status());
+    // A client may have opened the stream long ago.
+    const auto caller = service_->gate_->CallerOf(flow_->call());
+    if (!caller.ok()) return flow_->Finish(caller.status());
     const bool taken = service_->run_long_(
         [service = service_, flow = flow_] { flow->Finish(service->Write(flow.get())); });
     if (!taken) {

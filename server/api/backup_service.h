@@ -27,6 +27,7 @@ inline constexpr Method kSnapshotMethod = {
     .right = MethodRight::kAdmin,
     .for_emergencies = true,
     .keys = kNoKeys,
+    .is_one_read = true,
     .durations = {.name = "etcd_disk_backend_snapshot_duration_seconds",
                   .help = "How long it took to send a backup to a client.",
                   .first_bound = std::chrono::milliseconds(10),

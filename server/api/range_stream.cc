@@ -23,6 +23,7 @@ constexpr Method kRangeStream = {
     .right = MethodRight::kState,
     .keys = kRangeOf<etcdserverpb::RangeRequest>,
     .audited_fields = "key range_end limit revision",
+    .is_one_read = true,
 };
 
 }  // namespace

@@ -293,6 +293,13 @@ class SessionQueue::Waiter final : public std::enable_shared_from_this<Waiter> {
 
 void SessionQueue::Await(const rpc::Call& call, const Place& place, Awaited done) const {
   if (place.is_first) return done(absl::OkStatus());
+  if (place.caller.is_outside()) {
+    // Only a valid token shows that the provider still knows the user. The session keeps its place,
+    // so the same call with a new token succeeds at once.
+    done = [this, &call, done = std::move(done)](const absl::Status& turn) {
+      done(turn.ok() ? gate_->CallerOf(call).status() : turn);
+    };
+  }
   std::make_shared<Waiter>(this, call, place, std::move(done))->Begin(call);
 }
 

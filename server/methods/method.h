@@ -97,6 +97,8 @@ struct Method {
   MethodLoad load = MethodLoad::kNone;
   // A call waits for other clients, so it is never logged as slow.
   bool waits_for_others = false;
+  // A stream sends one state, so its token must be valid only when the request arrives.
+  bool is_one_read = false;
   DurationMetric durations{};
 };
 

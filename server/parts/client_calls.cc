@@ -29,7 +29,7 @@ std::function<int64_t()> UnixSecondsOf(LocalMember* member) {
 
 ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> tokens,
                          const oidc::Settings& issuers, std::unique_ptr<Logger> audit_log)
-    : sign_on(issuers, UnixSecondsOf(member)),
+    : sign_on(issuers, member->config.data_dir + "/log", UnixSecondsOf(member)),
       authenticator(
           {std::move(tokens), member->config.client_tls.client_cert_auth,
            KnowsRights(member->storage->start), static_cast<int>(member->config.bcrypt_cost),
@@ -84,7 +84,7 @@ void ClientCalls::Audit(const RootChange& change, const absl::Status& status) co
 }
 
 void ClientCalls::Seal() {
-  sign_on.Register(&registry);
+  sign_on.Register(&authenticator, &member_->state, &registry);
   registry.AddService({kReflection}, rpc::RegisterReflection);
   BuildCallPath({.metrics = &member_->metrics.calls(),
                  .long_work = &long_work,

@@ -65,12 +65,13 @@ void AddNumber(int field, WireType type, uint64_t number, std::string* command) 
   command->append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(end - bytes));
 }
 
-void AddSender(const store::Caller& caller, std::string* command) {
+void AddSender(const store::Caller& caller, const GateOptions& options, std::string* command) {
   using Request = etcdserverpb::InternalRaftRequest;
   if (caller.is_server) AddNumber(Request::kByServerFieldNumber, WireType::kNumber, 1, command);
   if (caller.user.empty()) return;
   if (caller.is_outside()) {
-    const etcdserverpb::RequestHeader header = store::HeaderOfCaller(caller);
+    etcdserverpb::RequestHeader header = store::HeaderOfCaller(caller);
+    if (options.format() < store::kFormatOfReviews) header.clear_outside_person();
     AddNumber(Request::kHeaderFieldNumber, WireType::kBytes, header.ByteSizeLong(), command);
     header.AppendToString(command);
     return;
@@ -233,7 +234,7 @@ void Gate::Send(const rpc::Call& call, const store::Caller& caller,
   std::string command;
   command.reserve(bytes + 4 * kNumberBytesMax + caller.user.size());
   request.AppendToString(&command);
-  AddSender(caller, &command);
+  AddSender(caller, options_, &command);
   if (options_.calendar_ms != nullptr) AddTime(options_.calendar_ms(), &command);
   const base::TimePoint began = clock_->Now();
   const base::Duration more_time =

@@ -37,6 +37,8 @@ struct Caller {
   // An outside user logs in at an identity provider, and has no record here. These are the roles of
   // that user, sorted. Other callers have none.
   std::vector<std::string> outside_roles;
+  // Stays the same when an outside user gets another name. Empty if it is not known.
+  std::string outside_person;
 
   bool is_outside() const { return !outside_roles.empty(); }
 

@@ -41,6 +41,12 @@ inline constexpr base::Format kFormatOfAncestry = 7;
 inline constexpr base::Format kFormatOfFormerPasswords = 7;
 // From this format on, the state records the steps of the calendar, and the elapsed time.
 inline constexpr base::Format kFormatOfClock = 7;
+// From this format on, the sender of a command names a person, and reviews have records.
+inline constexpr base::Format kFormatOfReviews = 7;
+// From this format on, a policy may have roles, Spring's rules and any draft of a schema.
+inline constexpr base::Format kFormatOfWiderPolicies = 7;
+// From this format on, a Nacos ticket depends on a secret of the member that has made it.
+inline constexpr base::Format kFormatOfTicketSecrets = 7;
 
 std::string EncodeFormat(base::Format format);
 

@@ -82,6 +82,7 @@ const flags = provider.flags({ "name-claim": "sub" }, [
     "bearer-token-file": `${home}/own-token`,
     subjects: { [POD]: ["app"] },
   },
+  { name: "jobs", url: provider.url, audiences: ["jobs"], subjects: { nightly: ["app"] } },
 ]);
 const jobToken = (claims: object = {}) =>
   provider.mint({ sub: "job", groups: ["deployers"], ...claims });
@@ -202,6 +203,30 @@ void test("a watch ends with its token, and with its key", async () => {
   for (const token of [brief, lasting]) assert.match(await put(token), /^401/);
 });
 
+void test("whoami names the entry of a shared issuer, or the cause of a refusal", async () => {
+  const whoami = (claims: object) =>
+    datumctl(first.url, `--auth-jwt-token=${jobToken(claims)}`, "whoami");
+  assert.equal(
+    await whoami({ aud: "jobs", sub: "nightly" }),
+    "Name: sso:jobs:nightly\nSubject: nightly\nGroups: deployers\nRoles: app\n",
+  );
+  await assert.rejects(whoami({ azp: "wiki" }), /was given to "wiki"/);
+  await assert.rejects(whoami({ iss: "https://other.invalid" }), /no issuer with the url/);
+});
+
+void test("a lock needs a valid token at its turn, and keeps the place", async () => {
+  const name = base64("/app/lock");
+  for (const ID of [1, 2]) await cluster.call("/v3/lease/grant", { ID, TTL: 600 });
+  await cluster.call("/v3/lock/lock", { name, lease: 1 });
+  const brief = jobToken({ exp: inSeconds(5) });
+  const waiting = outcome(brief, "/v3/lock/lock", { name, lease: 2 });
+  await eventually(async () => assert.match(await put(brief), /has expired/));
+  await cluster.call("/v3/lease/revoke", { ID: 1 });
+  assert.match(await waiting, /^401 .*has expired/);
+  assert(await cluster.get("/app/lock/2"));
+  assert.equal(await outcome(jobToken(), "/v3/lock/lock", { name, lease: 2 }), "ok");
+});
+
 void test("a WebSocket takes a token, and ends with it", { timeout: PATIENCE_MS }, async () => {
   const headers = {
     connection: "Upgrade",
@@ -240,15 +265,20 @@ void test("a new key works at once, and unknown keys cause few fetches", async (
 });
 
 void test("members start and serve while the provider is down", async () => {
-  provider.isDown = true;
+  const known = jobToken();
+  assert.equal(await put(known, second), "ok");
   await second.kill();
+  provider.rotate({ keepsOld: true });
+  assert.equal(await put(jobToken()), "ok");
+  provider.isDown = true;
   second.start();
   for (const member of [second, first]) await member.ready();
   await cluster.call("/v3/auth/authenticate", { name: "root", password: "secret" }, second);
   assert.equal(await put(podToken("RS256"), second), "ok");
+  assert.equal(await put(known, second), "ok");
   assert.match(await put(jobToken(), second), /^503 .*provider company is not available/);
   const metrics = await (await fetch(`${second.url}/metrics`)).text();
-  assert.match(metrics, /datum_oidc_issuer_up{issuer="company"} 0\n.*{issuer="pods"} 1/);
+  assert.match(metrics, /datum_oidc_issuer_up{issuer="company"} 0\n(.*\n)?.*{issuer="pods"} 1/);
   // A failed fetch keeps the known keys.
   assert.match(await put(provider.mint({}, "unknown")), /^503/);
   assert.equal(await put(jobToken({ sub: "new" })), "ok");

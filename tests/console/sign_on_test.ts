@@ -3,11 +3,10 @@
 // People log in at a real OpenID provider: in the console, and with datumctl.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { readFileSync, readdirSync, statSync } from "node:fs";
-import { promisify } from "node:util";
 import { type Person, scenesOn } from "./browser";
-import { type Cluster, eventually, program } from "./cluster";
+import { eventually } from "./cluster";
+import { datumctl } from "./datumctl";
 import { Provider } from "./provider";
 
 const ANN = "sso:company:ann@example.com";
@@ -23,18 +22,6 @@ const scene = scenesOn({ flags: provider.flags() }, async (cluster) => {
 const kept = ({ page }: Person, name: string) =>
   page.evaluate((item) => sessionStorage.getItem(item), `datum.${name}`);
 const renewals = () => provider.requests.filter((path) => path === "/token").length;
-
-function datumctl(cluster: Cluster, ...words: string[]) {
-  const env = { XDG_CONFIG_HOME: cluster.directory };
-  const endpoints = words[0].startsWith("--endpoints")
-    ? []
-    : [`--endpoints=${cluster.members[0].url}`];
-  return promisify(execFile)(
-    program("DATUMCTL"),
-    [...endpoints, "--command-timeout=60s", ...words],
-    { env },
-  );
-}
 
 scene("a person logs in, writes under their own name, and logs out", async ({ cluster, enter }) => {
   const ann = await enter();

@@ -18,6 +18,7 @@
 #include "base/utf8.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/connection/saved_logins.h"
+#include "client/ctl/json.h"
 
 namespace client {
 namespace {
@@ -121,6 +122,32 @@ absl::StatusOr<TokenResponse> RunDeviceFlow(const Client& client) {
   return absl::DeadlineExceededError("the code has expired before it was confirmed");
 }
 
+void WarnIfOpen(const datum::signon::WhoAmIResponse& self) {
+  if (!self.auth_enabled())
+    std::cerr << "Warning: authentication is off, so anybody may do everything. Run `datumctl auth "
+                 "enable`\n";
+}
+
+Exit RunWhoAmI(Command* command) {
+  ASSIGN_OR_RETURN(const auto self, command->client->WhoAmI());
+  WarnIfOpen(self);
+  if (self.auth_enabled() && self.user().empty())
+    return absl::UnauthenticatedError(
+        "you are not logged in. Run `datumctl login`, or give --user or --token-file");
+  if (command->arguments.format == OutputFormat::kJson) {
+    std::cout << GoJson(self) << "\n";
+    return kDone;
+  }
+  const auto print = [](const char* name, const std::string& text) {
+    std::cout << name << ": " << (text.empty() ? "-" : base::Printable(text)) << "\n";
+  };
+  print("Name", self.user());
+  print("Subject", self.subject());
+  print("Groups", absl::StrJoin(self.groups(), ", "));
+  print("Roles", absl::StrJoin(self.roles(), ", "));
+  return kDone;
+}
+
 Exit RunLogin(Command* command) {
   // Nobody should confirm a code whose token cannot be kept.
   RETURN_IF_ERROR(WithLoginsLocked([] { return absl::OkStatus(); }));
@@ -134,6 +161,7 @@ Exit RunLogin(Command* command) {
   RETURN_IF_ERROR(saved);
   std::cout << "Logged in as " << base::Printable(granted.user())
             << "\nRoles: " << base::Printable(absl::StrJoin(granted.roles(), " ")) << "\n";
+  if (const auto self = command->client->WhoAmI(); self.ok()) WarnIfOpen(*self);
   if (!arguments.login.user.empty() || !arguments.login.token_file.empty() ||
       !arguments.options.token.empty()) {
     std::cerr << "Warning: a flag or variable names a user or a token, which wins over the login\n";
@@ -191,6 +219,8 @@ void AddSignOn(CLI::App* parent, Arguments* arguments) {
       "the login, unless they name a user or a token. It is kept in ~/.config/datumctl/logins.");
   AddVerb(parent, "logout", "Ends the login for these --endpoints",
           {RunLogout, kOnlySimple | kNoUser}, arguments);
+  AddVerb(parent, "whoami", "Shows your name, groups and roles, or why your token is refused",
+          {RunWhoAmI, kSimpleOrJson}, arguments);
 }
 
 }  // namespace client

@@ -2,11 +2,14 @@
 
 #include "server/auth/oidc/issuer.h"
 
+#include <cstdio>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file.h"
 #include "base/log_values.h"
 #include "base/status.h"
+#include "base/text_file.h"
 #include "glog/logging.h"
 
 namespace server::oidc {
@@ -21,8 +24,8 @@ constexpr size_t kProviderBytesMax = 256 << 10;
 
 }  // namespace
 
-Issuer::Issuer(IssuerSettings settings)
-    : settings_(std::move(settings)), http_(settings_.ca_file) {}
+Issuer::Issuer(IssuerSettings settings, std::string keys_path)
+    : settings_(std::move(settings)), keys_path_(std::move(keys_path)), http_(settings_.ca_file) {}
 
 void Issuer::Start() {
   thread_.Start("issuer", [this] { Run(); });
@@ -63,6 +66,8 @@ void Issuer::Run() {
     std::vector<std::function<void()>> served = std::exchange(waiting_, {});
     lock.unlock();
     const absl::Status fetched = Fetch();
+    // Only now, because the provider may have withdrawn one of them.
+    if (!fetched.ok() && text_of_keys_.empty()) UseSavedKeys().IgnoreError();
     lock.lock();
     if (!stopping_) {
       LOG_IF(WARNING, !fetched.ok() && known_.failure.ok())
@@ -92,10 +97,34 @@ absl::Status Issuer::Fetch() {
   if (!settings_.keys_url.empty()) discovery.keys_url = settings_.keys_url;
   ASSIGN_OR_RETURN(std::string text, Get(discovery.keys_url));
   ASSIGN_OR_RETURN(WebKeys keys, WebKeys::Parse(text));
+  if (text != text_of_keys_ || !is_saved_) SaveKeys(text);
   std::lock_guard lock(mutex_);
   known_.discovery = std::make_shared<Discovery>(std::move(discovery));
   if (text == text_of_keys_) return absl::OkStatus();
   LOG(INFO) << "keys of issuer fetched issuer=" << settings_.name << " keys=" << keys.size();
+  known_.keys = std::make_shared<WebKeys>(std::move(keys));
+  text_of_keys_ = std::move(text);
+  return absl::OkStatus();
+}
+
+void Issuer::SaveKeys(const std::string& text) {
+  base::PosixFileSystem files;
+  const absl::Status saved = base::ReplaceFile(&files, keys_path_, Heading() + text).status();
+  is_saved_ = saved.ok();
+  if (is_saved_) return;
+  // The old file may have a withdrawn key.
+  std::remove(keys_path_.c_str());
+  LOG(WARNING) << "keys of issuer not saved issuer=" << settings_.name
+               << " error=" << base::Quoted(saved.message());
+}
+
+absl::Status Issuer::UseSavedKeys() {
+  ASSIGN_OR_RETURN(std::string text, base::ReadSmallFile(keys_path_, 2 * kProviderBytesMax));
+  if (!text.starts_with(Heading())) return absl::NotFoundError("the keys are another issuer's");
+  text.erase(0, Heading().size());
+  ASSIGN_OR_RETURN(WebKeys keys, WebKeys::Parse(text));
+  LOG(INFO) << "saved keys of issuer in use issuer=" << settings_.name << " keys=" << keys.size();
+  std::lock_guard lock(mutex_);
   known_.keys = std::make_shared<WebKeys>(std::move(keys));
   text_of_keys_ = std::move(text);
   return absl::OkStatus();

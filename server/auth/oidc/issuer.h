@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // issuer.h: keeps the keys and endpoints of one issuer current. While the issuer is down, the last
-// ones stay in use.
+// ones stay in use, and a file brings the keys over a restart.
 //
 // Threads: any. Each issuer fetches on its own thread, so one that hangs delays no other.
 
@@ -36,7 +36,7 @@ class Issuer {
     uint64_t failures = 0;
   };
 
-  explicit Issuer(IssuerSettings settings);
+  Issuer(IssuerSettings settings, std::string keys_path);
   ~Issuer() { Stop(); }
 
   void Start();
@@ -56,12 +56,18 @@ class Issuer {
  private:
   void Run();
   absl::Status Fetch();
+  // The first line of the file. The keys count only for the same addresses.
+  std::string Heading() const { return settings_.url + " " + settings_.keys_url + "\n"; }
+  void SaveKeys(const std::string& text);
+  absl::Status UseSavedKeys();
   absl::StatusOr<std::string> Get(const std::string& url);
 
   const IssuerSettings settings_;
+  const std::string keys_path_;
   http_client::Client http_;
   // Only for thread_.
   std::string text_of_keys_;
+  bool is_saved_ = false;
 
   mutable std::mutex mutex_;
   std::condition_variable wanted_;

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "base/sha256.h"
 #include "base/status.h"
+#include "server/auth/oidc/provider_form.h"
 #include "server/auth/oidc/web_token.h"
 
 namespace server::oidc {
@@ -29,23 +30,39 @@ std::string Unguessable() {
   return absl::WebSafeBase64Escape({reinterpret_cast<const char*>(words), sizeof(words)});
 }
 
-std::string ScopeOf(const IssuerSettings& issuer, const Discovery& discovery) {
+// A member keeps nothing between two calls. So a device code carries its verifier behind this mark,
+// and a refresh token of the device's own client begins with it.
+constexpr std::string_view kDeviceMark = "datum-device:";
+
+void AddChallenge(const std::string& verifier, Query* form) {
+  base::Sha256 challenge;
+  challenge.Add(verifier);
+  (*form)["code_challenge"] = absl::WebSafeBase64Escape(challenge.Finish());
+  (*form)["code_challenge_method"] = "S256";
+}
+
+// Discovery lists the scopes of the provider, and not those that this client may ask for.
+bool MayGuess(const char* scope, const IssuerSettings& issuer, const Discovery& discovery) {
+  return issuer.scopes.empty() && std::ranges::count(discovery.scopes, scope) > 0;
+}
+
+std::string ScopeOf(const IssuerSettings& issuer, const Discovery& discovery, bool with_groups,
+                    bool is_offline) {
   std::set<std::string> scopes(issuer.scopes.begin(), issuer.scopes.end());
-  if (scopes.empty()) {
-    // Some providers refuse a scope that they do not know.
-    for (const char* usual : {"email", "profile", "groups", "offline_access"}) {
-      if (std::ranges::count(discovery.scopes, usual) > 0) scopes.insert(usual);
-    }
+  for (const auto& [scope, is_wanted] : {std::pair{"email", true},
+                                         {"profile", true},
+                                         {"groups", with_groups},
+                                         {"offline_access", is_offline}}) {
+    if (is_wanted && MayGuess(scope, issuer, discovery)) scopes.insert(scope);
   }
   scopes.insert("openid");
   return absl::StrJoin(scopes, " ");
 }
 
-// RFC 6749, section 2.3.1: both parts are encoded as in a form first.
-std::string BasicAuthorization(const std::string& id, const std::string& secret) {
-  std::string pair = http_client::EncodeQuery({{id, secret}});
-  pair[pair.find('=')] = ':';
-  return "Authorization: Basic " + absl::Base64Escape(pair);
+LoginClient TakeClient(std::string* refresh_token) {
+  if (!refresh_token->starts_with(kDeviceMark)) return LoginClient::kBrowser;
+  refresh_token->erase(0, kDeviceMark.size());
+  return LoginClient::kDevice;
 }
 
 absl::Status NotOffered(const char* what) {
@@ -53,24 +70,17 @@ absl::Status NotOffered(const char* what) {
       absl::StrCat("datum: the identity provider offers no ", what));
 }
 
-// The description stays out of it if the request had a secret: some providers repeat that there,
-// and errors reach the logs.
-absl::Status RefusalIn(const Json& answer, bool with_description) {
-  const std::string error = TextOf(answer, "error");
-  if (error.empty()) return absl::OkStatus();
-  const std::string description = with_description ? TextOf(answer, "error_description") : "";
-  return absl::UnauthenticatedError(
-      absl::StrCat("datum: the identity provider refuses: ", Excerpt(error),
-                   description.empty() ? "" : ": ", Excerpt(description)));
-}
-
-absl::StatusOr<Query> FormOf(const signon::TokenRequest& request) {
-  if (!request.refresh_token().empty()) {
-    return Query{{"grant_type", "refresh_token"}, {"refresh_token", request.refresh_token()}};
-  }
-  if (!request.device_code().empty()) {
-    return Query{{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"},
-                 {"device_code", request.device_code()}};
+absl::StatusOr<Query> FormOf(const signon::TokenRequest& request, LoginClient* client) {
+  std::string refresh_token = request.refresh_token();
+  *client = request.has_device_code() ? LoginClient::kDevice : TakeClient(&refresh_token);
+  if (!refresh_token.empty())
+    return Query{{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}};
+  if (const std::string& code = request.device_code(); !code.empty()) {
+    const size_t mark = code.rfind(kDeviceMark);
+    Query form = {{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"},
+                  {"device_code", code.substr(0, mark)}};
+    if (mark != code.npos) form["code_verifier"] = code.substr(mark + kDeviceMark.size());
+    return form;
   }
   const signon::CodeGrant& grant = request.code();
   if (grant.code().empty() || grant.verifier().empty() || grant.nonce().empty()) {
@@ -103,16 +113,16 @@ absl::StatusOr<signon::BeginCodeResponse> LoginFlows::BeginCode(
   grant->set_redirect_uri(request.redirect_uri());
   grant->set_verifier(Unguessable());
   grant->set_nonce(Unguessable());
-  base::Sha256 challenge;
-  challenge.Add(grant->verifier());
-  const Query query = {{"response_type", "code"},
-                       {"client_id", issuer_->settings().client_id},
-                       {"redirect_uri", grant->redirect_uri()},
-                       {"scope", ScopeOf(issuer_->settings(), *discovery)},
-                       {"state", response.state()},
-                       {"nonce", grant->nonce()},
-                       {"code_challenge", absl::WebSafeBase64Escape(challenge.Finish())},
-                       {"code_challenge_method", "S256"}};
+  // Keycloak renews without offline_access, and such a token would outlast the log-out there.
+  const bool is_keycloak = url.ends_with("/protocol/openid-connect/auth");
+  Query query = {
+      {"response_type", "code"},
+      {"client_id", issuer_->settings().client_id},
+      {"redirect_uri", grant->redirect_uri()},
+      {"scope", ScopeOf(issuer_->settings(), *discovery, request.with_groups(), !is_keycloak)},
+      {"state", response.state()},
+      {"nonce", grant->nonce()}};
+  AddChallenge(grant->verifier(), &query);
   response.set_url(
       absl::StrCat(url, absl::StrContains(url, '?') ? "&" : "?", http_client::EncodeQuery(query)));
   return response;
@@ -122,18 +132,36 @@ absl::StatusOr<signon::BeginDeviceResponse> LoginFlows::BeginDevice(
     const signon::BeginDeviceRequest&) const {
   ASSIGN_OR_RETURN(const auto discovery, Discover());
   if (discovery->device_url.empty()) return NotOffered("device_authorization_endpoint with https");
-  const Query form = {{"scope", ScopeOf(issuer_->settings(), *discovery)}};
-  ASSIGN_OR_RETURN(const std::string text, Post(*discovery, discovery->device_url, form));
-  const Json answer = ParseJson(text);
-  RETURN_IF_ERROR(RefusalIn(answer, /*with_description=*/true));
+  Query form = {{"scope", ScopeOf(issuer_->settings(), *discovery, true, true)}};
+  const auto post = [&] {
+    return PostForm(issuer_, *discovery, LoginClient::kDevice, discovery->device_url, form);
+  };
+  ASSIGN_OR_RETURN(ProviderAnswer posted, post());
+  // RFC 8628 has no PKCE, so only a provider that refuses the plain form gets it.
+  std::string verifier;
+  if (!posted.error.empty() && posted.error != "invalid_scope") {
+    verifier = Unguessable();
+    AddChallenge(verifier, &form);
+    ASSIGN_OR_RETURN(posted, post());
+  }
+  for (const bool is_offline : {true, false}) {
+    if (posted.error != "invalid_scope") break;
+    form["scope"] = ScopeOf(issuer_->settings(), *discovery, false, is_offline);
+    ASSIGN_OR_RETURN(posted, post());
+  }
+  RETURN_IF_ERROR(posted.refusal);
+  const Json answer = ParseJson(posted.body);
   signon::BeginDeviceResponse response;
   response.set_device_code(TextOf(answer, "device_code"));
   response.set_user_code(TextOf(answer, "user_code"));
-  response.set_url(TextOf(answer, "verification_uri_complete"));
-  if (response.url().empty()) response.set_url(TextOf(answer, "verification_uri"));
+  // The last name is Google's.
+  for (const char* name : {"verification_uri_complete", "verification_uri", "verification_url"}) {
+    if (response.url().empty()) response.set_url(TextOf(answer, name));
+  }
   if (response.device_code().empty() || !IsProtectedUrl(response.url())) {
     return NotOffered("device_code, or no verification_uri with https");
   }
+  if (!verifier.empty()) response.mutable_device_code()->append(kDeviceMark).append(verifier);
   response.set_expires_in_seconds(PositiveSeconds(NumberOf(answer, "expires_in").value_or(600)));
   // RFC 8628, section 3.2.
   response.set_interval_seconds(PositiveSeconds(NumberOf(answer, "interval").value_or(5)));
@@ -141,21 +169,33 @@ absl::StatusOr<signon::BeginDeviceResponse> LoginFlows::BeginDevice(
 }
 
 absl::StatusOr<signon::TokenResponse> LoginFlows::Token(const signon::TokenRequest& request) const {
-  ASSIGN_OR_RETURN(const Query form, FormOf(request));
+  LoginClient client = LoginClient::kBrowser;
+  ASSIGN_OR_RETURN(const Query form, FormOf(request, &client));
   ASSIGN_OR_RETURN(const auto discovery, Discover());
   if (discovery->token_url.empty()) return NotOffered("token_endpoint with https");
-  ASSIGN_OR_RETURN(const std::string text, Post(*discovery, discovery->token_url, form));
-  const Json answer = ParseJson(text);
+  ASSIGN_OR_RETURN(const ProviderAnswer posted,
+                   PostForm(issuer_, *discovery, client, discovery->token_url, form));
+  const Json answer = ParseJson(posted.body);
   signon::TokenResponse response;
-  const std::string error = TextOf(answer, "error");
+  const std::string& error = posted.error;
   if (request.has_device_code() && (error == "authorization_pending" || error == "slow_down")) {
     response.set_slow_down(error == "slow_down");
     return response;
   }
-  RETURN_IF_ERROR(RefusalIn(answer, /*with_description=*/false));
+  RETURN_IF_ERROR(posted.refusal);
+  const IssuerSettings& settings = issuer_->settings();
+  // Dex and Okta send groups only for that scope.
+  if (request.may_begin_again() && !settings.groups.empty() &&
+      MayGuess("groups", settings, *discovery)) {
+    const std::optional<WebToken> token = WebToken::Parse(TextOf(answer, "id_token"));
+    response.set_lacks_groups(token && token->GroupsFor(settings).empty());
+    if (response.lacks_groups()) return response;
+  }
   ASSIGN_OR_RETURN(response, Accept(TextOf(answer, "id_token"), request.code().nonce()));
   // Without a new one, the old one stays valid (RFC 6749, section 6).
-  const std::string next = TextOf(answer, "refresh_token");
+  std::string next = TextOf(answer, "refresh_token");
+  if (!next.empty() && client == LoginClient::kDevice && !settings.device_client_id.empty())
+    next.insert(0, kDeviceMark);
   response.set_refresh_token(next.empty() ? request.refresh_token() : next);
   return response;
 }
@@ -164,9 +204,11 @@ absl::StatusOr<signon::RevokeResponse> LoginFlows::Revoke(
     const signon::RevokeRequest& request) const {
   ASSIGN_OR_RETURN(const auto discovery, Discover());
   if (discovery->revocation_url.empty()) return signon::RevokeResponse();
-  const Query form = {{"token", request.refresh_token()}, {"token_type_hint", "refresh_token"}};
-  ASSIGN_OR_RETURN(const std::string text, Post(*discovery, discovery->revocation_url, form));
-  RETURN_IF_ERROR(RefusalIn(ParseJson(text), /*with_description=*/false));
+  Query form = {{"token", request.refresh_token()}, {"token_type_hint", "refresh_token"}};
+  const LoginClient client = TakeClient(&form["token"]);
+  ASSIGN_OR_RETURN(const ProviderAnswer posted,
+                   PostForm(issuer_, *discovery, client, discovery->revocation_url, form));
+  RETURN_IF_ERROR(posted.refusal);
   return signon::RevokeResponse();
 }
 
@@ -181,36 +223,6 @@ absl::StatusOr<std::shared_ptr<const Discovery>> LoginFlows::Discover() const {
   if (known.discovery != nullptr) return known.discovery;
   RETURN_IF_ERROR(known.failure);
   return issuer_->Unavailable(absl::UnavailableError("it has not answered yet"));
-}
-
-absl::StatusOr<std::string> LoginFlows::Post(const Discovery& discovery, const std::string& url,
-                                             Query form) const {
-  const IssuerSettings& settings = issuer_->settings();
-  http_client::Request request = {
-      .method = "POST",
-      .url = url,
-      .headers = {"Content-Type: application/x-www-form-urlencoded", "Accept: application/json"}};
-  form["client_id"] = settings.client_id;
-  if (!settings.client_secret_file.empty()) {
-    const absl::StatusOr<std::string> secret = ReadSecret(settings.client_secret_file);
-    if (!secret.ok()) return issuer_->Unavailable(secret.status());
-    if (discovery.takes_basic_auth) {
-      request.headers.push_back(BasicAuthorization(settings.client_id, *secret));
-    } else {
-      form["client_secret"] = *secret;
-    }
-  }
-  const std::string body = http_client::EncodeQuery(form);
-  request.body = body;
-  absl::StatusOr<http_client::Response> response = issuer_->Send(std::move(request));
-  if (!response.ok()) return issuer_->Unavailable(response.status());
-  // A provider that is only overloaded must not end anybody's login.
-  const std::string error = TextOf(ParseJson(response->body), "error");
-  const bool is_refusal = response->status == 429 ? error == "slow_down"
-                                                  : response->status / 100 == 4 && !error.empty();
-  if (response->ok() || is_refusal) return std::move(response->body);
-  return issuer_->Unavailable(
-      absl::UnavailableError(absl::StrCat(url, " answers with HTTP ", response->status)));
 }
 
 absl::StatusOr<signon::TokenResponse> LoginFlows::Accept(const std::string& id_token,

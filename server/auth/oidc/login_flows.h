@@ -12,7 +12,6 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "base/http_client/url_text.h"
 #include "proto/sign_on.pb.h"
 #include "server/auth/oidc/verifier.h"
 
@@ -36,9 +35,6 @@ class LoginFlows {
 
  private:
   absl::StatusOr<std::shared_ptr<const Discovery>> Discover() const;
-  // Returns the provider's answer, which may be a refusal (RFC 6749, section 5.2).
-  absl::StatusOr<std::string> Post(const Discovery& discovery, const std::string& url,
-                                   http_client::Query form) const;
   // An empty `nonce` is not compared.
   absl::StatusOr<datum::signon::TokenResponse> Accept(const std::string& id_token,
                                                       const std::string& nonce) const;

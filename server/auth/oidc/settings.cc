@@ -95,12 +95,15 @@ absl::Status ReadField(const YamlNode& key, const YamlNode& value, IssuerSetting
       {"name", &issuer->name},
       {"url", &issuer->url},
       {"audiences", &issuer->audiences},
+      {"parties", &issuer->parties},
       {"keys-url", &issuer->keys_url},
       {"keys-interval", &issuer->keys_interval},
       {"ca-file", &issuer->ca_file},
       {"bearer-token-file", &issuer->bearer_token_file},
       {"client-id", &issuer->client_id},
       {"client-secret-file", &issuer->client_secret_file},
+      {"device-client-id", &issuer->device_client_id},
+      {"device-client-secret-file", &issuer->device_client_secret_file},
       {"scopes", &issuer->scopes},
       {"name-claim", &issuer->name_claim},
       {"groups-claim", &issuer->groups_claim},
@@ -139,6 +142,13 @@ absl::StatusOr<IssuerSettings> ReadIssuer(const YamlNode& node) {
   } else if (!issuer.client_secret_file.empty() || !issuer.scopes.empty()) {
     return Mistake(node, "client-secret-file and scopes of ", issuer.name, " need a client-id");
   }
+  if (!issuer.device_client_id.empty()) {
+    if (issuer.client_id.empty())
+      return Mistake(node, "device-client-id of ", issuer.name, " needs a client-id");
+    issuer.audiences.push_back(issuer.device_client_id);
+  } else if (!issuer.device_client_secret_file.empty()) {
+    return Mistake(node, "device-client-secret-file of ", issuer.name, " needs a device-client-id");
+  }
   if (issuer.audiences.empty())
     return Mistake(node, issuer.name, " needs audiences or a client-id");
   if (issuer.groups.empty() && issuer.subjects.empty()) {
@@ -151,7 +161,6 @@ absl::Status AddIssuer(const YamlNode& node, Settings* settings) {
   ASSIGN_OR_RETURN(IssuerSettings issuer, ReadIssuer(node));
   for (const IssuerSettings& other : *settings) {
     if (other.name == issuer.name) return Mistake(node, "two issuers have the name ", issuer.name);
-    if (other.url == issuer.url) return Mistake(node, "two issuers have the url ", issuer.url);
     // A person with two names could approve their own proposal.
     if (!other.client_id.empty() && !issuer.client_id.empty()) {
       return Mistake(node, "only one issuer may have a client-id");
@@ -165,7 +174,8 @@ absl::StatusOr<Settings> ReadWithFiles(const std::string& path) {
   ASSIGN_OR_RETURN(const std::string text, base::ReadSmallFile(path, kYamlBytesMax));
   ASSIGN_OR_RETURN(Settings settings, ParseSettings(text));
   for (const IssuerSettings& issuer : settings) {
-    for (const std::string& secret : {issuer.client_secret_file, issuer.bearer_token_file}) {
+    for (const std::string& secret :
+         {issuer.client_secret_file, issuer.device_client_secret_file, issuer.bearer_token_file}) {
       if (!secret.empty()) RETURN_IF_ERROR(ReadSecret(secret).status());
     }
     if (issuer.ca_file.empty()) continue;
@@ -191,6 +201,13 @@ absl::StatusOr<Settings> ParseSettings(const std::string& text) {
   };
   RETURN_IF_ERROR(ForEachField(*file.root, "the file", read));
   if (settings.empty()) return absl::InvalidArgumentError("the file has no issuers");
+  for (IssuerSettings& issuer : settings) {
+    for (const IssuerSettings& other : settings) {
+      for (const std::string& client : {other.client_id, other.device_client_id}) {
+        if (other.url == issuer.url && !client.empty()) issuer.login_clients.push_back(client);
+      }
+    }
+  }
   return settings;
 }
 

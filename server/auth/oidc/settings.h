@@ -22,6 +22,11 @@ struct IssuerSettings {
   std::string name;
   std::string url;
   std::vector<std::string> audiences;
+  // The other clients whose tokens count. Empty: all, unless the audience is one of
+  // `login_clients`.
+  std::vector<std::string> parties;
+  // Datum's own clients at this url, also if another entry has them.
+  std::vector<std::string> login_clients;
 
   // Empty: discovery finds it.
   std::string keys_url;
@@ -32,6 +37,9 @@ struct IssuerSettings {
   // Empty: nobody logs in here, and clients bring their tokens.
   std::string client_id;
   std::string client_secret_file;
+  // Empty: the device flow uses the client above.
+  std::string device_client_id;
+  std::string device_client_secret_file;
   std::vector<std::string> scopes;
 
   std::string name_claim = "sub";

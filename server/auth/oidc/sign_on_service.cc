@@ -5,7 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/utf8.h"
 #include "rpc/typed.h"
+#include "server/auth/authenticator.h"
 
 namespace server::oidc {
 namespace {
@@ -55,9 +58,42 @@ constexpr Method kRevoke = {
     .waits_for_others = true,
 };
 
+constexpr Method kWhoAmI = {
+    .path = "/datum.signon.SignOn/WhoAmI",
+    .routes = {"/datum/v1/signon/whoami"},
+    .right = MethodRight::kAnyToken,
+    .for_emergencies = true,
+    .keys = kNoKeys,
+};
+
+absl::Status Describe(const rpc::Call& call, const Callers& callers, const store::AuthView& users,
+                      const Verifier& verifier, datum::signon::WhoAmIResponse* response) {
+  response->set_auth_enabled(users.enabled);
+  absl::StatusOr<store::Caller> caller = callers.CallerOf(call);
+  const std::string_view text = TokenIn(call).value_or("");
+  const std::optional<WebToken> token = WebToken::Parse(text);
+  // Also while authentication is off, so that an operator can try the mapping first.
+  if (const auto verdict = verifier.Verify(text); verdict && token) {
+    ASSIGN_OR_RETURN(const auto verified, *verdict);
+    if (caller.ok()) caller = verified->caller;
+    response->set_subject(token->subject());
+    for (const std::string& group : token->GroupsFor(verified->issuer->settings()))
+      response->add_groups(group);
+  } else if (!caller.ok() && token && !token->issuer().empty()) {
+    return TokenRefusal("--oidc-config-file has no issuer with the url " +
+                        Excerpt(token->issuer()));
+  }
+  RETURN_IF_ERROR(caller.status());
+  response->set_user(base::AsUtf8(caller->user));
+  response->mutable_roles()->Assign(caller->outside_roles.begin(), caller->outside_roles.end());
+  if (const auto* const local = users.Find(caller->user); local != nullptr && !caller->is_outside())
+    *response->mutable_roles() = local->record.roles();
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-SignOnService::SignOnService(const Verifier* verifier) {
+SignOnService::SignOnService(const Verifier* verifier) : verifier_(verifier) {
   for (const auto& issuer : verifier->issuers()) {
     if (!issuer->settings().client_id.empty()) flows_.emplace(issuer.get(), verifier);
   }
@@ -89,7 +125,12 @@ rpc::UnaryHandler SignOnService::HandlerOf(
       });
 }
 
-void SignOnService::Register(MethodRegistry* registry) {
+void SignOnService::Register(const Callers* callers, const State* state, MethodRegistry* registry) {
+  const auto who_am_i = [=, this](const rpc::Call& call, const auto&, const rpc::UnaryDone& done) {
+    datum::signon::WhoAmIResponse response;
+    rpc::Reply(done, Describe(call, *callers, *state->auth(), *verifier_, &response), response);
+  };
+  registry->AddUnary(kWhoAmI, rpc::TypedUnary<datum::signon::WhoAmIRequest>(who_am_i));
   registry->AddUnary(kProvider,
                      rpc::TypedUnary<datum::signon::ProviderRequest>(
                          [this](const rpc::Call&, const auto&, const rpc::UnaryDone& done) {

@@ -15,6 +15,8 @@
 #include "base/thread_pool.h"
 #include "server/auth/oidc/login_flows.h"
 #include "server/methods/method_registry.h"
+#include "server/replica/gate.h"
+#include "server/replica/replica.h"
 
 namespace server::oidc {
 
@@ -23,7 +25,8 @@ class SignOnService {
   // `verifier` must outlive this object.
   explicit SignOnService(const Verifier* verifier);
 
-  void Register(MethodRegistry* registry);
+  // All must outlive the calls.
+  void Register(const Callers* callers, const State* state, MethodRegistry* registry);
   // Returns when all calls have ended. Stop the issuers first.
   void Stop();
 
@@ -33,6 +36,7 @@ class SignOnService {
   // False if too many calls wait, in all or from the address of `peer`.
   bool Post(const std::string& peer, std::function<void()> job);
 
+  const Verifier* const verifier_;
   // Empty, like threads_, if no issuer has a client id.
   std::optional<LoginFlows> flows_;
   std::mutex mutex_;

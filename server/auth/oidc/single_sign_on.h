@@ -20,8 +20,9 @@ namespace server::oidc {
 
 class SingleSignOn {
  public:
-  SingleSignOn(const Settings& settings, std::function<int64_t()> unix_seconds)
-      : verifier_(settings, std::move(unix_seconds)) {}
+  SingleSignOn(const Settings& settings, const std::string& folder,
+               std::function<int64_t()> unix_seconds)
+      : verifier_(settings, folder, std::move(unix_seconds)) {}
   ~SingleSignOn() { Stop(); }
 
   // Null without issuers.
@@ -29,7 +30,9 @@ class SingleSignOn {
   // Threads: any.
   const std::vector<std::unique_ptr<Issuer>>& issuers() const { return verifier_.issuers(); }
 
-  void Register(MethodRegistry* registry) { service_.Register(registry); }
+  void Register(const Callers* callers, const State* state, MethodRegistry* registry) {
+    service_.Register(callers, state, registry);
+  }
   // Call it after the last method was added.
   void FollowStreams(MethodRegistry* registry);
 

@@ -12,7 +12,8 @@ namespace server::oidc {
 void StreamExpiry::Follow(MethodRegistry* registry) {
   registry->Wrap([this](const Method& method, MethodRegistry::Handler handler) {
     auto* const opener = std::get_if<rpc::StreamOpener>(&handler);
-    if (opener == nullptr || *method.right == MethodRight::kNone) return handler;
+    if (opener == nullptr || *method.right == MethodRight::kNone || method.is_one_read)
+      return handler;
     return MethodRegistry::Handler(
         [this, open = std::move(*opener)](std::shared_ptr<rpc::Stream> stream) {
           Add(stream);

@@ -3,11 +3,11 @@
 #include "server/auth/oidc/verifier.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
-#include "server/auth/oidc/web_token.h"
 
 namespace server::oidc {
 namespace {
@@ -16,10 +16,11 @@ constexpr size_t kVerifiedMax = 20'000;
 
 }  // namespace
 
-Verifier::Verifier(const Settings& settings, std::function<int64_t()> unix_seconds)
+Verifier::Verifier(const Settings& settings, const std::string& folder,
+                   std::function<int64_t()> unix_seconds)
     : unix_seconds_(std::move(unix_seconds)) {
   for (const IssuerSettings& issuer : settings)
-    issuers_.push_back(std::make_unique<Issuer>(issuer));
+    issuers_.push_back(std::make_unique<Issuer>(issuer, folder + "/issuer-" + issuer.name));
 }
 
 std::optional<Verifier::Verdict> Verifier::Verify(std::string_view text) const {
@@ -32,20 +33,27 @@ std::optional<Verifier::Verdict> Verifier::Verify(std::string_view text) const {
   if (auto recalled = Recall(hash); recalled != nullptr && IsCurrent(*recalled)) return recalled;
 
   const std::optional<WebToken> token = WebToken::Parse(text);
-  const Issuer* const issuer = token ? FindIssuer(token->issuer()) : nullptr;
-  if (issuer == nullptr) return std::nullopt;
-  const Issuer::Known known = issuer->known();
-  // The token may be good, and another member may have its key.
-  if (!known.failure.ok() && token->LacksKeyIn(*known.keys)) return known.failure;
-  auto caller = token->Check(issuer->settings(), *known.keys, unix_seconds_());
-  if (!caller.ok()) return caller.status();
-
-  auto verified = std::make_shared<const VerifiedToken>(
-      VerifiedToken{*std::move(caller), token->expires_at(), issuer, known.keys});
-  std::lock_guard lock(mutex_);
-  // Tokens that are still in use are checked again.
-  if (verified_.size() >= kVerifiedMax) verified_.clear();
-  return verified_[hash] = std::move(verified);
+  if (!token) return std::nullopt;
+  std::optional<Verdict> refusal;
+  bool has_met_key = false;
+  for (const Issuer* issuer : IssuersOf(*token)) {
+    const Issuer::Known known = issuer->known();
+    auto caller = token->Check(issuer->settings(), *known.keys, unix_seconds_());
+    if (caller.ok()) {
+      std::lock_guard lock(mutex_);
+      // Tokens that are still in use are checked again.
+      if (verified_.size() >= kVerifiedMax) verified_.clear();
+      return verified_[hash] = std::make_shared<const VerifiedToken>(
+                 VerifiedToken{*std::move(caller), token->expires_at(), issuer, known.keys});
+    }
+    // The first entry that has the token's key gives the best reason.
+    if (has_met_key) continue;
+    has_met_key = !token->LacksKeyIn(*known.keys);
+    if (has_met_key || !refusal) refusal = caller.status();
+    // The token may be good, and another member may have its key.
+    if (!has_met_key && !known.failure.ok()) refusal = known.failure;
+  }
+  return refusal;
 }
 
 bool Verifier::IsCurrent(const VerifiedToken& token) const {
@@ -60,24 +68,39 @@ std::optional<absl::StatusOr<store::Caller>> Verifier::CallerOf(std::string_view
 }
 
 void Verifier::FetchKey(std::string_view text, std::function<void()> done) const {
-  Issuer* const issuer = IssuerToAsk(text);
-  if (issuer == nullptr) return done();
-  issuer->FetchSoon(std::move(done));
+  const std::vector<Issuer*> issuers = IssuersToAsk(text);
+  if (issuers.empty()) return done();
+  const auto left = std::make_shared<std::atomic<size_t>>(issuers.size());
+  for (Issuer* issuer : issuers) {
+    issuer->FetchSoon([left, done] {
+      if (--*left == 0) done();
+    });
+  }
 }
 
-Issuer* Verifier::FindIssuer(const std::string& url) const {
-  const auto found = std::ranges::find_if(
-      issuers_, [&](const auto& issuer) { return issuer->settings().url == url; });
-  return found == issuers_.end() ? nullptr : found->get();
+std::vector<Issuer*> Verifier::IssuersOf(const WebToken& token) const {
+  std::vector<Issuer*> found;
+  for (const auto& issuer : issuers_) {
+    if (issuer->settings().url == token.issuer()) found.push_back(issuer.get());
+  }
+  const auto is_other = [&](const Issuer* issuer) {
+    return !token.HasAudienceOf(issuer->settings());
+  };
+  if (!found.empty() && std::ranges::all_of(found, is_other)) return {found[0]};
+  std::erase_if(found, is_other);
+  return found;
 }
 
-Issuer* Verifier::IssuerToAsk(std::string_view text) const {
+std::vector<Issuer*> Verifier::IssuersToAsk(std::string_view text) const {
   const std::optional<WebToken> token = WebToken::Parse(text);
-  Issuer* const issuer = token ? FindIssuer(token->issuer()) : nullptr;
-  if (issuer == nullptr) return nullptr;
-  // No call waits for an issuer that is down. Its thread keeps trying anyway.
-  const Issuer::Known known = issuer->known();
-  return known.failure.ok() && token->LacksKeyIn(*known.keys) ? issuer : nullptr;
+  if (!token) return {};
+  std::vector<Issuer*> lacking;
+  for (Issuer* issuer : IssuersOf(*token)) {
+    // No call waits for an issuer that is down. Its thread keeps trying anyway.
+    const Issuer::Known known = issuer->known();
+    if (known.failure.ok() && token->LacksKeyIn(*known.keys)) lacking.push_back(issuer);
+  }
+  return lacking;
 }
 
 std::shared_ptr<const VerifiedToken> Verifier::Recall(const std::string& hash) const {

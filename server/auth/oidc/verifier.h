@@ -19,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/auth/oidc/issuer.h"
+#include "server/auth/oidc/web_token.h"
 #include "server/auth/outside_tokens.h"
 
 namespace server::oidc {
@@ -35,7 +36,9 @@ class Verifier final : public OutsideTokens {
  public:
   using Verdict = absl::StatusOr<std::shared_ptr<const VerifiedToken>>;
 
-  Verifier(const Settings& settings, std::function<int64_t()> unix_seconds);
+  // The issuers keep their keys in `folder`.
+  Verifier(const Settings& settings, const std::string& folder,
+           std::function<int64_t()> unix_seconds);
 
   // Like CallerOf.
   std::optional<Verdict> Verify(std::string_view text) const;
@@ -43,15 +46,16 @@ class Verifier final : public OutsideTokens {
   bool IsCurrent(const VerifiedToken& token) const;
 
   std::optional<absl::StatusOr<store::Caller>> CallerOf(std::string_view text) const override;
-  bool LacksKey(std::string_view text) const override { return IssuerToAsk(text) != nullptr; }
+  bool LacksKey(std::string_view text) const override { return !IssuersToAsk(text).empty(); }
   void FetchKey(std::string_view text, std::function<void()> done) const override;
 
   const std::vector<std::unique_ptr<Issuer>>& issuers() const { return issuers_; }
   int64_t UnixSeconds() const { return unix_seconds_(); }
 
  private:
-  Issuer* FindIssuer(const std::string& url) const;
-  Issuer* IssuerToAsk(std::string_view text) const;
+  // The entries with the token's issuer and audience, or else the first one with its issuer.
+  std::vector<Issuer*> IssuersOf(const WebToken& token) const;
+  std::vector<Issuer*> IssuersToAsk(std::string_view text) const;
   std::shared_ptr<const VerifiedToken> Recall(const std::string& hash) const;
 
   const std::function<int64_t()> unix_seconds_;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/sha256.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "server/auth/jwt_keys.h"
@@ -51,18 +52,71 @@ bool HasValue(const Json& claim, const std::string& wanted) {
 absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& issuer) {
   const Json& claim = ClaimAt(claims, issuer.name_claim);
   std::string name = claim.is_string() ? claim.get<std::string>() : "";
+  // A service account has no address.
+  if (claim.is_null() && issuer.subjects.contains(TextOf(claims, "sub")))
+    name = TextOf(claims, "sub");
   if (name.empty() || name.size() > kUserBytesMax || base::Printable(name) != name) {
     return TokenRefusal(absl::StrCat("the token needs the claim ", issuer.name_claim,
                                      ", with a printable text of up to ", kUserBytesMax, " bytes"));
   }
-  if (&claim == &FieldOf(claims, "email")) {
-    if (!HasValue(FieldOf(claims, "email_verified"), "true")) {
-      return TokenRefusal("the provider has not verified the e-mail address");
+  if (claim.is_string() && &claim == &FieldOf(claims, "email")) {
+    // Okta says nothing about it, and Entra ID has its own claim.
+    for (const char* mark : {"email_verified", "xms_edov"}) {
+      const Json& verified = FieldOf(claims, mark);
+      if (!verified.is_null() && !HasValue(verified, "true") && !HasValue(verified, "1"))
+        return TokenRefusal("the provider has not verified the e-mail address");
     }
     // Another spelling must not make a second user.
     absl::AsciiStrToLower(&name);
   }
   return absl::StrCat(kOutsidePrefix, issuer.name, ":", name);
+}
+
+std::string PersonOf(const Json& claims) {
+  // Entra ID gives each client other subjects, but all the same object of a tenant.
+  const bool is_object = !TextOf(claims, "tid").empty() && !TextOf(claims, "oid").empty();
+  return base::HmacSha256(TextOf(claims, is_object ? "tid" : "iss"),
+                          TextOf(claims, is_object ? "oid" : "sub"));
+}
+
+// The client to which the token was given. Empty if the token does not say.
+std::string PartyOf(const Json& claims) {
+  for (const char* name : {"azp", "client_id", "cid", "appid"}) {
+    if (std::string party = TextOf(claims, name); !party.empty()) return party;
+  }
+  return "";
+}
+
+// A service account borrows nobody's rights. The forms are those of RFC 9068, Auth0, Entra ID and
+// Keycloak.
+bool IsOwnAccountOf(const std::string& party, const Json& claims) {
+  const std::string subject = TextOf(claims, "sub");
+  return subject == party || subject == party + "@clients" ||
+         (claims.contains("tid") && subject == TextOf(claims, "oid")) ||
+         TextOf(claims, "preferred_username") == "service-account-" + absl::AsciiStrToLower(party);
+}
+
+// A provider may add Datum's client to the audience of the tokens for other applications (OpenID
+// Connect Core, section 3.1.3.7).
+absl::Status CheckParty(const Json& claims, const IssuerSettings& issuer) {
+  const auto has = [](const auto& all, const std::string& one) {
+    return std::ranges::count(all, one) > 0;
+  };
+  const std::string party = PartyOf(claims);
+  if (has(issuer.login_clients, party) || has(issuer.parties, party)) return absl::OkStatus();
+  std::string stranger = party;
+  for (const std::string& audience : TextsIn(FieldOf(claims, "aud"))) {
+    if (!has(issuer.audiences, audience)) {
+      if (stranger.empty() && !has(issuer.parties, audience)) stranger = audience;
+    } else if (issuer.parties.empty() && !has(issuer.login_clients, audience)) {
+      return absl::OkStatus();
+    }
+  }
+  if (stranger.empty() ||
+      (issuer.parties.empty() && !party.empty() && IsOwnAccountOf(party, claims)))
+    return absl::OkStatus();
+  return TokenRefusal("the token was given to \"" + Excerpt(stranger) +
+                      "\", which is not among the parties of " + issuer.name);
 }
 
 std::vector<std::string> RolesOf(const Json& claims, const IssuerSettings& issuer) {
@@ -103,6 +157,15 @@ std::optional<WebToken> WebToken::Parse(std::string_view text) {
   return token;
 }
 
+std::vector<std::string> WebToken::GroupsFor(const IssuerSettings& issuer) const {
+  return TextsIn(ClaimAt(claims_, issuer.groups_claim));
+}
+
+bool WebToken::HasAudienceOf(const IssuerSettings& issuer) const {
+  const std::vector<std::string> audiences = TextsIn(FieldOf(claims_, "aud"));
+  return std::ranges::find_first_of(audiences, issuer.audiences) != audiences.end();
+}
+
 bool WebToken::LacksKeyIn(const WebKeys& keys) const {
   const std::string algorithm = TextOf(header_, "alg");
   return IsAcceptedAlgorithm(algorithm) && keys.Find(TextOf(header_, "kid"), algorithm) == nullptr;
@@ -125,11 +188,12 @@ absl::Status WebToken::CheckSignature(const WebKeys& keys) const {
 
 absl::Status WebToken::CheckClaims(const IssuerSettings& issuer, int64_t unix_seconds) const {
   if (TextOf(claims_, "iss") != issuer.url) return TokenRefusal("the token has another issuer");
-  const std::vector<std::string> audiences = TextsIn(FieldOf(claims_, "aud"));
-  if (std::ranges::find_first_of(audiences, issuer.audiences) == audiences.end()) {
+  if (!HasAudienceOf(issuer)) {
     return TokenRefusal("the token is for the audience \"" +
-                        Excerpt(absl::StrJoin(audiences, ", ")) + "\", not for this cluster");
+                        Excerpt(absl::StrJoin(TextsIn(FieldOf(claims_, "aud")), ", ")) +
+                        "\", not for this cluster");
   }
+  RETURN_IF_ERROR(CheckParty(claims_, issuer));
   if (!NumberOf(claims_, "exp")) return TokenRefusal("the token has no expiry");
   if (expires_at() <= unix_seconds) return TokenRefusal("the token has expired");
   if (claims_.contains("nbf") &&
@@ -153,12 +217,13 @@ absl::StatusOr<store::Caller> WebToken::Check(const IssuerSettings& issuer, cons
   RETURN_IF_ERROR(CheckClaims(issuer, unix_seconds));
   store::Caller caller;
   ASSIGN_OR_RETURN(caller.user, UserOf(claims_, issuer));
+  caller.outside_person = PersonOf(claims_);
   caller.outside_roles = RolesOf(claims_, issuer);
   if (caller.outside_roles.empty()) {
     return absl::PermissionDeniedError(absl::StrCat(
         "datum: ", caller.user, " has no role: --oidc-config-file names neither the subject \"",
         Excerpt(TextOf(claims_, "sub")), "\" nor one of the groups [",
-        Excerpt(absl::StrJoin(TextsIn(ClaimAt(claims_, issuer.groups_claim)), ", ")), "]"));
+        Excerpt(absl::StrJoin(GroupsFor(issuer), ", ")), "]"));
   }
   if (caller.outside_roles.size() > kRolesMax) {
     return absl::PermissionDeniedError(

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "server/auth/oidc/json_fields.h"
@@ -37,6 +38,9 @@ class WebToken {
 
   // Anybody may have written these, unless Check has succeeded.
   std::string issuer() const { return TextOf(claims_, "iss"); }
+  std::string subject() const { return TextOf(claims_, "sub"); }
+  std::vector<std::string> GroupsFor(const IssuerSettings& issuer) const;
+  bool HasAudienceOf(const IssuerSettings& issuer) const;
   std::string nonce() const { return TextOf(claims_, "nonce"); }
   int64_t expires_at() const { return NumberOf(claims_, "exp").value_or(0); }
 

@@ -90,6 +90,7 @@ func (f facts) addService(service protoreflect.ServiceDescriptor) {
 // Fields that only Datum has. The entries of its log need not match etcd's, and clients ignore
 // unknown fields.
 var ourOwn = map[string]bool{
+	"field etcdserverpb.RequestHeader.outside_person":        true,
 	"field etcdserverpb.RequestHeader.outside_roles":         true,
 	"field etcdserverpb.InternalRaftRequest.in_term":         true,
 	"field etcdserverpb.InternalRaftRequest.by_server":       true,

@@ -76,7 +76,7 @@ class GuardedMember {
     maintenance.Register(&registry);
     cluster.Register(&registry);
     auth.Register(&registry);
-    sign_on.Register(&registry);
+    sign_on.Register(&authenticator, &state, &registry);
     limits.Register(&registry);
     configuration.Register(&registry);
     browse.Register(&registry);
@@ -227,14 +227,14 @@ class GuardedMember {
   ClusterService cluster{&gate, &state, &changer, {.strict_reconfig_check = false, .salt = [] {
                                                      return uint64_t{1};
                                                    }}};
-  oidc::SingleSignOn sign_on{{}, [this] { return unix_seconds; }};
+  oidc::SingleSignOn sign_on{{}, "", [this] { return unix_seconds; }};
   AuthService auth{&gate, &state, &authenticator};
   LimitService limits{&gate, &state, RunNow};
   ConfigurationService configuration{&gate, &space, &state, &memory, RunNow};
   BrowseService browse{&gate, &state, &memory, RunNow};
   RetentionService retention{&gate, &state, &quota,
                              [](const GoOn& go_on) { go_on(absl::OkStatus()); }};
-  policy::Policies policies{&gate, &space, &quota, &state, &memory, {RunNow, RunNow, RunNow}};
+  policy::Policies policies{&gate,    &space, &quota, &state, &memory, {RunNow, RunNow, RunNow}};
   archive::NoArchive no_archive{&gate, &state};
   archive::ArchiveService archives{&gate, &state, &no_archive, [](const auto& job) {
                                      job();

@@ -128,6 +128,7 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.signon.SignOn/BeginDevice", "", Answer::kAllowed},
       {"/datum.signon.SignOn/Token", "", Answer::kAllowed},
       {"/datum.signon.SignOn/Revoke", "", Answer::kAllowed},
+      {"/datum.signon.SignOn/WhoAmI", "", user == Answer::kInvalidToken ? user : Answer::kAllowed},
       // docs/api/applications.md
       {"/datum.applications.Applications/Report", "", user},
       {"/datum.applications.Applications/List", Field("key", key), user},

@@ -80,8 +80,9 @@ TEST_F(CommandFieldsTest, EveryFieldAfterFormatOneStatesItsFormat) {
     EXPECT_EQ(names.erase(std::string(field.full_name)), 1u) << field.full_name;
     EXPECT_LE(field.format, base::kNewestFormat) << field.full_name;
   }
-  // The gate adds this one itself, after its own check of the format.
+  // The gate adds these itself, after its own check of the format.
   EXPECT_EQ(names.erase("etcdserverpb.RequestHeader.outside_roles"), 1u);
+  EXPECT_EQ(names.erase("etcdserverpb.RequestHeader.outside_person"), 1u);
   EXPECT_EQ(names.size(), kFieldsOfFormatOne) << "add the new field to NewFields()";
 }
 

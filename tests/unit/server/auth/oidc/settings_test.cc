@@ -35,7 +35,7 @@ TEST(SettingsTest, NamesLineAndCause) {
       {"- {name: b, url: 'https://b'}", "needs audiences"},
       {"- {name: b, url: 'https://b', audiences: [x]}", "nobody gets a role"},
       {"- {name: a, url: 'https://b', audiences: [x], groups: {g: [r]}}", "have the name"},
-      {"- {name: b, url: 'https://a', audiences: [x], groups: {g: [r]}}", "have the url"},
+      {"- {name: b, url: 'https://a', device-client-id: x}", "needs a client-id"},
       {"- {name: b, url: 'https://b', client-id: x, groups: {g: [r]}}", "only one issuer"},
   };
   for (const auto& [line, cause] : cases) {

@@ -101,6 +101,22 @@ TEST_F(WebTokenTest, NamesTheWrongClaim) {
     EXPECT_THAT(Judge(TokenWith(claims)), HasSubstr(cause)) << claims;
 }
 
+TEST_F(WebTokenTest, ATokenCountsOnlyForItsParty) {
+  issuer_.login_clients = {"datum"};
+  for (const char* own :
+       {"{}", R"({"aud":["datum","x"],"azp":"datum"})", R"({"client_id":"root"})"})
+    EXPECT_EQ(Judge(TokenWith(own)), kAccepted) << own;
+  for (const char* other :
+       {R"({"azp":"wiki"})", R"({"cid":"wiki"})", R"({"aud":["datum","wiki"]})"}) {
+    issuer_.parties = {};
+    EXPECT_THAT(Judge(TokenWith(other)), HasSubstr("was given to")) << other;
+    issuer_.parties = {"wiki"};
+    EXPECT_EQ(Judge(TokenWith(other)), kAccepted) << other;
+  }
+  issuer_.login_clients = {};
+  EXPECT_THAT(Judge(TokenWith(R"({"azp":"shop"})")), HasSubstr("was given to"));
+}
+
 TEST_F(WebTokenTest, TheKeyDecidesTheAlgorithm) {
   for (const char* header : {R"({"alg":"none"})", R"({"alg":"HS256"})", R"({"alg":null})"}) {
     EXPECT_THAT(Judge(TokenWith("{}", header)), HasSubstr("is not accepted")) << header;
@@ -130,11 +146,13 @@ TEST_F(WebTokenTest, NoByteCanBeChanged) {
   EXPECT_EQ(Judge(token + "=="), "no token");
 }
 
-TEST_F(WebTokenTest, AnAddressMustBeVerifiedAndHasOneSpelling) {
+TEST_F(WebTokenTest, AnAddressMustNotBeUnverifiedAndHasOneSpelling) {
   for (const char* claim : {"email", "/email"}) {
     issuer_.name_claim = claim;
     EXPECT_EQ(Judge(TokenWith(R"({"email":"A@b","email_verified":true})")), "sso:id:a@b a,b");
-    for (const char* claims : {R"({"email":"a@b"})", R"({"email":"a@b","email_verified":false})"}) {
+    EXPECT_EQ(Judge(TokenWith(R"({"email":"a@b"})")), "sso:id:a@b a,b");
+    for (const char* claims :
+         {R"({"email":"a@b","xms_edov":false})", R"({"email":"a@b","email_verified":false})"}) {
       EXPECT_THAT(Judge(TokenWith(claims)), HasSubstr("not verified"));
     }
   }
