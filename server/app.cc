@@ -30,6 +30,17 @@
 namespace server {
 namespace {
 
+std::vector<std::string> TicketSecretsOf(const LocalMember& member) {
+  // Older members seal and open without a secret.
+  std::vector<std::string> secrets = {OwnBuild(false).secret, ""};
+  if (member.storage->machine->format() < store::kFormatOfTicketSecrets)
+    secrets[0].swap(secrets[1]);
+  for (const auto& [id, traffic] : member.peers.traffic()) {
+    if (const auto build = member.peers.BuildOf(id)) secrets.push_back(build->secret);
+  }
+  return secrets;
+}
+
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
 // Those of a standby only read, and a promotion may be waiting.
@@ -48,6 +59,7 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .run_long = [calls](const std::string& peer,
                           auto job) { calls->long_work.Post(peer, std::move(job)); },
       .token_ttl = std::chrono::ceil<std::chrono::seconds>(ttl),
+      .secrets = [member] { return TicketSecretsOf(*member); },
       .check_open = [calls] { return calls->CheckOpen(); },
       .leases = &member->leases,
       .cache_bytes = member->config.queue_bytes,

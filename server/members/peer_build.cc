@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "base/random.h"
 
 namespace server {
 namespace {
@@ -16,6 +17,7 @@ namespace {
 constexpr char kVersionName[] = "datum-version";
 constexpr char kFormatName[] = "datum-format";
 constexpr char kBeganName[] = "datum-began-cluster";
+constexpr char kSecretName[] = "datum-secret";
 constexpr char kFirstStateName[] = "datum-first-state";
 constexpr size_t kVersionBytesMax = 64;
 
@@ -29,13 +31,16 @@ bool IsVersion(std::string_view text) {
 }  // namespace
 
 PeerBuild OwnBuild(bool began_cluster) {
-  return {base::kDatumVersion, base::kNewestFormat, began_cluster};
+  static const auto* const kSecret = new std::string(
+      absl::StrCat(base::EntropySeed(), ".", base::EntropySeed(), ".", base::EntropySeed()));
+  return {base::kDatumVersion, base::kNewestFormat, began_cluster, *kSecret};
 }
 
 void AddBuild(const PeerBuild& build, uint64_t first_state,
               std::map<std::string, std::string>* metadata) {
   (*metadata)[kVersionName] = build.version;
   (*metadata)[kFormatName] = absl::StrCat(build.newest_format);
+  if (!build.secret.empty()) (*metadata)[kSecretName] = build.secret;
   if (build.began_cluster) (*metadata)[kBeganName] = "true";
   if (first_state != 0) (*metadata)[kFirstStateName] = base::Hex(first_state);
 }
@@ -50,6 +55,7 @@ PeerBuild BuildOfSender(const rpc::Call& call) {
     build.newest_format = std::max(format, base::kUnstatedFormat);
   }
   build.began_cluster = call.Metadata(kBeganName).has_value();
+  build.secret = call.Metadata(kSecretName).value_or("");
   return build;
 }
 

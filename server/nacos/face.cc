@@ -43,7 +43,7 @@ Face::Face(const Parts& parts)
                .run_long = parts.run_long,
                .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); },
                .tickets = {std::bind_front(StoredHash, state_),
-                           [this] { return gate_->CalendarMs(); }, parts.token_ttl},
+                           [this] { return gate_->CalendarMs(); }, parts.token_ttl, parts.secrets},
                .config_changes = [this] { return config_changes_.load(); }},
       listening_(gate_, state_, parts.methods),
       naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases},

@@ -41,6 +41,8 @@ class Face {
     // See Backend::run_long.
     std::function<void(const std::string& connection, std::function<void()> job)> run_long;
     std::chrono::seconds token_ttl{};
+    // See Tickets::secrets.
+    std::function<std::vector<std::string>()> secrets;
     // Fails while the member serves no client at all.
     std::function<absl::Status()> check_open = absl::OkStatus;
     LeaseClock* leases = nullptr;

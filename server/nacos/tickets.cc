@@ -39,7 +39,7 @@ std::string Tickets::Seal(const std::string& user, const std::string& password) 
                                         absl::WebSafeBase64Escape(age::SecretBytes(kSaltBytes)));
   std::string text = static_cast<char>(password.size()) + password;
   text.resize(1 + kPaddedBytes);
-  text = TicketCipher(hash, head).Seal({}, text);
+  text = TicketCipher(hash + secrets().front(), head).Seal({}, text);
   return absl::StrCat(head, ".", absl::WebSafeBase64Escape(text));
 }
 
@@ -57,11 +57,15 @@ Credentials Tickets::Open(Credentials given) const {
   }
   const std::string hash = stored_hash(user);
   if (hash.empty()) return given;
-  age::Cipher cipher = TicketCipher(hash, ticket.substr(0, ticket.rfind('.')));
-  const std::optional<std::string_view> opened = cipher.Open({}, text);
-  if (!opened || opened->empty()) return given;
-  text = *opened;
-  return {.user = std::move(user), .password = text.substr(1, static_cast<unsigned char>(text[0]))};
+  for (const std::string& secret : secrets()) {
+    age::Cipher cipher = TicketCipher(hash + secret, ticket.substr(0, ticket.rfind('.')));
+    const std::optional<std::string_view> opened = cipher.Open({}, text);
+    if (!opened || opened->empty()) continue;
+    return {
+        .user = std::move(user),
+        .password = std::string(opened->substr(1, static_cast<unsigned char>(opened->front())))};
+  }
+  return given;
 }
 
 }  // namespace server::nacos

@@ -4,7 +4,8 @@
 //
 // The cluster has no key for tokens then, and anybody may read all of its state, so a signature
 // could be forged. A ticket grants nothing by itself. It carries the password, encrypted with the
-// user's stored hash, and the member that opens it checks that password like any other.
+// user's stored hash and a secret that is in no backup. The member that opens it checks that
+// password like any other.
 //
 // Threads: any.
 
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace server::nacos {
 
@@ -33,6 +35,8 @@ struct Tickets {
   std::function<std::string(const std::string& user)> stored_hash;
   std::function<int64_t()> calendar_ms;
   std::chrono::milliseconds lifetime{};
+  // Those of all members. The first one seals.
+  std::function<std::vector<std::string>()> secrets;
 };
 
 }  // namespace server::nacos

@@ -107,6 +107,15 @@ func TestOnlyARightPasswordOutlastsAuthEnable(t *testing.T) {
 		"Authorization": "Basic dTpw", "username": "root", "password": launcher.Password}}, writable, "one")
 }
 
+// The data has all that a backup has.
+func TestTheDataAloneOpensNoTicket(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 1)
+	ticket := logInAndEnable(t, cluster, launcher.Password)[0]
+	must.Succeed(t, errors.Join(cluster.Member(0).Kill9(), cluster.RestartAll()))
+	wantNoAccess(t, HTTP{Address: cluster.Member(0).NacosAddress, Token: ticket}, writable)
+}
+
 func TestAnExpiredTokenGetsTheTextThatClientsMatch(t *testing.T) {
 	t.Parallel()
 	cluster := Start(t, 1, "--auth-token-ttl=1")
