@@ -19,6 +19,7 @@
 #include "store/kv/limit_count.h"
 #include "store/kv/range.h"
 #include "store/marks.h"
+#include "store/policy/plans.h"
 #include "store/policy/policy_check.h"
 #include "store/policy/review.h"
 
@@ -225,7 +226,8 @@ absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequ
   absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
   if (command.has_propose()) {
     // Nobody should review what a limit refuses already.
-    RETURN_IF_ERROR(CheckRights(request.txn()));
+    RETURN_IF_ERROR(
+        CheckMayTake(ReviewPart::kPropose, request.txn(), *policies_.state()->policies, *access_));
     RETURN_IF_ERROR(CheckLimits(caller_.user, request.txn(), Branches{true}));
     proposal = review.Propose(request);
   } else if (command.has_approve()) {
@@ -247,9 +249,12 @@ absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnReq
   RETURN_IF_ERROR(CheckAlarms(HasPut(plan)));
   RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
   RETURN_IF_ERROR(CheckLimits(author, plan, branches));
+  const int64_t before = numbers_->revision;
   writer_.Begin({time_ms_, author}, message);
   RETURN_IF_ERROR(operations_.Txn(plan, branches, nullptr));
   writer_.End();
+  if (numbers_->revision > before)
+    RETURN_IF_ERROR(policies_.AddReview(plan, author, message, time_ms_));
   return numbers_->revision;
 }
 
@@ -345,7 +350,8 @@ absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& reques
   if (base::Planted("txn-not-checked")) checked = absl::OkStatus();
   RETURN_IF_ERROR(checked);
   std::string message = request.apply_message().substr(0, kMessageBytesMax);
-  if (absl::Status allowed = CheckPolicies(txn, branches); !allowed.ok()) {
+  absl::Status allowed = CheckPolicies(txn, branches);
+  if (!allowed.ok()) {
     if (ErrorOf(allowed) != Error::kReviewNeeded || request.bypass_reason().empty()) return allowed;
     RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
     datum::config::Review bypass;
@@ -359,6 +365,7 @@ absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& reques
   RETURN_IF_ERROR(
       operations_.Txn(txn, branches, request.has_apply_message() ? nullptr : Wanted(&answer)));
   writer_.End();
+  if (!allowed.ok()) RETURN_IF_ERROR(policies_.AddReview(txn, caller_.user, message, time_ms_));
   return Answer(&answer);
 }
 

@@ -51,6 +51,7 @@ struct KvMachine::Workbench {
     if (to >= kFormatOfHistory) requests.writer()->RecordOrigins();
     if (to >= kFormatOfCountedHistory) requests.retention()->CountHistory();
     if (to >= kFormatOfClock) requests.retention()->RecordClock();
+    if (to >= kFormatOfReviews) requests.policies()->KeepReviews();
   }
 
   void RenewView() {

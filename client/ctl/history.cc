@@ -54,16 +54,23 @@ std::string WritersOf(const Change& change) {
 void PrintRows(const HistoryResponse& history, const Arguments& arguments) {
   const HistoryArguments& wanted = arguments.history;
   const bool is_table = arguments.format == OutputFormat::kTable;
-  const bool has_message = std::ranges::any_of(
-      history.changes(), [](const Change& change) { return !change.message().empty(); });
+  std::vector<const Change*> changes;
+  for (const auto* list : {&history.changes(), &history.compacted_reviews()})
+    changes.insert(changes.end(), list->pointer_begin(), list->pointer_end());
+  const bool has_message =
+      std::ranges::any_of(changes, [](const Change* change) { return !change->message().empty(); });
   Rows rows;
-  for (const Change& change : history.changes()) {
+  for (const Change* one : changes) {
+    const Change& change = *one;
+    const bool is_compacted = std::ssize(rows) >= history.changes_size();
     rows.push_back({absl::StrCat(change.mod_revision()), absl::StrCat(change.version()),
                     TimeOf(change), WritersOf(change), absl::StrCat(absl::Hex(change.lease())),
-                    change.deleted() ? "deleted" : absl::StrCat(change.value_size())});
+                    change.deleted() ? "deleted"
+                    : is_compacted   ? "compacted"
+                                     : absl::StrCat(change.value_size())});
     std::vector<std::string>& row = rows.back();
     const std::string value = arguments.hex ? HexEscaped(change.value()) : GoQuoted(change.value());
-    if (wanted.values) row.push_back(change.deleted() ? kNotKnown : value);
+    if (wanted.values) row.push_back(change.deleted() || is_compacted ? kNotKnown : value);
     if (wanted.prefix) row.push_back(change.key());
     if (is_table ? has_message : !change.message().empty()) row.push_back(change.message());
   }
@@ -83,6 +90,9 @@ void Print(const HistoryResponse& history, bool more, Command* command) {
     std::cout << R"({"header":)" << GoJson(history.header()) << R"(,"kvs":[)"
               << absl::StrJoin(history.changes(), ",", add) << "]"
               << (more ? R"(,"more":true)" : "") << R"(,"count":)" << history.changes_size();
+    if (!history.compacted_reviews().empty())
+      std::cout << R"(,"compacted_reviews":[)"
+                << absl::StrJoin(history.compacted_reviews(), ",", add) << "]";
     if (!history.next().empty()) {
       std::cout << R"(,"page":")" << absl::WebSafeBase64Escape(history.next()) << "\"";
     }
@@ -183,7 +193,7 @@ int RunHistory(Command* command) {
     more = versions->more();
   }
   if (!history.ok()) return Fail(history.status(), kFailed);
-  if (history->changes().empty() && wanted.page.empty()) {
+  if (history->changes().empty() && history->compacted_reviews().empty() && wanted.page.empty()) {
     return Fail(
         absl::NotFoundError(absl::StrCat(
             wanted.prefix ? "no change of a key with the prefix " : "no key ", GoQuoted(wanted.key),
@@ -219,6 +229,7 @@ void AddHistory(CLI::App* parent, Arguments* arguments) {
       app,
       "Prints the revision, version, time, user, lease, value size and message of each change,\n"
       "newest first. The list ends at the last compaction, unless a retention rule keeps more.\n"
+      "Of older changes with a review, it has all but the value.\n"
       "A time or user that is not known is \"-\".");
   AddExamples(app, {"history /shop/ --prefix --values"});
 }

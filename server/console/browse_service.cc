@@ -13,6 +13,8 @@
 #include "server/api/bounded_read.h"
 #include "store/auth/auth_view.h"
 #include "store/history/folder.h"
+#include "store/policy/plans.h"
+#include "store/policy/policy_state.h"
 
 namespace server {
 namespace {
@@ -49,8 +51,25 @@ void AddRanges(const store::KeySet& keys, KeyRanges* ranges) {
   }
 }
 
-SessionResponse SessionOf(const store::AuthView& users, const absl::StatusOr<store::Caller>& caller,
-                          size_t edit_bytes_max) {
+// Empty unless a role lets the user propose.
+store::KeySet EditableKeys(const State& state, const store::Access& access) {
+  std::vector<store::KeySpan> spans;
+  const auto find = [&](const std::shared_ptr<const store::View>& view) {
+    for (const store::Policy& policy : view->policy->policies->all()) {
+      if (!HasRoleFor(store::ReviewPart::kPropose, policy, access)) continue;
+      const std::string end = store::EndOfPrefix(policy.prefix());
+      spans.push_back({policy.prefix(), end, end.empty()});
+    }
+    return absl::OkStatus();
+  };
+  if (access.has_all_keys() || !state.WithView(find).ok() || spans.empty()) return {};
+  for (const store::KeySpan& span : access.user()->keys->sets().writes.spans())
+    spans.push_back(span);
+  return store::KeySet(std::move(spans));
+}
+
+SessionResponse SessionOf(const State& state, const store::AuthView& users,
+                          const absl::StatusOr<store::Caller>& caller, size_t edit_bytes_max) {
   SessionResponse session;
   session.set_auth_enabled(users.enabled);
   const store::Access access(users, caller.value_or(store::Caller()));
@@ -63,7 +82,8 @@ SessionResponse SessionOf(const store::AuthView& users, const absl::StatusOr<sto
   const store::KeySet all({store::KeySpan{.open = true}});
   AddRanges(session.is_admin() ? all : user->keys->sets().reads, session.mutable_readable());
   AddRanges(session.is_admin() ? all : user->keys->sets().writes, session.mutable_writable());
-  if (!session.writable().empty()) {
+  AddRanges(EditableKeys(state, access), session.mutable_editable());
+  if (!session.writable().empty() || !session.editable().empty()) {
     session.set_edit_bytes_max(static_cast<int64_t>(edit_bytes_max));
     session.set_apply_bytes_max(datum::config::ApplyRequest::BYTES_MAX);
   }
@@ -113,8 +133,9 @@ void BrowseService::Session(const rpc::Call& call, rpc::UnaryDone done) const {
              [this, &call, done = std::move(done)](const absl::Status& ready) {
                if (!ready.ok()) return done(ready, "");
                const absl::StatusOr<store::Caller> caller = gate_->CallerOf(call);
-               rpc::Reply(done, ready,
-                          SessionOf(*state_->auth(), caller, gate_->options().max_request_bytes));
+               rpc::Reply(
+                   done, ready,
+                   SessionOf(*state_, *state_->auth(), caller, gate_->options().max_request_bytes));
              });
 }
 

@@ -105,9 +105,9 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
-      // A check can take tens of MiB, so each has one thread. CheckQueue bounds the jobs.
-      value_checks_("value checks", 1, SIZE_MAX),
-      dry_runs_("dry runs", 1, SIZE_MAX),
+      // A slow policy holds one thread. CheckQueue bounds the jobs, and CheckMemory their trees.
+      value_checks_("value checks", 8, SIZE_MAX),
+      dry_runs_("dry runs", 4, SIZE_MAX),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
           &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
           AnswerFilesOf(*member)),
@@ -135,7 +135,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       time_keeper_(&calls->gate, &member->state, member->config.data_dir + "/log/calendar"),
       policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
                 &calls->answer_memory,
-                {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()}),
+                {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()},
+                member->config.memory_bytes),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
   MethodRegistry* const registry = &calls->registry;

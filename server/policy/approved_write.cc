@@ -16,7 +16,9 @@ absl::StatusOr<std::optional<etcdserverpb::InternalRaftRequest>> ApprovedWrite(
   if (record == nullptr || record->proposal().state() != store::Proposal::OPEN) return std::nullopt;
   etcdserverpb::InternalRaftRequest write;
   ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
-  if (!store::CheckMayWrite(write.txn(), approver).ok()) return std::nullopt;
+  if (!CheckMayTake(store::ReviewPart::kApprove, write.txn(), *view.policy->policies, approver)
+           .ok())
+    return std::nullopt;
   // The values of a proposal count already, but their write may add a retained copy.
   const uint64_t freed = static_cast<uint64_t>(record->plan_bytes()) - write.txn().ByteSizeLong();
   RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));

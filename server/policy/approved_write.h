@@ -17,7 +17,7 @@
 namespace server::policy {
 
 // The command with the values of the proposal `id`. Nothing if the proposal is not open, or if the
-// approver may not write its keys: apply then gives the answer.
+// approver may not approve it: apply then gives the answer.
 // Errors: those of the view's reads; kNoSpace if the write does not fit into the quota.
 absl::StatusOr<std::optional<etcdserverpb::InternalRaftRequest>> ApprovedWrite(
     const store::View& view, int64_t id, const store::Access& approver, const Quota& quota);

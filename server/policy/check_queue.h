@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // check_queue.h: runs checks off the event loops, and bounds the requests that wait for them.
+// The checks of one lane run in turn, so slow ones hold one thread, and delay no other lane.
 //
 // Threads: any.
 
 #pragma once
 
-#include <atomic>
 #include <cstddef>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <string>
 #include <utility>
 
 #include "server/api/bounded_read.h"
@@ -26,17 +30,23 @@ class CheckQueue {
 
   // `bytes` is the size of what `go_on` keeps. It gets an error if the queue is full, or the call's
   // time is over. `call` must be valid until then.
-  void Run(const rpc::Call& call, size_t bytes, GoOn go_on);
+  void Run(const rpc::Call& call, const std::string& lane, size_t bytes, GoOn go_on);
   // The same, when this member has applied all that was committed before.
-  void RunWhenCurrent(const rpc::Call& call, size_t bytes, GoOn go_on);
+  void RunWhenCurrent(const rpc::Call& call, const std::string& lane, size_t bytes, GoOn go_on);
 
  private:
   // Returns null, and calls `go_on` with the error, if the queue is full.
-  GoOn Admit(size_t bytes, GoOn go_on);
+  GoOn Admit(const std::string& lane, size_t bytes, GoOn go_on);
+  void Enqueue(const std::string& lane, base::TimePoint deadline, GoOn go_on);
+  void RunFirst(const std::string& lane);
 
   const Gate* const gate_;
   const Threads threads_;
-  std::atomic<size_t> bytes_ = 0;
+  std::mutex mutex_;
+  // The rest is guarded by mutex_. The first job of each lane is running.
+  size_t bytes_ = 0;
+  std::map<std::string, size_t> lane_bytes_;
+  std::map<std::string, std::deque<std::pair<base::TimePoint, GoOn>>> jobs_;
 };
 
 }  // namespace server::policy

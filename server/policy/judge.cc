@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "base/values/bounds.h"
 #include "base/values/check.h"
 #include "server/nacos/layout.h"
+#include "store/format/state_format.h"
 
 namespace server::policy {
 namespace {
@@ -18,7 +20,8 @@ using store::Policy;
 constexpr size_t kPrefixBytesMax = 1024;
 constexpr int kApprovalsMax = 10;
 constexpr size_t kExplanationBytesMax = 400;
-constexpr size_t kCompiledBytesMax = 32 << 20;
+constexpr int kRolesMax = 16;
+constexpr size_t kRoleBytesMax = 255;
 
 values::Language LanguageOf(const Policy& policy, values::Language of_key) {
   switch (policy.language()) {
@@ -39,11 +42,11 @@ bool IsEncryptedByNacos(std::string_view key) {
          key.substr(key.rfind('/')).starts_with("/cipher-");
 }
 
-// The tree of a large value can take 70 MiB, so the process builds one at a time.
-std::unique_lock<std::mutex> TurnToCheck(std::string_view value) {
-  constexpr size_t kLargeBytes = 256 << 10;
-  static std::mutex large;
-  return value.size() < kLargeBytes ? std::unique_lock<std::mutex>() : std::unique_lock(large);
+// Spring's flat settings write the aliases of YAML out, and so can be far larger than the text.
+size_t ExpandedBytes(const values::SpringFile& file) {
+  const bool has_aliases =
+      file.value.find('*') != std::string::npos && file.value.find('&') != std::string::npos;
+  return has_aliases ? values::kCheckedBytesMax : 2 * file.value.size();
 }
 
 Violation ViolationOf(std::string_view key, const values::Mistake& mistake) {
@@ -60,17 +63,34 @@ absl::Status InvalidPolicy(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat("datum: the policy is not valid: ", parts...));
 }
 
+absl::Status CheckRoles(const Policy& policy) {
+  for (const auto* roles : {&policy.proposer_roles(), &policy.approver_roles()}) {
+    if (!roles->empty() && policy.approvals() == 0) return InvalidPolicy("roles need approvals");
+    for (const std::string& role : *roles) {
+      if (roles->size() > kRolesMax || role.empty() || role.size() > kRoleBytesMax ||
+          base::Printable(role) != role)
+        return InvalidPolicy("it can name ", kRolesMax, " roles of 1 to ", kRoleBytesMax,
+                             " printable bytes");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
   if (policy.schema().empty()) return nullptr;
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (const auto known = schemas_.find(&policy); known != schemas_.end()) return known->second;
+  // A large schema must not hold up the checks with others.
+  lock.unlock();
+  const auto room = memory_->RoomFor(policy.schema().size());
   ASSIGN_OR_RETURN(std::shared_ptr<const values::Schema> schema,
                    values::Schema::Compile(policy.schema()));
+  lock.lock();
   schema_bytes_ += schema->memory_bytes();
   // Those that are still in use are compiled again.
-  if (schema_bytes_ > kCompiledBytesMax) {
+  if (schema_bytes_ > memory_->schema_bytes_max()) {
     schemas_.clear();
     schema_bytes_ = schema->memory_bytes();
   }
@@ -78,7 +98,7 @@ Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
 }
 
 absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view value,
-                                     const NacosTypes& types) const {
+                                     const NacosTypes& types, const SpringFiles& spring) const {
   Verdict verdict;
   std::string_view name = store::GoverningKey(key);
   const std::string_view suffix = key.substr(name.size());
@@ -100,31 +120,51 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
   } else if (of_key == values::Language::kNone) {
     ASSIGN_OR_RETURN(of_key, types.Of(name));
   }
-  const std::unique_lock turn = TurnToCheck(value);
+  SpringStack stack;
+  if (policies_->Find(key, [](const Policy& policy) { return policy.spring(); }) != nullptr) {
+    ASSIGN_OR_RETURN(stack, spring.Below(name));
+  }
+  values::SpringFile& own = stack.files.emplace_back(values::SpringFile{std::string(value)});
   policies_->Find(key, [&](const Policy& policy) {
     if (!store::ChecksValues(policy)) return false;
-    const values::Language language = LanguageOf(policy, of_key);
-    verdict.is_unchecked |= language == values::Language::kNone && policy.schema().empty();
-    const Compiled schema = SchemaOf(policy);
-    // A member of another version has accepted it.
-    const std::optional<values::Mistake> mistake =
-        schema.ok() ? values::CheckValue(value, language, schema->get())
-                    : values::Mistake{.reason = absl::StrCat("this member cannot use the schema: ",
-                                                             schema.status().message())};
+    own.language = LanguageOf(policy, of_key);
+    verdict.is_unchecked |= own.language == values::Language::kNone && policy.schema().empty();
+    const std::optional<values::Mistake> mistake = CheckBy(policy, stack);
     if (mistake.has_value()) verdict.violation = ViolationOf(key, *mistake);
     return mistake.has_value();
   });
   return verdict;
 }
 
-std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value) {
-  const std::unique_lock turn = TurnToCheck(value);
+std::optional<values::Mistake> Judge::CheckBy(const Policy& policy,
+                                              const SpringStack& stack) const {
+  const Compiled schema = SchemaOf(policy);
+  // A member of another version has accepted it.
+  if (!schema.ok())
+    return values::Mistake{
+        .reason = absl::StrCat("this member cannot use the schema: ", schema.status().message())};
+  if (!policy.spring() || *schema == nullptr) {
+    const values::SpringFile& own = stack.files.back();
+    const auto room = memory_->RoomFor(own.value.size());
+    return values::CheckValue(own.value, own.language, schema->get());
+  }
+  size_t bytes = 0;
+  for (const values::SpringFile& file : stack.files) bytes += ExpandedBytes(file);
+  const auto room = memory_->RoomFor(bytes);
+  return values::CheckAsSpring(stack.files, stack.profile, **schema);
+}
+
+std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value,
+                                     CheckMemory* memory) {
+  const auto room = memory->RoomFor(value.size());
   const auto mistake = values::CheckValue(value, values::LanguageOfName(name), nullptr);
   if (!mistake.has_value()) return std::nullopt;
   return ViolationOf(name, *mistake);
 }
 
-absl::Status CheckPolicy(const Policy& policy) {
+absl::StatusOr<std::unique_ptr<const Judge>> Judge::ForNew(const Policy& policy,
+                                                           base::Format format,
+                                                           CheckMemory* memory) {
   if (policy.prefix().size() > kPrefixBytesMax) {
     return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");
   }
@@ -147,10 +187,21 @@ absl::Status CheckPolicy(const Policy& policy) {
       policy.match().starts_with(policy.prefix())) {
     return InvalidPolicy("the pattern is for the rest of a key, so it must not repeat the prefix");
   }
-  absl::Status checked = store::KeyPattern::Check(policy.match());
-  if (checked.ok() && !policy.schema().empty())
-    checked = values::Schema::Compile(policy.schema()).status();
-  return checked.ok() ? checked : InvalidPolicy(checked.message());
+  if (policy.spring() && policy.schema().empty())
+    return InvalidPolicy("Spring's rules need a schema");
+  RETURN_IF_ERROR(CheckRoles(policy));
+  const absl::Status checked = store::KeyPattern::Check(policy.match());
+  if (!checked.ok()) return InvalidPolicy(checked.message());
+  auto judge = std::make_unique<const Judge>(
+      std::make_shared<store::PolicySet>(std::vector{policy}), memory);
+  const Compiled schema = judge->SchemaOf(judge->policies().all()[0]);
+  if (!schema.ok()) return InvalidPolicy(schema.status().message());
+  const bool is_wider =
+      store::HasWiderFields(policy) || (*schema != nullptr && !(*schema)->is_basic());
+  if (!is_wider || format >= store::kFormatOfWiderPolicies) return judge;
+  return absl::FailedPreconditionError(
+      absl::StrCat("datum: this policy needs format ", store::kFormatOfWiderPolicies,
+                   ". Upgrade all members, then run `datumctl cluster upgrade`"));
 }
 
 }  // namespace server::policy

@@ -24,13 +24,13 @@ class Policies {
 
   // All, and this object, must outlive the calls. From now on, `gate` has its values checked.
   Policies(Gate* gate, const SpaceGate* space, const Quota* quota, const State* state,
-           AnswerMemory* memory, const Runners& run)
+           AnswerMemory* memory, const Runners& run, size_t memory_bytes)
       : reads_(gate, state, memory, run.reads),
         writes_(gate, ThreadsOf(run.writes)),
         trials_(gate, ThreadsOf(run.trials)),
-        checks_(gate, state, quota, &writes_),
+        checks_(gate, state, quota, &writes_, memory_bytes),
         policies_(gate, state, &reads_, &writes_, &trials_, &checks_),
-        proposals_(gate, space, quota, state, &reads_),
+        proposals_(gate, space, quota, state, &reads_, &checks_),
         expiry_(gate, state) {
     gate->set_value_checks(&checks_);
   }

@@ -21,7 +21,8 @@ namespace {
 namespace api = datum::policy;
 
 constexpr size_t kViolationsMax = 100;
-// Dry runs wait for a page.
+constexpr size_t kPolicyBytesMax = 2 * values::Schema::kTextBytesMax;
+// Other scans wait for a page.
 constexpr base::Duration kScanPageTime = std::chrono::milliseconds(100);
 
 void KeysOfPolicy(const auto& request, RequestKeys* keys) {
@@ -38,7 +39,9 @@ constexpr Method kSetPolicy = {
     .right = MethodRight::kAdmin,
     .keys = kKeysBy<api::SetRequest, KeysOfPolicy<api::SetRequest>>,
     .rate_limit = RateLimit::kNever,
-    .audited_fields = "policy prefix match syntax schema approvals language",
+    .request_bytes_max = kPolicyBytesMax,
+    .audited_fields =
+        "policy prefix match syntax schema approvals language spring proposer_roles approver_roles",
 };
 
 constexpr Method kRemovePolicy = {
@@ -63,6 +66,7 @@ constexpr Method kScanPolicy = {
     .right = MethodRight::kAdmin,
     .keys = kKeysBy<api::ScanRequest, KeysOfPolicy<api::ScanRequest>>,
     .rate_limit = RateLimit::kNever,
+    .request_bytes_max = kPolicyBytesMax,
     .audited_fields = "policy prefix match",
     .load = MethodLoad::kRead,
 };
@@ -111,12 +115,16 @@ void PolicyService::Set(const rpc::Call& call, api::SetRequest request,
   etcdserverpb::InternalRaftRequest command;
   command.mutable_policy()->mutable_set()->Swap(request.mutable_policy());
   // `call` is valid until `done` is called.
-  writes_->Run(
-      call, command.ByteSizeLong(), [this, &call, command, done](const absl::Status& ready) {
-        const absl::Status checked = ready.ok() ? CheckPolicy(command.policy().set()) : ready;
-        if (!checked.ok()) return done(checked, "");
-        gate_->Publish(call, command, done);
-      });
+  writes_->Run(call, "set", command.ByteSizeLong(),
+               [this, &call, command, done](const absl::Status& ready) {
+                 const absl::Status checked =
+                     ready.ok() ? Judge::ForNew(command.policy().set(), gate_->options().format(),
+                                                checks_->memory())
+                                      .status()
+                                : ready;
+                 if (!checked.ok()) return done(checked, "");
+                 gate_->Publish(call, command, done);
+               });
 }
 
 void PolicyService::Remove(const rpc::Call& call, api::RemoveRequest request,
@@ -127,8 +135,8 @@ void PolicyService::Remove(const rpc::Call& call, api::RemoveRequest request,
 }
 
 template <typename Response, typename Read>
-void PolicyService::ReadInQueue(const rpc::Call& call, size_t bytes, Read read,
-                                rpc::UnaryDone done) const {
+void PolicyService::ReadInQueue(const rpc::Call& call, const std::string& lane, size_t bytes,
+                                Read read, rpc::UnaryDone done) const {
   const auto answer = [this, &call, read](Response* response) -> absl::Status {
     ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
     return FromStore(state_->WithView([&](const std::shared_ptr<const store::View>& view) {
@@ -136,22 +144,25 @@ void PolicyService::ReadInQueue(const rpc::Call& call, size_t bytes, Read read,
       return read(*view, caller, response);
     }));
   };
-  trials_->RunWhenCurrent(call, bytes, [answer, done = std::move(done)](const absl::Status& ready) {
-    Response response;
-    const absl::Status status = ready.ok() ? answer(&response) : ready;
-    rpc::Reply(done, status, response);
-  });
+  trials_->RunWhenCurrent(call, lane, bytes,
+                          [answer, done = std::move(done)](const absl::Status& ready) {
+                            Response response;
+                            const absl::Status status = ready.ok() ? answer(&response) : ready;
+                            rpc::Reply(done, status, response);
+                          });
 }
 
 void PolicyService::Scan(const rpc::Call& call, const api::ScanRequest& request,
                          rpc::UnaryDone done) const {
   const auto scan = [this, request](const store::View& view, const store::Caller& caller,
-                                    api::ScanResponse* response) {
+                                    api::ScanResponse* response) -> absl::Status {
     RETURN_IF_ERROR(view.auth->CheckAdmin(caller));
+    ASSIGN_OR_RETURN(const auto judge,
+                     Judge::ForNew(request.policy(), gate_->options().format(), checks_->memory()));
     const base::TimePoint until = gate_->Now() + kScanPageTime;
-    return ScanKeys(view, request, [&] { return gate_->Now() >= until; }, response);
+    return ScanKeys(view, *judge, request, [&] { return gate_->Now() >= until; }, response);
   };
-  ReadInQueue<api::ScanResponse>(call, request.ByteSizeLong(), scan, std::move(done));
+  ReadInQueue<api::ScanResponse>(call, "scan", request.ByteSizeLong(), scan, std::move(done));
 }
 
 void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
@@ -168,23 +179,26 @@ void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
     leases.Add(plan, {true});
     RETURN_IF_ERROR(leases.CheckPuts());
     response->set_may_write(store::CheckMayWrite(plan, access).ok());
+    response->set_may_propose(
+        CheckMayTake(store::ReviewPart::kPropose, plan, *view.policy->policies, access).ok());
     response->set_may_bypass(access.has_all_keys());
     response->set_approvals_needed(store::ApprovalsFor(plan, *view.policy->policies));
-    ASSIGN_OR_RETURN(const auto found,
-                     checks_->FindViolations(call, view, *command, kViolationsMax));
+    ASSIGN_OR_RETURN(const auto found, checks_->FindViolations(gate_->DeadlineOf(call), view,
+                                                               access, *command, kViolationsMax));
     response->mutable_violations()->Assign(found.begin(), found.end());
     return absl::OkStatus();
   };
-  ReadInQueue<api::CheckResponse>(call, command->ByteSizeLong(), check, std::move(done));
+  ReadInQueue<api::CheckResponse>(call, checks_->LaneOf(*command), command->ByteSizeLong(), check,
+                                  std::move(done));
 }
 
 void PolicyService::Syntax(const rpc::Call& call, api::SyntaxRequest request,
                            const rpc::UnaryDone& done) const {
   const auto file = std::make_shared<api::SyntaxRequest>(std::move(request));
-  trials_->Run(call, file->ByteSizeLong(), [file, done](const absl::Status& ready) {
+  trials_->Run(call, "syntax", file->ByteSizeLong(), [this, file, done](const absl::Status& ready) {
     if (!ready.ok()) return done(ready, "");
     api::SyntaxResponse response;
-    if (auto found = CheckSyntax(file->name(), file->value()))
+    if (auto found = CheckSyntax(file->name(), file->value(), checks_->memory()))
       response.mutable_violation()->Swap(&*found);
     rpc::Reply(done, ready, response);
   });

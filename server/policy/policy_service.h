@@ -39,7 +39,8 @@ class PolicyService {
   // Responds with what `read(view, caller, Response*)` finds in the current state. It runs in the
   // queue of trials, and keeps `bytes`.
   template <typename Response, typename Read>
-  void ReadInQueue(const rpc::Call& call, size_t bytes, Read read, rpc::UnaryDone done) const;
+  void ReadInQueue(const rpc::Call& call, const std::string& lane, size_t bytes, Read read,
+                   rpc::UnaryDone done) const;
 
   const Gate* const gate_;
   const State* const state_;

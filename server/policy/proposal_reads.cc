@@ -30,36 +30,28 @@ std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View&
   if (!store::CheckMayRead(plan, access).ok()) return std::nullopt;
   Proposal& proposal = *record.mutable_proposal();
   proposal = store::ProposalAt(time_ms, proposal);
-  proposal.set_is_mine(proposal.author() == caller.user);
+  proposal.set_is_mine(store::IsAuthor(caller, record));
   if (proposal.state() != Proposal::OPEN) return proposal;
   store::CountApprovals(plan, *view.auth, *view.policy->policies, &record);
   proposal.set_may_withdraw(proposal.is_mine() || access.has_all_keys());
-  proposal.set_may_reject(view.auth->enabled && !proposal.is_mine() &&
-                          store::CheckMayWrite(plan, access).ok());
+  proposal.set_may_reject(
+      store::CheckReviewer(caller, plan, *view.auth, *view.policy->policies, record).ok());
   // If the policy asks for fewer approvals by now, a repeated one writes the plan.
   const bool has_enough = proposal.approvers_size() >= proposal.approvals_needed();
   proposal.set_waits_for_me(proposal.may_reject() &&
-                            (has_enough || !store::HasApproved(proposal, caller.user)));
+                            (has_enough || !store::HasApproved(caller, record)));
   return proposal;
 }
 
-// Nobody should be asked to review what cannot be written. A list has many plans, so this reads
-// only the first changed keys. Show and Approve compare all.
-absl::Status MarkIfOutdated(const store::View& view, const etcdserverpb::TxnRequest& plan,
-                            Proposal* proposal) {
-  constexpr int kComparedMax = 100;
-  etcdserverpb::TxnRequest first;
-  for (const etcdserverpb::Compare& compare : plan.compare()) {
-    const int next = first.compare_size();
-    if (next == std::min(plan.success_size(), kComparedMax)) break;
-    if (compare.key() == store::KeyOfEdit(plan.success(next))) *first.add_compare() = compare;
-  }
-  ASSIGN_OR_RETURN(const store::Branches branches, store::ChooseBranches(first, view.keys()));
-  if (!branches.front()) {
-    proposal->set_state(Proposal::OUTDATED);
-    proposal->set_waits_for_me(false);
-  }
-  return absl::OkStatus();
+// Why an open proposal cannot be written. Empty if it can.
+absl::StatusOr<std::string> ObstacleOf(const store::View& view, const store::ProposalRecord& record,
+                                       const etcdserverpb::TxnRequest& plan,
+                                       FindBrokenValue find_broken) {
+  ASSIGN_OR_RETURN(const store::Branches branches, store::ChooseBranches(plan, view.keys()));
+  if (!branches.front()) return ChangedKeysIn(view, RequestOfPlan(plan));
+  if (!store::CheckAuthor(plan, *view.auth, *view.policy->policies, record).ok())
+    return "its author may no longer propose it";
+  return find_broken(record.proposal().id(), plan);
 }
 
 absl::Status AddPresentValues(const store::View& view, datum::policy::ShowResponse* response) {
@@ -79,6 +71,7 @@ absl::Status AddPresentValues(const store::View& view, datum::policy::ShowRespon
 }  // namespace
 
 absl::Status ListProposals(const store::View& view, const store::Caller& caller, int64_t time_ms,
+                           FindBrokenValue find_broken,
                            const datum::policy::ProposalListRequest& request,
                            datum::policy::ProposalListResponse* response) {
   const auto& all = view.policy->proposals;
@@ -89,14 +82,20 @@ absl::Status ListProposals(const store::View& view, const store::Caller& caller,
     ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, each->first));
     std::optional<Proposal> seen = AsSeenBy(caller, view, time_ms, record, plan);
     if (!seen.has_value()) continue;
-    if (is_open) RETURN_IF_ERROR(MarkIfOutdated(view, plan, &*seen));
+    ASSIGN_OR_RETURN(const std::string obstacle,
+                     is_open ? ObstacleOf(view, record, plan, find_broken) : std::string());
+    // Nobody should be asked to review what cannot be written.
+    if (!obstacle.empty()) {
+      seen->set_state(Proposal::OUTDATED);
+      seen->set_waits_for_me(false);
+    }
     *response->add_proposals() = *std::move(seen);
   }
   return absl::OkStatus();
 }
 
 absl::Status ShowProposal(const store::View& view, const store::Caller& caller, int64_t time_ms,
-                          const datum::policy::ShowRequest& request,
+                          FindBrokenValue find_broken, const datum::policy::ShowRequest& request,
                           datum::policy::ShowResponse* response) {
   const store::ProposalRecord* const record = view.policy->FindProposal(request.id());
   if (record == nullptr) return store::ErrorStatus(store::Error::kProposalNotFound);
@@ -106,10 +105,7 @@ absl::Status ShowProposal(const store::View& view, const store::Caller& caller, 
   *response->mutable_proposal() = *seen;
   const bool is_open = seen->state() == Proposal::OPEN;
   if (is_open) {
-    ASSIGN_OR_RETURN(const store::Branches branches, store::ChooseBranches(plan, view.keys()));
-    if (!branches.front()) {
-      ASSIGN_OR_RETURN(*response->mutable_conflict(), ChangedKeysIn(view, RequestOfPlan(plan)));
-    }
+    ASSIGN_OR_RETURN(*response->mutable_conflict(), ObstacleOf(view, *record, plan, find_broken));
     RETURN_IF_ERROR(store::AddProposedValues(*view.reader, request.id(), &plan));
   }
   datum::config::ApplyRequest edits = RequestOfPlan(std::move(plan));

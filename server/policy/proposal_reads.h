@@ -7,19 +7,26 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/policy.pb.h"
 #include "store/kv/view.h"
 
 namespace server::policy {
 
+// Says which value of an open proposal breaks a present policy. Empty if none is found.
+using FindBrokenValue =
+    absl::FunctionRef<std::string(int64_t id, const etcdserverpb::TxnRequest& outline)>;
+
 absl::Status ListProposals(const store::View& view, const store::Caller& caller, int64_t time_ms,
+                           FindBrokenValue find_broken,
                            const datum::policy::ProposalListRequest& request,
                            datum::policy::ProposalListResponse* response);
 
 absl::Status ShowProposal(const store::View& view, const store::Caller& caller, int64_t time_ms,
-                          const datum::policy::ShowRequest& request,
+                          FindBrokenValue find_broken, const datum::policy::ShowRequest& request,
                           datum::policy::ShowResponse* response);
 
 }  // namespace server::policy

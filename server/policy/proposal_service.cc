@@ -14,6 +14,7 @@
 #include "server/configuration/edits.h"
 #include "server/configuration/header.h"
 #include "server/policy/proposal_reads.h"
+#include "server/policy/violation_text.h"
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
 #include "store/policy/policy_state.h"
@@ -27,6 +28,8 @@ constexpr size_t kPlanBytesMax = api::ProposeRequest::PLAN_BYTES_MAX;
 constexpr int64_t kDaySeconds = int64_t{24} * 3600;
 constexpr int64_t kDefaultTtlSeconds = 7 * kDaySeconds;
 constexpr int64_t kTtlSecondsMax = 30 * kDaySeconds;
+// A list checks the values of the newest proposals for so long. An approval checks all.
+constexpr base::Duration kTimeForValues = std::chrono::milliseconds(200);
 
 void KeysOfProposal(const api::ProposeRequest& request, RequestKeys* keys) {
   KeysOfApply(request.plan(), keys);
@@ -102,7 +105,18 @@ rpc::UnaryHandler ProposalService::Reading(Read read) const {
       [this, read](const store::View& view, const store::Caller& caller, const Request& request,
                    Response* response) {
         FillHeader(*gate_, view.numbers.revision, response->mutable_header());
-        return read(view, caller, gate_->CalendarMs(), request, response);
+        const base::TimePoint until = gate_->Now() + kTimeForValues;
+        const auto check = [&](int64_t id, const etcdserverpb::TxnRequest& outline) -> std::string {
+          etcdserverpb::InternalRaftRequest write;
+          *write.mutable_txn() = outline;
+          if (gate_->Now() >= until ||
+              !store::AddProposedValues(*view.reader, id, write.mutable_txn()).ok())
+            return "";
+          const auto found = checks_->FindViolations(until, view, {*view.auth, caller}, write, 1);
+          if (!found.ok() || found->empty()) return "";
+          return TextOfViolation(store::KeyInError(found->front().key()), found->front());
+        };
+        return read(view, caller, gate_->CalendarMs(), check, request, response);
       });
 }
 

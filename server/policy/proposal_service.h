@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "server/configuration/view_reads.h"
 #include "server/methods/method_registry.h"
+#include "server/policy/write_checks.h"
 #include "server/replica/quota.h"
 #include "server/replica/space_gate.h"
 
@@ -21,8 +22,8 @@ class ProposalService {
  public:
   // All, and this object, must outlive the handlers.
   ProposalService(const Gate* gate, const SpaceGate* space, const Quota* quota, const State* state,
-                  const ViewReads* reads)
-      : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads) {}
+                  const ViewReads* reads, WriteChecks* checks)
+      : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads), checks_(checks) {}
 
   void Register(MethodRegistry* registry) const;
 
@@ -45,6 +46,7 @@ class ProposalService {
   const Quota* const quota_;
   const State* const state_;
   const ViewReads* const reads_;
+  WriteChecks* const checks_;
 };
 
 }  // namespace server::policy

@@ -10,22 +10,26 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/policy/judge.h"
 
 namespace server::policy {
 
-absl::Status ScanKeys(const store::View& view, const datum::policy::ScanRequest& request,
-                      absl::FunctionRef<bool()> is_late, datum::policy::ScanResponse* response) {
+absl::Status ScanKeys(const store::View& view, const Judge& judge,
+                      const datum::policy::ScanRequest& request, absl::FunctionRef<bool()> is_late,
+                      datum::policy::ScanResponse* response) {
   constexpr size_t kPageBytesMax = 256 << 10;
   const store::Policy& policy = request.policy();
-  RETURN_IF_ERROR(CheckPolicy(policy));
-  const Judge judge(std::make_shared<store::PolicySet>(std::vector{policy}));
+  ASSIGN_OR_RETURN(const auto schema, judge.SchemaOf(judge.policies().all()[0]));
+  if (schema != nullptr && request.page().empty())
+    response->mutable_schema_notes()->Assign(schema->unchecked().begin(),
+                                             schema->unchecked().end());
+  const store::Access all(*view.auth, store::Caller::Server());
+  const SpringFiles spring(&view, &all, etcdserverpb::TxnRequest::default_instance());
   const NacosTypes types(&view, etcdserverpb::TxnRequest::default_instance());
   size_t page_bytes = 0;
   const auto check = [&](std::string_view key, const store::Datum& datum) -> absl::Status {
     if (judge.policies().Find(key, [](const auto&) { return true; }) == nullptr)
       return absl::OkStatus();
-    ASSIGN_OR_RETURN(Verdict verdict, judge.Check(key, datum.value, types));
+    ASSIGN_OR_RETURN(Verdict verdict, judge.Check(key, datum.value, types, spring));
     if (datum.lease != 0 && policy.approvals() > 0) {
       verdict.violation.emplace().set_key(std::string(key));
       verdict.violation->set_reason("it has a lease, so it cannot be under review");

@@ -2,19 +2,21 @@
 //
 // scan.h: finds the present keys that break a policy, one bounded page at a time.
 //
-// Threads: any, but no event loop. Errors: those of CheckPolicy and of the view's reads.
+// Threads: any, but no event loop. Errors: those of the view's reads.
 
 #pragma once
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/policy.pb.h"
+#include "server/policy/judge.h"
 #include "store/kv/view.h"
 
 namespace server::policy {
 
-// The page also ends when `is_late` returns true.
-absl::Status ScanKeys(const store::View& view, const datum::policy::ScanRequest& request,
-                      absl::FunctionRef<bool()> is_late, datum::policy::ScanResponse* response);
+// `judge` has the policy of the request. The page also ends when `is_late` returns true.
+absl::Status ScanKeys(const store::View& view, const Judge& judge,
+                      const datum::policy::ScanRequest& request, absl::FunctionRef<bool()> is_late,
+                      datum::policy::ScanResponse* response);
 
 }  // namespace server::policy

@@ -3,16 +3,19 @@
 #include "server/policy/write_checks.h"
 
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "server/policy/approved_write.h"
 #include "server/policy/violation_text.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
+#include "store/policy/plans.h"
 #include "store/policy/policy_state.h"
 
 namespace server::policy {
@@ -44,17 +47,36 @@ bool WriteChecks::Concerns(const InternalRaftRequest& command) const {
   return state_->WithView(look).ok() && concerns;
 }
 
+std::string WriteChecks::LaneOf(const InternalRaftRequest& command) const {
+  std::set<int64_t> editions;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    const auto add = [&](std::string_view key) {
+      if (const auto* const policy = view->policy->policies->Find(key, store::ChecksValues))
+        editions.insert(policy->edition());
+      return false;
+    };
+    if (const auto* const record = view->policy->FindProposal(command.policy().approve().id()))
+      add(record->proposal().common_prefix());
+    AnyNewValue(command, [&](const PutRequest& put) { return add(put.key()); });
+    return absl::OkStatus();
+  };
+  state_->WithView(look).IgnoreError();
+  return absl::StrJoin(editions, " ");
+}
+
 void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& command, Done done) {
   const size_t bytes = command.ByteSizeLong();
+  const std::string lane = LaneOf(command);
   const auto check = [this, &call, &command](const absl::Status& ready) {
     return ready.ok() ? CheckNow(call, command) : ready;
   };
-  const auto check_when_current = [this, &call, bytes, check, done] {
-    queue_->RunWhenCurrent(call, bytes, [check, done](const auto& ready) { done(check(ready)); });
+  const auto check_when_current = [this, &call, lane, bytes, check, done] {
+    queue_->RunWhenCurrent(call, lane, bytes,
+                           [check, done](const auto& ready) { done(check(ready)); });
   };
   // This member may not have the proposal yet.
   if (command.policy().has_approve()) return check_when_current();
-  queue_->Run(call, bytes, [check, check_when_current, done](const absl::Status& ready) {
+  queue_->Run(call, lane, bytes, [check, check_when_current, done](const absl::Status& ready) {
     const absl::StatusOr<int64_t> checked = check(ready);
     if (!absl::IsInvalidArgument(checked.status())) return done(checked);
     // This member may not know yet that the policy, or the type of a Nacos configuration, has
@@ -81,8 +103,14 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
     const auto is_denied = [&](const PutRequest& put) {
       return !access.CheckWrite(put.key(), "").ok();
     };
-    if (AnyNewValue(command, is_denied)) return absl::OkStatus();
-    ASSIGN_OR_RETURN(found, FindViolations(call, *view, approved ? *approved : command, 1));
+    const bool is_stranger = command.policy().has_propose()
+                                 ? !CheckMayTake(store::ReviewPart::kPropose, command.txn(),
+                                                 *view->policy->policies, access)
+                                        .ok()
+                                 : AnyNewValue(command, is_denied);
+    if (is_stranger) return absl::OkStatus();
+    ASSIGN_OR_RETURN(found, FindViolations(gate_->DeadlineOf(call), *view, access,
+                                           approved ? *approved : command, 1));
     edition = view->policy->counters.edition();
     return absl::OkStatus();
   };
@@ -94,11 +122,11 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
 }
 
 absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
-    const rpc::Call& call, const store::View& view, const InternalRaftRequest& command,
-    size_t most) {
+    base::TimePoint deadline, const store::View& view, const store::Access& access,
+    const InternalRaftRequest& command, size_t most) {
   const std::shared_ptr<const Judge> judge = JudgeFor(view);
   const NacosTypes types(&view, command.txn());
-  const base::TimePoint deadline = gate_->DeadlineOf(call);
+  const SpringFiles spring(&view, &access, command.txn());
   std::vector<Violation> found;
   const auto check = [&](const PutRequest& put) -> absl::Status {
     if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
@@ -107,7 +135,7 @@ absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
           "datum: nothing was written, because the check of the values took too long; split the "
           "change");
     }
-    ASSIGN_OR_RETURN(Verdict verdict, judge->Check(put.key(), put.value(), types));
+    ASSIGN_OR_RETURN(Verdict verdict, judge->Check(put.key(), put.value(), types, spring));
     if (verdict.violation.has_value()) found.push_back(*std::move(verdict.violation));
     return absl::OkStatus();
   };
@@ -123,7 +151,7 @@ absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
 std::shared_ptr<const Judge> WriteChecks::JudgeFor(const store::View& view) {
   const std::lock_guard lock(mutex_);
   if (judge_ == nullptr || &judge_->policies() != view.policy->policies.get()) {
-    judge_ = std::make_shared<Judge>(view.policy->policies);
+    judge_ = std::make_shared<Judge>(view.policy->policies, &memory_);
   }
   return judge_;
 }

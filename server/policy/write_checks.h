@@ -25,18 +25,22 @@ namespace server::policy {
 class WriteChecks final : public ValueChecks {
  public:
   // All must outlive this.
-  WriteChecks(const Gate* gate, const State* state, const Quota* quota, CheckQueue* queue)
-      : gate_(gate), state_(state), quota_(quota), queue_(queue) {}
+  WriteChecks(const Gate* gate, const State* state, const Quota* quota, CheckQueue* queue,
+              size_t memory_bytes)
+      : gate_(gate), state_(state), quota_(quota), queue_(queue), memory_(memory_bytes) {}
 
   bool Concerns(const etcdserverpb::InternalRaftRequest& command) const override;
   void Check(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& command,
              Done done) override;
 
-  // The first `most` violations. Threads: those of the queue.
+  // The first `most` violations. Threads: any but the event loops.
   // Errors: those of the view's reads; a refusal if the call's time is over.
   absl::StatusOr<std::vector<Violation>> FindViolations(
-      const rpc::Call& call, const store::View& view,
+      base::TimePoint deadline, const store::View& view, const store::Access& access,
       const etcdserverpb::InternalRaftRequest& command, size_t most);
+  // Commands under the same policies have the same lane in a queue.
+  std::string LaneOf(const etcdserverpb::InternalRaftRequest& command) const;
+  CheckMemory* memory() { return &memory_; }
 
  private:
   // Returns the checked edition, or InvalidArgument.
@@ -48,6 +52,7 @@ class WriteChecks final : public ValueChecks {
   const State* const state_;
   const Quota* const quota_;
   CheckQueue* const queue_;
+  CheckMemory memory_;
   std::mutex mutex_;
   std::shared_ptr<const Judge> judge_;  // guarded by mutex_
 };

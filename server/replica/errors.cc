@@ -172,6 +172,7 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kOwnProposal:
     case store::Error::kAuthorLacksRights:
     case store::Error::kPlanOutdated:
+    case store::Error::kRoleNeeded:
       break;  // clients get the code and text of store/format/errors.cc
     case store::Error::kUnknownRequest:
     case store::Error::kUndecodable:

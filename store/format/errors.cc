@@ -111,6 +111,7 @@ constexpr Row kTable[] = {
      "datum: the author may no longer write these keys; reject the proposal, and propose it again"},
     {Error::kPlanOutdated, StatusCode::kAborted,
      "datum: nothing was written, because keys have changed"},
+    {Error::kRoleNeeded, StatusCode::kPermissionDenied, "datum: you lack a role"},
 };
 static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
 

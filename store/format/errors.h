@@ -86,8 +86,9 @@ enum class Error : uint8_t {
   kOwnProposal,
   kAuthorLacksRights,
   kPlanOutdated,
+  kRoleNeeded,
 };
-inline constexpr int kErrorCount = 54;
+inline constexpr int kErrorCount = 55;
 
 absl::Status ErrorStatus(Error error);
 // Adds `detail` behind a colon.

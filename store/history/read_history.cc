@@ -14,8 +14,10 @@
 
 #include "base/status.h"
 #include "store/history/change_list.h"
+#include "store/history/compacted_reviews.h"
 #include "store/history/moment.h"
 #include "store/history/reads.h"
+#include "store/policy/policy_state.h"
 
 namespace store {
 namespace {
@@ -165,8 +167,14 @@ class Page {
     if (response_.next().empty() && response_.changes_size() == uncompacted_changes) {
       RETURN_IF_ERROR(AddCompactedDatum(retained_from));
     }
+    if (response_.next().empty() && view_.policy->counters.review() > 0) {
+      const int64_t through =
+          RevisionOfMoment(view_, range_, request_.at()).value_or(retained_from.main);
+      RETURN_IF_ERROR(AddCompactedReviews(view_, range_, through, size_, &response_));
+    }
     const bool is_lost = request_.page().empty() && begins_compacted &&
-                         response_.changes().empty() && response_.next().empty() &&
+                         response_.compacted_reviews().empty() && response_.changes().empty() &&
+                         response_.next().empty() &&
                          !CompleteFrom(*view_.retention, range_).has_value();
     return is_lost ? NotRetained(view_) : absl::OkStatus();
   }

@@ -24,4 +24,12 @@ absl::Status CheckMayRead(const etcdserverpb::TxnRequest& plan, const Access& ac
 // Includes the right to read.
 absl::Status CheckMayWrite(const etcdserverpb::TxnRequest& plan, const Access& access);
 
+enum class ReviewPart { kPropose, kApprove };
+
+// True if the policy names roles for that part, and the user has one of them.
+bool HasRoleFor(ReviewPart part, const Policy& policy, const Access& access);
+// A policy's roles take the place of the right to write. Errors: also kRoleNeeded.
+absl::Status CheckMayTake(ReviewPart part, const etcdserverpb::TxnRequest& plan,
+                          const PolicySet& policies, const Access& access);
+
 }  // namespace store

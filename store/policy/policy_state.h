@@ -8,6 +8,7 @@
 //   "policy/proposal/" id      datum.policy.ProposalRecord
 //   "policy/outline/" id       its plan, as an etcdserverpb.TxnRequest without values
 //   "policy/values/" id        datum.policy.ProposedValues, while it is open
+//   "policy/review/" ~number   datum.policy.ReviewRecord, the newest first
 //
 // Plans are not kept in memory.
 //
@@ -41,6 +42,7 @@ inline constexpr std::string_view kRuleRecords = "policy/rule/";
 inline constexpr std::string_view kProposalRecords = "policy/proposal/";
 inline constexpr std::string_view kOutlineRecords = "policy/outline/";
 inline constexpr std::string_view kValueRecords = "policy/values/";
+inline constexpr std::string_view kReviewRecords = "policy/review/";
 
 std::string PolicyRecordName(std::string_view kind, int64_t number);
 

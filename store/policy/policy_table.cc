@@ -9,8 +9,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/utf8.h"
 #include "store/engine/key_walk.h"
 #include "store/format/errors.h"
+#include "store/format/review_note.h"
+#include "store/policy/plans.h"
 
 namespace store {
 namespace {
@@ -185,6 +188,38 @@ absl::Status PolicyTable::Forget(int64_t id, PolicyState* state) {
   state->proposals.erase(id);
   RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, id), nullptr).status());
   return Write(PolicyRecordName(kProposalRecords, id), nullptr).status();
+}
+
+absl::Status PolicyTable::AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
+                                    std::string_view message, int64_t time_ms) {
+  if (!keeps_reviews_) return absl::OkStatus();
+  datum::policy::ReviewRecord record;
+  record.mutable_common()->set_mod_revision(numbers_->revision);
+  record.mutable_common()->set_written_at_ms(time_ms);
+  record.mutable_common()->set_written_by(base::AsUtf8(author));
+  ShowMessage(message, record.mutable_common());
+  // One revision must not push out all others.
+  int64_t room = kReviewBytesMax / 4;
+  for (const etcdserverpb::RequestOp& edit : plan.success()) {
+    room -= std::ssize(KeyOfEdit(edit));
+    if (room < 0) break;
+    datum::config::Change* const change = record.add_changes();
+    change->set_key(KeyOfEdit(edit));
+    change->set_deleted(!edit.has_request_put());
+  }
+  datum::policy::Counters& counters = Change()->counters;
+  counters.set_review(counters.review() + 1);
+  counters.set_review_bytes(counters.review_bytes() + static_cast<int64_t>(record.ByteSizeLong()));
+  RETURN_IF_ERROR(Write(PolicyRecordName(kReviewRecords, ~counters.review()), &record).status());
+  while (counters.review_bytes() > kReviewBytesMax &&
+         counters.forgotten_review() < counters.review()) {
+    counters.set_forgotten_review(counters.forgotten_review() + 1);
+    ASSIGN_OR_RETURN(
+        const int64_t freed,
+        Write(PolicyRecordName(kReviewRecords, ~counters.forgotten_review()), nullptr));
+    counters.set_review_bytes(counters.review_bytes() - freed);
+  }
+  return Write(kPolicyCountersName, &counters).status();
 }
 
 absl::Status PolicyTable::Expire(const ClockRecord& clock, int64_t time_ms, bool is_full) {

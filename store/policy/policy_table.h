@@ -23,6 +23,7 @@ namespace store {
 // All members must refuse alike, so these are part of the format.
 inline constexpr size_t kPoliciesMax = 256;
 inline constexpr size_t kAllSchemaBytesMax = 2 << 20;
+inline constexpr int64_t kReviewBytesMax = 4 << 20;
 struct ProposalBounds {
   int64_t count = 0;
   int64_t bytes = 0;
@@ -52,6 +53,12 @@ class PolicyTable {
   // A full store forgets all closed proposals, because nothing else frees their space.
   absl::Status Expire(const ClockRecord& clock, int64_t time_ms, bool is_full);
 
+  // From now on, AddReview has an effect (kFormatOfReviews).
+  void KeepReviews() { keeps_reviews_ = true; }
+  // `plan` has just become the newest revision. The oldest reviews make room.
+  absl::Status AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
+                         std::string_view message, int64_t time_ms);
+
  private:
   // Replaces the state by a copy, and returns that.
   PolicyState* Change();
@@ -64,6 +71,7 @@ class PolicyTable {
 
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
+  bool keeps_reviews_ = false;
   std::shared_ptr<const PolicyState> state_ = std::make_shared<PolicyState>();
 };
 

@@ -25,11 +25,17 @@ std::string SignatureOf(Caller caller) {
   return HeaderOfCaller(caller).SerializeAsString();
 }
 
-bool SignerMayWrite(const std::string& signature, const etcdserverpb::TxnRequest& plan,
-                    const AuthView& auth) {
+// A damaged signature gives a caller without rights.
+Caller SignerOf(const std::string& signature) {
   etcdserverpb::RequestHeader header;
-  return header.ParseFromString(signature) &&
-         CheckMayWrite(plan, Access(auth, CallerOfHeader(header))).ok();
+  return header.ParseFromString(signature) ? CallerOfHeader(header) : Caller();
+}
+
+// One name counts as one person too, because a provider may give each client other subjects.
+bool MayBeSigner(const Caller& caller, const std::string& signature) {
+  const Caller signer = SignerOf(signature);
+  return signer.user == caller.user ||
+         (!caller.outside_person.empty() && signer.outside_person == caller.outside_person);
 }
 
 std::string CommonPrefixOf(const etcdserverpb::TxnRequest& plan) {
@@ -56,8 +62,31 @@ absl::Status ClosedError(const Proposal& proposal) {
 
 }  // namespace
 
-bool HasApproved(const Proposal& proposal, std::string_view user) {
-  return std::count(proposal.approvers().begin(), proposal.approvers().end(), user) > 0;
+bool IsAuthor(const Caller& caller, const ProposalRecord& record) {
+  const Caller author = SignerOf(record.author());
+  const bool has_persons = !author.outside_person.empty() && !caller.outside_person.empty();
+  return has_persons ? author.outside_person == caller.outside_person : author.user == caller.user;
+}
+
+bool HasApproved(const Caller& caller, const ProposalRecord& record) {
+  return std::any_of(record.approvers().begin(), record.approvers().end(),
+                     [&](const std::string& one) { return MayBeSigner(caller, one); });
+}
+
+absl::Status CheckAuthor(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
+                         const PolicySet& policies, const ProposalRecord& record) {
+  const Access author(auth, SignerOf(record.author()));
+  return CheckMayTake(ReviewPart::kPropose, plan, policies, author).ok()
+             ? absl::OkStatus()
+             : ErrorStatus(Error::kAuthorLacksRights);
+}
+
+absl::Status CheckReviewer(const Caller& caller, const etcdserverpb::TxnRequest& plan,
+                           const AuthView& auth, const PolicySet& policies,
+                           const ProposalRecord& record) {
+  if (!auth.enabled) return ErrorStatus(Error::kReviewWithoutUsers);
+  if (MayBeSigner(caller, record.author())) return ErrorStatus(Error::kOwnProposal);
+  return CheckMayTake(ReviewPart::kApprove, plan, policies, Access(auth, caller));
 }
 
 void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
@@ -65,7 +94,8 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
   Proposal& proposal = *record->mutable_proposal();
   proposal.set_approvals_needed(std::max(ApprovalsFor(plan, policies), 1));
   for (int i = std::min(record->approvers_size(), proposal.approvers_size()) - 1; i >= 0; --i) {
-    if (!SignerMayWrite(record->approvers(i), plan, auth)) DropApproval(i, record);
+    const Access approver(auth, SignerOf(record->approvers(i)));
+    if (!CheckMayTake(ReviewPart::kApprove, plan, policies, approver).ok()) DropApproval(i, record);
   }
 }
 
@@ -108,7 +138,7 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   RETURN_IF_ERROR(CheckPuts(plan, request.checked_edition()));
   for (const auto& [id, record] : parts_.table->state()->proposals) {
     const Proposal& other = record->proposal();
-    if (other.digest() != wanted.digest() || other.author() != user()) continue;
+    if (other.digest() != wanted.digest() || !IsAuthor(*parts_.caller, *record)) continue;
     if (ProposalAt(parts_.time_ms, other).state() == Proposal::OPEN) return other;
   }
   record_.set_author(SignatureOf(*parts_.caller));
@@ -135,14 +165,13 @@ absl::Status Review::Load(int64_t id) {
 }
 
 absl::Status Review::CheckMayReview() const {
-  if (!parts_.auth->enabled) return ErrorStatus(Error::kReviewWithoutUsers);
-  if (record_.proposal().author() == user()) return ErrorStatus(Error::kOwnProposal);
-  return CheckMayWrite(plan_, access_);
+  return CheckReviewer(*parts_.caller, plan_, *parts_.auth, *parts_.table->state()->policies,
+                       record_);
 }
 
 void Review::AddApproval() {
   CountApprovals(plan_, *parts_.auth, *parts_.table->state()->policies, &record_);
-  if (HasApproved(proposal(), user())) return;
+  if (HasApproved(*parts_.caller, record_)) return;
   record_.add_approvers(SignatureOf(*parts_.caller));
   proposal().add_approvers(user());
 }
@@ -154,13 +183,11 @@ absl::StatusOr<Proposal> Review::Approve(const datum::policy::ApproveRequest& re
   if (request.digest() != proposal().digest()) return ErrorStatus(Error::kOtherDigest);
   const Proposal::State state = proposal().state();
   if (state == Proposal::OUTDATED ||
-      (state == Proposal::WRITTEN && HasApproved(proposal(), user()))) {
+      (state == Proposal::WRITTEN && HasApproved(*parts_.caller, record_))) {
     return proposal();
   }
   if (state != Proposal::OPEN) return ClosedError(proposal());
-  if (!SignerMayWrite(record_.author(), plan_, *parts_.auth)) {
-    return ErrorStatus(Error::kAuthorLacksRights);
-  }
+  RETURN_IF_ERROR(CheckAuthor(plan_, *parts_.auth, *parts_.table->state()->policies, record_));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan_, *parts_.keys));
   if (!branches.front()) return Save(Proposal::OUTDATED);
   RETURN_IF_ERROR(CheckPuts(plan_, checked_edition));
@@ -181,7 +208,7 @@ absl::StatusOr<Proposal> Review::Close(const datum::policy::CloseRequest& reques
   RETURN_IF_ERROR(Load(request.id()));
   if (state == Proposal::REJECTED) {
     RETURN_IF_ERROR(CheckMayReview());
-  } else if (proposal().author() != user()) {
+  } else if (!IsAuthor(*parts_.caller, record_)) {
     RETURN_IF_ERROR(parts_.auth->CheckAdmin(*parts_.caller));
   }
   if (proposal().state() == state && proposal().closed_by() == user()) return proposal();

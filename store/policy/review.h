@@ -67,7 +67,7 @@ class Review {
 };
 
 // Brings an open proposal up to date with the rights and policies: it loses the approvals of those
-// who may no longer write its keys, and gets the number of approvals that it needs now.
+// who may no longer approve it, and gets the number of approvals that it needs now.
 void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                     const PolicySet& policies, ProposalRecord* record);
 
@@ -75,6 +75,14 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
 // does not inherit them.
 absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table);
 
-bool HasApproved(const Proposal& proposal, std::string_view user);
+bool IsAuthor(const Caller& caller, const ProposalRecord& record);
+bool HasApproved(const Caller& caller, const ProposalRecord& record);
+// Whether the author may still propose the plan. Errors: kAuthorLacksRights.
+absl::Status CheckAuthor(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
+                         const PolicySet& policies, const ProposalRecord& record);
+// Whether the caller may approve or reject it.
+absl::Status CheckReviewer(const Caller& caller, const etcdserverpb::TxnRequest& plan,
+                           const AuthView& auth, const PolicySet& policies,
+                           const ProposalRecord& record);
 
 }  // namespace store

@@ -157,7 +157,7 @@ scene("a deletion is rejected, and a bypass outdates a rollback", async (stage) 
   await root.row("Review bypassedThe database is down").waitFor();
   await root.checks("history");
   await root.visit(rollback);
-  await root.sees("A key has changed since");
+  await root.sees("or a right has changed since");
   assert.equal(await root.find("button", "Approve").count(), 0);
   await root.checks("outdated");
 

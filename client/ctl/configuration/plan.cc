@@ -159,7 +159,12 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
     return response.header().revision();
   }
   datum::policy::ProposeRequest request;
-  *request.mutable_plan() = request_;
+  // A review takes time, in which the other keys of the folder may change.
+  ApplyRequest& plan = *request.mutable_plan() = request_;
+  plan.clear_unchanged_since();
+  const auto is_check = [](const Edit& edit) { return edit.action() == Edit::CHECK; };
+  auto& edits = *plan.mutable_edits();
+  edits.erase(std::remove_if(edits.begin(), edits.end(), is_check), edits.end());
   request.set_ttl_seconds(absl::ToInt64Seconds(absl::Ceil(wanted.proposal_ttl, absl::Seconds(1))));
   ASSIGN_OR_RETURN(const auto response, command.client->Propose(request));
   proposal_ = response.proposal();

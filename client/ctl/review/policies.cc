@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,8 +16,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "base/text_file.h"
-#include "base/utf8.h"
+#include "base/values/bundle.h"
+#include "base/values/schema.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/json.h"
@@ -32,13 +34,12 @@ struct PolicyArguments {
   // Without its schema.
   datum::policy::Policy policy;
   std::string schema_file;
+  std::vector<std::string> references;
   bool dry_run = false;
 };
 
 using datum::policy::Policy;
 using datum::policy::ScanResponse;
-
-constexpr size_t kSchemaFileBytesMax = 256 << 10;
 
 std::string LinesOfViolations(const auto& violations) {
   std::string lines;
@@ -60,23 +61,42 @@ void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format)
     if (policy.language() != Policy::BY_NAME) {
       checks += " as " + absl::AsciiStrToLower(Policy::Language_Name(policy.language()));
     }
-    rows.push_back({GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(),
-                    checks, absl::StrCat(policy.approvals())});
+    if (policy.spring()) checks += " for Spring";
+    std::string review = absl::StrCat(policy.approvals());
+    if (!policy.approver_roles().empty())
+      review += " by " + absl::StrJoin(policy.approver_roles(), " or ");
+    if (!policy.proposer_roles().empty())
+      review += "; proposed by " + absl::StrJoin(policy.proposer_roles(), " or ");
+    rows.push_back(
+        {GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(), checks, review});
   }
   PrintList(format, list, {"PREFIX", "MATCH", "CHECKS", "APPROVALS"}, rows);
 }
 
-absl::StatusOr<std::string> ReadSchema(const std::string& path) {
-  ASSIGN_OR_RETURN(std::string schema, base::ReadSmallFile(path, kSchemaFileBytesMax));
-  if (absl::StripAsciiWhitespace(schema).empty())
-    return absl::InvalidArgumentError(path + " is empty");
-  if (base::IsUtf8(schema)) return schema;
-  // UTF-16, as PowerShell writes it. PlainText keeps only its ASCII, and nothing may be lost.
-  std::string plain = base::PlainText(schema);
-  const bool is_ascii = 2 * std::ranges::count(schema, '\0') + 2 == std::ssize(schema) &&
-                        std::ranges::count(plain, '?') == std::ranges::count(schema, '?');
-  if (is_ascii && base::IsUtf8(plain)) return plain;
-  return absl::InvalidArgumentError(path + " is not UTF-8. Save it as UTF-8");
+absl::StatusOr<std::string> ReadSchema(const PolicyArguments& wanted, bool is_strict) {
+  std::map<std::string, std::string> places;
+  for (const std::string& pair : wanted.references) {
+    const size_t mark = pair.rfind('=');
+    if (mark == pair.npos) return absl::InvalidArgumentError("--ref needs ADDRESS=PATH");
+    places[pair.substr(0, std::min(mark, pair.find('#')))] = pair.substr(mark + 1);
+  }
+  ASSIGN_OR_RETURN(std::string text, values::BundleSchema(wanted.schema_file, places));
+  ASSIGN_OR_RETURN(const auto schema, values::Schema::Compile(text));
+  for (const std::string& note : schema->unchecked())
+    std::cerr << "Warning: the schema, " << note << "\n";
+  if (!is_strict || schema->unchecked().empty()) return text;
+  return absl::InvalidArgumentError("--strict refuses a schema with parts that check nothing");
+}
+
+absl::Status NoteUnknownRoles(const Client& client, const Policy& policy, Surprises* surprises) {
+  std::set<std::string> named(policy.proposer_roles().begin(), policy.proposer_roles().end());
+  named.insert(policy.approver_roles().begin(), policy.approver_roles().end());
+  named.erase("root");
+  if (named.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto known, client.RoleList());
+  for (const std::string& role : known.roles()) named.erase(role);
+  for (const std::string& role : named) surprises->push_back("there is no role " + GoQuoted(role));
+  return absl::OkStatus();
 }
 
 // `wanted` replaces the whole policy, which somebody who adds one flag does not expect.
@@ -88,6 +108,11 @@ Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& 
     if (wanted.schema().empty() && old.syntax() && !wanted.syntax()) lost.emplace_back("--syntax");
     if (wanted.language() == Policy::BY_NAME && old.language() != Policy::BY_NAME)
       lost.emplace_back("--language");
+    if (!wanted.spring() && old.spring()) lost.emplace_back("--spring");
+    if (wanted.proposer_roles().empty() && !old.proposer_roles().empty())
+      lost.emplace_back("--proposers");
+    if (wanted.approver_roles().empty() && !old.approver_roles().empty())
+      lost.emplace_back("--approvers");
     if (wanted.approvals() < old.approvals())
       lost.push_back(absl::StrCat("--approvals ", old.approvals()));
   }
@@ -117,11 +142,16 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   datum::policy::SetRequest request;
   Policy& policy = *request.mutable_policy() = wanted.policy;
   if (!wanted.schema_file.empty()) {
-    ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted.schema_file));
+    ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted, command.arguments.strict));
   }
   Surprises surprises = LossesOfPolicy(list, policy);
   for (std::string& slip : IfMistyped(client, policy.prefix()))
     surprises.push_back(std::move(slip));
+  // An older server would drop these fields without a word.
+  if ((policy.spring() || policy.proposer_roles_size() + policy.approver_roles_size() > 0) &&
+      absl::IsUnimplemented(client.WhoAmI().status()))
+    return absl::UnimplementedError("this server knows no --spring, --proposers or --approvers");
+  RETURN_IF_ERROR(NoteUnknownRoles(client, policy, &surprises));
   const bool refuses_most =
       policy.approvals() > 0 || !policy.schema().empty() || policy.language() != Policy::BY_NAME;
   if (refuses_most && policy.match().empty() &&
@@ -203,10 +233,17 @@ void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
   app->add_flag_callback(
       "--syntax", [policy] { policy->set_syntax(true); },
       "refuse invalid JSON, YAML and properties");
-  app->add_option("--schema", wanted->schema_file,
-                  "refuse values that break this JSON Schema (draft 7)")
+  app->add_option("--schema", wanted->schema_file, "refuse values that break this JSON Schema")
       ->type_name("FILE")
       ->check(CheckNotBlank);
+  app->add_option("--ref", wanted->references,
+                  "the local file or folder for an address in the schema")
+      ->type_name("ADDRESS=PATH")
+      ->allow_extra_args(false)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  app->add_flag_callback(
+      "--spring", [policy] { policy->set_spring(true); },
+      "the schema checks what Spring Boot binds");
   const auto set_language = [policy](const std::string& name) {
     Policy::Language language = Policy::BY_NAME;
     if (Policy::Language_Parse(absl::AsciiStrToUpper(name), &language))
@@ -220,6 +257,18 @@ void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
          "so many other users must approve each change")
       ->check(CheckNotBlank)
       ->check(CLI::Range(0, 10));
+  const auto add_roles = [app](const char* flag, auto* into, const char* help) {
+    app->add_option_function<std::vector<std::string>>(
+           flag, [into](const auto& roles) { into->Assign(roles.begin(), roles.end()); }, help)
+        ->type_name("ROLES")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+        ->check(CheckNotBlank)
+        ->check(CheckShortText);
+  };
+  add_roles("--proposers", policy->mutable_proposer_roles(), "who may propose (default: writers)");
+  add_roles("--approvers", policy->mutable_approver_roles(), "who may approve (default: writers)");
   app->add_flag("--dry-run", wanted->dry_run, "only list the keys that break it");
   AddNote(app,
           "Lists the keys that break the policy already. They keep their values.\n"
@@ -241,7 +290,8 @@ absl::Status AskPolicies(const Command& command, const datum::config::ApplyReque
         "Nothing was written, because these values break their policies");
   }
   // A pipeline often makes its dry runs as a user who may only read.
-  if (!answer->may_write()) std::cerr << "This user may not write all these keys\n";
+  if (!answer->may_write() && !(command.arguments.keys.propose && answer->may_propose()))
+    std::cerr << "This user may not write all these keys\n";
   if (answer->approvals_needed() == 0 || command.arguments.keys.propose) return absl::OkStatus();
   if (plan.bypass_reason().empty())
     return absl::FailedPreconditionError("this change needs a review. Add --propose");

@@ -693,8 +693,11 @@ type HistoryResponse struct {
 	Next []byte `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	// Up to this revision, only retained history is left. -1 if there was no compaction.
 	CompactRevision int64 `protobuf:"varint,4,opt,name=compact_revision,json=compactRevision,proto3" json:"compact_revision,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// On the last page: the newest compacted changes with a review that no page has, up to `limit`.
+	// They have no value, version or lease.
+	CompactedReviews []*Change `protobuf:"bytes,5,rep,name=compacted_reviews,json=compactedReviews,proto3" json:"compacted_reviews,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HistoryResponse) Reset() {
@@ -753,6 +756,13 @@ func (x *HistoryResponse) GetCompactRevision() int64 {
 		return x.CompactRevision
 	}
 	return 0
+}
+
+func (x *HistoryResponse) GetCompactedReviews() []*Change {
+	if x != nil {
+		return x.CompactedReviews
+	}
+	return nil
 }
 
 type ReadRequest struct {
@@ -2001,12 +2011,13 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x1f\n" +
 	"\vwith_values\x18\x05 \x01(\bR\n" +
 	"withValues\x12\x12\n" +
-	"\x04page\x18\x06 \x01(\fR\x04page\"\xae\x01\n" +
+	"\x04page\x18\x06 \x01(\fR\x04page\"\xf1\x01\n" +
 	"\x0fHistoryResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x12.\n" +
 	"\achanges\x18\x02 \x03(\v2\x14.datum.config.ChangeR\achanges\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x12)\n" +
-	"\x10compact_revision\x18\x04 \x01(\x03R\x0fcompactRevision\"\xa9\x01\n" +
+	"\x10compact_revision\x18\x04 \x01(\x03R\x0fcompactRevision\x12A\n" +
+	"\x11compacted_reviews\x18\x05 \x03(\v2\x14.datum.config.ChangeR\x10compactedReviews\"\xa9\x01\n" +
 	"\vReadRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12$\n" +
@@ -2179,46 +2190,47 @@ var file_proto_configuration_proto_depIdxs = []int32{
 	5,  // 1: datum.config.HistoryRequest.at:type_name -> datum.config.Moment
 	4,  // 2: datum.config.HistoryResponse.header:type_name -> datum.config.Header
 	7,  // 3: datum.config.HistoryResponse.changes:type_name -> datum.config.Change
-	5,  // 4: datum.config.ReadRequest.at:type_name -> datum.config.Moment
-	4,  // 5: datum.config.ReadResponse.header:type_name -> datum.config.Header
-	7,  // 6: datum.config.ReadResponse.datums:type_name -> datum.config.Change
-	0,  // 7: datum.config.SearchRequest.scope:type_name -> datum.config.SearchRequest.Scope
-	4,  // 8: datum.config.SearchResponse.header:type_name -> datum.config.Header
-	13, // 9: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
-	1,  // 10: datum.config.Edit.action:type_name -> datum.config.Edit.Action
-	15, // 11: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
-	4,  // 12: datum.config.ApplyResponse.header:type_name -> datum.config.Header
-	5,  // 13: datum.config.RollbackRequest.at:type_name -> datum.config.Moment
-	15, // 14: datum.config.RollbackStep.edit:type_name -> datum.config.Edit
-	3,  // 15: datum.config.RollbackStep.skip:type_name -> datum.config.RollbackStep.Skip
-	4,  // 16: datum.config.RollbackResponse.header:type_name -> datum.config.Header
-	19, // 17: datum.config.RollbackResponse.steps:type_name -> datum.config.RollbackStep
-	21, // 18: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
-	4,  // 19: datum.config.RetentionResponse.header:type_name -> datum.config.Header
-	21, // 20: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
-	8,  // 21: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
-	10, // 22: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
-	12, // 23: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
-	16, // 24: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
-	18, // 25: datum.config.Configuration.PlanRollback:input_type -> datum.config.RollbackRequest
-	22, // 26: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
-	23, // 27: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
-	24, // 28: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
-	25, // 29: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
-	9,  // 30: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
-	11, // 31: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
-	14, // 32: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
-	17, // 33: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
-	20, // 34: datum.config.Configuration.PlanRollback:output_type -> datum.config.RollbackResponse
-	26, // 35: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
-	26, // 36: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
-	26, // 37: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
-	26, // 38: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
-	30, // [30:39] is the sub-list for method output_type
-	21, // [21:30] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	7,  // 4: datum.config.HistoryResponse.compacted_reviews:type_name -> datum.config.Change
+	5,  // 5: datum.config.ReadRequest.at:type_name -> datum.config.Moment
+	4,  // 6: datum.config.ReadResponse.header:type_name -> datum.config.Header
+	7,  // 7: datum.config.ReadResponse.datums:type_name -> datum.config.Change
+	0,  // 8: datum.config.SearchRequest.scope:type_name -> datum.config.SearchRequest.Scope
+	4,  // 9: datum.config.SearchResponse.header:type_name -> datum.config.Header
+	13, // 10: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
+	1,  // 11: datum.config.Edit.action:type_name -> datum.config.Edit.Action
+	15, // 12: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
+	4,  // 13: datum.config.ApplyResponse.header:type_name -> datum.config.Header
+	5,  // 14: datum.config.RollbackRequest.at:type_name -> datum.config.Moment
+	15, // 15: datum.config.RollbackStep.edit:type_name -> datum.config.Edit
+	3,  // 16: datum.config.RollbackStep.skip:type_name -> datum.config.RollbackStep.Skip
+	4,  // 17: datum.config.RollbackResponse.header:type_name -> datum.config.Header
+	19, // 18: datum.config.RollbackResponse.steps:type_name -> datum.config.RollbackStep
+	21, // 19: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
+	4,  // 20: datum.config.RetentionResponse.header:type_name -> datum.config.Header
+	21, // 21: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
+	8,  // 22: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
+	10, // 23: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
+	12, // 24: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
+	16, // 25: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
+	18, // 26: datum.config.Configuration.PlanRollback:input_type -> datum.config.RollbackRequest
+	22, // 27: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
+	23, // 28: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
+	24, // 29: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
+	25, // 30: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
+	9,  // 31: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
+	11, // 32: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
+	14, // 33: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
+	17, // 34: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
+	20, // 35: datum.config.Configuration.PlanRollback:output_type -> datum.config.RollbackResponse
+	26, // 36: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
+	26, // 37: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
+	26, // 38: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
+	26, // 39: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
+	31, // [31:40] is the sub-list for method output_type
+	22, // [22:31] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_proto_configuration_proto_init() }

@@ -89,7 +89,8 @@ const (
 	Proposal_REJECTED  Proposal_State = 2
 	Proposal_WITHDRAWN Proposal_State = 3
 	Proposal_EXPIRED   Proposal_State = 4
-	// An approval has found that a key had changed.
+	// An approval has found that a key had changed. List also says so of an open proposal that
+	// cannot be written.
 	Proposal_OUTDATED Proposal_State = 5
 )
 
@@ -200,7 +201,13 @@ type Policy struct {
 	Approvals int32           `protobuf:"varint,5,opt,name=approvals,proto3" json:"approvals,omitempty"`
 	Language  Policy_Language `protobuf:"varint,6,opt,name=language,proto3,enum=datum.policy.Policy_Language" json:"language,omitempty"`
 	// Set by the server. Each Set gives a higher number.
-	Edition       int64 `protobuf:"varint,7,opt,name=edition,proto3" json:"edition,omitempty"`
+	Edition int64 `protobuf:"varint,7,opt,name=edition,proto3" json:"edition,omitempty"`
+	// The schema checks what Spring Boot binds from a value.
+	Spring bool `protobuf:"varint,8,opt,name=spring,proto3" json:"spring,omitempty"`
+	// Up to 16 each. Only users with one of them may propose, or approve and reject. They need only
+	// the right to read. Empty: those who may write the keys.
+	ProposerRoles []string `protobuf:"bytes,9,rep,name=proposer_roles,json=proposerRoles,proto3" json:"proposer_roles,omitempty"`
+	ApproverRoles []string `protobuf:"bytes,10,rep,name=approver_roles,json=approverRoles,proto3" json:"approver_roles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -282,6 +289,27 @@ func (x *Policy) GetEdition() int64 {
 		return x.Edition
 	}
 	return 0
+}
+
+func (x *Policy) GetSpring() bool {
+	if x != nil {
+		return x.Spring
+	}
+	return false
+}
+
+func (x *Policy) GetProposerRoles() []string {
+	if x != nil {
+		return x.ProposerRoles
+	}
+	return nil
+}
+
+func (x *Policy) GetApproverRoles() []string {
+	if x != nil {
+		return x.ApproverRoles
+	}
+	return nil
 }
 
 // Why a key breaks a policy.
@@ -674,7 +702,9 @@ type ScanResponse struct {
 	// Those of them whose syntax is not checked, because their language is not known.
 	Unchecked int64 `protobuf:"varint,4,opt,name=unchecked,proto3" json:"unchecked,omitempty"`
 	// Empty on the last page.
-	Next          []byte `protobuf:"bytes,5,opt,name=next,proto3" json:"next,omitempty"`
+	Next []byte `protobuf:"bytes,5,opt,name=next,proto3" json:"next,omitempty"`
+	// On the first page: the parts of the schema that check nothing.
+	SchemaNotes   []string `protobuf:"bytes,6,rep,name=schema_notes,json=schemaNotes,proto3" json:"schema_notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -744,6 +774,13 @@ func (x *ScanResponse) GetNext() []byte {
 	return nil
 }
 
+func (x *ScanResponse) GetSchemaNotes() []string {
+	if x != nil {
+		return x.SchemaNotes
+	}
+	return nil
+}
+
 type CheckRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Plan          *configpb.ApplyRequest `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
@@ -797,6 +834,7 @@ type CheckResponse struct {
 	ApprovalsNeeded int32 `protobuf:"varint,3,opt,name=approvals_needed,json=approvalsNeeded,proto3" json:"approvals_needed,omitempty"`
 	MayWrite        bool  `protobuf:"varint,4,opt,name=may_write,json=mayWrite,proto3" json:"may_write,omitempty"`
 	MayBypass       bool  `protobuf:"varint,5,opt,name=may_bypass,json=mayBypass,proto3" json:"may_bypass,omitempty"`
+	MayPropose      bool  `protobuf:"varint,6,opt,name=may_propose,json=mayPropose,proto3" json:"may_propose,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -862,6 +900,13 @@ func (x *CheckResponse) GetMayWrite() bool {
 func (x *CheckResponse) GetMayBypass() bool {
 	if x != nil {
 		return x.MayBypass
+	}
+	return false
+}
+
+func (x *CheckResponse) GetMayPropose() bool {
+	if x != nil {
+		return x.MayPropose
 	}
 	return false
 }
@@ -1468,7 +1513,7 @@ type ShowResponse struct {
 	Header   *configpb.Header       `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Proposal *Proposal              `protobuf:"bytes,2,opt,name=proposal,proto3" json:"proposal,omitempty"`
 	Changes  []*ProposedChange      `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
-	// If an open proposal cannot be written any more, this names the keys that have changed.
+	// If an open proposal cannot be written any more, this says why.
 	Conflict      string `protobuf:"bytes,4,opt,name=conflict,proto3" json:"conflict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1642,7 +1687,7 @@ var File_proto_policy_proto protoreflect.FileDescriptor
 
 const file_proto_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x19proto/configuration.proto\"\x96\x02\n" +
+	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x19proto/configuration.proto\"\xfc\x02\n" +
 	"\x06Policy\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05match\x18\x02 \x01(\tR\x05match\x12\x16\n" +
@@ -1650,7 +1695,11 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x06schema\x18\x04 \x01(\tR\x06schema\x12\x1c\n" +
 	"\tapprovals\x18\x05 \x01(\x05R\tapprovals\x129\n" +
 	"\blanguage\x18\x06 \x01(\x0e2\x1d.datum.policy.Policy.LanguageR\blanguage\x12\x18\n" +
-	"\aedition\x18\a \x01(\x03R\aedition\";\n" +
+	"\aedition\x18\a \x01(\x03R\aedition\x12\x16\n" +
+	"\x06spring\x18\b \x01(\bR\x06spring\x12%\n" +
+	"\x0eproposer_roles\x18\t \x03(\tR\rproposerRoles\x12%\n" +
+	"\x0eapprover_roles\x18\n" +
+	" \x03(\tR\rapproverRoles\";\n" +
 	"\bLanguage\x12\v\n" +
 	"\aBY_NAME\x10\x00\x12\b\n" +
 	"\x04JSON\x10\x01\x12\b\n" +
@@ -1676,7 +1725,7 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\bpolicies\x18\x02 \x03(\v2\x14.datum.policy.PolicyR\bpolicies\"O\n" +
 	"\vScanRequest\x12,\n" +
 	"\x06policy\x18\x01 \x01(\v2\x14.datum.policy.PolicyR\x06policy\x12\x12\n" +
-	"\x04page\x18\x02 \x01(\fR\x04page\"\xc1\x01\n" +
+	"\x04page\x18\x02 \x01(\fR\x04page\"\xe4\x01\n" +
 	"\fScanResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x127\n" +
 	"\n" +
@@ -1684,9 +1733,10 @@ const file_proto_policy_proto_rawDesc = "" +
 	"violations\x12\x18\n" +
 	"\acovered\x18\x03 \x01(\x03R\acovered\x12\x1c\n" +
 	"\tunchecked\x18\x04 \x01(\x03R\tunchecked\x12\x12\n" +
-	"\x04next\x18\x05 \x01(\fR\x04next\">\n" +
+	"\x04next\x18\x05 \x01(\fR\x04next\x12!\n" +
+	"\fschema_notes\x18\x06 \x03(\tR\vschemaNotes\">\n" +
 	"\fCheckRequest\x12.\n" +
-	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xdd\x01\n" +
+	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xfe\x01\n" +
 	"\rCheckResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x127\n" +
 	"\n" +
@@ -1695,7 +1745,9 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x10approvals_needed\x18\x03 \x01(\x05R\x0fapprovalsNeeded\x12\x1b\n" +
 	"\tmay_write\x18\x04 \x01(\bR\bmayWrite\x12\x1d\n" +
 	"\n" +
-	"may_bypass\x18\x05 \x01(\bR\tmayBypass\"9\n" +
+	"may_bypass\x18\x05 \x01(\bR\tmayBypass\x12\x1f\n" +
+	"\vmay_propose\x18\x06 \x01(\bR\n" +
+	"mayPropose\"9\n" +
 	"\rSyntaxRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"G\n" +

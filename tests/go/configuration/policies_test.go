@@ -52,6 +52,38 @@ func TestASchemaStopsApplyItsDryRunAndRollback(t *testing.T) {
 	r.refused("$ref", "policy", "set", "/q/", "--schema", remote)
 }
 
+func TestASchemaTakesItsFilesAlongAndListsItsNotes(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := folder(t, files{"a/main.yaml": "properties: {pool: {$ref: '../b c/sizes#/$defs/pool', form: true}}",
+		"b c/sizes.json": `{"$defs": {"pool": {"$ref": "https://example.com/v1/small"}}}`, "copies/small": "maximum: 9"})
+	set := []string{"policy", "set", "/p/", "--schema=" + home + "/a/main.yaml"}
+	r.refused("add --ref", set...)
+	set = append(set, "--ref=https://example.com/v1/="+home+"/copies")
+	r.refused("--strict refuses", append(set, "--strict")...)
+	r.has(r.says(0, set...), "/pool/form: is not a keyword")
+	must.Succeed(t, os.RemoveAll(home))
+	r.ctl("put", "/p/a.yaml", "pool: 9")
+	r.refused("at most 9", "put", "/p/a.yaml", "pool: 10")
+}
+
+func TestProposalsForTwoFilesOfAFolderAreBothWrittenAndRemembered(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1", "/p/b", "1")
+	must.Succeed(t, r.TurnOnAuthentication(t.Context()))
+	root, app := r.as("root"), r.as("app")
+	root.refused(`no role "leeds"`, "policy", "set", "/p/", "--approvals=1", "--approvers=root,leeds", "--strict")
+	root.ctl("policy", "set", "/p/", "--approvals=1", "--approvers=root")
+	for _, wanted := range []files{{"a": "2", "b": "1"}, {"a": "1", "b": "2"}} {
+		app.ctl("apply", folder(t, wanted), "--prefix=/p", "--prune", "--propose")
+	}
+	r.has(root.ctl("proposal", "approve", "1")+root.ctl("proposal", "approve", "2"), "revision 3", "revision 4")
+	root.ctl("del", "/p/a", "--bypass=outage")
+	root.ctl("compaction", "5")
+	r.has(app.ctl("history", "/p/", "--prefix"), "review: outage", "proposal 1 approved by root", "proposal 2 approved by root")
+}
+
 func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {
 	t.Parallel()
 	audit := filepath.Join(t.TempDir(), "audit.log")

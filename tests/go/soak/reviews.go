@@ -19,7 +19,8 @@ func planOf(key, value string, revision int64) object {
 
 // addPolicy also leaves a proposal open, for the backups and the archive.
 func addPolicy(ctx context.Context, c *cluster) error {
-	policy := object{"prefix": []byte(reviewedPrefix), "schema": `{"type": "integer"}`, "approvals": 1}
+	policy := object{"prefix": []byte(reviewedPrefix), "approvals": 1, "approver_roles": []string{"root"},
+		"schema": `{"$schema": "https://json-schema.org/draft/2020-12/schema", "type": "integer"}`}
 	return errors.Join(c.root.Call(ctx, "/datum/v1/policy/set", object{"policy": policy}, nil),
 		c.root.Call(ctx, "/datum/v1/proposal/propose", planOf(reviewedPrefix+"waiting.json", "1", 0), nil))
 }

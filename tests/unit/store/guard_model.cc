@@ -143,6 +143,8 @@ PolicyModel::Sender GuardModel::NextOutsider() {
                                            : absl::StrCat("provider:", random_.Below(2)));
   for (const std::string& role : choices[random_.Below(choices.size())])
     sender.add_outside_roles(role);
+  // A person may take the name of another. Format 6 names no persons.
+  sender.set_outside_person(std::string(random_.Below(3), 'p'));
   return sender;
 }
 

@@ -26,6 +26,15 @@ bool IsAdministrator(const PolicyModel::Sender& sender) {
   return sender.username() == "root" || std::ranges::count(sender.outside_roles(), "root") > 0;
 }
 
+bool IsSurelyOne(const PolicyModel::Sender& a, const PolicyModel::Sender& b) {
+  if (a.outside_person().empty() || b.outside_person().empty()) return a.username() == b.username();
+  return a.outside_person() == b.outside_person();
+}
+
+bool MayBeOne(const PolicyModel::Sender& a, const PolicyModel::Sender& b) {
+  return IsSurelyOne(a, b) || a.username() == b.username();
+}
+
 std::vector<std::string> NamesOf(const std::vector<PolicyModel::Sender>& senders) {
   std::vector<std::string> names;
   names.reserve(senders.size());
@@ -56,6 +65,8 @@ PolicyModel::Command PolicyModel::NextPolicy(RandomRequests* requests) {
     policy.set_match(random_.Chance(0.5) ? "*1" : "?2");
   policy.set_syntax(random_.Chance(0.5));
   policy.set_approvals(static_cast<int>(random_.Below(3)));
+  if (policy.approvals() > 0 && random_.Chance(0.3))
+    *(random_.Chance(0.5) ? policy.add_approver_roles() : policy.add_proposer_roles()) = "unknown";
   return command;
 }
 
@@ -127,6 +138,18 @@ int PolicyModel::ApprovalsOf(const std::string& key) const {
   return most;
 }
 
+bool PolicyModel::LacksRole(const Sender& sender, const etcdserverpb::TxnRequest& plan,
+                            bool approves) const {
+  if (std::ranges::count(sender.outside_roles(), "unknown") > 0) return false;
+  for (const auto& [name, policy] : policies_) {
+    if ((approves ? policy.approver_roles() : policy.proposer_roles()).empty()) continue;
+    for (const etcdserverpb::Compare& each : plan.compare()) {
+      if (IsCoveredBy(policy, each.key())) return true;
+    }
+  }
+  return false;
+}
+
 PolicyModel::Refusal PolicyModel::CheckPuts(const Command& write, int64_t checked_edition) const {
   for (const etcdserverpb::RequestOp& operation : model_.WritesOf(write)) {
     const etcdserverpb::PutRequest& put = operation.request_put();
@@ -172,6 +195,7 @@ PolicyModel::Refusal PolicyModel::Set(Policy policy) {
 }
 
 PolicyModel::Refusal PolicyModel::Propose(const Command& command) {
+  if (LacksRole(command.header(), command.txn(), false)) return Error::kRoleNeeded;
   if (!IsCurrent(command.txn())) return Error::kPlanOutdated;
   const Refusal refusal = CheckPuts(command, command.checked_edition());
   if (!refusal) proposals_.push_back({command});
@@ -180,24 +204,28 @@ PolicyModel::Refusal PolicyModel::Propose(const Command& command) {
 
 PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space,
                                           Proposed* proposed) {
-  const std::string& user = command.header().username();
   const datum::policy::ApproveRequest& request = command.policy().approve();
   const etcdserverpb::TxnRequest& plan = proposed->command.txn();
   if (request.digest() != proposed->command.policy().propose().digest()) return Error::kOtherDigest;
   std::vector<Sender> approvers = proposed->approvers;
-  const bool repeats = std::ranges::count(NamesOf(approvers), user) > 0;
+  const auto is_caller = [&](const Sender& each) { return MayBeOne(each, command.header()); };
+  const bool repeats = std::ranges::any_of(approvers, is_caller);
   const Proposal::State state = proposed->StateAt(command.time_ms());
   if (state == Proposal::OUTDATED || (state == Proposal::WRITTEN && repeats)) return std::nullopt;
   if (state != Proposal::OPEN) return Error::kProposalClosed;
-  if (!allows_(proposed->command.header(), plan)) return Error::kAuthorLacksRights;
+  if (!allows_(proposed->command.header(), plan) ||
+      LacksRole(proposed->command.header(), plan, false))
+    return Error::kAuthorLacksRights;
   if (!IsCurrent(plan)) {
     proposed->state = Proposal::OUTDATED;
     return std::nullopt;
   }
   if (const Refusal refusal = CheckPuts(proposed->command, command.checked_edition()))
     return refusal;
-  std::erase_if(approvers, [&](const Sender& each) { return !allows_(each, plan); });
-  if (!repeats) approvers.push_back(command.header());
+  std::erase_if(approvers, [&](const Sender& each) {
+    return !allows_(each, plan) || LacksRole(each, plan, true);
+  });
+  if (std::ranges::none_of(approvers, is_caller)) approvers.push_back(command.header());
   const auto is_approved = [&](const auto& each) {
     return ApprovalsOf(each.key()) <= std::ssize(approvers);
   };
@@ -220,7 +248,8 @@ PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space
 PolicyModel::Refusal PolicyModel::Close(const Command& command, Proposed* proposed) {
   const std::string& user = command.header().username();
   const bool rejects = command.policy().has_reject();
-  if (!rejects && user != proposed->author() && !IsAdministrator(command.header()))
+  if (!rejects && !IsSurelyOne(command.header(), proposed->command.header()) &&
+      !IsAdministrator(command.header()))
     return Error::kPermissionDenied;
   const Proposal::State wanted = rejects ? Proposal::REJECTED : Proposal::WITHDRAWN;
   const bool repeats = proposed->state == wanted && proposed->closed_by == user;
@@ -246,13 +275,15 @@ PolicyModel::Refusal PolicyModel::Apply(const Command& command, bool has_space) 
     }
     return std::nullopt;
   }
-  const std::string& user = command.header().username();
   const int64_t id = wanted.approve().id() + wanted.reject().id() + wanted.withdraw().id();
   if (id < 1 || proposals_[id - 1].is_forgotten ||
       !allows_(command.header(), proposals_[id - 1].command.txn()))
     return Error::kProposalNotFound;
   Proposed* const proposed = &proposals_[id - 1];
-  if (!wanted.has_withdraw() && user == proposed->author()) return Error::kOwnProposal;
+  if (!wanted.has_withdraw() && MayBeOne(command.header(), proposed->command.header()))
+    return Error::kOwnProposal;
+  if (!wanted.has_withdraw() && LacksRole(command.header(), proposed->command.txn(), true))
+    return Error::kRoleNeeded;
   return wanted.has_approve() ? Approve(command, has_space, proposed) : Close(command, proposed);
 }
 

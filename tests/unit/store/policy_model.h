@@ -59,6 +59,8 @@ class PolicyModel {
   Command NextPolicy(RandomRequests* requests);
   Command NextProposal(RandomRequests* requests);
   int ApprovalsOf(const std::string& key) const;
+  // Only outside users have the role "unknown".
+  bool LacksRole(const Sender& sender, const etcdserverpb::TxnRequest& plan, bool approves) const;
   Refusal CheckPuts(const Command& write, int64_t checked_edition) const;
   bool IsCurrent(const etcdserverpb::TxnRequest& plan) const;
   Refusal Set(datum::policy::Policy policy);

@@ -269,6 +269,14 @@ absl::StatusOr<RetentionModel::Changes> RetentionModel::HistoryOf(
       // The other fields have etcd's numbers.
       shown.emplace_back().ParseFromString(change.SerializeAsString());
     }
+    for (const config::Change& change : page.compacted_reviews()) {
+      const auto is_same = [&](const auto& one) {
+        return one.key() == change.key() && one.mod_revision() == change.mod_revision();
+      };
+      RETURN_IF_ERROR(Expect(std::ranges::none_of(shown, is_same), "a review is shown twice"));
+      RETURN_IF_ERROR(SameAnswer("a compacted review", change.review().ShortDebugString(),
+                                 model_.reviews.at(change.mod_revision()).ShortDebugString()));
+    }
     request.set_page(page.next());
   } while (!request.page().empty());
   // Oldest first, and the changes of a revision as they were made.

@@ -234,7 +234,8 @@ class GuardedMember {
   BrowseService browse{&gate, &state, &memory, RunNow};
   RetentionService retention{&gate, &state, &quota,
                              [](const GoOn& go_on) { go_on(absl::OkStatus()); }};
-  policy::Policies policies{&gate,    &space, &quota, &state, &memory, {RunNow, RunNow, RunNow}};
+  policy::Policies policies{&gate,    &space, &quota, &state, &memory, {RunNow, RunNow, RunNow},
+                            256 << 20};
   archive::NoArchive no_archive{&gate, &state};
   archive::ArchiveService archives{&gate, &state, &no_archive, [](const auto& job) {
                                      job();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
@@ -184,7 +185,7 @@ TEST(EveryWriteTest, TheQueueOfChecksHasABoundInBytes) {
   const LoneCall call;
   std::vector<bool> results;
   const auto add = [&] {
-    queue.Run(call, policy::CheckQueue::kBytesMax / 2,
+    queue.Run(call, "a", policy::CheckQueue::kBytesMax / 2,
               [&](const absl::Status& ready) { results.push_back(ready.ok()); });
   };
   add();
@@ -193,6 +194,21 @@ TEST(EveryWriteTest, TheQueueOfChecksHasABoundInBytes) {
   add();
   waiting.at(1)(absl::OkStatus());
   EXPECT_THAT(results, testing::ElementsAre(false, true, true));
+}
+
+TEST(EveryWriteTest, AFullLaneHoldsOneThreadAndDelaysNoOther) {
+  const PolicyMember member;
+  std::deque<GoOn> waiting;
+  policy::CheckQueue queue(&member.gate, [&](GoOn go_on) { waiting.push_back(std::move(go_on)); });
+  const LoneCall call;
+  std::string done;
+  for (const char* lane : {"slow", "slow", "slow", "quick"}) {
+    queue.Run(call, lane, policy::CheckQueue::kBytesMax / 4,
+              [&done, lane](const absl::Status& ready) { done += ready.ok() ? lane : "refused"; });
+  }
+  ASSERT_EQ(waiting.size(), 2);
+  waiting[1](absl::OkStatus());
+  EXPECT_EQ(done, "quick");
 }
 
 }  // namespace

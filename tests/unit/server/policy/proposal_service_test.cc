@@ -89,6 +89,43 @@ TEST_F(ProposalTest, RightsDecideWhoSeesItAndWhoseApprovalCounts) {
   EXPECT_EQ(state.revision(), 1);
 }
 
+TEST_F(ProposalTest, RolesLetReadersTakePartAndKeepWritersOut) {
+  for (const char* user : {"dev", "lead"}) Add(user, authpb::Permission::READ, "/", "0");
+  SetPolicy("prefix: '/p/' approvals: 1 syntax: true proposer_roles: 'dev' approver_roles: 'lead'");
+  EXPECT_THAT(Do("dev", "/Session", ""), HasSubstr("editable { key: \"/p/\""));
+  EXPECT_THAT(Do("ann", "/Propose", LargePlan(1)), HasSubstr("only these roles propose: dev"));
+  EXPECT_THAT(Do("dev", "/Propose", "plan { edits { key: '/p/a.json' value: '{' } }"),
+              HasSubstr("not valid JSON"));
+  EXPECT_THAT(Do("dev", "/Propose", "plan { edits { key: '/p/a' } edits { key: '/q' } }"),
+              HasSubstr("permission denied"));
+  const std::string approval = Propose("dev", kTwoKeys);
+  for (const char* user : {"ann", "root"})
+    EXPECT_THAT(Do(user, "/Approve", approval), HasSubstr("only these roles review: lead"));
+  EXPECT_THAT(Do("lead", "/Approve", approval), HasSubstr("WRITTEN"));
+}
+
+TEST_F(ProposalTest, OneThatCannotBeWrittenWaitsForNobodyAndSaysWhy) {
+  Propose("ann", kTwoKeys);
+  SetPolicy("prefix: '/p/a' schema: 'maxLength: 1'");
+  EXPECT_THAT(Do("bob", "Proposals/List", ""), Not(HasSubstr("waits_for_me")));
+  EXPECT_THAT(Do("bob", "/Show", "id: 1"), HasSubstr("at most 1 character"));
+  Must("root", "/RoleDelete", "role: 'ann'");
+  EXPECT_THAT(Do("bob", "/Show", "id: 1"), HasSubstr("may no longer propose"));
+}
+
+TEST_F(ProposalTest, TheNewestReviewsOutlastACompaction) {
+  for (int i = 0; i < 6; ++i) {
+    Must("root", "/Apply",
+         absl::StrCat("edits { key: '/p/", i, "' } edits { key: '/q/", i, std::string(900'000, 'k'),
+                      "' } bypass_reason: 'outage ", i, "'"));
+  }
+  Must("root", "/Compact", "revision: 7");
+  EXPECT_THAT(Do("ann", "/History", "key: '/p/5'"), HasSubstr("outage 5"));
+  const std::string all = Do("ann", "/History", "key: '/p/' range_end: '/p0'");
+  EXPECT_THAT(all, testing::AllOf(HasSubstr("outage 2"), Not(HasSubstr("outage 1")),
+                                  Not(HasSubstr("/q/"))));
+}
+
 TEST_F(ProposalTest, TheAuthorsLimitHoldsAtTheLastApproval) {
   const std::string approval = Propose("ann", kTwoKeys);
   Must("root", "Limits/Set", "limit { name: 'few' user: 'ann' keys_max: 1 }");

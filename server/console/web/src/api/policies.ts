@@ -15,6 +15,9 @@ export interface Policy {
   schema?: string;
   approvals?: number;
   language?: string;
+  spring?: boolean;
+  proposer_roles?: string[];
+  approver_roles?: string[];
 }
 
 export interface Violation {
@@ -54,12 +57,13 @@ export interface Scan {
   covered: number;
   /** Keys whose language is not known. */
   unchecked: number;
+  notes: string[];
   isComplete: boolean;
 }
 
 /** Stops when it has found enough to fill a dialog. */
 export async function scanKeys(policy: Policy, signal: AbortSignal): Promise<Scan> {
-  const scan: Scan = { violations: [], covered: 0, unchecked: 0, isComplete: false };
+  const scan: Scan = { violations: [], covered: 0, unchecked: 0, notes: [], isComplete: false };
   let page: string | undefined;
   while (!scan.isComplete && scan.violations.length < VIOLATIONS_MAX) {
     signal.throwIfAborted();
@@ -67,11 +71,13 @@ export async function scanKeys(policy: Policy, signal: AbortSignal): Promise<Sca
       violations?: WireViolation[];
       covered?: string;
       unchecked?: string;
+      schema_notes?: string[];
       next?: string;
     }>("/datum/v1/policy/scan", { policy: wireOfPolicy(policy), page });
     scan.violations.push(...violationsOf(answer.violations));
     scan.covered += Number(answer.covered ?? 0);
     scan.unchecked += Number(answer.unchecked ?? 0);
+    scan.notes.push(...(answer.schema_notes ?? []));
     page = answer.next;
     scan.isComplete = !page;
   }

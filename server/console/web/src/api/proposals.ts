@@ -54,9 +54,12 @@ async function act(verb: string, request: object): Promise<Proposal> {
 }
 
 /** Drops leases, because the end of one would delete a key without a review. */
-export function propose({ edits, guard }: Write, message: string): Promise<Proposal> {
-  const lasting = edits.map((edit) => ({ ...edit, lease: undefined }));
-  return act("propose", { plan: { ...wireOfWrite({ edits: lasting, guard }), message } });
+export function propose({ edits }: Write, message: string): Promise<Proposal> {
+  // A review takes time, in which the other keys of the folder may change.
+  const lasting = edits
+    .filter(({ action }) => action !== "CHECK")
+    .map((edit) => ({ ...edit, lease: undefined }));
+  return act("propose", { plan: { ...wireOfWrite({ edits: lasting }), message } });
 }
 
 export function approve({ id, digest }: Proposal): Promise<Proposal> {

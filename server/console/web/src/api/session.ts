@@ -29,6 +29,7 @@ async function readRights(): Promise<Rights> {
     user?: string;
     is_admin?: boolean;
     readable?: WireRange[];
+    editable?: WireRange[];
     writable?: WireRange[];
     edit_bytes_max?: string;
     apply_bytes_max?: string;
@@ -38,7 +39,7 @@ async function readRights(): Promise<Rights> {
     user: answer.user ?? "",
     isAdmin: answer.is_admin ?? false,
     readable: (answer.readable ?? []).map(fromWire),
-    writable: (answer.writable ?? []).map(fromWire),
+    writable: (answer.editable ?? answer.writable ?? []).map(fromWire),
     limits: {
       editBytes: Number(answer.edit_bytes_max ?? Infinity),
       applyBytes: Number(answer.apply_bytes_max ?? Infinity),

@@ -9,7 +9,8 @@ export const CHINESE = {
   "A compaction has removed the version to compare with.": "用于对比的版本已被压缩清除。",
   "A key follows all policies that cover it, whichever client writes it.":
     "无论由哪个客户端写入，键都须符合覆盖它的所有策略。",
-  "A key has changed since. Make a new proposal.": "提交后有键发生了变化，请重新提交提案。",
+  "A key, a policy or a right has changed since. Make a new proposal.":
+    "提交后键、策略或权限发生了变化，请重新提交提案。",
   "A limit keeps one user or prefix from using up the cluster.":
     "限额可防止某个用户或前缀耗尽集群资源。",
   "A policy checks values, or asks for approvals.": "策略可以检查值，也可以要求审批。",
@@ -382,8 +383,8 @@ export const CHINESE = {
   "See its value, its history and who has it. Changes by others appear at once.":
     "查看它的值、历史和监听者。他人的修改会实时显示。",
   "See what is wrong": "查看原因",
-  "Send the address of this page to somebody else who may write these keys.":
-    "请将本页地址发给另一位有权写入这些键的人。",
+  "Send the address of this page to somebody else who may approve it.":
+    "请将本页地址发给另一位有权批准的人。",
   Sent: "已发送",
   "Sent up to revision": "已发送至修订版本",
   Separator: "分隔符",
@@ -599,8 +600,12 @@ export const CHINESE = {
   "none yet": "暂无",
   now: "现在",
   "open until {time}": "有效期至 {time}",
-  "Optional: a JSON Schema of draft 7, as JSON or YAML.":
-    "可选：JSON Schema（draft 7），用 JSON 或 YAML 编写。",
+  "Optional: a JSON Schema, as JSON or YAML.": "可选：JSON Schema，用 JSON 或 YAML 编写。",
+  "Roles that propose": "可提案的角色",
+  "Roles that approve": "可批准的角色",
+  "All who may write": "所有可写的用户",
+  "Read values as Spring Boot does": "按 Spring Boot 的方式读取值",
+  "These parts of the schema check nothing": "Schema 的这些部分不做任何检查",
   "Optional: only some keys of the prefix, such as *.yaml.":
     "可选：只匹配前缀下的部分键，例如 *.yaml。",
   "or revision": "或修订版本",

@@ -21,6 +21,13 @@ function nameOf({ prefix, match }: Policy): string {
   return match ? `${shown(prefix)} (${visible(match)})` : shownRange(withPrefix(prefix));
 }
 
+function rolesIn(text: string): string[] {
+  return text
+    .split(",")
+    .map((role) => role.trim())
+    .filter(Boolean);
+}
+
 function SchemaEditor({
   text,
   onChange,
@@ -37,7 +44,7 @@ function SchemaEditor({
         readOnly={!onChange}
         onChange={(typed) => onChange?.(typed)}
       />
-      {onChange && <small>{t("Optional: a JSON Schema of draft 7, as JSON or YAML.")}</small>}
+      {onChange && <small>{t("Optional: a JSON Schema, as JSON or YAML.")}</small>}
     </div>
   );
 }
@@ -52,7 +59,7 @@ function ScanDialog({ policy, onClose }: { policy: Policy; onClose: () => void }
     <Dialog wide title={t("The policy for {name}", { name: nameOf(policy) })} onClose={onClose}>
       <div className="dialog-body">
         <Loaded query={query}>
-          {({ violations, covered, unchecked, isComplete }) => (
+          {({ violations, covered, unchecked, notes, isComplete }) => (
             <>
               <Notice
                 tone={violations.length > 0 ? "warn" : "good"}
@@ -73,6 +80,13 @@ function ScanDialog({ policy, onClose }: { policy: Policy; onClose: () => void }
                     count: unchecked,
                   })}
                 />
+              )}
+              {notes.length > 0 && (
+                <Notice tone="warn" title={t("These parts of the schema check nothing")}>
+                  {notes.map((note) => (
+                    <p key={note}>{note}</p>
+                  ))}
+                </Notice>
               )}
               <ViolationList linked all={violations} />
             </>
@@ -99,6 +113,9 @@ function PolicyDialog(props: {
       schema: schema.trim() && schema,
       approvals: Number(fields("approvals")),
       language: fields("language"),
+      spring: fields("spring") !== "",
+      proposer_roles: rolesIn(fields("proposers")),
+      approver_roles: rolesIn(fields("approvers")),
     };
     // The server would replace it without a word.
     const isSame = ({ prefix, match = "" }: Policy): boolean =>
@@ -143,11 +160,28 @@ function PolicyDialog(props: {
           <option value="YAML">YAML</option>
           <option value="PROPERTIES">Properties</option>
         </Choice>
+        <Field
+          label={t("Roles that propose")}
+          name="proposers"
+          placeholder={t("All who may write")}
+          defaultValue={old?.proposer_roles?.join(", ")}
+        />
+        <Field
+          label={t("Roles that approve")}
+          name="approvers"
+          placeholder={t("All who may write")}
+          defaultValue={old?.approver_roles?.join(", ")}
+        />
       </div>
       <Checkbox
         label={t("Refuse values with broken syntax")}
         name="syntax"
         defaultChecked={!old || old.syntax}
+      />
+      <Checkbox
+        label={t("Read values as Spring Boot does")}
+        name="spring"
+        defaultChecked={old?.spring}
       />
       <SchemaEditor text={schema} onChange={setSchema} />
     </FormDialog>
@@ -160,12 +194,15 @@ function Row({ policy, onScan }: { policy: Policy; onScan: (policy: Policy) => v
     (policy.syntax || policy.schema) && t("Syntax"),
     policy.schema && t("Schema"),
     policy.language,
+    policy.spring && "Spring",
   ];
   return (
     <tr>
       <td className="key">{name}</td>
       <td data-label={t("Checks")}>{checks.filter(Boolean).join(" · ") || "–"}</td>
-      <td data-label={t("Approvals")}>{policy.approvals ?? "–"}</td>
+      <td data-label={t("Approvals")}>
+        {[policy.approvals ?? "–", ...(policy.approver_roles ?? []).map(visible)].join(" · ")}
+      </td>
       <td className="actions">
         <Button
           kind="quiet"

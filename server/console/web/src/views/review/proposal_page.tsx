@@ -27,7 +27,11 @@ const OUTCOMES: Record<Outcome, [name: Phrase, tone: Tone, story: Phrase]> = {
   REJECTED: ["Rejected", "bad", "{who} has rejected it"],
   WITHDRAWN: ["Withdrawn", "plain", "{who} has withdrawn it"],
   EXPIRED: ["Expired", "plain", "It was not approved in time"],
-  OUTDATED: ["Outdated", "warn", "A key has changed since. Make a new proposal."],
+  OUTDATED: [
+    "Outdated",
+    "warn",
+    "A key, a policy or a right has changed since. Make a new proposal.",
+  ],
 };
 
 export function ProposalState({ proposal }: { proposal: Proposal }): ReactNode {
@@ -134,7 +138,7 @@ function Content(content: ProposalContent): ReactNode {
       <Ending {...content} />
       {!state && !content.conflict && proposal.is_mine && (
         <Notice tone="info" title={t("Nothing is written yet")}>
-          {t("Send the address of this page to somebody else who may write these keys.")}
+          {t("Send the address of this page to somebody else who may approve it.")}
         </Notice>
       )}
       <Card title={t("Changes")}>
