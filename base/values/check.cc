@@ -77,16 +77,33 @@ std::set<std::string> ProfilesOf(const SpringDocument& document) {
   return profiles;
 }
 
+std::optional<Mistake> CheckChoiceOfProfiles(const SpringDocument& document,
+                                             const std::string& profile) {
+  for (const SpringSetting& setting : document.settings) {
+    const std::string_view name = std::string_view(setting.name).substr(0, setting.name.find('['));
+    if (name == "spring.profiles")
+      return Mistake{.line = setting.line,
+                     .reason = "has spring.profiles. Write spring.config.activate.on-profile"};
+    const bool chooses = name == "spring.profiles.active" || name == "spring.profiles.default";
+    const bool includes = name == "spring.profiles.include";
+    if (((chooses || includes) && !profile.empty()) || (includes && !document.condition.empty()))
+      return Mistake{.line = setting.line, .reason = "chooses profiles within a profile"};
+  }
+  return std::nullopt;
+}
+
 // The documents from `first_own` on are those of the checked file.
 std::optional<Mistake> CheckEachRun(const std::vector<SpringDocument>& documents, size_t first_own,
                                     const std::string& profile, const CompiledSchema& schema,
                                     StepBudget* budget) {
-  std::set<std::string> runs;
-  for (size_t i = first_own; i < documents.size(); ++i) runs.merge(ProfilesOf(documents[i]));
-  if (runs.empty()) runs.emplace();
+  std::set<std::string> runs = {""};
+  for (size_t i = first_own; i < documents.size(); ++i) {
+    if (auto mistake = CheckChoiceOfProfiles(documents[i], profile)) return mistake;
+    runs.merge(ProfilesOf(documents[i]));
+  }
   // "!a" tells that there is a run with a.
   for (const std::string& run : std::set(runs)) {
-    if (runs.contains("") && run.starts_with('!')) runs.insert(run.substr(1));
+    if (run.starts_with('!')) runs.insert(run.substr(1));
   }
   Expectations places(schema.subschemas[0], budget);
   for (const std::string& run : runs) {

@@ -3,6 +3,7 @@
 #include "base/values/spring_binder.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -10,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "base/values/spring_placeholders.h"
 
@@ -42,6 +44,15 @@ std::string_view TakeElement(std::string_view* rest) {
 bool BeginsWithIndex(std::string_view rest) {
   const std::string_view element = TakeElement(&rest);
   return !element.empty() && std::ranges::all_of(element, absl::ascii_isdigit);
+}
+
+bool IsJavaConstant(const TreeNode* choice) {
+  return absl::ascii_isupper(choice->text[0]) &&
+         std::ranges::none_of(choice->text, absl::ascii_islower);
+}
+
+bool IsJavaEnum(const Expectation& place) {
+  return place.choices.size() == 1 && !AnyChoice(*place.choices[0], std::not_fn(IsJavaConstant));
 }
 
 class SpringBinder {
@@ -83,6 +94,9 @@ class SpringBinder {
         mistake->path.insert(0, PointerStep(step));
         return mistake;
       }
+      // Spring takes an empty text for no constant.
+      if (!is_array && child->Is(TreeNode::kString) && child->text.empty() && IsJavaEnum(inner))
+        node->children.pop_back();
       all = all.subspan(count);
     }
     return std::nullopt;
@@ -179,8 +193,10 @@ class SpringBinder {
                                   places_.Known(place.others));
         node->children.push_back({"", setting.line, tree_.Add(std::move(scalar))});
       }
-    } else if (place.has_parts && !takes_scalar && text.empty()) {
-      node->kind = TreeNode::kObject;
+    } else if (place.has_parts && !takes_scalar) {
+      return Mistake{
+          .line = setting.line,
+          .reason = text.empty() ? "is empty, which is no object for Spring" : "must be an object"};
     } else {
       *node = Convert(text, setting.kind, place);
     }
@@ -191,14 +207,16 @@ class SpringBinder {
   TreeNode Convert(const std::string& text, TreeNode::Kind kind, const Expectation& place) {
     TreeNode node = ConvertAsSpring(text, kind, place.types);
     if (node.kind != TreeNode::kString || place.choices.empty()) return node;
+    // A number is the position of a constant.
+    if (size_t at = 0; kind == TreeNode::kNumber && IsJavaEnum(place) &&
+                       absl::SimpleAtoi(text, &at) && at < place.choices[0]->value->children.size())
+      node.text = place.choices[0]->value->children[at].node->text;
     const std::string relaxed = RelaxedName(text);
     const auto take = [&](const TreeNode* choice) {
       const std::string& name = choice->text;
-      const bool is_constant = !name.empty() && absl::ascii_isupper(name[0]) &&
-                               std::ranges::none_of(name, absl::ascii_islower);
       const bool is_alias =
           (name == "ON" && relaxed == "true") || (name == "OFF" && relaxed == "false");
-      if (name == text || is_alias || (is_constant && RelaxedName(name) == relaxed))
+      if (name == text || is_alias || (IsJavaConstant(choice) && RelaxedName(name) == relaxed))
         node.text = name;
       return !budget_.SpendOnBytes(name.size()) || name == text;
     };

@@ -189,7 +189,9 @@ class Visit {
                Fail("must match ", Shown(text));
       case Keyword::kFormat:
         return run_.budget.Spend(8 + node_.text.size()) &&
-               (FindStringFormat(text)(node_.text) || Fail("must have the format ", text));
+               (FindStringFormat(text)(node_.text) ||
+                Fail("must have the format ", text,
+                     text.ends_with("time") ? ", with a time zone" : ""));
       default:
         return true;
     }

@@ -42,7 +42,8 @@ func randomSettings(random *rand.Rand, isYAML, isFirst bool) string {
 		if random.Float64() > chance {
 			return
 		}
-		if random.IntN(7) == 0 {
+		// Spring silently drops a boolean at this key, and Datum refuses what would be lost.
+		if random.IntN(7) == 0 && name != "limits.b.c" {
 			value = pick(oddValues...)
 		}
 		if isNested && random.IntN(4) > 0 {
@@ -58,7 +59,10 @@ func randomSettings(random *rand.Rand, isYAML, isFirst bool) string {
 	add(0.4, pick("max-size", "maxSize", "max_size", "MAX-SIZE"), "5")
 	add(0.3, pick("use-tls", "useTls", "usetls"), "true")
 	add(0.3, "ratio", "0.5")
-	add(0.2, "mode", "READ_ONLY")
+	add(0.2, "mode", pick("READ_ONLY", "${NONE:}"))
+	if random.IntN(30) == 0 {
+		flat += pick("spring.profiles", "spring.profiles.default", "spring.profiles.active", "spring.profiles.include") + ": a\n"
+	}
 	add(0.4, pick("limits.a", "limits.b.c", "limits[/d]", "limits.7"), "5")
 	add(0.2, "limits.e", "5")
 	switch random.IntN(6) {
