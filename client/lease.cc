@@ -59,7 +59,7 @@ absl::Duration LeaseKeeper::KeepOnce() {
   const base::TimePoint sent = clock_.Now();
   const absl::Duration left = absl::FromChrono(alive_until_ - sent);
   if (left <= absl::ZeroDuration()) {
-    Lose(absl::DeadlineExceededError("no server has renewed the lease for a whole TTL"));
+    Lose(absl::DeadlineExceededError("no server has renewed the lease for a whole TTL" + cause_));
     return absl::ZeroDuration();
   }
   const auto answer = client_.LeaseKeepAlive(id_, left);
@@ -67,6 +67,8 @@ absl::Duration LeaseKeeper::KeepOnce() {
     const bool may_pass = absl::IsUnavailable(answer.status()) ||
                           absl::IsDeadlineExceeded(answer.status()) ||
                           IsTokenTooOld(answer.status().message());
+    if (absl::StartsWith(answer.status().message(), "datum: the "))
+      cause_ = absl::StrCat(": ", answer.status().message());
     if (may_pass) return std::min(kRetryPause, left);
     Lose(answer.status());
     return absl::ZeroDuration();
@@ -75,6 +77,7 @@ absl::Duration LeaseKeeper::KeepOnce() {
     Lose(absl::NotFoundError("etcdserver: requested lease not found"));
     return absl::ZeroDuration();
   }
+  cause_.clear();
   // The server restarted the TTL after `sent`, so the lease does not expire before this time.
   alive_until_ = sent + absl::ToChronoNanoseconds(absl::Seconds(answer->ttl()));
   if (options_.on_kept) options_.on_kept(*answer);

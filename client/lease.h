@@ -71,6 +71,8 @@ class LeaseKeeper {
   const base::SystemClock clock_;
   // The lease counts as lost if it has not been renewed before this time.
   base::TimePoint alive_until_;
+  // What a server has said about the token or its provider since the last renewal.
+  std::string cause_;
 
   mutable absl::Mutex mutex_;
   absl::Status status_ ABSL_GUARDED_BY(mutex_);
