@@ -44,6 +44,28 @@ std::string WhyIgnored(const Keyword& keyword, const TreeNode& value, const Sche
              : "has no effect unless items is an array";
 }
 
+bool IsBasicKeyword(const Keyword& keyword, const TreeNode::Child& child,
+                    const SchemaPlace& outer) {
+  const TreeNode& value = *child.node;
+  const auto is_plain = [](std::string_view text) {
+    return text.size() <= 2000 && text.find('\0') == text.npos;
+  };
+  if (&keyword != FindKeyword(child, Draft::k7)) return false;
+  if (keyword.id > Keyword::kRef && outer.node->Find("$ref") != nullptr) return false;
+  if (child.name == "$schema")
+    return DraftOf(value.text) == Draft::k6 || DraftOf(value.text) == Draft::k7;
+  if (child.name == "$id")
+    return value.Is(TreeNode::kString) && (outer.path.empty() || value.text.starts_with('#'));
+  if (keyword.id == Keyword::kRef) return value.text == "#" || value.text.starts_with("#/");
+  if (keyword.id == Keyword::kPattern) return is_plain(value.text);
+  if (keyword.shape == Keyword::kList || keyword.shape == Keyword::kSchemas)
+    return child.name == "items" || !value.children.empty();
+  if (keyword.shape != Keyword::kNames && keyword.shape != Keyword::kSchemaMap) return true;
+  return std::ranges::all_of(value.children, [&](const TreeNode::Child& part) {
+    return is_plain(part.name) && part.node->text.find('\0') == std::string::npos;
+  });
+}
+
 // Compiles the subschemas that the root leads to, each once.
 class SchemaCompiler {
  public:
@@ -102,7 +124,7 @@ class SchemaCompiler {
       const Keyword* const keyword = FindKeyword(child, place.draft());
       const std::string why = keyword == nullptr ? "" : WhyIgnored(*keyword, *child.node, place);
       if (keyword != nullptr && why.empty()) {
-        schema_->is_basic &= keyword == FindKeyword(child, Draft::k7);
+        schema_->is_basic = schema_->is_basic && IsBasicKeyword(*keyword, child, place);
         RETURN_IF_ERROR(AddRule(*keyword, place.Inner(child), subschema));
       } else if (IsNewKind(child.name, why)) {
         schema_->unchecked.push_back(
@@ -117,7 +139,6 @@ class SchemaCompiler {
         rule.id = Keyword::kExclusiveMaximum;
     }
     std::ranges::stable_sort(subschema->rules, {}, &Rule::id);
-    schema_->is_basic &= subschema->Find(Keyword::kRef) == nullptr || subschema->rules.size() == 1;
     return absl::OkStatus();
   }
 
@@ -125,6 +146,9 @@ class SchemaCompiler {
     const TreeNode& value = *place.node;
     if (const std::string problem = ProblemOfValue(keyword.shape, value); !problem.empty())
       return place.Error(problem);
+    if (schema_->is_basic && keyword.id == Keyword::kNote && keyword.shape == Keyword::kSchemaMap) {
+      for (const TreeNode::Child& child : value.children) SubschemaAt(place.Inner(child));
+    }
     if (keyword.id == Keyword::kNote || (keyword.shape == Keyword::kFlag && !value.truth) ||
         (keyword.shape == Keyword::kSchemaMap && value.children.empty())) {
       return absl::OkStatus();

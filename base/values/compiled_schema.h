@@ -27,7 +27,9 @@ struct CompiledSchema {
   std::deque<Subschema> subschemas;
   SchemaPatterns patterns;
   std::vector<std::string> unchecked;
-  bool is_basic = true;
+  // If it is set at first, unused definitions are compiled too, and all that format 6 refuses
+  // clears it.
+  bool is_basic = false;
 };
 
 // Errors: those of Schema::Compile.

@@ -108,7 +108,6 @@ absl::Status References::BeginScope(const std::string& base, const std::string& 
       return place->Inner(*named).Error(
           "must name draft 4, 6, 7, 2019-09 or 2020-12 of json-schema.org");
     draft = *known;
-    schema_->is_basic &= draft == Draft::k6 || draft == Draft::k7;
   }
   const std::string address = ResolveAddress(base, SplitFragment(IdOf(*place->node, draft)).first);
   if (scopes_.size() == kScopesMax || (!scopes_.empty() && address.size() > kAddressBytesMax))
@@ -171,7 +170,6 @@ absl::StatusOr<AddressScope*> References::Find(const std::string& written,
 absl::StatusOr<SchemaPlace> References::Resolve(const SchemaPlace& reference) {
   const std::string& text = reference.node->text;
   const auto [address, fragment] = SplitFragment(text);
-  schema_->is_basic &= text == "#" || text.starts_with("#/");
   const absl::StatusOr<AddressScope*> scope =
       address.empty() ? reference.scope : Find(address, *reference.scope);
   if (!scope.ok())

@@ -33,10 +33,11 @@ size_t Schema::memory_bytes() const {
 
 const std::vector<std::string>& Schema::unchecked() const { return compiled_->unchecked; }
 
-bool Schema::is_basic() const {
-  return compiled_->is_basic && unchecked().empty() && text_bytes_ <= 256 << 10 &&
-         compiled_->sources.size() == 1 && compiled_->resources.size() == 1 &&
-         compiled_->subschemas.size() <= 10'000 && compiled_->patterns.are_all_linear();
+bool Schema::IsBasic(std::string_view text) {
+  CompiledSchema schema = {.is_basic = true};
+  return text.size() <= 256 << 10 && CompileText(text, nullptr, &schema).ok() && schema.is_basic &&
+         schema.unchecked.empty() && schema.sources.size() == 1 &&
+         schema.subschemas.size() <= 10'000 && schema.patterns.are_all_linear();
 }
 
 }  // namespace values

@@ -35,6 +35,8 @@ class Schema {
   // Errors: InvalidArgument with the place and the cause.
   static absl::StatusOr<std::shared_ptr<const Schema>> Compile(std::string_view text,
                                                                const Loader& load = nullptr);
+  // False if members of format 6 cannot use it.
+  static bool IsBasic(std::string_view text);
 
   Schema(std::unique_ptr<const CompiledSchema> compiled, size_t text_bytes);
   ~Schema();
@@ -44,8 +46,6 @@ class Schema {
   size_t memory_bytes() const;
   // The place and the cause, for up to 100 kinds of keywords that check nothing.
   const std::vector<std::string>& unchecked() const;
-  // False if members of format 6 cannot use it.
-  bool is_basic() const;
 
  private:
   const std::unique_ptr<const CompiledSchema> compiled_;

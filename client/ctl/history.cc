@@ -212,6 +212,11 @@ int RunHistory(Command* command) {
             : "--page=" + absl::WebSafeBase64Escape(history->next());
     std::cerr << "Older changes are left out. --limit=N shows more, and " << flag
               << " continues here.\n";
+  } else if (const int reviews = history->compacted_reviews_size();
+             reviews > 0 &&
+             reviews + history->changes_size() >= std::min<int64_t>(wanted.limit, 1000)) {
+    std::cerr << "Older reviews may be left out. --rev="
+              << history->compacted_reviews(reviews - 1).mod_revision() << " continues here.\n";
   }
   return kDone;
 }

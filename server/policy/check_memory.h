@@ -6,14 +6,17 @@
 
 #pragma once
 
-#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
 #include <mutex>
+#include <string_view>
 
 #include "absl/cleanup/cleanup.h"
 
 namespace server::policy {
+
+// A high estimate of what the check of this text needs.
+size_t TreeBytesOf(std::string_view text);
 
 class CheckMemory {
  public:
@@ -21,23 +24,15 @@ class CheckMemory {
 
   size_t schema_bytes_max() const { return bytes_max_ / 2; }
 
-  // Room for the tree of a text, until the result is destroyed.
-  [[nodiscard]] auto RoomFor(size_t text_bytes) {
-    // Two bytes can make a node, and a tree has a limited number of them.
-    size_t bytes = std::min<size_t>(64 * text_bytes, 64 << 20);
-    // The number of threads bounds the small ones.
-    if (bytes <= bytes_max_ / 32) bytes = 0;
-    std::unique_lock lock(mutex_);
-    freed_.wait(lock, [&] { return bytes == 0 || bytes_ == 0 || bytes_ + bytes <= bytes_max_; });
-    bytes_ += bytes;
-    return absl::Cleanup([this, bytes] {
-      const std::lock_guard again(mutex_);
-      bytes_ -= bytes;
-      if (bytes > 0) freed_.notify_all();
-    });
+  // Waits for room, and holds it until the result is destroyed.
+  [[nodiscard]] auto RoomFor(size_t bytes) {
+    return absl::Cleanup([this, taken = Take(bytes)] { Return(taken); });
   }
 
  private:
+  size_t Take(size_t bytes);
+  void Return(size_t bytes);
+
   const size_t bytes_max_;
   std::mutex mutex_;
   std::condition_variable freed_;

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "base/values/bounds.h"
 #include "base/values/check.h"
 #include "server/nacos/layout.h"
 #include "store/format/state_format.h"
@@ -40,13 +39,6 @@ values::Language LanguageOf(const Policy& policy, values::Language of_key) {
 bool IsEncryptedByNacos(std::string_view key) {
   return key.starts_with(nacos::kConfigPrefix) &&
          key.substr(key.rfind('/')).starts_with("/cipher-");
-}
-
-// Spring's flat settings write the aliases of YAML out, and so can be far larger than the text.
-size_t ExpandedBytes(const values::SpringFile& file) {
-  const bool has_aliases =
-      file.value.find('*') != std::string::npos && file.value.find('&') != std::string::npos;
-  return has_aliases ? values::kCheckedBytesMax : 2 * file.value.size();
 }
 
 Violation ViolationOf(std::string_view key, const values::Mistake& mistake) {
@@ -84,7 +76,7 @@ Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
   if (const auto known = schemas_.find(&policy); known != schemas_.end()) return known->second;
   // A large schema must not hold up the checks with others.
   lock.unlock();
-  const auto room = memory_->RoomFor(policy.schema().size());
+  const auto room = memory_->RoomFor(TreeBytesOf(policy.schema()));
   ASSIGN_OR_RETURN(std::shared_ptr<const values::Schema> schema,
                    values::Schema::Compile(policy.schema()));
   lock.lock();
@@ -145,18 +137,18 @@ std::optional<values::Mistake> Judge::CheckBy(const Policy& policy,
         .reason = absl::StrCat("this member cannot use the schema: ", schema.status().message())};
   if (!policy.spring() || *schema == nullptr) {
     const values::SpringFile& own = stack.files.back();
-    const auto room = memory_->RoomFor(own.value.size());
+    const auto room = memory_->RoomFor(TreeBytesOf(own.value));
     return values::CheckValue(own.value, own.language, schema->get());
   }
   size_t bytes = 0;
-  for (const values::SpringFile& file : stack.files) bytes += ExpandedBytes(file);
+  for (const values::SpringFile& file : stack.files) bytes += 2 * TreeBytesOf(file.value);
   const auto room = memory_->RoomFor(bytes);
   return values::CheckAsSpring(stack.files, stack.profile, **schema);
 }
 
 std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value,
                                      CheckMemory* memory) {
-  const auto room = memory->RoomFor(value.size());
+  const auto room = memory->RoomFor(TreeBytesOf(value));
   const auto mistake = values::CheckValue(value, values::LanguageOfName(name), nullptr);
   if (!mistake.has_value()) return std::nullopt;
   return ViolationOf(name, *mistake);
@@ -196,9 +188,7 @@ absl::StatusOr<std::unique_ptr<const Judge>> Judge::ForNew(const Policy& policy,
       std::make_shared<store::PolicySet>(std::vector{policy}), memory);
   const Compiled schema = judge->SchemaOf(judge->policies().all()[0]);
   if (!schema.ok()) return InvalidPolicy(schema.status().message());
-  const bool is_wider =
-      store::HasWiderFields(policy) || (*schema != nullptr && !(*schema)->is_basic());
-  if (!is_wider || format >= store::kFormatOfWiderPolicies) return judge;
+  if (format >= store::kFormatOfWiderPolicies || !store::IsWider(policy)) return judge;
   return absl::FailedPreconditionError(
       absl::StrCat("datum: this policy needs format ", store::kFormatOfWiderPolicies,
                    ". Upgrade all members, then run `datumctl cluster upgrade`"));

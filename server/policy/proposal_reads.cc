@@ -21,6 +21,8 @@ using datum::config::Edit;
 using store::Proposal;
 
 constexpr size_t kPresentBytesMax = 8 << 20;
+// One check of a large value can take seconds.
+constexpr int64_t kListedCheckBytesMax = 32 << 10;
 
 // Nothing if the caller may not see it.
 std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View& view,
@@ -82,8 +84,11 @@ absl::Status ListProposals(const store::View& view, const store::Caller& caller,
     ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, each->first));
     std::optional<Proposal> seen = AsSeenBy(caller, view, time_ms, record, plan);
     if (!seen.has_value()) continue;
+    const auto if_small = [&](int64_t id, const etcdserverpb::TxnRequest& outline) {
+      return record.plan_bytes() <= kListedCheckBytesMax ? find_broken(id, outline) : "";
+    };
     ASSIGN_OR_RETURN(const std::string obstacle,
-                     is_open ? ObstacleOf(view, record, plan, find_broken) : std::string());
+                     is_open ? ObstacleOf(view, record, plan, if_small) : std::string());
     // Nobody should be asked to review what cannot be written.
     if (!obstacle.empty()) {
       seen->set_state(Proposal::OUTDATED);

@@ -81,8 +81,7 @@ std::string Fixed64(uint64_t number) {
 
 // An older release would restore the keys without the rules and policies that protect them.
 base::Format FormatForReaders(const View& view) {
-  if (std::ranges::any_of(view.policy->policies->all(), HasWiderFields))
-    return kFormatOfWiderPolicies;
+  if (std::ranges::any_of(view.policy->policies->all(), IsWider)) return kFormatOfWiderPolicies;
   if (view.policy->was_used()) return kFormatOfPolicies;
   return view.retention->rules().empty() ? base::kUnstatedFormat : kFormatOfHistory;
 }

@@ -33,7 +33,7 @@ absl::Status AddCompactedReviews(const View& view, const KeyRange& range, int64_
       return absl::DataLossError("the record of a review is damaged");
     const datum::config::Change& common = record.common();
     for (datum::config::Change& change : *record.mutable_changes()) {
-      if (most == 0 || common.mod_revision() > through) break;
+      if (common.mod_revision() > through) break;
       if (!range.Contains(change.key())) continue;
       if (oldest != nullptr && oldest->key() == change.key() &&
           oldest->mod_revision() == common.mod_revision()) {
@@ -41,11 +41,11 @@ absl::Status AddCompactedReviews(const View& view, const KeyRange& range, int64_
         *oldest->mutable_review() = common.review();
         continue;
       }
+      if (page->changes_size() + page->compacted_reviews_size() >= static_cast<int>(most)) continue;
       ASSIGN_OR_RETURN(const bool is_shown, IsRetained(view, change.key(), common.mod_revision()));
       if (is_shown) continue;
       change.MergeFrom(common);
       *page->add_compacted_reviews() = change;
-      --most;
     }
     return absl::OkStatus();
   };

@@ -7,9 +7,15 @@
 #include <utility>
 
 #include "base/log_values.h"
+#include "base/values/schema.h"
 #include "store/format/errors.h"
 
 namespace store {
+
+bool IsWider(const Policy& policy) {
+  return policy.spring() || !policy.proposer_roles().empty() || !policy.approver_roles().empty() ||
+         (!policy.schema().empty() && !values::Schema::IsBasic(policy.schema()));
+}
 
 std::string NameOfPolicy(const Policy& policy) {
   return KeyInError(policy.prefix()) +

@@ -23,10 +23,8 @@ inline bool ChecksValues(const Policy& policy) {
   return policy.syntax() || !policy.schema().empty();
 }
 
-// True if it has a field of kFormatOfWiderPolicies.
-inline bool HasWiderFields(const Policy& policy) {
-  return policy.spring() || !policy.proposer_roles().empty() || !policy.approver_roles().empty();
-}
+// True if it needs kFormatOfWiderPolicies. This compiles its schema, so apply must not ask.
+bool IsWider(const Policy& policy);
 
 // For errors: `"/app/"`, or `"/app/" for "*.json"`.
 std::string NameOfPolicy(const Policy& policy);

@@ -37,9 +37,10 @@ TEST(Schema, ListsWhatChecksNothing) {
   for (const auto& [text, expected] : cases) {
     const auto schema = Schema::Compile(text).value();
     EXPECT_THAT(schema->unchecked(), testing::ElementsAre(testing::HasSubstr(expected)));
-    EXPECT_FALSE(schema->is_basic()) << text;
+    EXPECT_FALSE(Schema::IsBasic(text)) << text;
   }
-  EXPECT_TRUE(Schema::Compile("{items: {$ref: '#', title: a}, pattern: a}").value()->is_basic());
+  EXPECT_TRUE(Schema::IsBasic("{items: {$ref: '#', title: a}, pattern: a}"));
+  EXPECT_FALSE(Schema::IsBasic("definitions: {unused: {format: int32}}"));
 }
 
 TEST(Schema, RefusesWhatHasNoMeaning) {

@@ -198,7 +198,10 @@ class GuardedMember {
                                 return true;
                               }};
   int passwords_checked = 0;
-  Gate gate{{.cluster_id = 11, .member_id = 22, .calendar_ms = [this] { return time_ms; }},
+  Gate gate{{.cluster_id = 11,
+             .member_id = 22,
+             .calendar_ms = [this] { return time_ms; },
+             .format = [] { return base::kNewestFormat; }},
             &replica,
             &clock,
             &authenticator};
