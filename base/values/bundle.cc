@@ -28,6 +28,11 @@ absl::StatusOr<std::string> ReadSchemaFile(const std::string& file) {
   return absl::InvalidArgumentError(file + " is not UTF-8. Save it as UTF-8");
 }
 
+bool IsFile(const std::string& name) {
+  std::error_code missing;
+  return std::filesystem::is_regular_file(name, missing);
+}
+
 // `referrer` is the file with the $ref.
 std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referrer,
                                 const std::map<std::string, std::string>& places) {
@@ -37,8 +42,9 @@ std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referr
     const std::string rest = wanted.address.substr(place->first.size());
     return rest.empty() ? place->second : place->second + "/" + base::PercentDecoded(rest);
   }
+  if (!wanted.written.starts_with('/') && wanted.written.find(':') == std::string::npos)
+    return referrer.parent_path() / base::PercentDecoded(wanted.written);
   if (ResolveAddress(wanted.address, "/") != ResolveAddress(wanted.base, "/")) return std::nullopt;
-  // Without an $id, an address is relative to the first file.
   const path relative =
       path(wanted.address).lexically_relative(path(ResolveAddress(wanted.base, "a")).parent_path());
   if (relative.empty()) return std::nullopt;
@@ -53,17 +59,18 @@ absl::StatusOr<std::string> BundleSchema(const std::string& path,
   std::map<std::string, std::string> texts = {{"", first}};
   std::map<std::string, std::string> files = {{"", path}};
   const auto load = [&](const Schema::Wanted& wanted) -> absl::StatusOr<std::string> {
-    const auto local = LocalPathOf(wanted, files[wanted.file], places);
-    if (!local)
-      return absl::InvalidArgumentError("is not fetched. Download it, and add --ref ADDRESS=FILE");
-    std::string& file = files[wanted.address] = local->string();
+    std::string file = LocalPathOf(wanted, files[wanted.file], places).value_or("");
     // Addresses often leave the ending out.
-    std::error_code missing;
-    if (!std::filesystem::is_regular_file(file, missing) &&
-        std::filesystem::exists(file + ".json", missing))
-      file += ".json";
-    ASSIGN_OR_RETURN(texts[wanted.address], ReadSchemaFile(file));
-    return texts[wanted.address];
+    if (!file.empty() && !IsFile(file) && IsFile(file + ".json")) file += ".json";
+    const auto [known, is_new] = files.emplace(wanted.address, file);
+    if (!is_new && (known->second == file || !IsFile(file))) return texts[wanted.address];
+    if (file.empty())
+      return absl::InvalidArgumentError("is not fetched. Download it, and add --ref ADDRESS=FILE");
+    ASSIGN_OR_RETURN(std::string text, ReadSchemaFile(file));
+    if (texts.emplace(wanted.address, text).first->second == text) return text;
+    return absl::InvalidArgumentError(
+        known->second + " and " + file +
+        " have the same address. Mend or remove the $id above the $ref");
   };
   RETURN_IF_ERROR(Schema::Compile(first, load).status());
   if (texts.size() == 1) return first;

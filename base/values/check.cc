@@ -60,7 +60,10 @@ std::optional<Mistake> ReadSpringFile(const SpringFile& file, StepBudget* budget
   ValueTree tree;
   std::vector<PropertyLines> properties;
   if (auto mistake = ReadValue(file.value, file.language, &properties, &tree)) return mistake;
-  for (PropertyLines& lines : properties) documents->push_back(SpringDocumentOf(std::move(lines)));
+  for (PropertyLines& lines : properties) {
+    if (!lines[0].follows_void_separator) documents->emplace_back();
+    AddAsSpring(std::move(lines), &documents->back());
+  }
   for (const TreeDocument& document : tree.documents) {
     if (auto mistake = FlattenAsSpring(document, budget, &documents->emplace_back()))
       return mistake;

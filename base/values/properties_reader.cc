@@ -78,16 +78,24 @@ bool SplitProperty(std::string_view line, PropertyLine* property) {
 std::optional<Mistake> ReadProperties(std::string_view text,
                                       std::vector<PropertyLines>* documents) {
   bool begins_document = true;
+  bool begins_for_spring = false;
+  char last_comment = 0;
   size_t count = 0;
   std::string joined;
   for (size_t line = 1; !text.empty(); ++line) {
     std::string_view part = TakeLine(&text);
-    begins_document |= SeparatesDocuments(part);
+    const bool separates = SeparatesDocuments(part);
+    begins_document |= separates;
     part = AfterBlanks(part);
+    const bool is_comment = part.starts_with('#') || part.starts_with('!');
+    if (is_comment) begins_for_spring = separates && last_comment != part[0];
+    last_comment = is_comment && !begins_for_spring ? part[0] : '\0';
     // A lone backslash continues nothing, so the next line may still be a comment.
-    if (part.empty() || part[0] == '#' || part[0] == '!' || part == "\\") continue;
+    if (part.empty() || is_comment || part == "\\") continue;
     if (++count > kTreeNodesMax) return TooManyNodes(line);
-    PropertyLine property = {.line = line};
+    PropertyLine property = {
+        .line = line,
+        .follows_void_separator = begins_document && !documents->empty() && !begins_for_spring};
     for (joined = part; IsContinued(part); ++line) {
       joined.pop_back();
       part = AfterBlanks(TakeLine(&text));

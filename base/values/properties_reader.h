@@ -20,6 +20,8 @@ struct PropertyLine {
   std::string name;
   std::string value;
   size_t line = 0;
+  // It begins a document, but Spring ignores that separator because of a comment beside it.
+  bool follows_void_separator = false;
 };
 
 using PropertyLines = std::vector<PropertyLine>;

@@ -153,14 +153,18 @@ SchemaPlace References::Enter(SchemaPlace place) const {
 absl::StatusOr<AddressScope*> References::Find(const std::string& written,
                                                const AddressScope& from) {
   const std::string address = ResolveAddress(from.address, written);
-  if (const auto known = by_address_.find(address); known != by_address_.end())
+  const Schema::Wanted wanted = {address, written, from.address, from.file};
+  const bool loads = load_ && bundle_ == nullptr;
+  if (const auto known = by_address_.find(address); known != by_address_.end()) {
+    if (loads && known->second->file == address) RETURN_IF_ERROR(load_(wanted).status());
     return known->second;
+  }
   absl::StatusOr<std::string> text = absl::InvalidArgumentError(
       "the server fetches nothing. `datumctl policy set` bundles local files");
   if (const auto* const file = bundle_ == nullptr ? nullptr : bundle_->Find(address)) {
     text = file->node->text;
-  } else if (load_ && bundle_ == nullptr) {
-    text = load_({address, from.address, from.file});
+  } else if (loads) {
+    text = load_(wanted);
   }
   RETURN_IF_ERROR(text.status());
   ASSIGN_OR_RETURN(const SchemaPlace root, Parse(*text));

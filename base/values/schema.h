@@ -25,10 +25,13 @@ class Schema {
   // A file that a $ref needs.
   struct Wanted {
     std::string address;
+    // As the $ref has it.
+    std::string written;
     // The address to which the $ref is relative, and that by which its file was loaded.
     std::string base;
     std::string file;
   };
+  // It is asked for each $ref to another file, also if that is loaded already.
   using Loader = std::function<absl::StatusOr<std::string>(const Wanted&)>;
 
   // `text` is JSON or YAML. Without `load`, it must have all that it refers to.

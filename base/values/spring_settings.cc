@@ -134,14 +134,11 @@ bool ConvertToTruth(const std::string& text, TreeNode* node) {
 
 }  // namespace
 
-SpringDocument SpringDocumentOf(PropertyLines properties) {
-  SpringDocument document;
-  document.settings.reserve(properties.size());
+void AddAsSpring(PropertyLines properties, SpringDocument* document) {
   for (PropertyLine& one : properties) {
     if (one.name.ends_with("[]")) one.name.resize(one.name.size() - 2);
-    AddSetting({std::move(one.name), std::move(one.value), one.line}, &document);
+    AddSetting({std::move(one.name), std::move(one.value), one.line}, document);
   }
-  return document;
 }
 
 std::optional<Mistake> FlattenAsSpring(const TreeDocument& tree, StepBudget* budget,

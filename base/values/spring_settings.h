@@ -32,7 +32,7 @@ struct SpringDocument {
   std::vector<SpringSetting> settings;
 };
 
-SpringDocument SpringDocumentOf(PropertyLines properties);
+void AddAsSpring(PropertyLines properties, SpringDocument* document);
 std::optional<Mistake> FlattenAsSpring(const TreeDocument& tree, StepBudget* budget,
                                        SpringDocument* document);
 

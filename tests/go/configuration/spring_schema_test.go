@@ -96,7 +96,8 @@ func (p projects) compareSchemaWithBinder(t *testing.T) {
 			}
 			text := randomSettings(random, isYAML, name == "application")
 			if layout == 2 {
-				divider += "spring.config.activate.on-profile: prod\n"
+				beside := []string{"", "", "", "# a\n", "# a\n\n", "\n# a\n"}
+				divider = beside[random.IntN(6)] + divider + beside[random.IntN(6)] + "spring.config.activate.on-profile: prod\n"
 			}
 			if layout == 1 || layout == 2 {
 				text += divider + randomSettings(random, isYAML, false)
