@@ -122,12 +122,12 @@ absl::StatusOr<HistoryResponse> ReadChanges(const Client& client, const HistoryA
   request.set_page(wanted.page);
   HistoryResponse all;
   do {
-    request.set_limit(wanted.limit - all.changes_size());
+    request.set_limit(wanted.limit - all.changes_size() - all.compacted_reviews_size());
     ASSIGN_OR_RETURN(const HistoryResponse page, client.History(request));
     all.MergeFrom(page);
     all.set_next(page.next());
     request.set_page(page.next());
-  } while (!all.next().empty() && all.changes_size() < wanted.limit);
+  } while (!all.next().empty() && all.changes_size() + all.compacted_reviews_size() < wanted.limit);
   return all;
 }
 
@@ -212,11 +212,6 @@ int RunHistory(Command* command) {
             : "--page=" + absl::WebSafeBase64Escape(history->next());
     std::cerr << "Older changes are left out. --limit=N shows more, and " << flag
               << " continues here.\n";
-  } else if (const int reviews = history->compacted_reviews_size();
-             reviews > 0 &&
-             reviews + history->changes_size() >= std::min<int64_t>(wanted.limit, 1000)) {
-    std::cerr << "Older reviews may be left out. --rev="
-              << history->compacted_reviews(reviews - 1).mod_revision() << " continues here.\n";
   }
   return kDone;
 }

@@ -12,8 +12,12 @@
 
 namespace store {
 
-// For the last page of a history that ends at the revision `through`.
-absl::Status AddCompactedReviews(const View& view, const KeyRange& range, int64_t through,
+// A page that has only such reviews is this mark and a RevisionKey.
+inline constexpr char kReviewPageMark = 'r';
+
+// Fills the page up to `most` entries, and sets `next` if more follow. It begins with the key
+// number `from.sub` of the revision `from.main`.
+absl::Status AddCompactedReviews(const View& view, const KeyRange& range, Revision from,
                                  size_t most, datum::config::HistoryResponse* page);
 
 }  // namespace store

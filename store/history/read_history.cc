@@ -156,6 +156,9 @@ class Page {
         response_(*response) {}
 
   absl::Status Fill() {
+    const std::string& page = request_.page();
+    if (page.size() == 1 + kRevisionBytes && page[0] == kReviewPageMark)
+      return AddCompactedReviews(view_, range_, DecodeRevision(page.data() + 1), size_, &response_);
     const UncompactedChanges uncompacted(&view_);
     RETURN_IF_ERROR(Begin(uncompacted));
     const bool begins_compacted = position_.after.main < view_.numbers.compact_revision;
@@ -167,16 +170,14 @@ class Page {
     if (response_.next().empty() && response_.changes_size() == uncompacted_changes) {
       RETURN_IF_ERROR(AddCompactedDatum(retained_from));
     }
-    if (response_.next().empty() && view_.policy->counters.review() > 0) {
-      const int64_t through =
-          RevisionOfMoment(view_, range_, request_.at()).value_or(retained_from.main);
-      RETURN_IF_ERROR(AddCompactedReviews(view_, range_, through, size_, &response_));
-    }
     const bool is_lost = request_.page().empty() && begins_compacted &&
-                         response_.compacted_reviews().empty() && response_.changes().empty() &&
-                         response_.next().empty() &&
+                         response_.changes().empty() && response_.next().empty() &&
                          !CompleteFrom(*view_.retention, range_).has_value();
-    return is_lost ? NotRetained(view_) : absl::OkStatus();
+    if (is_lost) return NotRetained(view_);
+    if (!response_.next().empty() || view_.policy->counters.review() == 0) return absl::OkStatus();
+    const int64_t through =
+        RevisionOfMoment(view_, range_, request_.at()).value_or(retained_from.main);
+    return AddCompactedReviews(view_, range_, {through, 0}, size_, &response_);
   }
 
  private:

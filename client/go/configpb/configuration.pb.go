@@ -693,7 +693,7 @@ type HistoryResponse struct {
 	Next []byte `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	// Up to this revision, only retained history is left. -1 if there was no compaction.
 	CompactRevision int64 `protobuf:"varint,4,opt,name=compact_revision,json=compactRevision,proto3" json:"compact_revision,omitempty"`
-	// On the last page: the newest compacted changes with a review that no page has, up to `limit`.
+	// After all `changes`: the other compacted ones that had a review. They count towards `limit`.
 	// They have no value, version or lease.
 	CompactedReviews []*Change `protobuf:"bytes,5,rep,name=compacted_reviews,json=compactedReviews,proto3" json:"compacted_reviews,omitempty"`
 	unknownFields    protoimpl.UnknownFields
