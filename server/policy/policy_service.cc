@@ -91,6 +91,21 @@ constexpr Method kCheckSyntax = {
     .audited_by_default = false,
 };
 
+// An older client cannot see these fields, and would drop them without a warning.
+absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Policy& wanted) {
+  for (const store::Policy& old : present.all()) {
+    if (old.prefix() != wanted.prefix() || old.match() != wanted.match() ||
+        old.edition() == wanted.edition())
+      continue;
+    if (store::HasWiderFields(old) && !store::HasWiderFields(wanted)) {
+      return absl::FailedPreconditionError(
+          "datum: the policy would lose its roles or Spring's rules. Use a newer datumctl, or name "
+          "the edition that you replace");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void PolicyService::Register(MethodRegistry* registry) const {
@@ -114,17 +129,19 @@ void PolicyService::Set(const rpc::Call& call, api::SetRequest request,
                         const rpc::UnaryDone& done) const {
   etcdserverpb::InternalRaftRequest command;
   command.mutable_policy()->mutable_set()->Swap(request.mutable_policy());
+  const auto vet = [this](const store::Policy& policy) -> absl::Status {
+    RETURN_IF_ERROR(Judge::ForNew(policy, gate_->options().format(), checks_->memory()).status());
+    return FromStore(state_->WithView(
+        [&](const auto& view) { return CheckLossIsMeant(*view->policy->policies, policy); }));
+  };
   // `call` is valid until `done` is called.
-  writes_->Run(call, "set", command.ByteSizeLong(),
-               [this, &call, command, done](const absl::Status& ready) {
-                 const absl::Status checked =
-                     ready.ok() ? Judge::ForNew(command.policy().set(), gate_->options().format(),
-                                                checks_->memory())
-                                      .status()
-                                : ready;
-                 if (!checked.ok()) return done(checked, "");
-                 gate_->Publish(call, command, done);
-               });
+  writes_->RunWhenCurrent(call, "set", command.ByteSizeLong(),
+                          [this, &call, vet, command, done](const absl::Status& ready) {
+                            const absl::Status checked =
+                                ready.ok() ? vet(command.policy().set()) : ready;
+                            if (!checked.ok()) return done(checked, "");
+                            gate_->Publish(call, command, done);
+                          });
 }
 
 void PolicyService::Remove(const rpc::Call& call, api::RemoveRequest request,

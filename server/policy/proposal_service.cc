@@ -18,6 +18,7 @@
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
 #include "store/policy/policy_state.h"
+#include "store/policy/review.h"
 
 namespace server::policy {
 namespace {
@@ -112,7 +113,8 @@ rpc::UnaryHandler ProposalService::Reading(Read read) const {
           if (gate_->Now() >= until ||
               !store::AddProposedValues(*view.reader, id, write.mutable_txn()).ok())
             return "";
-          const auto found = checks_->FindViolations(until, view, {*view.auth, caller}, write, 1);
+          const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
+          const auto found = checks_->FindViolations(until, view, author, write, 1);
           if (!found.ok() || found->empty()) return "";
           return TextOfViolation(store::KeyInError(found->front().key()), found->front());
         };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "server/nacos/layout.h"
 #include "store/policy/plans.h"
 
 namespace server::policy {
@@ -22,10 +23,12 @@ SpringFiles::SpringFiles(const store::View* view, const store::Access* access,
 
 absl::Status SpringFiles::Add(const std::string& stem, std::string_view key,
                               SpringStack* stack) const {
-  for (const char* ending : {".json", ".yaml", ".yml", ".properties"}) {
+  for (const char* ending : {"", ".json", ".yaml", ".yml", ".properties"}) {
     const std::string name = stem + ending;
     if (name == key) break;
-    values::SpringFile file = {.language = values::LanguageOfName(name)};
+    // Spring Cloud Alibaba also reads a data id without an ending, in the language of the others.
+    if (name == stem && !key.starts_with(nacos::kConfigPrefix)) continue;
+    values::SpringFile file = {.language = values::LanguageOfName(name == stem ? key : name)};
     if (const auto written = written_.find(name); written != written_.end()) {
       file.value = written->second;
     } else if (access_->CheckRead(name, "").ok()) {

@@ -17,6 +17,7 @@
 #include "store/kv/txn.h"
 #include "store/policy/plans.h"
 #include "store/policy/policy_state.h"
+#include "store/policy/review.h"
 
 namespace server::policy {
 namespace {
@@ -109,7 +110,11 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
                                         .ok()
                                  : AnyNewValue(command, is_denied);
     if (is_stranger) return absl::OkStatus();
-    ASSIGN_OR_RETURN(found, FindViolations(gate_->DeadlineOf(call), *view, access,
+    const store::Access writer(
+        *view->auth,
+        approved ? store::AuthorOf(*view->policy->FindProposal(command.policy().approve().id()))
+                 : caller);
+    ASSIGN_OR_RETURN(found, FindViolations(gate_->DeadlineOf(call), *view, writer,
                                            approved ? *approved : command, 1));
     edition = view->policy->counters.edition();
     return absl::OkStatus();

@@ -13,7 +13,7 @@
 namespace store {
 
 bool IsWider(const Policy& policy) {
-  return policy.spring() || !policy.proposer_roles().empty() || !policy.approver_roles().empty() ||
+  return HasWiderFields(policy) ||
          (!policy.schema().empty() && !values::Schema::IsBasic(policy.schema()));
 }
 

@@ -23,6 +23,9 @@ inline bool ChecksValues(const Policy& policy) {
   return policy.syntax() || !policy.schema().empty();
 }
 
+inline bool HasWiderFields(const Policy& policy) {
+  return policy.spring() || !policy.proposer_roles().empty() || !policy.approver_roles().empty();
+}
 // True if it needs kFormatOfWiderPolicies. This compiles its schema, so apply must not ask.
 bool IsWider(const Policy& policy);
 

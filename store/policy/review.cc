@@ -62,8 +62,10 @@ absl::Status ClosedError(const Proposal& proposal) {
 
 }  // namespace
 
+Caller AuthorOf(const ProposalRecord& record) { return SignerOf(record.author()); }
+
 bool IsAuthor(const Caller& caller, const ProposalRecord& record) {
-  const Caller author = SignerOf(record.author());
+  const Caller author = AuthorOf(record);
   const bool has_persons = !author.outside_person.empty() && !caller.outside_person.empty();
   return has_persons ? author.outside_person == caller.outside_person : author.user == caller.user;
 }
@@ -75,7 +77,7 @@ bool HasApproved(const Caller& caller, const ProposalRecord& record) {
 
 absl::Status CheckAuthor(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                          const PolicySet& policies, const ProposalRecord& record) {
-  const Access author(auth, SignerOf(record.author()));
+  const Access author(auth, AuthorOf(record));
   return CheckMayTake(ReviewPart::kPropose, plan, policies, author).ok()
              ? absl::OkStatus()
              : ErrorStatus(Error::kAuthorLacksRights);

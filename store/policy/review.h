@@ -75,6 +75,7 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
 // does not inherit them.
 absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table);
 
+Caller AuthorOf(const ProposalRecord& record);
 bool IsAuthor(const Caller& caller, const ProposalRecord& record);
 bool HasApproved(const Caller& caller, const ProposalRecord& record);
 // Whether the author may still propose the plan. Errors: kAuthorLacksRights.

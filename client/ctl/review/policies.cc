@@ -144,6 +144,10 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   if (!wanted.schema_file.empty()) {
     ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted, command.arguments.strict));
   }
+  for (const Policy& old : list.policies()) {
+    if (old.prefix() == policy.prefix() && old.match() == policy.match())
+      policy.set_edition(old.edition());
+  }
   Surprises surprises = LossesOfPolicy(list, policy);
   for (std::string& slip : IfMistyped(client, policy.prefix()))
     surprises.push_back(std::move(slip));

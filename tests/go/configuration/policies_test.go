@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -63,6 +64,8 @@ func TestASchemaTakesItsFilesAlongAndListsItsNotes(t *testing.T) {
 	r.refused("--strict refuses", append(set, "--strict")...)
 	r.has(r.says(0, set...), "/pool/form: is not a keyword")
 	must.Succeed(t, os.RemoveAll(home))
+	twins := folder(t, files{"a/s": "{$id: 'https://example.com/s', allOf: [$ref: b, $ref: ../b]}", "a/b": "true", "b": "false"})
+	r.refused("the same address", "policy", "set", "/p/", "--schema="+twins+"/a/s")
 	r.ctl("put", "/p/a.yaml", "pool: 9")
 	r.refused("at most 9", "put", "/p/a.yaml", "pool: 10")
 }
@@ -82,6 +85,9 @@ func TestProposalsForTwoFilesOfAFolderAreBothWrittenAndRemembered(t *testing.T) 
 	root.ctl("del", "/p/a", "--bypass=outage")
 	root.ctl("compaction", "5")
 	r.has(app.ctl("history", "/p/", "--prefix"), "review: outage", "proposal 1 approved by root", "proposal 2 approved by root")
+	page := regexp.MustCompile(`--page=\S+`).FindString(app.says(0, "history", "/p/", "--prefix", "--limit=2"))
+	r.has(app.ctl("history", "/p/", "--prefix", "--limit=1", page), "proposal 1 approved")
+	r.has(root.says(0, "policy", "set", "/p/", "--approvals=1"), "loses --approvers")
 }
 
 func TestAChangeGoesFromStagingThroughAReviewAndBack(t *testing.T) {

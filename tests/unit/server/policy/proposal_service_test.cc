@@ -92,6 +92,8 @@ TEST_F(ProposalTest, RightsDecideWhoSeesItAndWhoseApprovalCounts) {
 TEST_F(ProposalTest, RolesLetReadersTakePartAndKeepWritersOut) {
   for (const char* user : {"dev", "lead"}) Add(user, authpb::Permission::READ, "/", "0");
   SetPolicy("prefix: '/p/' approvals: 1 syntax: true proposer_roles: 'dev' approver_roles: 'lead'");
+  EXPECT_THAT(Do("root", "Policies/Set", "policy { prefix: '/p/' approvals: 1 }"),
+              HasSubstr("would lose its roles"));
   EXPECT_THAT(Do("dev", "/Session", ""), HasSubstr("editable { key: \"/p/\""));
   EXPECT_THAT(Do("ann", "/Propose", LargePlan(1)), HasSubstr("only these roles propose: dev"));
   EXPECT_THAT(Do("dev", "/Propose", "plan { edits { key: '/p/a.json' value: '{' } }"),

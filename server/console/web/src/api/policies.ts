@@ -15,6 +15,7 @@ export interface Policy {
   schema?: string;
   approvals?: number;
   language?: string;
+  edition?: string;
   spring?: boolean;
   proposer_roles?: string[];
   approver_roles?: string[];

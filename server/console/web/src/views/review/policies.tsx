@@ -113,6 +113,7 @@ function PolicyDialog(props: {
       schema: schema.trim() && schema,
       approvals: Number(fields("approvals")),
       language: fields("language"),
+      edition: old?.edition,
       spring: fields("spring") !== "",
       proposer_roles: rolesIn(fields("proposers")),
       approver_roles: rolesIn(fields("approvers")),
