@@ -50,9 +50,10 @@ std::string ChoicesOf(const Rule& rule) {
 }
 
 bool IsMultiple(const TreeNode& node, const TreeNode& divisor) {
-  if (divisor.integer.has_value()) {
-    return node.integer.has_value() ? *node.integer % *divisor.integer == 0
-                                    : std::fmod(node.number, divisor.number) == 0;
+  if (divisor.IsInteger()) {
+    if (!node.integer.has_value() || divisor.number >= 0x1p63)
+      return std::fmod(node.number, divisor.number) == 0;
+    return *node.integer % divisor.integer.value_or(static_cast<int64_t>(divisor.number)) == 0;
   }
   // Both numbers and their quotient are rounded, and yet 19.99 is a multiple of 0.01.
   const double times = std::abs(node.number / divisor.number);

@@ -93,6 +93,7 @@ TEST(CheckValue, AppliesEachKeyword) {
       {"exclusiveMinimum: 0", "0.1", "0", ": must be more than 0"},
       {"exclusiveMaximum: 0.5", "0", "0.5", ": must be less than 0.5"},
       {"multipleOf: 2", "-4", "4.5", ": must be a multiple of 2"},
+      {"multipleOf: 2.0", "4", "4000000000000001", ": must be a multiple of 2"},
       {"multipleOf: 0.01", "19.99", "19.995", ": must be a multiple of 0.01"},
       {"minLength: 2", "ab", "é", ": must have at least 2 characters"},
       {"maxLength: 1", "é", R"("a\0b")", ": must have at most 1 character"},
