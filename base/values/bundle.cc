@@ -42,6 +42,10 @@ std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referr
     const std::string rest = wanted.address.substr(place->first.size());
     return rest.empty() ? place->second : place->second + "/" + base::PercentDecoded(rest);
   }
+  // Helm charts write a relative path so.
+  if (wanted.written.starts_with("file://."))
+    return referrer.parent_path() /
+           base::PercentDecoded(wanted.written.substr(wanted.written.find('.')));
   if (!wanted.written.starts_with('/') && wanted.written.find(':') == std::string::npos)
     return referrer.parent_path() / base::PercentDecoded(wanted.written);
   if (ResolveAddress(wanted.address, "/") != ResolveAddress(wanted.base, "/")) return std::nullopt;
@@ -55,7 +59,7 @@ std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referr
 
 absl::StatusOr<std::string> BundleSchema(const std::string& path,
                                          const std::map<std::string, std::string>& places) {
-  ASSIGN_OR_RETURN(const std::string first, ReadSchemaFile(path));
+  ASSIGN_OR_RETURN(std::string first, ReadSchemaFile(path));
   std::map<std::string, std::string> texts = {{"", first}};
   std::map<std::string, std::string> files = {{"", path}};
   const auto load = [&](const Schema::Wanted& wanted) -> absl::StatusOr<std::string> {

@@ -15,6 +15,7 @@
 #include "base/values/profiles.h"
 #include "base/values/properties_tree.h"
 #include "base/values/spring_binder.h"
+#include "base/values/spring_yaml.h"
 #include "base/values/validation.h"
 #include "base/values/yaml_reader.h"
 
@@ -60,6 +61,10 @@ std::optional<Mistake> ReadSpringFile(const SpringFile& file, StepBudget* budget
   ValueTree tree;
   std::vector<PropertyLines> properties;
   if (auto mistake = ReadValue(file.value, file.language, &properties, &tree)) return mistake;
+  if (file.language == Language::kYaml) {
+    if (auto mistake = CheckYamlAsSpring(DecodeText(file.value, file.language).value_or("")))
+      return mistake;
+  }
   for (PropertyLines& lines : properties) {
     if (!lines[0].follows_void_separator) documents->emplace_back();
     AddAsSpring(std::move(lines), &documents->back());

@@ -12,12 +12,12 @@ import json
 import subprocess
 import sys
 import tempfile
+import tomllib
 from pathlib import Path
 
 import jsonschema
 import referencing
 import regex
-import tomllib
 from jsonschema_specifications import REGISTRY
 from ruamel.yaml import YAML
 

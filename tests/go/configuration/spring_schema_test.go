@@ -75,6 +75,15 @@ func randomSettings(random *rand.Rand, isYAML, isFirst bool) string {
 		add(0.8, pick("nodes[0].host-name", "nodes[0].hostName"), "a")
 		add(0.5, "nodes[0].weight", "1")
 	}
+	// Spring's parser refuses some YAML that others read.
+	if isYAML && random.IntN(5) == 0 {
+		form, stray := []rune(pick(" é b # c", " 'é' # c", ` "a/b"`, " a\n  b")), pick("\t", "\t", "?", `\`)
+		if stray == "?" {
+			form = []rune(pick(" [a, b]", " a b"))
+		}
+		at := random.IntN(len(form) + 1)
+		flat += "x:" + string(form[:at]) + stray + string(form[at:]) + "\n"
+	}
 	if nested != "" {
 		nested = "db:\n" + nested
 	}
