@@ -81,6 +81,7 @@ function ScanDialog({ policy, onClose }: { policy: Policy; onClose: () => void }
                   })}
                 />
               )}
+              <ViolationList linked all={violations} />
               {notes.length > 0 && (
                 <Notice tone="warn" title={t("These parts of the schema check nothing")}>
                   {notes.map((note) => (
@@ -88,7 +89,6 @@ function ScanDialog({ policy, onClose }: { policy: Policy; onClose: () => void }
                   ))}
                 </Notice>
               )}
-              <ViolationList linked all={violations} />
             </>
           )}
         </Loaded>
