@@ -55,6 +55,14 @@ bool IsJavaEnum(const Expectation& place) {
   return place.choices.size() == 1 && !AnyChoice(*place.choices[0], std::not_fn(IsJavaConstant));
 }
 
+bool TakesScalar(const Expectation& place) {
+  return (place.types & (kStringType | kIntegerType | kNumberType | kBooleanType)) != 0;
+}
+
+bool NeedsObject(const Expectation& place) {
+  return place.has_parts && !place.has_items && !TakesScalar(place);
+}
+
 class SpringBinder {
  public:
   SpringBinder(const std::vector<const SpringDocument*>* documents, Expectations* places,
@@ -180,11 +188,19 @@ class SpringBinder {
     if (budget_.IsSpent()) return TooManySteps();
     if (outcome == SpringPlaceholders::kEndless)
       return Mistake{.line = setting.line, .reason = "has placeholders that lead in a circle"};
-    const bool takes_scalar =
-        (place.types & (kStringType | kIntegerType | kNumberType | kBooleanType)) != 0;
+    if (NeedsObject(place))
+      return Mistake{
+          .line = setting.line,
+          .reason = text.empty() ? "is empty, which is no object for Spring" : "must be an object"};
+    const bool needs_list = place.has_items && !TakesScalar(place);
+    if (needs_list && !setting.text.empty() && NeedsObject(places_.Known(place.others)))
+      return Mistake{.line = setting.line, .reason = "must be a list of objects"};
     if (outcome == SpringPlaceholders::kFromOutside) {
+      if (placeholders_.NamesList(text) && place.is_described)
+        return Mistake{.line = setting.line,
+                       .reason = "has a placeholder for a list. Write that list as a,b"};
       *node = {.kind = TreeNode::kUnknown, .text = text};
-    } else if (place.has_items && !takes_scalar) {
+    } else if (needs_list) {
       node->kind = TreeNode::kArray;
       if (text.empty()) return std::nullopt;
       for (const absl::string_view item : absl::StrSplit(text, ',')) {
@@ -193,10 +209,6 @@ class SpringBinder {
                                   places_.Known(place.others));
         node->children.push_back({"", setting.line, tree_.Add(std::move(scalar))});
       }
-    } else if (place.has_parts && !takes_scalar) {
-      return Mistake{
-          .line = setting.line,
-          .reason = text.empty() ? "is empty, which is no object for Spring" : "must be an object"};
     } else {
       *node = Convert(text, setting.kind, place);
     }

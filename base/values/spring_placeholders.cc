@@ -41,6 +41,12 @@ const SpringSetting* SpringPlaceholders::Find(const std::string& name) {
   return nullptr;
 }
 
+bool SpringPlaceholders::NamesList(const std::string& text) {
+  if (!text.starts_with("${") || !text.ends_with('}')) return false;
+  const SpringSetting* const first = Find(text.substr(2, text.size() - 3) + "[0]");
+  return first != nullptr && first->name.ends_with(']');
+}
+
 SpringPlaceholders::Outcome SpringPlaceholders::Fill(std::string_view text, std::string* filled,
                                                      int depth) {
   if (depth == kPlaceholderDepthMax || !budget_.Spend(2 + 2 * text.size())) return kEndless;

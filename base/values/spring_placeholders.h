@@ -26,6 +26,8 @@ class SpringPlaceholders {
 
   // Appends `text` to `filled`. A placeholder without a value stays.
   Outcome Fill(std::string_view text, std::string* filled, int depth = 0);
+  // Whether `text` is one placeholder with the name of a list. Spring knows only the items.
+  bool NamesList(const std::string& text);
 
  private:
   const SpringSetting* Find(const std::string& name);

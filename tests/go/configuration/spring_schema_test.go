@@ -74,6 +74,9 @@ func randomSettings(random *rand.Rand, isYAML, isFirst bool) string {
 	case 2:
 		add(0.8, pick("nodes[0].host-name", "nodes[0].hostName"), "a")
 		add(0.5, "nodes[0].weight", "1")
+	case 3:
+		flat += "others[0]: 1\n"
+		add(0.3, pick("ports", "nodes"), pick("${NONE:}", "${others}", "${others[0]}"))
 	}
 	// Spring's parser refuses some YAML that others read.
 	if isYAML && random.IntN(5) == 0 {
