@@ -79,6 +79,7 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     if (!beat["cluster"].text.empty())
       beat.children.push_back({"clusterName", beat["cluster"].text, {}});
   }
+  const bool names_cluster = !beat["clusterName"].text.empty();
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request, {}, std::move(beat)));
   const auto done = [request](const absl::StatusOr<BeatTimes>& times) {
     if (!times.ok() && !absl::IsNotFound(times.status())) return request->Answer(times.status());
@@ -91,7 +92,7 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     Beat(naming->parts, request->client(), service, found,
          is_full ? BeatKind::kFull : BeatKind::kLight, done);
   };
-  is_full ? send(instance) : WithCluster(naming, request, service, instance, send);
+  names_cluster ? send(instance) : WithCluster(naming, request, service, instance, send);
   return absl::OkStatus();
 }
 

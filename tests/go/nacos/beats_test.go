@@ -54,6 +54,16 @@ func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
 	wantBeat(t, web(0), "a", "", 20404)
 }
 
+// Python's HTTP client registers in the cluster "None", and names none in its beats.
+func TestAFullBeatWithoutAClusterKeepsAnInstanceDisabled(t *testing.T) {
+	web, _ := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "clusterName=None&enable=False"))
+	wantBeat(t, web, "", `{"ip":"a","port":80}`, 10200)
+	if hosts := listed(t, web).Hosts; len(hosts) != 0 {
+		t.Error(hosts)
+	}
+}
+
 func TestALimitOfRequestsStopsNoBeat(t *testing.T) {
 	web, client := startOne(t)
 	must.Succeed(t, changeByHTTP(web, "POST", "a", ""))
