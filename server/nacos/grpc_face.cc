@@ -58,8 +58,13 @@ GrpcRoutes::GrpcRoutes(const Backend* backend, Sessions* sessions)
                                         done = std::move(done)] { Dispatch(call, bytes, done); });
       });
   Add("HealthCheckRequest", "HealthCheckResponse", [sessions](const Request& request) {
-    if (const auto session = sessions->Find(request->client())) session->Hear();
-    request->Answer(JsonObject());
+    sessions->Await(request->client(), [request](const std::shared_ptr<Session>& session) {
+      // Python's client ignores the end of its stream, and takes kNoSession for a pass.
+      if (session == nullptr)
+        return request->Answer(absl::UnavailableError("datum: the connection has no stream"));
+      session->Hear();
+      request->Answer(JsonObject());
+    });
   });
 }
 

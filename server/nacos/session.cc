@@ -14,6 +14,8 @@ namespace server::nacos {
 namespace {
 
 constexpr base::Duration kSetupWait = std::chrono::seconds(3);
+// It also paces a client that never gets a valid token.
+constexpr base::Duration kSessionStart = std::chrono::seconds(10);
 // A client that leaves so much unread is disconnected, and compares everything when it is back.
 constexpr size_t kUnreadBytesMax = 8 << 20;
 // Later messages only acknowledge pushes.
@@ -109,6 +111,13 @@ void Session::Probe() {
 void Session::Hear(int64_t push) {
   heard_at_ = clock_->Now();
   TakeUnacknowledged(push);
+}
+
+void Session::NoteFailure(const absl::Status& failure) {
+  // An older session has instances that the client could not register again with this token.
+  if (IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
+      clock_->Now() < opened_at_ + kSessionStart)
+    must_start_again_ = true;
 }
 
 int64_t Session::Push(const char* type, JsonObject* json) {
@@ -221,10 +230,13 @@ void Sessions::Check(const absl::Status& serving) {
       overdue.push_back(std::move(waiting_.extract(one).mapped().found));
     }
     for (const auto& [connection, session] : sessions_) {
-      if (serving.ok()) {
-        session->RepeatPushes();
-      } else {
+      if (!serving.ok()) {
         session->OnEnd(serving);
+      } else if (session->must_start_again_ &&
+                 backend_.clock->Now() >= session->opened_at() + kSessionStart) {
+        session->OnEnd(absl::UnavailableError("datum: connect again with a valid token"));
+      } else {
+        session->RepeatPushes();
       }
     }
   }

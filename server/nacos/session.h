@@ -47,6 +47,10 @@ class Session final : public Listener {
   // Notes one. It may acknowledge a push.
   void Hear(int64_t push = 0);
 
+  // Go's client repeats its registrations and subscriptions once on each connection. So a session
+  // ends soon if its token was refused at its start.
+  void NoteFailure(const absl::Status& failure);
+
   base::TimePoint opened_at() const { return opened_at_; }
   base::TimePoint heard_at() const { return heard_at_; }
   // The server has ended the stream, so the client may well be alive.
@@ -77,6 +81,7 @@ class Session final : public Listener {
   const base::TimePoint opened_at_ = clock_->Now();
   std::atomic<base::TimePoint> heard_at_ = opened_at_;
   std::atomic<bool> was_dismissed_ = false;
+  std::atomic<bool> must_start_again_ = false;
   std::atomic<bool> is_closed_ = false;
   std::atomic<bool> has_service_pushes_ = false;
   std::mutex mutex_;

@@ -79,17 +79,20 @@ absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persist
   }
   RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
   registration.client = request->client().shared_from_this();
-  registration.done = AnswerWithType(request);
   sessions->Await(request->client(), [naming, request, registration = std::move(registration)](
                                          const std::shared_ptr<Session>& session) mutable {
     if (session == nullptr)
       return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
+    registration.done = [session, answer = AnswerWithType(request)](const absl::Status& status) {
+      session->NoteFailure(status);
+      answer(status);
+    };
     naming->registrar.Change(session, std::move(registration));
   });
   return absl::OkStatus();
 }
 
-void ServeList(Naming* naming, const Message& request, std::shared_ptr<Session> session,
+void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Session>& session,
                Subscriptions::Wish wish) {
   const absl::StatusOr<ServiceId> service = ServiceInMessage(*request);
   if (!service.ok()) return request->Answer(service.status());
@@ -97,8 +100,10 @@ void ServeList(Naming* naming, const Message& request, std::shared_ptr<Session> 
   InstanceFilter filter = {
       (*request)["cluster"] + (*request)["clusters"],
       wish == Subscriptions::Wish::kQuery && FlagOf((*request)["healthyOnly"], false)};
-  naming->subscriptions.Serve(request->client(), std::move(session), *service, std::move(filter),
-                              wish, [request](const absl::StatusOr<std::string>& info) {
+  naming->subscriptions.Serve(request->client(), session, *service, std::move(filter), wish,
+                              [request, session, wish](const absl::StatusOr<std::string>& info) {
+                                if (wish == Subscriptions::Wish::kSubscribe)
+                                  session->NoteFailure(info.status());
                                 if (!info.ok()) return request->AnswerRepeatable(info.status());
                                 JsonObject json;
                                 json.Raw("serviceInfo", *info);

@@ -242,7 +242,7 @@ func TestCallsMayOvertakeTheSetUp(t *testing.T) {
 		listened <- err
 	}()
 	// This call gives the listen a head start.
-	must.Succeed(t, client.Call("HealthCheckRequest", Fields{}, nil))
+	must.Succeed(t, client.Call("ServerCheckRequest", Fields{}, nil))
 	must.Succeed(t, client.SetUp(clientIP))
 	must.Succeed(t, <-listened)
 	must.Succeed(t, client.Publish(config, "two", nil))

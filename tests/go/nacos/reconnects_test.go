@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
+	web, _ := startOne(t)
+	client := must.Return[*GRPC](t)(Open(web.Address))
+	defer client.Close()
+	if err := client.Call("HealthCheckRequest", Fields{}, nil); status.Code(err) != codes.Unavailable {
+		t.Errorf("the health check gets %v", err)
+	}
+}
+
+func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {
+	t.Parallel()
+	cluster, _ := startWithRights(t, 1)
+	team := must.Return[HTTP](t)(HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password))
+	connect := func(token string) *GRPC {
+		client := Connect(t, team.Address, clientIP)
+		client.Token = token
+		return client
+	}
+	withoutRight := connect(team.Token)
+	wantCode(t, "register", withoutRight.Register("orders", At("a", nil)), 403)
+	provider, consumer := connect("old"), connect("old")
+	wantCode(t, "register", provider.Register("orders", At("a", nil)), 403)
+	wantCode(t, "subscribe", consumer.Call("SubscribeServiceRequest", Fields{"serviceName": "orders", "subscribe": true}, nil), 403)
+	for name, client := range map[string]*GRPC{"provider": provider, "consumer": consumer} {
+		select {
+		case push, isOpen := <-client.Pushes:
+			if isOpen {
+				t.Errorf("the %s gets %s", name, push.Type)
+			}
+		case <-time.After(Patience):
+			t.Fatalf("the stream of the %s stays open", name)
+		}
+	}
+	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
+}
