@@ -30,7 +30,7 @@ struct GateOptions {
   base::Duration election_timeout = std::chrono::seconds(1);
   // Returns the milliseconds since 1970. If it is null, writes are stored without their time.
   std::function<int64_t()> calendar_ms;
-  // Returns the format of the cluster. It is called only for `new_fields` and large requests.
+  // Returns the format of the cluster. A small plain write of a local user does not call it.
   std::function<base::Format()> format;
   std::span<const NewField> new_fields;
   // The state was restored from a backup, and had no entry applied at the start.
