@@ -135,6 +135,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   auto bench = std::make_unique<Workbench>(backing, options_, numbers, &cluster_, &auth_, &limits_);
   bench->SetFormat(format, options_);
   ASSIGN_OR_RETURN(backing->first_state, LoadFirstState(backing.get(), numbers));
+  RETURN_IF_ERROR(backing->eraser.Load());
   RETURN_IF_ERROR(bench->leases.Load(*backing->engine));
   RETURN_IF_ERROR(bench->requests.retention()->Load());
   RETURN_IF_ERROR(bench->requests.policies()->Load());
@@ -354,7 +355,8 @@ void KvMachine::PublishView() {
   bench.RenewView();
   Publish(std::make_shared<View>(
               View{bench.backing, bench.view, bench.numbers, auth_.view(), bench.format,
-                   bench.backing->compaction.Pin(bench.numbers.compact_revision),
+                   bench.backing->compaction.Pin(bench.numbers.compact_revision,
+                                                 bench.requests.retention()->trims().edition()),
                    bench.requests.retention()->state(), bench.requests.policies()->state()}),
           &auth_);
 }
@@ -419,8 +421,12 @@ absl::StatusOr<Scrubbed> KvMachine::ScrubStep(uint64_t bytes_max) {
 
 absl::StatusOr<bool> KvMachine::CompactStep(size_t records_max) {
   if (lost()) return false;
-  const std::shared_ptr<Backing> backing = view()->backing;
-  absl::StatusOr<bool> more = backing->compaction.Step(records_max);
+  std::shared_ptr<const View> now = view();
+  const std::shared_ptr<Backing> backing = now->backing;
+  const std::shared_ptr<const RetentionState> retention = now->retention;
+  now.reset();
+  absl::StatusOr<bool> more = backing->compaction.Step(records_max, retention->trims());
+  if (more.ok() && !*more) more = backing->eraser.Step(retention->trims(), records_max);
   RETURN_IF_ERROR(Checked(more.status(), *backing));
   RETURN_IF_ERROR(Checked(backing->engine->damage(), *backing));
   return more;
@@ -437,9 +443,12 @@ absl::StatusOr<bool> KvMachine::ReclaimStep(const ReclaimLimits& limits) {
   const std::shared_ptr<Backing> backing = now->backing;
   const int64_t purged_edition = now->retention->purged_edition();
   const int64_t retained_bytes = now->numbers.retained_bytes;
+  const ErasedTrims trims = {std::min(backing->eraser.erased_edition(), now->trims().edition()),
+                             TrimmedTo(now->trims())};
   now.reset();
   RETURN_IF_ERROR(Checked(backing->sweep.Step(retained_bytes, purged_edition, limits), *backing));
-  absl::StatusOr<bool> more = backing->reclaim.Step(*backing->compaction.dropped_to(), limits);
+  absl::StatusOr<bool> more =
+      backing->reclaim.Step(*backing->compaction.dropped_to(), trims, limits);
   if (more.ok() && !*more) more = backing->engine->TidyStep(limits.room_bytes);
   if (more.ok() && !*more && format >= kFormatOfValuesApart) {
     more = backing->migration.Step(ValueLayout::Of(format, options_.apart_bytes_min),

@@ -34,8 +34,13 @@ KeySpace KeysOf(const View& view, const Reader* reader) {
   return {reader, NewestHistory(view), view.backing->engine->counts(), view.numbers.revision};
 }
 
-absl::Status AddValueApart(const Reader& values, std::string_view encoded, ChangeBatch* batch) {
-  ASSIGN_OR_RETURN(const Change change, DecodeChange(encoded));
+absl::Status CheckRevisionOf(const View& view, const etcdserverpb::RangeRequest& request) {
+  if (request.revision() <= 0) return absl::OkStatus();
+  return CheckReadRevision(request.revision(), view.numbers.revision,
+                           view.CompactRevisionOf(KeyRangeOf(request.key(), request.range_end())));
+}
+
+absl::Status AddValueApart(const Reader& values, const Change& change, ChangeBatch* batch) {
   if (change.datum.apart_bytes == 0) return absl::OkStatus();
   return WithValue(values, change.datum, [&](const Datum& datum) { batch->AddValue(datum.value); });
 }
@@ -99,13 +104,14 @@ absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
       view->reader->NewCursor(Family::kRevision, RevisionKey({through + 1, 0}));
   int64_t last = 0;
   bool has_parts = false;
+  size_t trimmed_bytes = 0;
   for (cursor->Seek(RevisionKey({from, 0})); cursor->Valid(); cursor->Next()) {
     if (cursor->key().size() != kRevisionBytes) {
       return Checked(absl::DataLossError("a change's key has a wrong length"), *view->backing);
     }
     const Revision revision = DecodeRevision(cursor->key().data());
     const bool is_full = last != 0 && batch.bytes() >= bytes_max;
-    if (revision.main != last && (is_full || has_parts)) {
+    if (revision.main != last && (is_full || has_parts || trimmed_bytes > bytes_max)) {
       through = last;
       break;
     }
@@ -114,8 +120,14 @@ absl::StatusOr<ChangeBatch> KvReader::ReadChanges(int64_t from, int64_t through,
       has_parts = true;
     }
     last = revision.main;
+    const absl::StatusOr<Change> change = DecodeChange(cursor->value());
+    RETURN_IF_ERROR(Checked(change.status(), *view->backing));
+    if (IsTrimmed(view->trims(), change->key, revision)) {
+      trimmed_bytes += cursor->value().size();
+      continue;
+    }
     batch.Add(revision, cursor->value());
-    RETURN_IF_ERROR(Checked(AddValueApart(*view->reader, cursor->value(), &batch), *view->backing));
+    RETURN_IF_ERROR(Checked(AddValueApart(*view->reader, *change, &batch), *view->backing));
   }
   RETURN_IF_ERROR(Checked(cursor->status(), *view->backing));
   batch.set_through(through);
@@ -126,7 +138,7 @@ absl::StatusOr<bool> KvReader::ReadPrevious(Revision revision, const Change& cha
                                             OnDatum on_datum) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
-  if (revision.main - 1 < view->numbers.compact_revision) return false;
+  if (revision.main - 1 < view->CompactRevisionOf(OnlyKey(change.key))) return false;
   absl::Status read;
   absl::StatusOr<bool> found = NewestHistory(*view).FindReplaced(
       change, revision,
@@ -164,9 +176,7 @@ absl::Status KvReader::Range(const etcdserverpb::RangeRequest& request, uint64_t
 
 absl::Status KvReader::ReadRangeOf(const View& view, const etcdserverpb::RangeRequest& request,
                                    etcdserverpb::RangeResponse* response) const {
-  const AppliedRecord& numbers = view.numbers;
-  RETURN_IF_ERROR(
-      CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
+  RETURN_IF_ERROR(CheckRevisionOf(view, request));
   const CachedReader reader(view.reader.get(), view.backing->engine.get());
   AnswerBudget budget(answer_bytes_max_);
   RETURN_IF_ERROR(ReadRange(KeysOf(view, &reader), request, &budget, response));
@@ -202,8 +212,7 @@ absl::StatusOr<bool> KvReader::EncodeRangeOf(const View& view, const Reader* rea
                                              const Caller& caller) const {
   RETURN_IF_ERROR(view.auth->CheckRead(caller, request.key(), request.range_end()));
   const AppliedRecord& numbers = view.numbers;
-  RETURN_IF_ERROR(
-      CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
+  RETURN_IF_ERROR(CheckRevisionOf(view, request));
   etcdserverpb::ResponseHeader header;
   FillHeader(numbers.revision, raft_term, &header);
   AnswerBudget budget(answer_bytes_max_);
@@ -219,9 +228,7 @@ absl::StatusOr<std::unique_ptr<RangePages>> KvReader::OpenPages(
   RETURN_IF_ERROR(CheckNotLost());
   auto pages = std::make_unique<RangePages>(view(), request);
   RETURN_IF_ERROR(pages->view()->auth->CheckRead(caller, request.key(), request.range_end()));
-  const AppliedRecord& numbers = pages->view()->numbers;
-  RETURN_IF_ERROR(
-      CheckReadRevision(request.revision(), numbers.revision, numbers.compact_revision));
+  RETURN_IF_ERROR(CheckRevisionOf(*pages->view(), request));
   return pages;
 }
 
@@ -253,7 +260,8 @@ absl::StatusOr<bool> KvReader::EncodeTxnOf(const View& view,
   const KeySpace keys = KeysOf(view, &reader);
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(request, keys));
   RETURN_IF_ERROR(
-      CheckTxn(request, branches, {&keys, numbers.revision, numbers.compact_revision, nullptr}));
+      CheckTxn(request, branches,
+               {&keys, numbers.revision, numbers.compact_revision, nullptr, &view.trims()}));
   etcdserverpb::ResponseHeader header;
   FillHeader(numbers.revision, raft_term, &header);
   AnswerBudget budget(answer_bytes_max_);
@@ -267,7 +275,7 @@ absl::StatusOr<KvReader::Hash> KvReader::HashKv(int64_t revision) const {
   RETURN_IF_ERROR(CheckNotLost());
   const std::shared_ptr<const View> view = this->view();
   const AppliedRecord& numbers = view->numbers;
-  RETURN_IF_ERROR(CheckReadRevision(revision, numbers.revision, numbers.compact_revision));
+  RETURN_IF_ERROR(CheckReadRevision(revision, numbers.revision, view->CompactRevisionOf({})));
   const int64_t at = revision > 0 ? revision : numbers.revision;
   // Read the datums on disk, not the cache, because the hash is meant to check them.
   const absl::StatusOr<uint32_t> hash =
@@ -291,7 +299,7 @@ absl::StatusOr<datum::limits::LimitSetRequest> KvReader::CountFor(const Limit& l
   while (true) {
     std::shared_ptr<const View> next = this->view();
     const int64_t counted_at = view->numbers.revision;
-    if (next->backing != backing || next->numbers.compact_revision > counted_at) {
+    if (next->backing != backing || next->CompactRevisionOf({}) > counted_at) {
       return ErrorStatus(Error::kCountOutdated);
     }
     if (next->numbers.revision - counted_at <= kFewRevisions) break;

@@ -99,6 +99,9 @@ class KvReader : public ChangeReader {
   int64_t revision() const override { return view()->numbers.revision; }
   // kNeverCompacted if the store was never compacted.
   int64_t compact_revision() const override { return view()->numbers.compact_revision; }
+  int64_t CompactRevisionOf(const KeyRange& range) const override {
+    return view()->CompactRevisionOf(range);
+  }
 
  protected:
   KvReader(uint64_t cluster_id, uint64_t member_id, uint64_t answer_bytes_max)

@@ -161,7 +161,8 @@ absl::Status RequestApplier::SetLimit(const datum::limits::LimitSetRequest& requ
   Use use;
   if (HasCount(limit)) {
     const int64_t counted_at = request.counted_at();
-    if (counted_at < numbers_->compact_revision || counted_at > numbers_->revision) {
+    if (counted_at < std::max(numbers_->compact_revision, TrimmedTo(retention_.trims())) ||
+        counted_at > numbers_->revision) {
       return ErrorStatus(Error::kCountOutdated);
     }
     use = {request.keys(), request.bytes()};
@@ -299,7 +300,7 @@ absl::Status RequestApplier::Answer(Message* message) {
 }
 
 CheckScope RequestApplier::Scope() const {
-  return {&keys_, numbers_->revision, numbers_->compact_revision, leases_};
+  return {&keys_, numbers_->revision, numbers_->compact_revision, leases_, &retention_.trims()};
 }
 
 absl::Status RequestApplier::CheckAlarms(bool takes_space) const {
@@ -311,7 +312,7 @@ absl::Status RequestApplier::CheckAlarms(bool takes_space) const {
 absl::Status RequestApplier::Range(const etcdserverpb::RangeRequest& range) {
   RETURN_IF_ERROR(CheckRights(range));
   RETURN_IF_ERROR(
-      CheckReadRevision(range.revision(), numbers_->revision, numbers_->compact_revision));
+      CheckReadRevision(range.revision(), numbers_->revision, Scope().CompactRevisionOf(range)));
   etcdserverpb::RangeResponse answer;
   RETURN_IF_ERROR(operations_.Range(range, Wanted(&answer)));
   return Answer(&answer);

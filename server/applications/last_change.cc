@@ -22,7 +22,7 @@ absl::Status UpdateLastChange(const store::View& view, const std::string& prefix
   if (!history.changes().empty()) {
     next.revision = std::max(next.revision, history.changes(0).mod_revision());
   }
-  const bool has_gap = std::max(next.revision, known->seen_at) < view.numbers.compact_revision ||
+  const bool has_gap = std::max(next.revision, known->seen_at) < history.compact_revision() ||
                        (history.changes().empty() && !history.next().empty());
   if (has_gap || next.revision > known->revision) {
     next.keys = 0;

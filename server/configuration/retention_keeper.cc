@@ -55,7 +55,8 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
     if (std::exchange(tried_edition_, state.edition()) == state.edition() && now < retry_at_) {
       return absl::OkStatus();
     }
-    const bool may_drop = view->numbers.compact_revision != passed_compaction_ || now >= ages_due_;
+    const bool may_drop = view->numbers.compact_revision != passed_compaction_ ||
+                          view->trims().edition() != passed_trims_ || now >= ages_due_;
     const bool is_due =
         state.finished_edition() != state.edition() ||
         (!state.rules().empty() && now >= rested_at_ && (may_drop || NeedsRecount(*view, now)));
@@ -112,6 +113,7 @@ bool RetentionKeeper::NeedsRecount(const store::View& view, base::TimePoint now)
 void RetentionKeeper::Finish() {
   const base::TimePoint now = gate_->Now();
   passed_compaction_ = pass_->view().numbers.compact_revision;
+  passed_trims_ = pass_->view().trims().edition();
   rested_at_ = now + kRestPerWork * (now - began_);
   ages_due_ = base::kForever;
   for (const auto& rule : pass_->view().retention->rules()) {

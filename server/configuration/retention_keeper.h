@@ -3,7 +3,7 @@
 // retention_keeper.h: on the leader, runs passes over the retained history, and proposes their
 // steps one after another (store/history/retention_pass.h).
 //
-// A pass is due after a change of the rules, after a compaction, as versions grow old, and
+// A pass is due after a change of the rules, after a compaction or trim, as versions grow old, and
 // when a limit of bytes needs a new count.
 //
 // Threads: Step from one.
@@ -53,8 +53,9 @@ class RetentionKeeper {
   std::optional<store::RetentionPass> pass_;
   raft::Term term_;
   base::TimePoint began_;
-  // The compact revision of the last whole pass.
+  // The compact revision and the edition of the trims of the last whole pass.
   int64_t passed_compaction_ = 0;
+  int64_t passed_trims_ = 0;
   // Only a change of the rules begins a pass before retry_at_ or rested_at_.
   int64_t tried_edition_ = 0;
   base::TimePoint retry_at_ = base::TimePoint::min();

@@ -81,8 +81,9 @@ class Importer {
     RETURN_IF_ERROR(TakeState());
     RETURN_IF_ERROR(TakeAuth());
     RETURN_IF_ERROR(TakeLeases());
-    RETURN_IF_ERROR(TakeVersions());
-    RETURN_IF_ERROR(TakeRetained());
+    ASSIGN_OR_RETURN(SavedRetention retention, ReadRetentionBucket(file_));
+    RETURN_IF_ERROR(TakeVersions(retention.state.trims()));
+    RETURN_IF_ERROR(TakeRetained(std::move(retention)));
     ASSIGN_OR_RETURN(numbers_.policy_bytes, ImportPolicyBucket(file_, engine_));
     RETURN_IF_ERROR(FinishRevisions());
     RETURN_IF_ERROR(TakeFirstState());
@@ -115,12 +116,12 @@ class Importer {
     return absl::OkStatus();
   }
 
-  absl::Status TakeVersions() {
+  absl::Status TakeVersions(const Trims& trims) {
     ASSIGN_OR_RETURN(
         versions_,
         ImportVersions(file_, {engine_, &numbers_, &limits_,
                                ValueLayout::Of(imported_.format, options_.apart_bytes_min),
-                               options_.spool_path, options_.on_progress}));
+                               options_.spool_path, options_.on_progress, &trims}));
     imported_.changes = versions_.versions;
     if (imported_.format >= kFormatOfValuesApart) Put(Family::kApplied, kValuesApartName, {});
     return absl::OkStatus();
@@ -172,9 +173,9 @@ class Importer {
     return numbers_.compact_revision <= std::max(revision, versions_.bumped_to);
   }
 
-  absl::Status TakeRetained() {
-    ASSIGN_OR_RETURN(SavedRetention found, ReadRetentionBucket(file_));
+  absl::Status TakeRetained(SavedRetention found) {
     if (found.state.ByteSizeLong() == 0) return absl::OkStatus();
+    if (found.state.has_trims()) found.state.mutable_trims()->clear_sizes();
     imported_.format =
         std::max(imported_.format, found.state.has_clock() ? kFormatOfClock : kFormatOfHistory);
     RetentionWriter retention(&pending_, &numbers_);

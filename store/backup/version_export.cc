@@ -44,6 +44,10 @@ struct VersionExport::Pass {
   // Those that exist after the versions so far.
   int64_t keys = 0;
   std::string bucket_key;
+  // The first change of the revision `trimmed_at`, if a trim has ended its version.
+  int64_t trimmed_at = 0;
+  std::string trimmed_key;
+  std::string trimmed_origin;
 };
 
 VersionExport::VersionExport(const View* view, base::OnProgress on_progress)
@@ -98,7 +102,8 @@ absl::Status VersionExport::SortLive() {
 
   const History history(view_.backing->engine.get(), view_.backing->compaction.dropped_to());
   return ForEachChange(compact_revision_ + 1, [&](Revision revision, const Change& change, size_t) {
-    if (change.previous.main > compact_revision_) return CountSteps(1);
+    if (change.previous.main > compact_revision_ || IsTrimmed(view_.trims(), change.key, revision))
+      return CountSteps(1);
     const auto add = [&](const Datum& datum) { added = AddLive(change.key, datum); };
     RETURN_IF_ERROR(history.FindReplaced(change, revision, add).status());
     RETURN_IF_ERROR(added);
@@ -163,18 +168,43 @@ absl::Status VersionExport::FillLive(const SortedSpool::Item& item, Pass* pass) 
   return AddVersion(revision, /*tombstone=*/false, apart, pass);
 }
 
+absl::StatusOr<bool> VersionExport::OutlastsTrim(Revision revision, std::string_view key) const {
+  bool outlasts = false;
+  const auto compare = [&](const Datum& datum) { outlasts = datum.mod_revision == revision; };
+  const int64_t at = TrimmedTo(view_.trims(), OnlyKey(key)) - 1;
+  RETURN_IF_ERROR(view_.keys().WithoutValues().Get(key, at, compare).status());
+  return outlasts;
+}
+
+absl::Status VersionExport::AddTrimmedOrigin(Pass* pass) {
+  const Revision revision = {std::exchange(pass->trimmed_at, 0), 0};
+  RETURN_IF_ERROR(Added(pass->origins.Add(revision, pass->trimmed_origin)));
+  FillKeyValue(pass->trimmed_key, {}, &kv_);
+  return AddVersion(revision, /*tombstone=*/true, {}, pass);
+}
+
 absl::Status VersionExport::FillChanges(Pass* pass) {
   // Each change has the size of all changes before it, so a gap shows.
   int64_t written = kWrittenUnknown;
+  const int64_t gaps_below = TrimmedTo(view_.trims());
   const auto add = [&](Revision revision, const Change& change, size_t encoded_bytes) {
     if (pass->planning) RETURN_IF_ERROR(CountSteps(1));
+    const bool is_trimmed = IsTrimmed(view_.trims(), change.key, revision);
+    ASSIGN_OR_RETURN(const bool stays, is_trimmed ? OutlastsTrim(revision, change.key) : true);
+    if (!stays && revision.sub == 0) {
+      pass->trimmed_at = revision.main;
+      pass->trimmed_key = change.key;
+      pass->trimmed_origin = EncodeOrigin(change.origin(), change.message);
+    }
+    if (!stays) return absl::OkStatus();
+    if (pass->trimmed_at == revision.main) RETURN_IF_ERROR(AddTrimmedOrigin(pass));
     RETURN_IF_ERROR(CheckNoGap(written, change.written, revision.main));
     const bool tombstone = change.kind == ChangeKind::kDelete;
     // A restore does not know the sizes at the compact revision. FillLive has counted its keys.
     if (revision.main > compact_revision_) {
-      written = change.written;
+      if (revision.main >= gaps_below) written = change.written;
       if (tombstone) --pass->keys;
-      if (change.creates()) ++pass->keys;
+      if (change.creates() || is_trimmed) ++pass->keys;
     }
     if (written != kWrittenUnknown)
       written += static_cast<int64_t>(WrittenBytes(change, encoded_bytes));

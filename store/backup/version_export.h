@@ -50,6 +50,10 @@ class VersionExport {
   absl::Status SortLive();
   absl::Status AddLive(std::string_view key, const Datum& datum);
   absl::Status FillLive(const SortedSpool::Item& item, Pass* pass);
+  // True if this trimmed change has made the version that was current at the trim.
+  absl::StatusOr<bool> OutlastsTrim(Revision revision, std::string_view key) const;
+  // The other changes of a revision need the first one's origin, so a delete stands for it.
+  absl::Status AddTrimmedOrigin(Pass* pass);
   absl::Status FillChanges(Pass* pass);
   // Adds kv_ to the tree, with the value that `datum` has apart.
   absl::Status AddVersion(Revision revision, bool tombstone, const Datum& datum, Pass* pass);

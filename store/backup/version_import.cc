@@ -87,7 +87,8 @@ class VersionImport {
           absl::StrCat("the snapshot's change at revision ", revision.main, " cannot be read"));
     }
     if (!IsCompacted(revision)) {
-      if (revision.sub != (last_.main == revision.main ? last_.sub + 1 : 0)) {
+      if (revision.sub != (last_.main == revision.main ? last_.sub + 1 : 0) &&
+          revision.main >= TrimmedTo(*target_.trims)) {
         return WrongChange(revision, "changes before it are missing");
       }
       if (!at.tombstone && kv_.mod_revision() != revision.main) {
@@ -127,7 +128,8 @@ class VersionImport {
     const Revision revision = DecodeRevision(item.head.data());
     ASSIGN_OR_RETURN(Change change, DecodeChange(item.body));
     change.key = key_;
-    if (!IsCompacted(revision)) RETURN_IF_ERROR(LinkToPrior(revision, &change));
+    if (!IsCompacted(revision) && !IsTrimmed(*target_.trims, key_, revision))
+      RETURN_IF_ERROR(LinkToPrior(revision, &change));
     if (exists() && prior_.apart_bytes != 0) {
       RETURN_IF_ERROR(Sort(Family::kReplaced, changed_at_,
                            EncodeReplaced({revision.main, prior_.apart_bytes})));

@@ -23,6 +23,7 @@
 #include "store/engine/engine.h"
 #include "store/format/applied_record.h"
 #include "store/kv/limit_table.h"
+#include "store/versions/trims.h"
 #include "store/versions/values.h"
 
 namespace store {
@@ -36,6 +37,8 @@ struct VersionTarget {
   ValueLayout layout;
   std::string spool_path;
   base::OnProgress on_progress;
+  // The file lacks the changes that these have ended.
+  const Trims* trims = &Trims::default_instance();
 };
 
 struct ImportedVersions {

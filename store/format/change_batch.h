@@ -87,6 +87,8 @@ class ChangeReader {
 
   virtual int64_t revision() const = 0;
   virtual int64_t compact_revision() const = 0;
+  // Higher if keys of the range are trimmed. ReadChanges leaves their older changes out.
+  virtual int64_t CompactRevisionOf(const KeyRange& range) const = 0;
 
   using OnPart = std::function<absl::Status(const ChangeBatch& part)>;
   // Returns the changes of revisions `from` to `through`, up to about `bytes_max`. Revisions are

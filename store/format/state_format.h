@@ -47,6 +47,10 @@ inline constexpr base::Format kFormatOfReviews = 7;
 inline constexpr base::Format kFormatOfWiderPolicies = 7;
 // From this format on, a Nacos ticket depends on a secret of the member that has made it.
 inline constexpr base::Format kFormatOfTicketSecrets = 7;
+// From this format on, a range of keys can be compacted alone.
+inline constexpr base::Format kFormatOfTrims = 7;
+// From this format on, Nacos's connections can share an address, and instances can be probed.
+inline constexpr base::Format kFormatOfWiderRegistry = 7;
 
 std::string EncodeFormat(base::Format format);
 

@@ -33,8 +33,12 @@ absl::StatusOr<int64_t> RevisionBelow(int64_t missing, int64_t floor, Cursor* ch
 
 }  // namespace
 
-int64_t UncompactedChanges::floor() const {
-  return std::max(view_.numbers.compact_revision, kEmptyStoreRevision);
+UncompactedChanges::UncompactedChanges(const View* view, int64_t floor)
+    : view_(*view),
+      floor_(std::max({floor, view->numbers.compact_revision, kEmptyStoreRevision})) {}
+
+int64_t UncompactedChanges::FloorOf(std::string_view key) const {
+  return std::max(floor_, TrimmedTo(view_.trims(), OnlyKey(key)));
 }
 
 absl::Status UncompactedChanges::Scan(Revision after, VisitChange visit) const {
@@ -46,7 +50,9 @@ absl::Status UncompactedChanges::Scan(Revision after, VisitChange visit) const {
     for (; changes->Valid() && RevisionAt(*changes).main == next.main; changes->Next()) {
       exists = true;
       ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
-      if (!visit(change.key, RevisionAt(*changes))) return absl::OkStatus();
+      // A trimmed change is visited without its key, so that it counts as work.
+      const std::string_view key = next.main > FloorOf(change.key) ? change.key : "";
+      if (!visit(key, RevisionAt(*changes))) return absl::OkStatus();
     }
     RETURN_IF_ERROR(changes->status());
     next = {next.main - 1, 0};
@@ -75,7 +81,8 @@ absl::Status UncompactedChanges::ScanKeys(const KeyRange& range, VisitChange vis
 
 absl::Status UncompactedChanges::ScanKey(std::string_view key, Revision newest, int64_t wanted,
                                          VisitChange visit) const {
-  for (Revision at = newest; at.main > floor() && visit(key, at);) {
+  const int64_t floor = FloorOf(key);
+  for (Revision at = newest; at.main > floor && visit(key, at);) {
     RETURN_IF_ERROR(Get(at, [&](const Change& change) {
       if (change.previous >= at) return absl::DataLossError("a change follows a later one");
       const Revision link = LinkAfter(change.datum, wanted);

@@ -50,10 +50,12 @@ class ChangeList {
 
 class UncompactedChanges final : public ChangeList {
  public:
-  // `view` must outlive this.
-  explicit UncompactedChanges(const View* view) : view_(*view) {}
+  // `view` must outlive this. The list ends at `floor`, if that is above the compact revision.
+  explicit UncompactedChanges(const View* view, int64_t floor = 0);
 
-  int64_t floor() const override;
+  int64_t floor() const override { return floor_; }
+  // Higher if the key is trimmed.
+  int64_t FloorOf(std::string_view key) const;
   absl::Status Scan(Revision after, VisitChange visit) const override;
   absl::Status ScanKeys(const KeyRange& range, VisitChange visit) const override;
   absl::Status ScanKey(std::string_view key, Revision newest, int64_t wanted,
@@ -69,6 +71,7 @@ class UncompactedChanges final : public ChangeList {
   absl::Status Get(Revision revision, absl::FunctionRef<absl::Status(const Change&)> read) const;
 
   const View& view_;
+  const int64_t floor_;
 };
 
 class RetainedChanges final : public ChangeList {

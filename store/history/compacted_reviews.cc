@@ -23,7 +23,7 @@ absl::StatusOr<bool> IsRetained(const View& view, const std::string& key, int64_
 
 absl::Status AddCompactedReviews(const View& view, const KeyRange& range, Revision from,
                                  size_t most, datum::config::HistoryResponse* page) {
-  const int64_t through = std::min(from.main, view.numbers.compact_revision);
+  const int64_t through = std::min(from.main, view.CompactRevisionOf(range));
   // A compaction leaves the version that was current, but not its message.
   datum::config::Change* const oldest =
       page->changes().empty() ? nullptr : &*page->mutable_changes()->rbegin();
@@ -36,7 +36,9 @@ absl::Status AddCompactedReviews(const View& view, const KeyRange& range, Revisi
     for (int i = 0; i < record.changes_size() && common.mod_revision() <= through; ++i) {
       datum::config::Change& change = *record.mutable_changes(i);
       if (common.mod_revision() == from.main && i < from.sub) continue;
-      if (!range.Contains(change.key())) continue;
+      if (!range.Contains(change.key()) ||
+          common.mod_revision() > view.CompactRevisionOf(OnlyKey(change.key())))
+        continue;
       if (oldest != nullptr && oldest->key() == change.key() &&
           oldest->mod_revision() == common.mod_revision()) {
         oldest->set_message(common.message());

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/calendar.h"
+#include "base/log_values.h"
 #include "base/status.h"
 #include "store/clock/steps.h"
 #include "store/format/errors.h"
@@ -51,8 +52,9 @@ struct Found {
   int64_t untimed = 0;
 };
 
-absl::StatusOr<Found> SearchUncompacted(const View& view, const Stretch& stretch, int64_t time_ms) {
-  const int64_t oldest = std::max(view.numbers.compact_revision, kEmptyStoreRevision);
+absl::StatusOr<Found> SearchUncompacted(const View& view, const KeyRange& range,
+                                        const Stretch& stretch, int64_t time_ms) {
+  const int64_t oldest = std::max(view.CompactRevisionOf(range), kEmptyStoreRevision);
   const int64_t first = stretch.begin.position();
   const int64_t last = std::min(view.numbers.revision, stretch.end.position());
   const std::unique_ptr<Cursor> changes =
@@ -75,7 +77,9 @@ absl::StatusOr<Found> SearchUncompacted(const View& view, const Stretch& stretch
   RETURN_IF_ERROR(changes->status());
   if (changes->Valid()) {
     ASSIGN_OR_RETURN(const Change next, DecodeChange(changes->value()));
-    if (next.origin().time_ms == 0) best.untimed = DecodeRevision(changes->key().data()).main;
+    const Revision at = DecodeRevision(changes->key().data());
+    if (next.origin().time_ms == 0 && !IsTrimmed(view.trims(), next.key, at))
+      best.untimed = at.main;
   }
   return best;
 }
@@ -118,7 +122,7 @@ absl::StatusOr<Match> SearchStretch(const View& view, const KeyRange& range, con
                                     int64_t time_ms) {
   if (const int64_t only = stretch.begin.position(); only == stretch.end.position())
     return Match{only, only};
-  ASSIGN_OR_RETURN(Found found, SearchUncompacted(view, stretch, time_ms));
+  ASSIGN_OR_RETURN(Found found, SearchUncompacted(view, range, stretch, time_ms));
   if (found.match.revision == 0 && CompleteFrom(*view.retention, range).has_value()) {
     ASSIGN_OR_RETURN(found, SearchRetained(view, stretch, time_ms));
   }
@@ -127,13 +131,19 @@ absl::StatusOr<Match> SearchStretch(const View& view, const KeyRange& range, con
         "datum: revision ", found.untimed,
         " has no time, because it was restored or is from an older release; give a revision"));
   }
-  if (found.match.revision == 0) return NotRetained(view);
+  if (found.match.revision == 0) return NotRetained(view, range);
   return found.match;
 }
 
 }  // namespace
 
-absl::Status NotRetained(const View& view) {
+absl::Status NotRetained(const View& view, const KeyRange& range) {
+  if (const TrimmedRange* const trim = TrimOf(view.trims(), range);
+      trim != nullptr && trim->revision() > view.numbers.compact_revision) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "datum: the history of ", base::Quoted(trim->key()), " before revision ", trim->revision(),
+        " is compacted, because it would have filled the quota. Name a prefix without these keys"));
+  }
   return absl::OutOfRangeError(absl::StrCat(
       "datum: the history before revision ", view.numbers.compact_revision,
       " is compacted, and no retention rule has kept all these keys back to that moment. A rule "

@@ -16,14 +16,14 @@
 
 namespace store {
 
-// The result may be compacted. For a time that only retained history knows, it may be too early,
-// but no retained version of a key of `range` lies between. Requires: `moment` has no `ago_ms`.
+// The result may be compacted. For a time in retained or trimmed history, it may be too early,
+// but no kept version of a key of `range` lies between. Requires: `moment` has no `ago_ms`.
 // Errors: kFutureRevision; OutOfRange for a time without history, or with several moments; those of
 // the engine's reads.
 absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range,
                                          const datum::config::Moment& moment);
 
 // The error for a moment that neither the store nor a rule has kept.
-absl::Status NotRetained(const View& view);
+absl::Status NotRetained(const View& view, const KeyRange& range);
 
 }  // namespace store

@@ -159,11 +159,15 @@ class Page {
     const std::string& page = request_.page();
     if (page.size() == 1 + kRevisionBytes && page[0] == kReviewPageMark)
       return AddCompactedReviews(view_, range_, DecodeRevision(page.data() + 1), size_, &response_);
-    const UncompactedChanges uncompacted(&view_);
+    // A trim of some keys must not hide the changes of the others, unless rules have them all.
+    const bool is_retained = CompleteFrom(*view_.retention, range_).has_value();
+    const int64_t compacted = range_.single || is_retained ? view_.CompactRevisionOf(range_)
+                                                           : view_.numbers.compact_revision;
+    const UncompactedChanges uncompacted(&view_, compacted);
     RETURN_IF_ERROR(Begin(uncompacted));
-    const bool begins_compacted = position_.after.main < view_.numbers.compact_revision;
+    const bool begins_compacted = position_.after.main < compacted;
     RETURN_IF_ERROR(Add(uncompacted));
-    if (!response_.next().empty() || view_.numbers.compact_revision <= 0) return absl::OkStatus();
+    if (!response_.next().empty() || compacted <= 0) return absl::OkStatus();
     const Revision retained_from = position_.after;
     const int uncompacted_changes = response_.changes_size();
     RETURN_IF_ERROR(Add(RetainedChanges(&view_)));
@@ -171,9 +175,8 @@ class Page {
       RETURN_IF_ERROR(AddCompactedDatum(retained_from));
     }
     const bool is_lost = request_.page().empty() && begins_compacted &&
-                         response_.changes().empty() && response_.next().empty() &&
-                         !CompleteFrom(*view_.retention, range_).has_value();
-    if (is_lost) return NotRetained(view_);
+                         response_.changes().empty() && response_.next().empty() && !is_retained;
+    if (is_lost) return NotRetained(view_, range_);
     if (!response_.next().empty() || view_.policy->counters.review() == 0) return absl::OkStatus();
     const int64_t through =
         RevisionOfMoment(view_, range_, request_.at()).value_or(retained_from.main);
@@ -245,7 +248,7 @@ class Page {
       if (!request_.with_values()) shown->clear_value();
     };
     const KeySpace keys = view_.keys().WithoutValues(!request_.with_values());
-    return keys.Get(range_.begin, view_.numbers.compact_revision, add).status();
+    return keys.Get(range_.begin, view_.CompactRevisionOf(range_), add).status();
   }
 
   const View& view_;
@@ -264,8 +267,9 @@ class Page {
 absl::Status ReadHistory(const View& view, const Caller& caller, const HistoryRequest& request,
                          HistoryResponse* response, const HistoryWork& work) {
   RETURN_IF_ERROR(view.auth->CheckRead(caller, request.key(), request.range_end()));
-  response->set_compact_revision(view.numbers.compact_revision);
-  if (KeyRangeOf(request.key(), request.range_end()).empty()) return absl::OkStatus();
+  const KeyRange range = KeyRangeOf(request.key(), request.range_end());
+  response->set_compact_revision(view.CompactRevisionOf(range));
+  if (range.empty()) return absl::OkStatus();
   return Page(&view, &request, work, response).Fill();
 }
 

@@ -81,11 +81,11 @@ absl::Status ReadMoment(const View& view, const Caller& caller, const ReadReques
     rest.begin = request.page();
   }
   if (rest.empty()) return absl::OkStatus();
-  if (revision >= view.numbers.compact_revision) {
+  if (revision >= view.CompactRevisionOf(whole)) {
     return ReadUncompacted(view, rest, request, response);
   }
   const std::optional<int64_t> complete_from = CompleteFrom(*view.retention, whole);
-  if (!complete_from.has_value()) return NotRetained(view);
+  if (!complete_from.has_value()) return NotRetained(view, whole);
   response->set_lacks_deleted_keys(revision < *complete_from);
   return ReadCompacted(view, rest, request, response);
 }

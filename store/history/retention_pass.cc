@@ -37,10 +37,10 @@ absl::StatusOr<uint64_t> BytesToRetain(const View& view, const std::string& pref
       at = change.previous;
       return absl::OkStatus();
     };
-    while (at.main > changes.floor() && --steps > 0) {
+    while (at.main > changes.FloorOf(key) && --steps > 0) {
       RETURN_IF_ERROR(changes.Find(at, go_back).status());
     }
-    return at.main == 0 ? absl::OkStatus() : keys.Get(key, changes.floor(), add).status();
+    return at.main == 0 ? absl::OkStatus() : keys.Get(key, changes.FloorOf(key), add).status();
   };
   absl::Status added;
   const std::string end = EndOfPrefix(prefix);
@@ -117,16 +117,20 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   const std::string key = records->key();
   const RuleState* const rule = RuleOf(state_, key);
   const bool is_purged = IsPurged(key);
-  const auto is_compacted = [&] {
-    return records->revision().main <= view_->numbers.compact_revision;
+  const int64_t compacted = view_->CompactRevisionOf(OnlyKey(key));
+  const auto is_compacted = [&] { return records->revision().main <= compacted; };
+  const auto is_yielded = [&] {
+    return Yields(rule, view_->trims().yielding_rule()) &&
+           IsTrimmed(view_->trims(), key, records->revision());
   };
   const auto is_past_age = [&] {
     const int64_t time_ms = records->time_ms() != 0 ? records->time_ms() : rule->set_at().time_ms();
     return AgeOfRevision(view_->clock(), records->revision().main, time_ms, now_ms_) / 1000 >=
            rule->rule().age_seconds();
   };
-  const bool has_ended = rule == nullptr || (records->kind() == Kind::kDelete &&
-                                             rule->rule().age_seconds() > 0 && is_past_age());
+  const bool has_ended =
+      rule == nullptr || (records->kind() == Kind::kDelete && rule->rule().age_seconds() > 0 &&
+                          (is_past_age() || is_yielded()));
   const bool forgets_key = has_ended && (rule == nullptr || is_compacted());
   // Limits leave out what only waits for a compaction, as they do without a rule.
   bool counts = !has_ended && use_.IsLimited(key);
@@ -135,7 +139,8 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   for (bool drops = forgets_key; !drops && records->IsAt(key);) {
     puts += records->kind() == Kind::kPut ? 1 : 0;
     const bool is_past_rule =
-        puts >= rule->rule().versions() && (rule->rule().age_seconds() == 0 || is_past_age());
+        (puts >= kYieldedVersions && is_yielded()) ||
+        (puts >= rule->rule().versions() && (rule->rule().age_seconds() == 0 || is_past_age()));
     drops = is_compacted() && (is_purged || is_past_rule);
     counts = counts && !drops && !is_past_rule;
     std::optional<Revision> deletion;
@@ -179,7 +184,7 @@ absl::Status RetentionPass::FindKeysToCopy() {
     } else if (keys->value().size() == kRevisionBytes) {
       newest = DecodeRevision(keys->value().data());
     }
-    if (family_ == Family::kDatum || newest.main > changes_.floor()) {
+    if (family_ == Family::kDatum || newest.main > changes_.FloorOf(keys->key())) {
       copying_.push_back({std::string(keys->key()), newest});
     }
   }
@@ -203,7 +208,8 @@ absl::Status RetentionPass::Copy(Step* step) {
   // Each key is copied newest first, so that its records never have a hole.
   while (!copying_.empty() && step->adds_size() < step_records_ && bytes < kStepBytes) {
     Copying& copying = copying_.front();
-    if (copying.next.main > changes_.floor()) {
+    const int64_t floor = changes_.FloorOf(copying.key);
+    if (copying.next.main > floor) {
       ASSIGN_OR_RETURN(RetainedRecord record, changes_.Read(copying.next, /*with_value=*/true));
       add(std::move(record));
       const auto go_back = [&](const Change& change) {
@@ -219,7 +225,7 @@ absl::Status RetentionPass::Copy(Step* step) {
       record.set_sub(datum.mod_revision.sub);
       add(std::move(record));
     };
-    RETURN_IF_ERROR(view_->keys().Get(copying.key, changes_.floor(), add_compacted).status());
+    RETURN_IF_ERROR(view_->keys().Get(copying.key, floor, add_compacted).status());
     copying_.pop_front();
   }
   return absl::OkStatus();

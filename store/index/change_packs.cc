@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <string>
 
 #include "base/status.h"
@@ -64,12 +65,11 @@ class UnpackingCursor final : public Cursor {
   void Seek(std::string_view target) override {
     records_->Seek(target);
     EnterRecord();
-    while (Valid() && key() < target) Next();
+    while (Valid() && (key() < target || IsErased())) Advance();
   }
   void Next() override {
-    if (in_pack_ && PlaceInPack(revision_) < kPackChanges - 1) return MoveTo(revision_ + 1);
-    records_->Next();
-    EnterRecord();
+    Advance();
+    while (IsErased() && Valid()) Advance();
   }
   bool Valid() const override {
     return decoded_.ok() && records_->Valid() && (upper_bound_.empty() || key() < upper_bound_);
@@ -83,6 +83,12 @@ class UnpackingCursor final : public Cursor {
   absl::Status status() const override { return decoded_.ok() ? records_->status() : decoded_; }
 
  private:
+  bool IsErased() const { return in_pack_ && value().empty(); }
+  void Advance() {
+    if (in_pack_ && PlaceInPack(revision_) < kPackChanges - 1) return MoveTo(revision_ + 1);
+    records_->Next();
+    EnterRecord();
+  }
   void EnterRecord() {
     in_pack_ = records_->Valid() && records_->key().size() > kRevisionBytes;
     if (!in_pack_) return;
@@ -127,6 +133,40 @@ void PackChanges(std::span<const WriteOperation> changes, Arena* arena,
   }
 }
 
+absl::Status ReplaceChanges(const Reader& state, const std::map<Revision, std::string>& changes,
+                            Arena* arena, std::vector<WriteOperation>* writes) {
+  std::map<std::string, std::map<int64_t, std::string_view>> places_by_pack;
+  for (const auto& [revision, bytes] : changes) {
+    const std::string key = RevisionKey(revision);
+    ASSIGN_OR_RETURN(const bool found, state.Get(Family::kRevision, key, [](std::string_view) {}));
+    if (found) {
+      writes->push_back({Family::kRevision, bytes.empty(), arena->Copy(key), arena->Copy(bytes)});
+    } else if (revision.sub == 0) {
+      places_by_pack[PackKey(revision.main)][PlaceInPack(revision.main)] = bytes;
+    }
+  }
+  for (const auto& [key, places] : places_by_pack) {
+    std::string stored;
+    ASSIGN_OR_RETURN(const bool found, state.Get(Family::kRevision, key,
+                                                 [&](std::string_view bytes) { stored = bytes; }));
+    if (!found) continue;
+    Pack pack;
+    RETURN_IF_ERROR(DecodePack(stored, &pack));
+    for (const auto& [place, bytes] : places) {
+      if (!pack[place].empty()) pack[place] = bytes;
+    }
+    std::string rest;
+    for (const std::string_view change : pack) {
+      AppendFixed32(&rest, static_cast<uint32_t>(change.size()));
+      rest += change;
+    }
+    if (rest.size() == kPackChanges * kLengthBytes) rest.clear();
+    if (rest == stored) continue;
+    writes->push_back({Family::kRevision, rest.empty(), arena->Copy(key), arena->Copy(rest)});
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<bool> GetUnpacked(const Reader& reader, Family family, std::string_view key,
                                  OnValue on_value) {
   ASSIGN_OR_RETURN(bool found, reader.Get(family, key, on_value));
@@ -134,11 +174,13 @@ absl::StatusOr<bool> GetUnpacked(const Reader& reader, Family family, std::strin
   const Revision revision = DecodeRevision(key.data());
   if (revision.sub != 0) return false;
   absl::Status decoded;
-  ASSIGN_OR_RETURN(found, reader.Get(family, PackKey(revision.main), [&](std::string_view bytes) {
+  const auto unpack = [&](std::string_view bytes) {
     Pack pack;
     decoded = DecodePack(bytes, &pack);
-    if (decoded.ok()) on_value(pack[PlaceInPack(revision.main)]);
-  }));
+    found = decoded.ok() && !pack[PlaceInPack(revision.main)].empty();
+    if (found) on_value(pack[PlaceInPack(revision.main)]);
+  };
+  RETURN_IF_ERROR(reader.Get(family, PackKey(revision.main), unpack).status());
   RETURN_IF_ERROR(decoded);
   return found;
 }

@@ -10,17 +10,21 @@
 // A pack has the changes with sub revision 0 of the revisions 16n to 16n + 15, and no other change
 // lies between them. So a reader can compute the key of the pack, and packs sort like their
 // changes. Only changes of the same batch are packed, so members may have different packs.
+// An erased change has the length 0.
 //
 // Threads: those of the reader. Errors: those of the reader; DataLoss for an invalid pack.
 
 #pragma once
 
+#include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "store/engine/engine.h"
+#include "store/format/keys.h"
 #include "store/index/arena.h"
 
 namespace store {
@@ -29,6 +33,11 @@ namespace store {
 // Requires: `changes` are consecutive records of `revision`.
 void PackChanges(std::span<const WriteOperation> changes, Arena* arena,
                  std::vector<WriteOperation>* records);
+
+// Appends the writes that give these changes other bytes, or erase them for none. A missing change
+// stays missing.
+absl::Status ReplaceChanges(const Reader& state, const std::map<Revision, std::string>& changes,
+                            Arena* arena, std::vector<WriteOperation>* writes);
 
 // Like Reader::Get and Reader::NewCursor, but they show the changes of a pack as single records.
 // Requires: keys and bounds in `revision` are encoded revisions, or empty.

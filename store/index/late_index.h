@@ -88,7 +88,7 @@ class LateIndex final : public Engine {
   bool SettleIfDue();
 
   // Calls `work` with the engine below, while nothing is settled. It may replace datums by other
-  // encodings of themselves.
+  // encodings of themselves, and erase what no reader needs.
   absl::Status WithSettled(absl::FunctionRef<absl::Status(Engine* settled)> work);
 
   // Counts a part of the keys if somebody has asked for counts. True if there is more to do.

@@ -128,7 +128,8 @@ absl::StatusOr<Revision> ChangeWriter::TakeTombstone(std::string_view key) {
   // A tombstone at or before the compact revision counts as absent, even if it is still on disk.
   // Otherwise the result would depend on the progress of this member's background work.
   if (base::Planted("tombstone-by-own-progress")) return tombstone;
-  if (tombstone.main <= numbers_->compact_revision) return Revision{};
+  if (tombstone.main <= numbers_->compact_revision || IsTrimmed(trims(), key, tombstone))
+    return Revision{};
   return tombstone;
 }
 
@@ -172,16 +173,25 @@ void ChangeWriter::Keep(std::string_view revision, const Prior& prior) {
   overflow_->Write({&copy, 1});
 }
 
-absl::Status ChangeWriter::CountCompaction(int64_t revision) {
-  int64_t written = numbers_->written_bytes;
+absl::StatusOr<int64_t> ChangeWriter::WrittenThrough(int64_t revision) const {
+  if (revision + 1 < TrimmedTo(trims())) {
+    for (auto size = trims().sizes().rbegin(); size != trims().sizes().rend(); ++size) {
+      if (size->revision() <= revision + 1) return size->written();
+    }
+  }
   const std::unique_ptr<Cursor> after =
       pending_->NewCursor(Family::kRevision, RevisionKey({numbers_->revision + 1, 0}));
-  after->Seek(RevisionKey({revision + 1, 0}));
-  RETURN_IF_ERROR(after->status());
-  if (after->Valid()) {
+  for (after->Seek(RevisionKey({revision + 1, 0})); after->Valid(); after->Next()) {
     ASSIGN_OR_RETURN(const Change change, DecodeChange(after->value()));
-    if (change.written != kWrittenUnknown) written = change.written;
+    if (IsTrimmed(trims(), change.key, DecodeRevision(after->key().data()))) continue;
+    return change.written != kWrittenUnknown ? change.written : numbers_->written_bytes;
   }
+  RETURN_IF_ERROR(after->status());
+  return numbers_->written_bytes;
+}
+
+absl::Status ChangeWriter::CountCompaction(int64_t revision) {
+  ASSIGN_OR_RETURN(const int64_t written, WrittenThrough(revision));
   numbers_->size_offset = numbers_->live_bytes - written;
   return absl::OkStatus();
 }

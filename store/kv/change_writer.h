@@ -98,6 +98,11 @@ class ChangeWriter {
   // Returns the encoded change.
   std::string_view Record(Revision revision, Change& change, const Prior& prior);
   void Keep(std::string_view revision, const Prior& prior);
+  const Trims& trims() const {
+    return retention_ == nullptr ? Trims::default_instance() : retention_->trims();
+  }
+  // The value of `written` after `revision`, in which trimmed changes count as earlier.
+  absl::StatusOr<int64_t> WrittenThrough(int64_t revision) const;
   bool is_limited() const { return limits_ != nullptr && limits_->counts(); }
   void MoveLease(std::string_view key, int64_t from, int64_t to);
 

@@ -60,8 +60,9 @@ class OperationsCheck {
     for (const RequestOp& operation : OperationsOf(txn, branches_[next_branch_++])) {
       switch (operation.request_case()) {
         case RequestOp::kRequestRange:
-          RETURN_IF_ERROR(CheckTxnReadRevision(operation.request_range().revision(),
-                                               scope_.revision, scope_.compact_revision));
+          RETURN_IF_ERROR(
+              CheckTxnReadRevision(operation.request_range().revision(), scope_.revision,
+                                   scope_.CompactRevisionOf(operation.request_range())));
           break;
         case RequestOp::kRequestPut:
           RETURN_IF_ERROR(CheckPut(operation.request_put(), scope_));

@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "store/kv/lease.h"
 #include "store/versions/key_space.h"
+#include "store/versions/trims.h"
 
 namespace store {
 
@@ -32,6 +34,11 @@ struct CheckScope {
   int64_t compact_revision = 0;
   // Null if writes are not allowed.
   const LeaseTable* leases = nullptr;
+  const Trims* trims = nullptr;
+
+  int64_t CompactRevisionOf(const etcdserverpb::RangeRequest& read) const {
+    return std::max(compact_revision, TrimmedTo(*trims, KeyRangeOf(read.key(), read.range_end())));
+  }
 };
 
 // Errors: kKeyNotFound, kLeaseNotFound, and those of reading the keys.

@@ -4,6 +4,8 @@
 
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <memory>
 
 #include "base/version.h"
@@ -14,6 +16,7 @@
 #include "store/retention/rules.h"
 #include "store/versions/backing.h"
 #include "store/versions/key_space.h"
+#include "store/versions/trims.h"
 
 namespace store {
 
@@ -36,6 +39,12 @@ struct View {
 
   const datum::clock::Record& clock() const {
     return ClockOf(*retention, format >= kFormatOfClock);
+  }
+
+  const Trims& trims() const { return retention->trims(); }
+  // The oldest revision at which all keys of the range can be read.
+  int64_t CompactRevisionOf(const KeyRange& range) const {
+    return std::max(numbers.compact_revision, TrimmedTo(trims(), range));
   }
 
   // Reads without the caches, so a long scan does not evict what others need.

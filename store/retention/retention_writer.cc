@@ -127,10 +127,21 @@ absl::Status RetentionWriter::ApplyTick(const datum::clock::Tick& tick, int64_t 
                                         ClockRecord* clock) const {
   if (tick.has_sample()) AddSample(tick.sample(), time_ms, clock);
   if (!tick.has_step_from()) return absl::OkStatus();
-  const int64_t revision = std::max(tick.step_from().position(), numbers_->compact_revision);
+  const int64_t revision =
+      std::max({tick.step_from().position(), numbers_->compact_revision, TrimmedTo(trims())});
   ASSIGN_OR_RETURN(const int64_t written_ms, ReadTimeOfRevision(*pending_, revision));
   AddMeasuredStep(written_ms, tick.step_from(), StampOf(numbers_->revision, time_ms),
                   clock->mutable_steps());
+  return absl::OkStatus();
+}
+
+absl::Status RetentionWriter::ApplyTrim(const datum::retention::Trim& trim, RetentionState* state) {
+  if (trim.trims().edition() != trims().edition() + 1 ||
+      trim.compact_revision() != numbers_->compact_revision)
+    return ErrorStatus(Error::kStepOutdated);
+  *state->mutable_trims() = trim.trims();
+  numbers_->size_offset = std::max(numbers_->size_offset - trim.freed_bytes(),
+                                   numbers_->live_bytes - numbers_->written_bytes);
   return absl::OkStatus();
 }
 
@@ -144,6 +155,7 @@ absl::Status RetentionWriter::Apply(const datum::retention::Command& command, in
   if (command.has_purge()) RETURN_IF_ERROR(AddPurge(command.purge(), &state));
   if (command.has_tick())
     RETURN_IF_ERROR(ApplyTick(command.tick(), time_ms, state.mutable_clock()));
+  if (command.has_trim()) RETURN_IF_ERROR(ApplyTrim(command.trim(), &state));
   if (command.has_step()) RETURN_IF_ERROR(ApplyStep(command.step(), &state));
   Store(std::move(state));
   return absl::OkStatus();

@@ -28,6 +28,7 @@ class RetentionWriter {
   absl::Status Load();
   // Never null. A change makes a new object, so views can share this one.
   const std::shared_ptr<const RetentionState>& state() const { return state_; }
+  const Trims& trims() const { return state_->trims(); }
 
   // From now on, the rules of kFormatOfCountedHistory hold.
   void CountHistory() { counts_history_ = true; }
@@ -66,6 +67,7 @@ class RetentionWriter {
   int64_t NewestTime(int64_t last_ms) const;
   absl::Status ApplyTick(const datum::clock::Tick& tick, int64_t time_ms,
                          datum::clock::Record* clock) const;
+  absl::Status ApplyTrim(const datum::retention::Trim& trim, RetentionState* state);
   absl::Status LoadNote(int64_t revision);
   // Requires: if the record shares a note, that is note_.
   void Put(StoredRecord record);

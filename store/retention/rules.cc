@@ -44,6 +44,13 @@ const RuleState* RuleOf(const RetentionState& state, std::string_view key) {
   return index < 0 ? nullptr : &state.rules(index);
 }
 
+bool Yields(const RuleState* rule, const datum::config::RetentionRule& original) {
+  // Only the commands of clients have a time.
+  return rule != nullptr && rule->set_at().time_ms() == 0 && PrefixOf(*rule) == original.prefix() &&
+         rule->rule().versions() == original.versions() &&
+         rule->rule().age_seconds() == original.age_seconds();
+}
+
 std::optional<int64_t> CompleteFrom(const RetentionState& state, const KeyRange& range) {
   int64_t from = 0;
   // Backwards, so the rules within the range come before the innermost one around it.
@@ -102,7 +109,11 @@ absl::Status AddPurge(const datum::config::RetentionPurgeRequest& purge, Retenti
 
 void FinishEdition(const Mark& copied_from, RetentionState* state) {
   for (RuleState& rule : *state->mutable_rules()) {
-    if (!rule.has_complete_from()) *rule.mutable_complete_from() = copied_from;
+    if (rule.has_complete_from()) continue;
+    Mark trimmed;
+    trimmed.set_revision(TrimmedTo(state->trims(), {PrefixOf(rule), EndOfPrefix(PrefixOf(rule))}));
+    *rule.mutable_complete_from() =
+        trimmed.revision() > copied_from.revision() ? trimmed : copied_from;
   }
   EndPurges(state);
   state->set_finished_edition(state->edition());

@@ -14,6 +14,7 @@
 #include "proto/retention.pb.h"
 #include "store/engine/engine.h"
 #include "store/format/keys.h"
+#include "store/versions/trims.h"
 
 namespace store {
 
@@ -33,6 +34,11 @@ inline const datum::clock::Record& ClockOf(const RetentionState& state, bool for
 
 // The rule with the longest prefix of `key`. Null if there is none.
 const RuleState* RuleOf(const RetentionState& state, std::string_view key);
+
+// A rule that yields to trims still keeps so many values of each living key.
+inline constexpr int64_t kYieldedVersions = 10;
+// True if the server has set this rule by itself, and nobody has changed it from `original`.
+bool Yields(const RuleState* rule, const datum::config::RetentionRule& original);
 
 // The revision from which on each key of the range has records. Nothing if a part of the range has
 // no rule, or its history is still being copied.

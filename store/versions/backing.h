@@ -15,6 +15,7 @@
 #include "store/index/late_index.h"
 #include "store/versions/compaction.h"
 #include "store/versions/retained_sweep.h"
+#include "store/versions/trim_eraser.h"
 #include "store/versions/value_migration.h"
 #include "store/versions/value_reclaim.h"
 
@@ -26,6 +27,7 @@ struct Backing {
       : engine(std::move(state)),
         spool_path(spool),
         compaction(engine.get(), dropped_to),
+        eraser(engine.get(), &compaction),
         reclaim(engine.get()),
         migration(engine.get(), spool),
         sweep(engine.get()) {}
@@ -34,6 +36,7 @@ struct Backing {
   // For each SortedSpool of this state.
   const std::string spool_path;
   Compaction compaction;
+  TrimEraser eraser;
   ValueReclaim reclaim;
   ValueMigration migration;
   RetainedSweep sweep;

@@ -26,26 +26,33 @@ void Compaction::Request(int64_t compact_revision, int64_t compacted_at) {
   requested_ = Job{compact_revision, compacted_at, {compact_revision + 1, 0}, false};
 }
 
-std::shared_ptr<const void> Compaction::Pin(int64_t compact_revision) {
+std::shared_ptr<const void> Compaction::Pin(int64_t compact_revision, int64_t trims_edition) {
   std::lock_guard<std::mutex> lock(mutex_);
   std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
-  std::shared_ptr<const void> pin = pins_[compact_revision].lock();
-  if (pin == nullptr) pins_[compact_revision] = pin = std::make_shared<int64_t>(compact_revision);
+  std::weak_ptr<const void>& known = pins_[{compact_revision, trims_edition}];
+  std::shared_ptr<const void> pin = known.lock();
+  if (pin == nullptr) known = pin = std::make_shared<int64_t>(compact_revision);
   return pin;
 }
 
 bool Compaction::IsPinnedBelow(int64_t revision) {
   std::lock_guard<std::mutex> lock(mutex_);
-  return std::any_of(pins_.begin(), pins_.lower_bound(revision),
+  return std::any_of(pins_.begin(), pins_.lower_bound({revision, 0}),
                      [](const auto& pin) { return !pin.second.expired(); });
 }
 
-absl::StatusOr<bool> Compaction::Step(size_t records_max) {
+bool Compaction::IsPinnedBeforeTrim(int64_t edition) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  return std::ranges::any_of(
+      pins_, [&](const auto& pin) { return pin.first.second < edition && !pin.second.expired(); });
+}
+
+absl::StatusOr<bool> Compaction::Step(size_t records_max, const Trims& trims) {
   // The engine does not remember what an earlier boot has allowed it to drop.
   if (!std::exchange(has_begun_, true) && dropped_to_ > 0) AllowDrops(dropped_to_);
   if (!HasJob()) return false;
   if (!job_->scanned) {
-    RETURN_IF_ERROR(Scan(records_max));
+    RETURN_IF_ERROR(Scan(records_max, trims));
     return true;
   }
   if (IsPinnedBelow(job_->compact_revision)) return false;
@@ -64,7 +71,7 @@ bool Compaction::HasJob() {
   return job_.has_value();
 }
 
-absl::Status Compaction::Scan(size_t records_max) {
+absl::Status Compaction::Scan(size_t records_max, const Trims& trims) {
   const int64_t dropped_to = dropped_to_.load(std::memory_order_relaxed);
   std::vector<Replaced> replaced;
   const std::unique_ptr<Cursor> changes =
@@ -82,7 +89,7 @@ absl::Status Compaction::Scan(size_t records_max) {
     // earlier compaction, if they were needed.
     if (!change.creates() && change.previous.main <= job_->compact_revision &&
         change.previous.main > dropped_to) {
-      replaced.push_back({change.previous, revision});
+      replaced.push_back({change.previous, revision, IsTrimmed(trims, change.key, revision)});
     }
     job_->next = {revision.main, revision.sub + 1};
   }
@@ -104,14 +111,14 @@ absl::Status Compaction::Copy(const std::vector<Replaced>& replaced) {
     const auto on_change = [&](std::string_view bytes) {
       auto change = DecodeChange(bytes);
       decoded = change.status();
-      if (!change.ok()) return;
+      if (!change.ok() || (pair.is_trimmed && change->kind != ChangeKind::kPut)) return;
       operations.push_back(
           {Family::kKept, false, copies.Copy(kept_key), copies.Copy(DatumBytesOf(*change, bytes))});
     };
     ASSIGN_OR_RETURN(const bool found,
                      engine_->Get(Family::kRevision, RevisionKey(pair.version), on_change));
     RETURN_IF_ERROR(decoded);
-    if (found) continue;
+    if (found || pair.is_trimmed) continue;
     // If the version is missing, an earlier boot has deleted it. That boot flushed the copy first,
     // so the copy must exist.
     ASSIGN_OR_RETURN(const bool kept,

@@ -27,12 +27,14 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "store/engine/engine.h"
 #include "store/format/keys.h"
+#include "store/versions/trims.h"
 
 namespace store {
 
@@ -47,12 +49,13 @@ class Compaction {
   void Request(int64_t compact_revision, int64_t compacted_at);
 
   // Handles up to `records_max` changes of stage 1, or does a later stage. True if there is more to
-  // do.
-  absl::StatusOr<bool> Step(size_t records_max);
+  // do. `trims` are those of the newest view.
+  absl::StatusOr<bool> Step(size_t records_max, const Trims& trims = Trims::default_instance());
 
   // Nothing that a reader needs at `compact_revision` or later is deleted while a copy of the
   // result exists. Requires: no higher compact revision was requested.
-  std::shared_ptr<const void> Pin(int64_t compact_revision);
+  std::shared_ptr<const void> Pin(int64_t compact_revision, int64_t trims_edition = 0);
+  bool IsPinnedBeforeTrim(int64_t edition);
 
   // Changes below this revision may be deleted. The revision is raised before any are deleted.
   const std::atomic<int64_t>* dropped_to() const { return &dropped_to_; }
@@ -69,11 +72,13 @@ class Compaction {
   struct Replaced {
     Revision version;
     Revision successor;
+    // TrimEraser may have erased the version.
+    bool is_trimmed = false;
   };
 
   // Starts the newest requested job if none is under way. False if there is nothing to do.
   bool HasJob();
-  absl::Status Scan(size_t records_max);
+  absl::Status Scan(size_t records_max, const Trims& trims);
   absl::Status Copy(const std::vector<Replaced>& replaced);
   bool IsPinnedBelow(int64_t revision);
   void AllowDrops(int64_t compact_revision);
@@ -87,7 +92,8 @@ class Compaction {
   std::mutex mutex_;
   // Protected by mutex_.
   std::optional<Job> requested_;
-  std::map<int64_t, std::weak_ptr<const void>> pins_;
+  // By the arguments of Pin.
+  std::map<std::pair<int64_t, int64_t>, std::weak_ptr<const void>> pins_;
 };
 
 }  // namespace store

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// value_reclaim.h: frees the space of large values that a compaction has made unreadable.
+// value_reclaim.h: frees the space of large values that a compaction or trim has made unreadable.
 //
 // To erase a value, the engine writes the rest of its extent again. So an extent is left alone
 // until enough of it is dead. A crash only repeats work: the record in `replaced` is deleted last.
@@ -9,8 +9,10 @@
 
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,20 +28,31 @@ struct ReclaimLimits {
   uint64_t room_bytes = UINT64_MAX;
 };
 
+// The progress of TrimEraser.
+struct ErasedTrims {
+  int64_t edition = 0;
+  // It has marked no value from this revision on.
+  int64_t end = kNeverCompacted;
+};
+
 class ValueReclaim {
  public:
   // `engine` must outlive this.
   explicit ValueReclaim(Engine* engine) : engine_(engine) {}
 
   // Looks at one extent. `dropped_to` is that of Compaction. True if there is more to do.
-  absl::StatusOr<bool> Step(int64_t dropped_to, const ReclaimLimits& limits);
+  absl::StatusOr<bool> Step(int64_t dropped_to, const ErasedTrims& trims,
+                            const ReclaimLimits& limits);
 
  private:
   struct Pass {
     int64_t dropped_to = kNeverCompacted;
+    ErasedTrims trims;
     double dead_share = 0;
     // False if the pass has left values that it should have erased.
     bool complete = true;
+
+    std::string End() const { return RevisionKey({std::max(dropped_to, trims.end), 0}); }
   };
 
   absl::Status Begin(const Pass& pass);

@@ -68,6 +68,8 @@ struct ReplacedValue {
   int64_t replaced_at = 0;
   uint32_t bytes = 0;
 };
+// In place of `replaced_at`: no reader needs the value, whatever the compact revision is.
+inline constexpr int64_t kReplacedByTrim = 0;
 std::string EncodeReplaced(const ReplacedValue& replaced);
 // Errors: DataLoss.
 absl::StatusOr<ReplacedValue> DecodeReplaced(std::string_view bytes);

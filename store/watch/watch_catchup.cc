@@ -2,6 +2,9 @@
 
 #include "store/watch/watch_catchup.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/canary.h"
 #include "glog/logging.h"
 #include "store/format/errors.h"
@@ -26,11 +29,13 @@ absl::Status WatchCatchup::Step(int64_t live_revision) {
   if (absl::Status read = batch.ok() ? collect(*batch) : batch.status(); !read.ok()) {
     fanout_->Drop();
     if (ErrorOf(read) != Error::kCompacted) return read;
-    if (CancelCompacted()) return absl::OkStatus();
+    if (CancelCompacted(live_revision)) return absl::OkStatus();
     return absl::InternalError("the store reports changes above its compact revision as compacted");
   }
   const int64_t through = batch->through();
   CHECK_GE(through, from);
+  // After the read, because a trim may have come in between.
+  if (CancelCompacted(through)) return absl::OkStatus();
   served_through_ = through;
   std::vector<Watcher*> left;
   fanout_->Send([&](Watcher* watcher, int64_t revision) {
@@ -64,12 +69,20 @@ void WatchCatchup::MoveOn(int64_t from, int64_t through, int64_t live_revision) 
   }
 }
 
-bool WatchCatchup::CancelCompacted() {
-  const int64_t compact_revision = reader_->compact_revision();
+bool WatchCatchup::CancelCompacted(int64_t through) {
+  const int64_t end = std::min(through + 1, reader_->CompactRevisionOf({}));
   bool any = false;
-  while (!waiting_.empty() && waiting_.begin()->first < compact_revision) {
-    on_compacted_(waiting_.begin()->second, compact_revision);
-    any = true;
+  for (auto next = waiting_.begin(); next != waiting_.end() && next->first < end;) {
+    const auto entry = *next;
+    Watcher* const watcher = entry.second;
+    const int64_t compact_revision =
+        reader_->CompactRevisionOf(KeyRangeOf(watcher->key, watcher->range_end));
+    if (entry.first < compact_revision) {
+      if (!std::exchange(any, true)) fanout_->Drop();
+      // This may remove other watchers too, if it fills their stream.
+      on_compacted_(watcher, compact_revision);
+    }
+    next = waiting_.upper_bound(entry);
   }
   return any;
 }

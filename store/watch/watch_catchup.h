@@ -48,7 +48,8 @@ class WatchCatchup {
   // Sorted by next revision. The order of watchers with the same one does not matter.
   using Waiting = std::set<std::pair<int64_t, Watcher*>>;
 
-  bool CancelCompacted();
+  // Looks at the watchers up to this next revision. If it ends any, it drops what was collected.
+  bool CancelCompacted(int64_t through);
   // Moves the watchers whose next revision is in [from, through] to the revision after it.
   void MoveOn(int64_t from, int64_t through, int64_t live_revision);
 

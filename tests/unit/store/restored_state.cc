@@ -18,7 +18,7 @@ constexpr std::string_view kLeftOut[] = {
     "member/", "removed/", "configuration", "alarm/", "first_state", "lineage", "fence", "ancestry",
     "trail",
     // The progress of one member.
-    "settled", "dropped_to", "values_apart",
+    "settled", "dropped_to", "values_apart", "trims_erased",
     // Whoever has a backup could forge tokens. So clients log in again.
     "tokenKey", "tokenUse/", "since/",
     // These are compared by their meaning.
