@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <map>
 #include <mutex>
 #include <set>
@@ -13,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "base/status.h"
 
 namespace client {
 namespace {
@@ -21,15 +23,27 @@ using Instance = Registry::Instance;
 using Listed = absl::StatusOr<std::vector<Instance>>;
 
 constexpr char kCopyMark[] = "datum.mirror";
+constexpr char kSourceMark[] = "datum.mirror.source";
+// Tells the copy of an offline instance from a copy that an operator has taken offline.
+constexpr char kOfflineMark[] = "datum.mirror.offline";
 constexpr size_t kMirrorThreads = 16;
-constexpr int kWantedCopy = -1;
 // Nacos's lists show a change only after a round or two.
 constexpr int kRoundsToSettle = 3;
+// An operator's change outlasts its instance for so long.
+constexpr base::Duration kMoveTime = std::chrono::seconds(90);
 
 bool IsCopy(const Instance& instance) { return instance.metadata.contains(kCopyMark); }
 
-Instance CopyOf(Instance instance) {
+// Copies of release 0.3 name no source. A persistent one may be the only record of its instance.
+bool IsCopyFrom(const std::string& source, const Instance& copy) {
+  const auto named = copy.metadata.find(kSourceMark);
+  return named == copy.metadata.end() ? copy.ephemeral : named->second == source;
+}
+
+Instance CopyOf(Instance instance, const std::string& source) {
   instance.metadata[kCopyMark] = "true";
+  instance.metadata[kSourceMark] = source;
+  if (!instance.enabled) instance.metadata[kOfflineMark] = "true";
   if (!instance.ephemeral) return instance;
   // Time to restart the mirror.
   instance.metadata[server::nacos::kBeatTimeoutName] =
@@ -38,66 +52,138 @@ Instance CopyOf(Instance instance) {
   return instance;
 }
 
-// By address.
-std::map<std::string, Instance> WantedCopies(const Listed& source, bool is_whole,
-                                             const std::vector<Instance>& present) {
-  std::map<std::string, Instance> wanted;
-  for (const Instance& one : source.value_or(std::vector<Instance>())) {
-    if (one.healthy && !IsCopy(one)) wanted.emplace(one.Address(), CopyOf(one));
-  }
-  for (const Instance& one : present) {
-    if (IsCopy(one) && !is_whole) wanted.emplace(one.Address(), one);
-  }
-  for (const Instance& one : present) {
-    if (!IsCopy(one)) wanted.erase(one.Address());
-  }
-  return wanted;
-}
-
-// A console saves all metadata of an edited copy as the operator's. The mark then sticks to the
-// address, and a real instance that moves there looks like a copy. So one that we did not make
-// loses the operator's mark first, and goes only if it still has a mark of its own.
-absl::Status DropCopy(const std::string& service, const Instance& instance, int age,
-                      Registry* from) {
-  if (age == kRoundsToSettle)
-    return from->DeleteOperatorMetadata(service, instance, CopyOf({.ephemeral = true}).metadata);
-  return age == 0 || age >= 2 * kRoundsToSettle ? from->Deregister(service, instance)
-                                                : absl::OkStatus();
-}
-
-// New copies come first, so that the list is not empty in between.
-void Copy(const std::string& service, const std::map<std::string, Instance>& wanted,
-          const std::vector<Instance>& present, bool beats, Registry* to, CopyAges* ages,
-          MirrorRound* round) {
-  CopyAges before = std::exchange(*ages, {});
-  std::map<std::string, Instance> copies;
-  for (const Instance& one : present) {
-    if (IsCopy(one)) copies.emplace(one.Address(), one);
-  }
-  for (const auto& [address, instance] : wanted) {
-    const auto old = copies.extract(address);
-    (*ages)[address] = kWantedCopy;
-    // One that is there but not listed was disabled by an operator.
-    if (old ? old.mapped().weight != instance.weight || old.mapped().metadata != instance.metadata
-            : !to->Find(service, instance).ok()) {
-      round->changes += old ? 0 : 1;
-      round->failure.Update(to->Register(service, instance));
-    } else if (beats && instance.ephemeral) {
-      round->failure.Update(to->Beat(service, instance));
+// Gives one side the copies of one service.
+struct Copier {
+  // Without `is_whole`, copies without an original stay. Returns the number of copies.
+  size_t Run(const std::vector<Instance>& originals, bool is_whole,
+             const std::vector<Instance>& present) const {
+    std::map<std::string, Instance> wanted;
+    std::map<std::string, Instance> copies;
+    for (const bool enabled : {true, false}) {
+      for (const Instance& one : originals) {
+        if (one.healthy && one.enabled == enabled && !IsCopy(one))
+          wanted.emplace(one.Address(), CopyOf(one, source));
+      }
     }
+    for (const Instance& one : present) {
+      if (!IsCopy(one)) continue;
+      copies.emplace(one.Address(), one);
+      if (!is_whole && IsCopyFrom(source, one)) wanted.emplace(one.Address(), one);
+    }
+    for (const Instance& one : present) {
+      if (IsCopy(one)) continue;
+      wanted.erase(one.Address());
+      round.failure.Update(Receive(one));
+    }
+    // New copies come first, so that the list is not empty in between.
+    for (const auto& [address, instance] : wanted) {
+      const auto old = copies.extract(address);
+      round.failure.Update(Keep(instance, old ? &old.mapped() : nullptr));
+    }
+    for (const auto& [address, copy] : copies) round.failure.Update(Drop(copy));
+    for (auto& [address, one] : known) {
+      one.was_wanted = wanted.contains(address);
+      if (!copies.contains(address)) one.orphan_rounds = 0;
+    }
+    return wanted.size();
   }
-  round->changes += copies.size();
-  for (const auto& [address, instance] : copies) {
-    const absl::Status dropped = DropCopy(service, instance, before[address] + 1, to);
-    (*ages)[address] = before[address] + (dropped.ok() ? 1 : 0);
-    round->failure.Update(dropped);
+
+  KnownAddress& Known(const Instance& instance) const {
+    KnownAddress& address = known[instance.Address()];
+    address.seen_at = base::SystemClock().Now();
+    return address;
   }
+
+  // Nacos does not say whether a weight is the operator's. So only an instance that arrives with
+  // another one gets it.
+  absl::Status Receive(const Instance& real) const {
+    KnownAddress& address = Known(real);
+    std::optional<double> weight;
+    std::optional<bool> enabled;
+    if (address.weight != 1 && address.weight != real.weight) weight = address.weight;
+    if (address.is_offline && !address.is_switched_off && real.enabled) enabled = false;
+    if (weight || enabled) RETURN_IF_ERROR(to.Override(service, real, weight, enabled));
+    address.weight.reset();
+    address.is_offline = false;
+    address.is_switched_off = !real.enabled;
+    return absl::OkStatus();
+  }
+
+  // `old` is null if no copy is listed.
+  absl::Status Keep(const Instance& copy, const Instance* old) const {
+    KnownAddress& address = Known(copy);
+    if (old != nullptr && !IsCopyFrom(source, *old) && address.was_taken) return absl::OkStatus();
+    address.weight = copy.weight;
+    address.is_offline = copy.metadata.contains(kOfflineMark);
+    if (old != nullptr && old->metadata.contains(kOfflineMark) && !address.is_offline)
+      address.is_switched_off = true;
+    const bool has_other_weight = old != nullptr && old->weight != copy.weight;
+    address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
+    // A server without a list for operators hides a copy that is offline.
+    if (old != nullptr ? has_other_weight || old->metadata != copy.metadata
+                       : !to.Find(service, copy).ok()) {
+      round.changes += old != nullptr ? 0 : 1;
+      RETURN_IF_ERROR(to.Register(service, copy));
+      address.was_taken = true;
+      // Nacos does not know a new copy at once.
+      if (old == nullptr && !(address.is_offline && to.Find(service, copy).ok()))
+        return absl::OkStatus();
+    } else if (beats && copy.ephemeral) {
+      RETURN_IF_ERROR(to.Beat(service, copy));
+    }
+    // The operator's switch also holds for the instance itself, from the moment that it arrives.
+    if (address.is_switched_off != address.is_offline) {
+      RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !address.is_offline));
+      address.is_switched_off = address.is_offline;
+    } else if (old != nullptr && address.other_weight_rounds > kRoundsToSettle) {
+      RETURN_IF_ERROR(to.Override(service, *old, copy.weight, std::nullopt));
+    }
+    return absl::OkStatus();
+  }
+
+  // A console saves all metadata of an edited copy as the operator's. The mark then sticks to the
+  // address, and a real instance that moves there looks like a copy. So one that we did not make
+  // loses the operator's mark first, and goes only if it still has a mark of its own.
+  absl::Status Drop(const Instance& copy) const {
+    if (!IsCopyFrom(source, copy)) {
+      round.left_alone += copy.ephemeral ? 0 : 1;
+      return absl::OkStatus();
+    }
+    ++round.changes;
+    KnownAddress& address = Known(copy);
+    const int rounds = address.was_wanted ? 0 : address.orphan_rounds + 1;
+    if (rounds == kRoundsToSettle) {
+      const Instance marked = CopyOf({.enabled = false, .ephemeral = true}, source);
+      RETURN_IF_ERROR(to.DeleteOperatorMetadata(service, copy, marked.metadata));
+    } else if (rounds == 0 || rounds >= 2 * kRoundsToSettle) {
+      RETURN_IF_ERROR(to.Deregister(service, copy));
+    }
+    address.orphan_rounds = rounds;
+    return absl::OkStatus();
+  }
+
+  const std::string& service;
+  const std::string& source;
+  const bool beats;
+  Registry& to;
+  KnownAddresses& known;
+  MirrorRound& round;
+};
+
+void ForgetOld(MirrorMemory* memory) {
+  const base::TimePoint oldest = base::SystemClock().Now() - kMoveTime;
+  for (auto& [service, sides] : *memory) {
+    for (KnownAddresses& known : sides)
+      std::erase_if(known, [&](const auto& one) { return one.second.seen_at < oldest; });
+  }
+  std::erase_if(*memory,
+                [](const auto& one) { return one.second[0].empty() && one.second[1].empty(); });
 }
 
 // `is_up`: a side that hangs must not cost its timeout for each service.
 MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
                           std::array<std::atomic<bool>, 2>* is_up, const std::string& service,
-                          bool beats, std::array<CopyAges, 2>* ages) {
+                          bool beats, std::array<KnownAddresses, 2>* known) {
   MirrorRound round;
   std::array<Listed, 2> lists;
   for (const size_t side : {0, 1}) {
@@ -108,10 +194,11 @@ MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
   }
   for (const size_t side : {0, 1}) {
     if (!lists[side].ok()) continue;
-    const auto wanted = WantedCopies(
-        lists[1 - side], lists[1 - side].ok() && !sides[1 - side]->Recovers(), *lists[side]);
-    round.copies[side] = wanted.size();
-    Copy(service, wanted, *lists[side], beats, sides[side], &(*ages)[side], &round);
+    const Registry& from = *sides[1 - side];
+    const Listed& originals = lists[1 - side];
+    const Copier copier = {service, from.source(), beats, *sides[side], (*known)[side], round};
+    round.copies[side] = copier.Run(originals.value_or(std::vector<Instance>()),
+                                    originals.ok() && !from.Recovers(), *lists[side]);
   }
   return round;
 }
@@ -131,16 +218,17 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
       if (found.ok()) services.merge(*found);
     }
   }
-  std::erase_if(*memory, [&](const auto& one) { return !services.contains(one.first); });
+  ForgetOld(memory);
   std::mutex mutex;
   const auto work = [&] {
     for (std::unique_lock lock(mutex); !services.empty();) {
       const std::string service = services.extract(services.begin()).value();
-      auto* const ages = &(*memory)[service];
+      auto* const known = &(*memory)[service];
       lock.unlock();
-      const MirrorRound one = MirrorService(sides, &is_up, service, beats, ages);
+      const MirrorRound one = MirrorService(sides, &is_up, service, beats, known);
       lock.lock();
       for (const size_t side : {0, 1}) all.copies[side] += one.copies[side];
+      all.left_alone += one.left_alone;
       all.changes += one.changes;
       all.failure.Update(
           {one.failure.code(), absl::StrCat(base::Quoted(service), ": ", one.failure.message())});

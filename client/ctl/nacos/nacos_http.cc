@@ -39,7 +39,7 @@ absl::StatusOr<http_client::Response> NacosHttp::Send(const std::string& context
     const absl::string_view url = absl::StripSuffix(server_.urls[index], "/");
     request.url = absl::StrCat(url, std::ranges::count(url, '/') == 2 ? context : "", path);
     response = http_.Send(request);
-    if (!response.ok() || response->status > 500) continue;
+    if (!response.ok() || response->status > 501) continue;
     url_ = index;
     return response;
   }

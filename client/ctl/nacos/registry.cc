@@ -2,9 +2,10 @@
 
 #include "client/ctl/nacos/registry.h"
 
-#include <algorithm>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 
 namespace client {
@@ -13,6 +14,14 @@ namespace {
 using server::nacos::Json;
 
 constexpr char kInstancePath[] = "/v1/ns/instance";
+constexpr char kV3InstancePath[] = "/v3/admin/ns/instance";
+
+absl::Status AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances) {
+  for (const Json& host : hosts.children) {
+    ASSIGN_OR_RETURN(instances->emplace_back(), Registry::Instance::Of(host));
+  }
+  return absl::OkStatus();
+}
 
 http_client::Query AddressOf(const std::string& service, const Registry::Instance& instance) {
   return {{"serviceName", service},
@@ -24,60 +33,136 @@ http_client::Query AddressOf(const std::string& service, const Registry::Instanc
 
 }  // namespace
 
-absl::StatusOr<std::string> Registry::Call(const char* method, const char* path, Query query) {
+absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
+                                           const char* v3_path, Query query) {
   query["namespaceId"] = namespace_id_;
-  NacosHttp::Route route = {path, "", method, http_client::EncodeQuery(query)};
+  if (is_v3_ && query.contains("serviceName")) {
+    std::tie(query["groupName"], query["serviceName"]) = std::pair<std::string, std::string>(
+        absl::StrSplit(query["serviceName"], absl::MaxSplits("@@", 1)));
+  }
+  NacosHttp::Route route = {is_v3_ ? v3_path : v1_path, "", method,
+                            http_client::EncodeQuery(query)};
   if (route.method != "POST") route.path += "?" + std::exchange(route.form, "");
   int status = 0;
   absl::StatusOr<std::string> body = http_.Call(route, &status);
-  if (status > 500) return absl::UnavailableError(body.status().message());
-  return status == 404 ? absl::NotFoundError(body.status().message()) : body;
+  // Nacos 3.0 serves only the clients' routes of version 1.
+  if (status == 410) has_gone_route_ = true;
+  if (status > 501) return absl::UnavailableError(body.status().message());
+  if (status == 400) return absl::InvalidArgumentError(body.status().message());
+  return status == 404 || status == 410 || status == 501
+             ? absl::NotFoundError(body.status().message())
+             : body;
 }
 
-absl::StatusOr<Json> Registry::Get(const char* path, Query query, const char* field) {
-  ASSIGN_OR_RETURN(const std::string body, Call("GET", path, std::move(query)));
+absl::StatusOr<Json> Registry::Get(const char* v1_path, const char* v1_field, const char* v3_path,
+                                   Query query) {
+  const char* const field = is_v3_ ? "data" : v1_field;
+  ASSIGN_OR_RETURN(const std::string body, Call("GET", v1_path, v3_path, std::move(query)));
   const absl::StatusOr<Json> json = Json::Parse(body);
-  if (json.ok() && !(*json)[field].name.empty()) return (*json)[field];
-  return absl::FailedPreconditionError(absl::StrCat(http_.name(), " answers ", path, " without ",
-                                                    field, ". ", json.status().message()));
+  if (json.ok() && !(*json)[field].name.empty() && (!is_v3_ || (*json)["code"].text == "0"))
+    return (*json)[field];
+  return absl::FailedPreconditionError(absl::StrCat(http_.name(), " answers ",
+                                                    is_v3_ ? v3_path : v1_path, " without ", field,
+                                                    ". ", json.status().message()));
 }
 
 absl::StatusOr<std::set<std::string>> Registry::Services(const std::string& group) {
-  ASSIGN_OR_RETURN(const Json names,
-                   Get("/v1/ns/service/list",
-                       {{"groupName", group}, {"pageNo", "1"}, {"pageSize", "1000000"}}, "doms"));
+  if (has_gone_route_.exchange(false)) is_v3_ = true;
+  const bool was_v3 = is_v3_;
+  auto services = ServicesOfVersion(group);
+  if (!absl::IsNotFound(services.status()) && !absl::IsPermissionDenied(services.status()))
+    return services;
+  is_v3_ = !was_v3;
+  auto others = ServicesOfVersion(group);
+  if (others.ok()) return others;
+  is_v3_ = was_v3;
+  return absl::IsPermissionDenied(others.status()) && absl::IsNotFound(services.status())
+             ? others
+             : services;
+}
+
+absl::StatusOr<std::set<std::string>> Registry::ServicesOfVersion(const std::string& group) {
+  // Json::Parse takes about 14,000 services of version 3.
+  ASSIGN_OR_RETURN(const Json page, Get("/v1/ns/service/list", "doms", "/v3/admin/ns/service/list",
+                                        {{"groupName", group},
+                                         {"groupNameParam", group},
+                                         {"pageNo", "1"},
+                                         {"pageSize", "1000000"}}));
   std::set<std::string> services;
-  for (const Json& one : names.children) services.insert(absl::StrCat(group, "@@", one.text));
+  for (const Json& one : (is_v3_ ? page["pageItems"] : page).children) {
+    if (!is_v3_ || one["groupName"].text == group)
+      services.insert(absl::StrCat(group, "@@", (is_v3_ ? one["name"] : one).text));
+  }
   return services;
 }
 
-absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::string& service) {
-  ASSIGN_OR_RETURN(const Json hosts,
-                   Get("/v1/ns/instance/list", {{"serviceName", service}}, "hosts"));
+// Nacos's lists for operators have one cluster each.
+absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std::string& service) {
   std::vector<Instance> instances;
-  for (const Json& host : hosts.children) {
-    ASSIGN_OR_RETURN(instances.emplace_back(), Instance::Of(host));
+  const auto found =
+      Get("/v1/ns/service", "clusters", "/v3/admin/ns/service", {{"serviceName", service}});
+  if (is_v3_ && absl::IsInvalidArgument(found.status())) return instances;
+  RETURN_IF_ERROR(found.status());
+  for (const Json& cluster : (is_v3_ ? (*found)["clusterMap"] : *found).children) {
+    ASSIGN_OR_RETURN(const Json hosts,
+                     Get("/v1/ns/catalog/instances", "list", "/v3/admin/ns/instance/list",
+                         {{"serviceName", service},
+                          {"clusterName", is_v3_ ? cluster.name : cluster["name"].text},
+                          {"pageNo", "1"},
+                          {"pageSize", "1000000"}}));
+    RETURN_IF_ERROR(AddInstances(hosts, &instances));
   }
   return instances;
 }
 
+absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::string& service) {
+  auto all = AllInstances(service);
+  // A cluster may just have lost its last instance.
+  if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service) : all;
+  if (all.ok() ? !all->empty() : absl::IsUnavailable(all.status())) return all;
+  ASSIGN_OR_RETURN(const Json hosts, Get("/v1/ns/instance/list", "hosts",
+                                         "/v3/admin/ns/instance/list", {{"serviceName", service}}));
+  std::vector<Instance> instances;
+  RETURN_IF_ERROR(AddInstances(hosts, &instances));
+  return instances;
+}
+
 absl::Status Registry::Find(const std::string& service, const Instance& instance) {
-  return Call("GET", kInstancePath, AddressOf(service, instance)).status();
+  return Call("GET", kInstancePath, kV3InstancePath, AddressOf(service, instance)).status();
 }
 
 absl::Status Registry::Register(const std::string& service, const Instance& instance) {
   Query query = AddressOf(service, instance);
   query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
+                {"enabled", instance.enabled ? "true" : "false"},
                 {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
-  return Call("POST", kInstancePath, std::move(query)).status();
+  return Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
 }
 
 absl::Status Registry::Beat(const std::string& service, const Instance& instance) {
-  return Call("PUT", "/v1/ns/instance/beat", AddressOf(service, instance)).status();
+  Query query = AddressOf(service, instance);
+  query["heartBeat"] = "true";
+  return Call(is_v3_ ? "POST" : "PUT", "/v1/ns/instance/beat", "/v3/client/ns/instance",
+              std::move(query))
+      .status();
+}
+
+absl::Status Registry::Override(const std::string& service, const Instance& instance,
+                                std::optional<double> weight, std::optional<bool> enabled) {
+  Query query = AddressOf(service, instance);
+  // Nacos resets a field that an operator leaves out.
+  const bool names_all = http_.name() == "Nacos";
+  if (weight || names_all)
+    query["weight"] = server::nacos::JsonNumber(weight.value_or(instance.weight));
+  if (enabled || names_all)
+    query["enabled"] = enabled.value_or(instance.enabled) ? "true" : "false";
+  return Call(is_v3_ ? "PUT" : "PATCH", kInstancePath, "/v3/admin/ns/instance/partial",
+              std::move(query))
+      .status();
 }
 
 absl::Status Registry::Deregister(const std::string& service, const Instance& instance) {
-  return Call("DELETE", kInstancePath, AddressOf(service, instance)).status();
+  return Call("DELETE", kInstancePath, kV3InstancePath, AddressOf(service, instance)).status();
 }
 
 absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const Instance& instance,
@@ -86,7 +171,7 @@ absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const 
   address.Text("ip", instance.ip)
       .Number("port", instance.port)
       .Text("clusterName", instance.cluster);
-  return Call("DELETE", "/v1/ns/instance/metadata/batch",
+  return Call("DELETE", "/v1/ns/instance/metadata/batch", "/v3/admin/ns/instance/metadata/batch",
               {{"serviceName", service},
                {"consistencyType", instance.ephemeral ? "ephemeral" : "persist"},
                {"instances", "[" + address.Finish() + "]"},

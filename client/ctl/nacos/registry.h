@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// registry.h: the services of one namespace on a server, by version 1 of Nacos's HTTP API.
+// registry.h: the services of one namespace on a server, by version 1 or 3 of Nacos's HTTP API.
 //
 // Threads: any. Errors: the text names the side and the route, and never a password or token.
 
 #pragma once
 
+#include <atomic>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,12 +25,17 @@ class Registry {
  public:
   using Instance = server::nacos::Instance;
 
-  Registry(NacosServer server, std::string namespace_id)
-      : http_(std::move(server)), namespace_id_(std::move(namespace_id)) {}
+  // `source` names this registry in the copies of its instances.
+  Registry(NacosServer server, std::string namespace_id, std::string source)
+      : http_(std::move(server)),
+        namespace_id_(std::move(namespace_id)),
+        source_(std::move(source)) {}
 
-  // Each as GROUP@@NAME.
+  const std::string& source() const { return source_; }
+
+  // Each as GROUP@@NAME. It finds out the version, so no other call may run meanwhile.
   absl::StatusOr<std::set<std::string>> Services(const std::string& group);
-  // The enabled ones.
+  // Lacks the disabled ones if the server has no list for operators.
   absl::StatusOr<std::vector<Instance>> Instances(const std::string& service);
 
   // Finds a disabled one too. Errors: also NotFound.
@@ -38,6 +45,9 @@ class Registry {
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);
   absl::Status Deregister(const std::string& service, const Instance& instance);
+  // As an operator.
+  absl::Status Override(const std::string& service, const Instance& instance,
+                        std::optional<double> weight, std::optional<bool> enabled);
   // Only the names in `metadata` count.
   absl::Status DeleteOperatorMetadata(const std::string& service, const Instance& instance,
                                       const server::nacos::Metadata& metadata);
@@ -45,12 +55,21 @@ class Registry {
  private:
   using Query = http_client::Query;
 
-  absl::StatusOr<std::string> Call(const char* method, const char* path, Query query);
-  // Errors: also if the answer lacks `field`. A page of a proxy must not pass for an empty list.
-  absl::StatusOr<server::nacos::Json> Get(const char* path, Query query, const char* field);
+  // Takes the path of the server's version. Errors: also NotFound, and InvalidArgument for a 400.
+  absl::StatusOr<std::string> Call(const char* method, const char* v1_path, const char* v3_path,
+                                   Query query);
+  // Returns `v1_field`, or the data of version 3. Errors: also if the answer lacks it. A page of a
+  // proxy must not pass for an empty list.
+  absl::StatusOr<server::nacos::Json> Get(const char* v1_path, const char* v1_field,
+                                          const char* v3_path, Query query);
+  absl::StatusOr<std::set<std::string>> ServicesOfVersion(const std::string& group);
+  absl::StatusOr<std::vector<Instance>> AllInstances(const std::string& service);
 
   NacosHttp http_;
   const std::string namespace_id_;
+  const std::string source_;
+  bool is_v3_ = false;
+  std::atomic<bool> has_gone_route_ = false;
 };
 
 }  // namespace client

@@ -4,6 +4,11 @@ package nacos
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -12,6 +17,67 @@ import (
 	"datum.dev/tests/must"
 )
 
+func startMirror(t *testing.T, source, datum string) *launcher.Member {
+	mirror := launcher.Program("mirror", os.Getenv("DATUMCTL"), t.TempDir(),
+		[]string{"nacos", "mirror", "http://" + source, "--datum=http://" + datum}, []string{"no_proxy=*"})
+	must.Succeed(t, mirror.Launch())
+	t.Cleanup(func() { _ = mirror.Kill9() })
+	return mirror
+}
+
+// onlyVersion3 returns the address of a filter that is like Nacos 3.2 without its adapter.
+func onlyVersion3(t *testing.T, web HTTP) string {
+	routes := http.NewServeMux()
+	routes.Handle("/nacos/v3/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: web.Address}))
+	server := httptest.NewServer(routes)
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+func TestAMirrorLeavesTheCopiesOfAnotherSource(t *testing.T) {
+	web, _ := startOne(t)
+	first, second := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, errors.Join(changeByHTTP(first, "POST", "a", "ephemeral=false"), changeByHTTP(second, "POST", "b", "ephemeral=false&clusterName=far")))
+	mirror := startMirror(t, first.Address, web.Address)
+	awaitInstances(t, web, "a:80")
+	must.Succeed(t, mirror.Kill9())
+	mirror = startMirror(t, onlyVersion3(t, second), web.Address)
+	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	wantInstances(t, web.Address, "a:80 b:80")
+	must.Succeed(t, changeByHTTP(second, "DELETE", "b", "ephemeral=false&clusterName=far"))
+	awaitInstances(t, web, "a:80")
+}
+
+func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
+	to, _ := startOne(t)
+	from := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	mirror := startMirror(t, onlyVersion3(t, from), to.Address)
+	await := func(what string, holds func(instance) bool) {
+		t.Helper()
+		must.Happen(t, what, func() bool {
+			var one instance
+			err := to.JSON("GET", instancePath, url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &one)
+			return (err == nil || CodeOf(err) == 404) && holds(one)
+		})
+	}
+	connection := Connect(t, from.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil)))
+	for _, weight := range []float64{7, 3} {
+		must.Succeed(t, changeByHTTP(from, "PATCH", "a", fmt.Sprint("enabled=false&weight=", weight)))
+		await("the copy is offline", func(one instance) bool { return one.Weight == weight && !one.Enabled })
+		must.Succeed(t, connection.Register("orders"))
+		await("the copy is gone", func(one instance) bool { return one.IP == "" })
+		connection = Connect(t, to.Address, clientIP)
+		must.Succeed(t, connection.Register("orders", At("a", nil)))
+		wantInstances(t, to.Address, "")
+		await("the weight follows", func(one instance) bool { return one.Weight == weight })
+		must.Succeed(t, changeByHTTP(to, "PATCH", "a", "enabled=true"))
+		awaitInstances(t, from, "a:80")
+		from, to = to, from
+	}
+	t.Log(mirror.Log())
+}
+
 func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	web, _ := startOne(t)
 	old := Start(t, 1).Member(0)
@@ -19,10 +85,7 @@ func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	staying, leaving := Connect(t, oldWeb.Address, clientIP), Connect(t, web.Address, clientIP)
 	must.Succeed(t, errors.Join(staying.Register("orders", At("a", Fields{"zone": "北&="})), leaving.Register("orders", At("b", nil)),
 		changeByHTTP(oldWeb, "POST", "c", "ephemeral=false"), changeByHTTP(oldWeb, "POST", "ill", "ephemeral=false&healthy=false")))
-	mirror := launcher.Program("mirror", os.Getenv("DATUMCTL"), t.TempDir(),
-		[]string{"nacos", "mirror", "http://" + oldWeb.Address, "--datum=http://" + web.Address}, []string{"no_proxy=*"})
-	must.Succeed(t, mirror.Launch())
-	defer func() { must.Succeed(t, mirror.Kill9()) }()
+	mirror := startMirror(t, oldWeb.Address, web.Address)
 	awaitInstances(t, web, "a:80 b:80 c:80")
 	awaitInstances(t, oldWeb, "a:80 b:80 c:80 ill:80")
 	if hosts := listed(t, web).Hosts; hosts[0].Metadata["zone"] != "北&=" || hosts[2].Ephemeral {
