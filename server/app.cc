@@ -63,9 +63,9 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .check_open = [calls] { return calls->CheckOpen(); },
       .leases = &member->leases,
       .cache_bytes = member->config.queue_bytes,
-      .quota_bytes = member->config.auto_compaction_retention.empty()
-                         ? static_cast<int64_t>(member->config.quota_backend_bytes)
-                         : 0});
+      .probe_networks = member->config.nacos_probe_networks,
+      .space = {static_cast<int64_t>(member->config.quota_backend_bytes),
+                !member->config.auto_compaction_retention.empty()}});
   member->Observe({.on_commit = std::bind_front(&nacos::Face::OnCommit, face.get()),
                    .on_installed = std::bind_front(&nacos::Face::OnInstalled, face.get())});
   calls->AddCheck([checked = face.get()] { checked->Check(); });
@@ -115,6 +115,13 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_);
   measured.history_conflict = [this] { return history_.hears_rival(); };
   measured.applications = [this] { return reports_.applications().counts(); };
+  if (nacos_ != nullptr) {
+    measured.registry = [this] {
+      nacos::Face::Counts counts = nacos_->counts();
+      return ServerMetrics::Registry{counts.services, std::move(counts.instances),
+                                     std::move(counts.probes)};
+    };
+  }
   member_.metrics.Serve(std::move(measured));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));

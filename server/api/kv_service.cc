@@ -8,6 +8,7 @@
 
 #include "glog/logging.h"
 #include "rpc/typed.h"
+#include "server/api/permit_only.h"
 #include "server/api/validate.h"
 #include "server/replica/errors.h"
 #include "store/kv/txn.h"
@@ -113,6 +114,8 @@ void KvService::Range(const rpc::Call& call, etcdserverpb::RangeRequest request,
                       rpc::UnaryDone done) const {
   const absl::Status checked = CheckRange(request);
   if (!checked.ok()) return done(checked, "");
+  if (request.with_writer() && call.Metadata(kPermitOnlyMetadata))
+    return Permit(call, std::move(request), std::move(done));
   if (AnswersAtOnce(call, request, done)) return;
   const bool serializable = request.serializable();
   const int64_t revision = request.revision();
@@ -136,6 +139,19 @@ bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRe
   if (!encoded.ok() || !*encoded) return false;
   done(absl::OkStatus(), rpc::Answer(std::move(pieces), nullptr));
   return true;
+}
+
+void KvService::Permit(const rpc::Call& call, etcdserverpb::RangeRequest request,
+                       rpc::UnaryDone done) const {
+  // `call` is valid until `done` is called.
+  gate_->Read(
+      call, /*serializable=*/false,
+      [this, &call, request = std::move(request),
+       done = std::move(done)](const absl::Status& ready) {
+        const absl::StatusOr<store::Caller> caller = ready.ok() ? gate_->CallerOf(call) : ready;
+        if (!caller.ok()) return done(caller.status(), "");
+        done(FromStore(state_->auth()->CheckRead(*caller, request.key(), request.range_end())), "");
+      });
 }
 
 template <typename Request>

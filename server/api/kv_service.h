@@ -42,6 +42,8 @@ class KvService {
 
  private:
   void Range(const rpc::Call& call, etcdserverpb::RangeRequest request, rpc::UnaryDone done) const;
+  // See permit_only.h.
+  void Permit(const rpc::Call& call, etcdserverpb::RangeRequest request, rpc::UnaryDone done) const;
   // Answers at once, on the thread of the call, if that needs neither the leader nor the disk.
   bool AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRequest& request,
                      const rpc::UnaryDone& done) const;

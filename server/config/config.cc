@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "base/network.h"
 #include "base/sha1.h"
 #include "base/status.h"
 #include "server/config/auto_compaction.h"
@@ -48,7 +49,19 @@ absl::Status CheckNacosUrls(const std::vector<std::string>& urls) {
   return absl::OkStatus();
 }
 
+absl::Status CheckNacosProbes(const Config& config) {
+  constexpr std::string_view kFlag = "nacos-probe-networks";
+  if (!config.nacos_probe_networks.empty() && config.nacos_listen_urls.empty())
+    return Invalid(kFlag, "it needs --nacos-listen-urls");
+  for (const std::string& text : config.nacos_probe_networks) {
+    if (!base::Network::Parse(text))
+      return Invalid(kFlag, "'" + text + "' is no network like 10.0.0.0/8 or fd00::/8");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckHttp(const Config& config) {
+  RETURN_IF_ERROR(CheckNacosProbes(config));
   RETURN_IF_ERROR(CheckNacosUrls(config.nacos_listen_urls));
   RETURN_IF_ERROR(CheckOptionalUrls("listen-client-http-urls", config.listen_client_http_urls));
   RETURN_IF_ERROR(CheckOptionalUrls("listen-metrics-urls", config.listen_metrics_urls));

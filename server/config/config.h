@@ -110,6 +110,8 @@ struct Config {
   std::vector<std::string> listen_metrics_urls;
   // For HTTP. Nacos's clients expect gRPC on each port plus kNacosGrpcOffset.
   std::vector<std::string> nacos_listen_urls;
+  // Each is a base::Network.
+  std::vector<std::string> nacos_probe_networks;
   // "name=url,name=url". Empty: the cluster has only this member.
   std::string initial_cluster;
   std::string initial_cluster_token = "etcd-cluster";

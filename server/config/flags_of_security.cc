@@ -202,6 +202,10 @@ std::vector<Flag> HttpFlags() {
       {"nacos-listen-urls", kGroup, "URLs", "none",
        "Serves Nacos's clients: HTTP at these URLs, and gRPC on each port + 1000.",
        SetUrls(&Config::nacos_listen_urls)},
+      {"nacos-probe-networks", kGroup, "networks", "none",
+       "Probes the persistent instances in these networks, such as 10.0.0.0/8. Give it to all "
+       "members.",
+       SetTexts(&Config::nacos_probe_networks)},
       {"metrics", kGroup, "basic|extensive", "basic",
        "'extensive' adds histograms of the duration of each RPC.", SetText(&Config::metrics)},
       {"enable-grpc-gateway", kGroup, "bool", "true",

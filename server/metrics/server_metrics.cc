@@ -87,6 +87,7 @@ MetricsPage ServerMetrics::Page() const {
     for (const auto& [state, count] : parts_.applications())
       applications.Add(static_cast<double>(count), {{"state", state}});
   }
+  WriteRegistry(&page);
   received_snapshots_.WriteTo(&page);
   WriteLeases(&page);
   WriteLimits(&page);
@@ -311,6 +312,22 @@ void ServerMetrics::WritePeers(MetricsPage* page) const {
     active.Add(parts_.peers->ConnectedSince(id).has_value(),
                {{"Local", base::Hex(member_id_)}, {"Remote", base::Hex(id)}});
   }
+}
+
+void ServerMetrics::WriteRegistry(MetricsPage* page) const {
+  const Registry registry = parts_.registry ? parts_.registry() : Registry();
+  MetricsPage::Metric services = page->Gauge("datum_nacos_services", "Nacos's services.");
+  if (parts_.registry) services.Add(static_cast<double>(registry.services));
+  MetricsPage::Metric instances = page->Gauge(
+      "datum_nacos_instances",
+      "The instances of all services, by their `state`: healthy, unhealthy or offline.");
+  for (const auto& [state, count] : registry.instances)
+    instances.Add(static_cast<double>(count), {{"state", state}});
+  MetricsPage::Metric probes =
+      page->Counter("datum_nacos_probes_total",
+                    "This member's probes of instances, by their `result`: passed or failed.");
+  for (const auto& [result, count] : registry.probes)
+    probes.Add(static_cast<double>(count), {{"result", result}});
 }
 
 void ServerMetrics::WriteLeases(MetricsPage* page) const {

@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "base/utf8.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/api/permit_only.h"
 #include "server/replica/errors.h"
 
 namespace server::nacos {
@@ -37,11 +38,12 @@ void KnownPasswords::Add(const std::string& user, const std::string& password, s
 
 class Client::InnerCall final : public rpc::Call {
  public:
-  InnerCall(std::shared_ptr<const Client> client, const char* method, std::string token)
+  InnerCall(std::shared_ptr<const Client> client, Method method, std::string token)
       : client_(std::move(client)), method_(method), token_(std::move(token)) {}
 
-  std::string_view method() const override { return method_; }
+  std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
+    if (method_.only_permits && name == kPermitOnlyMetadata) return "1";
     if (name != "token" || token_.empty()) return std::nullopt;
     return token_;
   }
@@ -56,7 +58,7 @@ class Client::InnerCall final : public rpc::Call {
 
  private:
   const std::shared_ptr<const Client> client_;
-  const std::string_view method_;
+  const Method method_;
   const std::string token_;
 };
 
@@ -75,7 +77,7 @@ void Client::LogIn(Done<std::string> done) const {
   etcdserverpb::AuthenticateRequest request;
   request.set_name(credentials_.user);
   request.set_password(credentials_.password);
-  SendWith("", "/etcdserverpb.Auth/Authenticate", request.SerializeAsString(),
+  SendWith("", {"/etcdserverpb.Auth/Authenticate"}, request.SerializeAsString(),
            [wrong, done = std::move(done)](const absl::Status& status, rpc::Answer answer) {
              if (absl::StrContains(status.message(), "authentication failed")) return done(wrong);
              if (!status.ok()) return done(status);
@@ -86,7 +88,7 @@ void Client::LogIn(Done<std::string> done) const {
            });
 }
 
-void Client::Send(const char* method, std::string request, rpc::UnaryDone done) const {
+void Client::Send(Method method, std::string request, rpc::UnaryDone done) const {
   if (!credentials_.token.empty() || credentials_.user.empty()) {
     return SendWith(credentials_.token, method, std::move(request), std::move(done));
   }
@@ -110,10 +112,10 @@ void Client::Send(const char* method, std::string request, rpc::UnaryDone done) 
            });
 }
 
-void Client::SendWith(std::string token, const char* method, std::string request,
+void Client::SendWith(std::string token, Method method, std::string request,
                       rpc::UnaryDone done) const {
-  const auto* const handler = std::get_if<rpc::UnaryHandler>(backend_.methods->Find(method));
-  if (handler == nullptr) return done(backend_.methods->UnknownMethod(method), "");
+  const auto* const handler = std::get_if<rpc::UnaryHandler>(backend_.methods->Find(method.path));
+  if (handler == nullptr) return done(backend_.methods->UnknownMethod(method.path), "");
   const auto call = std::make_shared<InnerCall>(shared_from_this(), method, std::move(token));
   (*handler)(*call, std::move(request),
              [call, done = std::move(done)](absl::Status status, rpc::Answer answer) {

@@ -53,6 +53,8 @@ class KnownPasswords {
   std::map<std::string, std::string> tokens_;
 };
 
+class ConfigCache;
+
 // What the parts of the face need of the server.
 struct Backend {
   const rpc::Registry* methods = nullptr;
@@ -70,6 +72,7 @@ struct Backend {
   Tickets tickets;
   // Grows with each change of a configuration: after reads can see it, and before they must.
   std::function<uint64_t()> config_changes;
+  ConfigCache* configs = nullptr;
 };
 
 class Client : public std::enable_shared_from_this<Client> {
@@ -84,7 +87,7 @@ class Client : public std::enable_shared_from_this<Client> {
   template <typename Response>
   void Call(const char* method, const google::protobuf::MessageLite& request,
             Done<Response> done) const {
-    Send(method, request.SerializeAsString(),
+    Send({method}, request.SerializeAsString(),
          [done = std::move(done)](const absl::Status& status, rpc::Answer answer) {
            if (!status.ok()) return done(status);
            done(rpc::Decode<Response>(std::move(answer)));
@@ -102,6 +105,11 @@ class Client : public std::enable_shared_from_this<Client> {
     return answered->get_future().get();
   }
 
+  // A Range that only waits and checks the rights (server/api/permit_only.h).
+  void Permit(const google::protobuf::MessageLite& range, rpc::UnaryDone done) const {
+    Send({kRangeMethod, /*only_permits=*/true}, range.SerializeAsString(), std::move(done));
+  }
+
   // Gets a token for the user and password. Errors: Unauthenticated if they are wrong.
   void LogIn(Done<std::string> done) const;
 
@@ -116,10 +124,13 @@ class Client : public std::enable_shared_from_this<Client> {
 
  private:
   class InnerCall;
+  struct Method {
+    const char* path = nullptr;
+    bool only_permits = false;
+  };
 
-  void Send(const char* method, std::string request, rpc::UnaryDone done) const;
-  void SendWith(std::string token, const char* method, std::string request,
-                rpc::UnaryDone done) const;
+  void Send(Method method, std::string request, rpc::UnaryDone done) const;
+  void SendWith(std::string token, Method method, std::string request, rpc::UnaryDone done) const;
 
   const Backend& backend_;
   const std::string peer_;

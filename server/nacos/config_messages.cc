@@ -22,15 +22,16 @@ ConfigId IdIn(const Json& json) {
 void Query(const Sessions& sessions, const Request& request) {
   const ConfigId id = IdIn(request->json());
   if (const absl::Status checked = id.Check(); !checked.ok()) return request->Answer(checked);
-  // The query must choose the release that the listener compares with.
-  const std::shared_ptr<Session> session = sessions.Find(request->client());
-  Audience audience = session != nullptr ? session->audience() : Audience{request->address()};
-  if (!(*request)["tag"].empty()) audience.tag = (*request)["tag"];
-  ReadConfig(request->client(), id, [request, audience](const absl::StatusOr<Stored>& stored) {
+  ReadConfig(request->client(), id, [request, &sessions](const absl::StatusOr<StoredRef>& stored) {
     if (!stored.ok()) return request->Answer(stored.status());
+    // The query must choose the release that the listener compares with.
+    const bool has_gray = (*stored)->releases.size() > (*stored)->releases.count("");
+    const std::shared_ptr<Session> session = has_gray ? sessions.Find(request->client()) : nullptr;
+    Audience audience = session != nullptr ? session->audience() : Audience{request->address()};
+    if (!(*request)["tag"].empty()) audience.tag = (*request)["tag"];
     JsonObject json;
-    AddRelease(*stored, audience, &json);
-    if (stored->For(audience) != nullptr) return request->Answer(std::move(json));
+    AddRelease(**stored, audience, &json);
+    if ((*stored)->For(audience) != nullptr) return request->Answer(std::move(json));
     request->Fail(kAbsent, "config data not exist", std::move(json));
   });
 }

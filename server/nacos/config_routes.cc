@@ -31,9 +31,9 @@ HttpRoutes::Handler WithStored(Answer answer) {
   return [answer](const Request& request) {
     const absl::StatusOr<ConfigId> id = request->Config();
     if (!id.ok()) return request->Answer(id.status());
-    ReadConfig(request->client(), *id, [answer, request](const absl::StatusOr<Stored>& stored) {
+    ReadConfig(request->client(), *id, [answer, request](const absl::StatusOr<StoredRef>& stored) {
       if (!stored.ok()) return request->Answer(stored.status());
-      request->Answer(answer(request, *stored));
+      request->Answer(answer(request, **stored));
     });
   };
 }
@@ -45,15 +45,13 @@ absl::StatusOr<HttpAnswer> Content(const Request& request, const Stored& stored)
   const bool is_formal = release == stored.Find("");
   HttpAnswer answer = request->ApiVersion() > 1 ? HttpAnswer::Result(JsonText(release->content))
                                                 : HttpAnswer::Text(release->content);
-  answer.fields.insert(
-      answer.fields.end(),
-      {{"Content-MD5", release->md5},
-       {"Config-Type", stored.meta.Type()},
-       {"Last-Modified",
-        absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromUnixMillis(release->time_ms),
-                         absl::UTCTimeZone())},
-       {"Cache-Control", "no-cache,no-store"},
-       {"Encrypted-Data-Key", is_formal ? base::Printable(stored.meta.encrypted_data_key) : ""}});
+  answer.fields.reserve(8);
+  answer.fields.emplace_back("Content-MD5", release->md5);
+  answer.fields.emplace_back("Config-Type", stored.meta.Type());
+  answer.fields.emplace_back("Last-Modified", release->http_time);
+  answer.fields.emplace_back("Cache-Control", "no-cache,no-store");
+  answer.fields.emplace_back("Encrypted-Data-Key",
+                             is_formal ? base::Printable(stored.meta.encrypted_data_key) : "");
   if (release == stored.Find(kBetaSuffix)) {
     answer.fields.emplace_back("isBeta", "true");
   } else if (!is_formal) {
@@ -67,6 +65,7 @@ HttpAnswer ContentOfV3(const Request& request, const Stored& stored) {
   if (stored.For(audience) == nullptr)
     return HttpAnswer::Coded(20'004, "resource not found", "null");
   JsonObject json;
+  json.Number("resultCode", 200).Number("errorCode", 0).Flag("success", true);
   AddRelease(stored, audience, &json);
   return HttpAnswer::Result(json.Finish());
 }

@@ -96,10 +96,11 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
   }
 
   void ReadAndWrite() {
-    ReadConfig(*client_, wanted_.id, [self = shared_from_this()](absl::StatusOr<Stored> stored) {
-      if (!stored.ok()) return self->done_(stored.status());
-      self->WriteOver(*stored);
-    });
+    ReadConfig(*client_, wanted_.id,
+               [self = shared_from_this()](const absl::StatusOr<StoredRef>& stored) {
+                 if (!stored.ok()) return self->done_(stored.status());
+                 self->WriteOver(**stored);
+               });
   }
 
   void WriteOver(const Stored& stored) {
@@ -183,23 +184,8 @@ absl::Status CheckNoGrayRule(const std::function<std::string(const char* name)>&
   return absl::UnimplementedError("datum: custom gray rules are not served; use betaIps or tag");
 }
 
-void ReadConfig(const Client& client, const ConfigId& id, Client::Done<Stored> done) {
-  etcdserverpb::RangeRequest range;
-  range.set_key(id.Key());
-  range.set_range_end(EndOfConfig(range.key()));
-  range.set_with_writer(true);
-  client.Call<etcdserverpb::RangeResponse>(
-      kRangeMethod, range,
-      [key_bytes = range.key().size(),
-       done = std::move(done)](const absl::StatusOr<etcdserverpb::RangeResponse>& response) {
-        if (!response.ok()) return done(response.status());
-        Stored stored;
-        for (const mvccpb::KeyValue& datum : response->kvs()) {
-          stored.Add(std::string_view(datum.key()).substr(key_bytes), datum.value(),
-                     datum.mod_revision(), datum.written_at_ms());
-        }
-        done(std::move(stored));
-      });
+void ReadConfig(const Client& client, const ConfigId& id, Client::Done<StoredRef> done) {
+  client.backend().configs->Read(client, id, std::move(done));
 }
 
 void Publish(const Client& client, Publication publication, StatusDone done) {

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/nacos/client.h"
+#include "server/nacos/config_cache.h"
 #include "server/nacos/layout.h"
 #include "server/nacos/stored.h"
 
@@ -48,7 +49,7 @@ struct Publication {
 // Errors: Unimplemented.
 absl::Status CheckNoGrayRule(const std::function<std::string(const char* name)>& field);
 
-void ReadConfig(const Client& client, const ConfigId& id, Client::Done<Stored> done);
+void ReadConfig(const Client& client, const ConfigId& id, Client::Done<StoredRef> done);
 // Errors: InvalidArgument; Aborted if the md5 is another.
 void Publish(const Client& client, Publication publication, StatusDone done);
 // With an empty `suffix`, also removes the companions. `done` learns whether anything was there.

@@ -20,7 +20,6 @@ namespace {
 
 constexpr size_t kBlockingThreads = 8;
 constexpr size_t kBlockingJobsMax = 10'000;
-constexpr int64_t kHistorySeconds = int64_t{30} * 24 * 3600;
 
 std::string StoredHash(const State* state, const std::string& name) {
   const auto users = state->auth();
@@ -34,6 +33,7 @@ Face::Face(const Parts& parts)
     : gate_(parts.gate),
       state_(parts.state),
       check_open_(parts.check_open),
+      configs_(parts.cache_bytes / 2),
       backend_{.methods = &parts.methods->handlers(),
                .clock = parts.clock,
                .passwords = &passwords_,
@@ -44,10 +44,13 @@ Face::Face(const Parts& parts)
                .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); },
                .tickets = {std::bind_front(StoredHash, state_),
                            [this] { return gate_->CalendarMs(); }, parts.token_ttl, parts.secrets},
-               .config_changes = [this] { return config_changes_.load(); }},
+               .config_changes = [this] { return config_changes_.load(); },
+               .configs = &configs_},
       listening_(gate_, state_, parts.methods),
-      naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases},
-                                       parts.cache_bytes, parts.quota_bytes)),
+      naming_(std::make_unique<Naming>(
+          NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl}, parts.cache_bytes,
+          parts.probe_networks)),
+      trimmer_(&backend_, gate_, state_, parts.space),
       sessions_(&backend_,
                 [this](const std::shared_ptr<Session>& closed) {
                   listening_.Drop(closed);
@@ -61,8 +64,8 @@ Face::Face(const Parts& parts)
   AddConfigMessages(&listening_, &grpc_);
   AddServerCheck(gate_, &grpc_);
   AddNamingMessages(naming_.get(), &grpc_);
-  for (const auto add :
-       {AddInstanceRoutes, AddOverlayRoutes, AddServiceRoutes, AddPrometheusRoutes})
+  for (const auto add : {AddInstanceRoutes, AddOverlayRoutes, AddServiceRoutes, AddCatalogRoutes,
+                         AddPrometheusRoutes})
     add(naming_.get(), &http_);
 }
 
@@ -76,15 +79,18 @@ void Face::ListListeners(std::string key, int entries_max, datum::console::Membe
 }
 
 void Face::OnCommit(std::span<const store::WriteOperation> batch) {
-  const auto is_config = [](const store::WriteOperation& write) {
-    return write.family == store::Family::kDatum && write.key.starts_with(kConfigPrefix);
-  };
-  if (std::ranges::any_of(batch, is_config)) ++config_changes_;
+  for (const store::WriteOperation& write : batch) {
+    if (write.family != store::Family::kDatum || !write.key.starts_with(kConfigPrefix)) continue;
+    configs_.Outdate(write.key);
+    ++config_changes_;
+  }
   listening_.OnCommit(batch);
   naming_->OnCommit(batch);
+  trimmer_.OnCommit(batch);
 }
 
 void Face::OnInstalled() {
+  configs_.OutdateAll();
   ++config_changes_;
   listening_.OnInstalled();
   naming_->OnInstalled();
@@ -109,6 +115,20 @@ void Face::BeginStop() {
   sessions_.Check(ErrorStatus(WireError::kStopped));
   listening_.Stop();
   naming_->Stop();
+  trimmer_.Stop();
+}
+
+void Face::FinishStop() {
+  threads_.Stop();
+  trimmer_.Join();
+}
+
+Face::Counts Face::counts() const {
+  const Census census = naming_->janitor.census();
+  return {
+      census.services,
+      {{"healthy", census.healthy}, {"unhealthy", census.unhealthy}, {"offline", census.offline}},
+      {{"passed", naming_->prober.passed()}, {"failed", naming_->prober.failed()}}};
 }
 
 void Face::AddRetentionRule() {
@@ -130,9 +150,7 @@ void Face::AddRetentionRule() {
     }
     etcdserverpb::InternalRaftRequest command;
     command.set_by_server(true);
-    auto* const rule = command.mutable_retention()->mutable_set()->mutable_rule();
-    rule->set_prefix(kConfigPrefix);
-    rule->set_age_seconds(kHistorySeconds);
+    *command.mutable_retention()->mutable_set()->mutable_rule() = DefaultRule();
     gate_->replica().Publish(
         command.SerializeAsString(), deadline, [this](const raft::PublishOutcome& end) {
           const bool is_applied = end.kind == raft::PublishOutcome::Kind::kApplied;

@@ -10,19 +10,23 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/thread_pool.h"
 #include "rpc/handler.h"
 #include "rpc/http_handler.h"
 #include "server/api/lease_clock.h"
 #include "server/nacos/client.h"
+#include "server/nacos/config_cache.h"
 #include "server/nacos/grpc_face.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/listening.h"
 #include "server/nacos/session.h"
+#include "server/nacos/trimmer.h"
 #include "server/replica/gate.h"
 
 namespace server::nacos {
@@ -46,9 +50,18 @@ class Face {
     // Fails while the member serves no client at all.
     std::function<absl::Status()> check_open = absl::OkStatus;
     LeaseClock* leases = nullptr;
-    // Those of Naming.
+    // For services. Configurations get half as much again.
     size_t cache_bytes = 0;
-    int64_t quota_bytes = 0;
+    // See Prober.
+    std::vector<std::string> probe_networks;
+    Trimmer::Options space;
+  };
+
+  struct Counts {
+    int64_t services = 0;
+    // By their state, and by their result.
+    std::map<std::string, int64_t> instances;
+    std::map<std::string, int64_t> probes;
   };
 
   explicit Face(const Parts& parts);
@@ -59,7 +72,9 @@ class Face {
   // Requires: the gate stops.
   void BeginStop();
   // Requires: the node has stopped.
-  void FinishStop() { threads_.Stop(); }
+  void FinishStop();
+
+  Counts counts() const;
 
   rpc::HttpHandler http() const {
     return
@@ -87,9 +102,11 @@ class Face {
   const std::function<absl::Status()> check_open_;
   KnownPasswords passwords_;
   std::atomic<uint64_t> config_changes_ = 0;
+  ConfigCache configs_;
   const Backend backend_;
   Listening listening_;
   const std::unique_ptr<Naming> naming_;
+  Trimmer trimmer_;
   Sessions sessions_;
   HttpRoutes http_;
   GrpcRoutes grpc_;

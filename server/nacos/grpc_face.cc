@@ -76,13 +76,17 @@ void GrpcRoutes::AddWithSession(const std::string& request_type, std::string res
                                 SessionHandler handler) {
   Add(request_type, std::move(response_type),
       [this, handler = std::move(handler)](const Request& request) {
-        sessions_->Await(
-            request->client(), [&handler, request](const std::shared_ptr<Session>& session) {
-              if (session == nullptr)
-                return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
-              handler(request, session);
-            });
+        AwaitSession(request, handler);
       });
+}
+
+void GrpcRoutes::AwaitSession(const Request& request, SessionHandler handler) const {
+  sessions_->Await(request->client(), [handler = std::move(handler),
+                                       request](const std::shared_ptr<Session>& session) {
+    if (session == nullptr)
+      return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
+    handler(request, session);
+  });
 }
 
 void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
@@ -108,6 +112,12 @@ void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
       is_served ? route->second.first : "ErrorResponse", std::move(done));
   if (const absl::Status claimed = request->ClaimMemory(); !claimed.ok())
     return request->Answer(claimed);
+  // Python's client ignores the end of its stream, and sends no health check while calls succeed.
+  if (is_served && call.Metadata("user-agent").value_or("").starts_with("grpc-python-asyncio") &&
+      !metadata.type().ends_with("CheckRequest")) {
+    return AwaitSession(
+        request, [route](const Request& asked, const auto&) { route->second.second(asked); });
+  }
   if (is_served) return route->second.second(request);
   if (!parsed.ok()) return request->Fail(kBadJson, std::string(parsed.message()));
   request->Fail(kUnknownType, "RequestHandler Not Found");

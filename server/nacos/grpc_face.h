@@ -76,6 +76,9 @@ class GrpcRoutes {
   void AddWithSession(const std::string& request_type, std::string response_type,
                       SessionHandler handler);
 
+  // Refuses the request if its connection opens no stream in time.
+  void AwaitSession(const Request& request, SessionHandler handler) const;
+
   Sessions& sessions() const { return *sessions_; }
   const rpc::Registry& methods() const { return methods_; }
 

@@ -62,11 +62,22 @@ class TreeBuilder final : public nlohmann::json_sax<nlohmann::json> {
   std::string error_ = "the JSON has more than 100000 values, or more than 16 levels";
 };
 
-void AppendText(std::string_view text, std::string* json) {
-  const auto is_plain = [](char byte) {
-    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
+bool IsPlain(std::string_view text) {
+  const auto is_special = [](char byte) -> uint8_t {
+    return static_cast<uint8_t>(static_cast<uint8_t>(byte - ' ') > '~' - ' ') |
+           static_cast<uint8_t>(byte == '"') | static_cast<uint8_t>(byte == '\\');
   };
-  if (std::all_of(text.begin(), text.end(), is_plain)) {
+  // A block of fixed size without branches becomes vector instructions.
+  constexpr size_t kBlock = 64;
+  uint8_t found = 0;
+  for (; found == 0 && text.size() >= kBlock; text.remove_prefix(kBlock)) {
+    for (size_t i = 0; i < kBlock; ++i) found |= is_special(text[i]);
+  }
+  return found == 0 && std::ranges::none_of(text, is_special);
+}
+
+void AppendText(std::string_view text, std::string* json) {
+  if (IsPlain(text)) {
     ((*json += '"') += text) += '"';
     return;
   }

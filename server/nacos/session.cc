@@ -13,7 +13,8 @@
 namespace server::nacos {
 namespace {
 
-constexpr base::Duration kSetupWait = std::chrono::seconds(3);
+// Below the timeout of clients, which must get the refusal to reconnect.
+constexpr base::Duration kSetupWait = std::chrono::seconds(2);
 // It also paces a client that never gets a valid token.
 constexpr base::Duration kSessionStart = std::chrono::seconds(10);
 // A client that leaves so much unread is disconnected, and compares everything when it is back.

@@ -31,6 +31,8 @@ struct Release {
   std::string ips;
   int64_t revision = 0;
   int64_t time_ms = 0;
+  // The same for Last-Modified. Only ConfigCache fills it.
+  std::string http_time;
 };
 
 struct Stored {

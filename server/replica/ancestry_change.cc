@@ -31,7 +31,10 @@ absl::Status ChangeAncestry(const Gate& gate, const State& state,
     ASSIGN_OR_RETURN(store::Ancestry next, AppliedAncestry(state, gate.options().cluster_id));
     const std::string before = next.SerializeAsString();
     change(&next);
-    if (next.id() == 0) next.set_id(std::max<uint64_t>(base::EntropySeed(), 1));
+    if (next.id() == 0) {
+      next.set_id(std::max<uint64_t>(base::EntropySeed(), 1));
+      next.set_begun_at_ms(std::max(next.begun_at_ms(), gate.CalendarMs()));
+    }
     if (next.SerializeAsString() == before) return absl::OkStatus();
     next.set_cluster_id(gate.options().cluster_id);
     next.set_edition(next.edition() + 1);

@@ -31,6 +31,7 @@ Ancestry SuccessorOf(const Ancestry& parent, const Ancestry& known) {
   next.set_archive_id(known.archive_id());
   next.set_voters_awaited(known.voters_awaited());
   next.set_edition(parent.edition());
+  next.set_begun_at_ms(parent.begun_at_ms());
   *next.mutable_ancestors() = parent.ancestors();
   if (parent.id() != 0) AddOnce(parent.id(), next.mutable_ancestors());
   LearnFrom(parent, &next);

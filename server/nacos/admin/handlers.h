@@ -20,6 +20,7 @@
 #include "server/nacos/admin/catalog.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/json.h"
+#include "server/nacos/page.h"
 
 namespace server::nacos::admin {
 
@@ -53,23 +54,10 @@ absl::StatusOr<bool> HasNamespace(Catalog* catalog, const std::string& id);
 
 // The rest is in admin.cc.
 
-// Errors: InvalidArgument unless the parameter is a number above 0.
-absl::StatusOr<int64_t> PositiveNumber(std::string_view parameter, const std::string& text);
 // The parameter `ids`, which may be empty.
 absl::StatusOr<std::set<int64_t>> NumbersIn(const HttpRequest& request);
 // NamespaceOf(tenant), if that is legal.
 absl::StatusOr<std::string> LegalNamespace(const std::string& tenant);
-
-struct Page {
-  static absl::StatusOr<Page> Of(const HttpRequest& request);
-
-  size_t skip() const { return (number - 1) * size; }
-  // `items` are JSON.
-  std::string ToJson(size_t total, const std::vector<std::string>& items) const;
-
-  size_t number = 1;
-  size_t size = 100;
-};
 
 // The names of a configuration, in the fields of all versions.
 JsonObject NamesOf(const ConfigId& id, const HttpRequest& request);

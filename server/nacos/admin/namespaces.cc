@@ -59,13 +59,14 @@ std::string JsonOfNamespace(const std::string& id, const Namespace& space,
   const bool is_default = id == kDefaultNamespace;
   // Nacos shows this quota, and by default does not enforce it either.
   constexpr int kQuota = 200;
+  const int custom_type = request.ApiVersion() == 3 ? 1 : 2;
   return JsonObject()
       .Text("namespace", is_default && request.ApiVersion() < 3 ? "" : id)
       .Text("namespaceShowName", space.name.empty() ? id : space.name)
       .Text("namespaceDesc", space.description)
       .Number("quota", kQuota)
       .Number("configCount", space.configs)
-      .Number("type", is_default ? 0 : 2)
+      .Number("type", is_default ? 0 : custom_type)
       .Finish();
 }
 

@@ -17,18 +17,11 @@ namespace server::nacos {
 namespace {
 
 constexpr size_t kServiceBytesMax = 512;
-constexpr size_t kClusterBytesMax = 64;
 constexpr size_t kIpBytesMax = 128;
 constexpr double kWeightMax = 10'000;
 constexpr size_t kValueBytesMax = 16 << 10;
 // Stands for a slash in keys. Nacos allows no "@@" in a name.
 constexpr char kEscapedSlash[] = "@@2F";
-
-std::optional<double> NumberUpTo(double most, const std::string& text) {
-  double number = 0;
-  return absl::SimpleAtod(text, &number) && number >= 0 && number <= most ? std::optional(number)
-                                                                          : std::nullopt;
-}
 
 }  // namespace
 
@@ -88,6 +81,12 @@ absl::StatusOr<std::string> WithinLimit(std::string value) {
   return absl::InvalidArgumentError("datum: an instance with its metadata can have 16384 bytes");
 }
 
+std::optional<double> NumberUpTo(double most, const std::string& text) {
+  double number = 0;
+  return absl::SimpleAtod(text, &number) && number >= 0 && number <= most ? std::optional(number)
+                                                                          : std::nullopt;
+}
+
 std::string JsonNumber(double number) { return absl::StrFormat("%.15g", number); }
 
 absl::StatusOr<Instance> Instance::Of(const Json& json) {
@@ -119,6 +118,10 @@ absl::StatusOr<Instance> Instance::Of(const Json& json) {
 
 std::string Instance::Address() const { return absl::StrCat(cluster, "#", ip, "#", port); }
 
+std::string Instance::UrlHost() const {
+  return ip.find(':') != std::string::npos && !ip.starts_with('[') ? "[" + ip + "]" : ip;
+}
+
 std::string Instance::Encode(const ServiceId& service) const {
   JsonObject json;
   json.Text("instanceId",
@@ -149,19 +152,6 @@ void Overlay::ApplyTo(Instance* instance) const {
   instance->weight = weight.value_or(instance->weight);
   instance->enabled = enabled.value_or(instance->enabled);
   for (const auto& [name, value] : metadata) instance->metadata[name] = value;
-}
-
-ServiceSettings ServiceSettings::Decode(std::string_view value) {
-  const Json json = Json::Parse(value).value_or(Json());
-  return {NumberUpTo(1, json["protectThreshold"].text).value_or(0),
-          MetadataOf(json["metadata"]).value_or(Metadata())};
-}
-
-std::string ServiceSettings::Encode() const {
-  return JsonObject()
-      .Raw("protectThreshold", JsonNumber(protect_threshold))
-      .Raw("metadata", EncodeMetadata(metadata))
-      .Finish();
 }
 
 }  // namespace server::nacos

@@ -6,6 +6,7 @@
 //
 //   PREFIX ADDRESS            a persistent instance
 //   PREFIX ADDRESS +session   a list of instances, on the lease of a gRPC connection
+//   PREFIX ADDRESS +session.LEASE   the same, of an earlier connection that shares the address
 //   PREFIX ADDRESS +beat      an instance that beats by HTTP, on a lease of its own
 //   PREFIX ADDRESS +healthy   exists while its beats are in time, on a shorter lease
 //   PREFIX ADDRESS +overlay   what an operator has changed
@@ -36,6 +37,8 @@ inline constexpr char kHealthySuffix[] = "+healthy";
 inline constexpr char kOverlaySuffix[] = "+overlay";
 inline constexpr char kSettingsSuffix[] = "+service";
 
+inline constexpr size_t kClusterBytesMax = 64;
+
 struct ServiceId {
   // `name` may be "GROUP@@NAME". Errors: InvalidArgument.
   static absl::StatusOr<ServiceId> Of(const std::string& tenant, const std::string& group,
@@ -54,6 +57,8 @@ struct ServiceId {
 // The parts of a key below kServicePrefix.
 struct InstanceKey {
   static InstanceKey Of(std::string_view key);
+
+  bool is_of_session() const { return suffix.substr(0, suffix.find('.')) == kSessionSuffix; }
 
   std::string_view prefix;
   std::string_view address;
@@ -74,6 +79,8 @@ struct Instance {
   static absl::StatusOr<Instance> Of(const Json& json);
 
   std::string Address() const;
+  // The ip, with brackets for IPv6.
+  std::string UrlHost() const;
   // Without a suffix.
   std::string Key(const ServiceId& service) const { return service.Prefix() + Address(); }
   // Both the stored value and Nacos's form.
@@ -101,14 +108,8 @@ struct Overlay {
   Metadata metadata;
 };
 
-struct ServiceSettings {
-  static ServiceSettings Decode(std::string_view value);
-  std::string Encode() const;
-
-  double protect_threshold = 0;
-  Metadata metadata;
-};
-
+// Nothing unless the text is a number from 0 to `most`.
+std::optional<double> NumberUpTo(double most, const std::string& text);
 std::string JsonNumber(double number);
 
 }  // namespace server::nacos

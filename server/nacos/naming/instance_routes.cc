@@ -43,7 +43,7 @@ void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, cons
     go_on(found);
   };
   naming->cache.Read(request->client(), id, find,
-                     /*is_beat=*/request->exchange().request().method == "PUT");
+                     /*is_beat=*/request->exchange().request().method != "DELETE");
 }
 
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {
@@ -59,9 +59,12 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     ChangePersistent(request->client(), service, instance, registers, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
-    Beat(naming->parts, request->client(), service, std::move(instance),
-         is_beat ? BeatKind::kLight : BeatKind::kRegister,
-         [done](const auto& times) { done(times.status()); });
+    const auto send = [=](const Instance& found) {
+      Beat(naming->parts, request->client(), service, found,
+           is_beat ? BeatKind::kLight : BeatKind::kRegister,
+           [done](const auto& times) { done(times.status()); });
+    };
+    is_beat ? WithCluster(naming, request, service, instance, send) : send(instance);
   } else {
     WithCluster(naming, request, service, instance,
                 [request, service, done](const Instance& found) {
@@ -146,13 +149,10 @@ void AddInstanceRoutes(Naming* naming, HttpRoutes* routes) {
     add("POST" + root + "/instance", ChangeInstance);
     add("DELETE" + root + "/instance", ChangeInstance);
     add("GET" + root + "/instance", GetInstance);
-    add("GET" + root + "/instance/list", ListInstances);
+    if (root != kNamingRoots[2]) add("GET" + root + "/instance/list", ListInstances);
   }
   add("PUT /nacos/v1/ns/instance/beat", TakeBeat);
   add("PUT /nacos/v2/ns/instance/beat", TakeBeat);
-  routes->Add("GET /nacos/v1/ns/operator/metrics", [](const Asked& request) {
-    request->Answer(HttpAnswer::OfJson(R"({"status":"UP"})"));
-  });
 }
 
 }  // namespace server::nacos

@@ -2,7 +2,6 @@
 
 #include "server/nacos/naming/janitor.h"
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string_view>
@@ -26,12 +25,13 @@ constexpr base::Duration kJanitorPause = std::chrono::milliseconds(250);
 constexpr base::Duration kSweepPause = std::chrono::seconds(15);
 // As in Nacos: a restart keeps the overlay, but the next user of the address does not get it.
 constexpr base::Duration kOverlayLife = std::chrono::seconds(60);
+constexpr int kRestPerCensus = 50;
 constexpr size_t kOrphansMax = 2000;
 
 }  // namespace
 
-Janitor::Janitor(const NamingParts* parts, int64_t quota_bytes)
-    : parts_(*parts), quota_bytes_(quota_bytes), sweep_at_(parts->gate->Now() + kSweepPause) {
+Janitor::Janitor(const NamingParts* parts)
+    : parts_(*parts), sweep_at_(parts->gate->Now() + kSweepPause) {
   worker_.Start("nacos janitor", [this] {
     while (!worker_.StopsWithin(kJanitorPause)) Step();
   });
@@ -45,10 +45,11 @@ void Janitor::Stop() {
 void Janitor::Step() {
   // Meanwhile no instance could come back.
   if (!parts_.backend->check_serving().ok()) return orphans_.clear();
-  if (!CheckEphemeralFormat(*parts_.gate).ok()) return;
   const auto work = [this](const std::shared_ptr<const store::View>& view) {
-    if (has_churn_.exchange(false)) CompactIfDue(*view);
-    if (parts_.gate->Now() < sweep_at_) return absl::OkStatus();
+    RETURN_IF_ERROR(grace_.Step(*view));
+    RETURN_IF_ERROR(CountIfDue(*view));
+    if (parts_.gate->Now() < sweep_at_ || !CheckEphemeralFormat(*parts_.gate).ok())
+      return absl::OkStatus();
     sweep_at_ = parts_.gate->Now() + kSweepPause;
     return Sweep(*view);
   };
@@ -56,25 +57,26 @@ void Janitor::Step() {
   parts_.state->WithView(work).IgnoreError();
 }
 
-void Janitor::CompactIfDue(const store::View& view) {
+Census Janitor::census() const {
+  const std::lock_guard lock(mutex_);
+  return census_;
+}
+
+absl::Status Janitor::CountIfDue(const store::View& view) {
+  const base::TimePoint began = parts_.gate->Now();
+  if (began < count_at_ || !has_changes_.exchange(false)) return absl::OkStatus();
+  // A change may have come since the view was taken.
+  if (parts_.state->revision() != view.numbers.revision) has_changes_ = true;
+  ASSIGN_OR_RETURN(const Census census, Census::Of(view));
+  count_at_ = began + kRestPerCensus * (parts_.gate->Now() - began);
   const store::RuleState* const rule = store::RuleOf(*view.retention, kServicePrefix);
-  LOG_IF(WARNING, rule != nullptr && rule->rule().prefix() != kServicePrefix &&
-                      !std::exchange(has_warned_, true))
+  LOG_IF(WARNING, census.services > 0 && rule != nullptr &&
+                      rule->rule().prefix() != kServicePrefix && !std::exchange(has_warned_, true))
       << "a retention rule keeps each registration prefix=" << base::Quoted(rule->rule().prefix())
       << " help=\"give " << kServicePrefix << " a short rule of its own\"";
-  const store::AppliedRecord& numbers = view.numbers;
-  const int64_t kept = numbers.live_bytes + numbers.retained_bytes + numbers.policy_bytes;
-  const int64_t first = std::max<int64_t>(numbers.compact_revision, 0);
-  const int64_t revision = first + (numbers.revision - first) / 2;
-  if (quota_bytes_ == 0 || revision == first ||
-      numbers.size_bytes() - kept <= (quota_bytes_ - kept) / 2)
-    return;
-  etcdserverpb::InternalRaftRequest command;
-  command.mutable_compaction()->set_revision(revision);
-  PublishAsServer(*parts_.gate, std::move(command), [revision](const absl::Status& compacted) {
-    LOG_IF(INFO, compacted.ok()) << "history compacted revision=" << revision
-                                 << " cause=\"ephemeral instances would fill the quota\"";
-  });
+  const std::lock_guard lock(mutex_);
+  census_ = census;
+  return absl::OkStatus();
 }
 
 absl::Status Janitor::Sweep(const store::View& view) {
@@ -111,8 +113,9 @@ absl::Status Janitor::Sweep(const store::View& view) {
 void Janitor::DeleteOverlay(const std::string& address_key, int64_t revision) const {
   etcdserverpb::InternalRaftRequest command;
   etcdserverpb::TxnRequest* const txn = command.mutable_txn();
-  for (const char* suffix : {"", kSessionSuffix, kBeatSuffix})
+  for (const char* suffix : {"", kBeatSuffix, kSessionSuffix})
     RequireRevision(address_key + suffix, 0, txn);
+  txn->mutable_compare()->rbegin()->set_range_end(store::EndOfPrefix(address_key + kSessionSuffix));
   RequireRevision(address_key + kOverlaySuffix, revision, txn);
   *txn->add_success() = DeleteOp(address_key + kOverlaySuffix);
   // The next sweep repeats it.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// janitor.h: removes what ephemeral instances leave behind: overlays, and their history.
+// janitor.h: removes the overlays that instances leave behind. Its thread also runs the census and
+// the grace.
 //
 // Each member that serves Nacos's clients does this, because the leader may not. Doing it twice
 // does no harm. Threads: one of its own.
@@ -10,21 +11,25 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
 #include "base/worker.h"
+#include "server/nacos/naming/census.h"
+#include "server/nacos/naming/grace.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
 class Janitor {
  public:
-  // `quota_bytes` is 0 if the operator has chosen how to compact.
-  Janitor(const NamingParts* parts, int64_t quota_bytes);
+  explicit Janitor(const NamingParts* parts);
 
-  // For the apply thread. A cluster without ephemeral instances keeps all its history.
-  void NoteEphemeralChange() { has_churn_ = true; }
+  // For the apply thread.
+  void NoteChange() { has_changes_ = true; }
+  // For any thread.
+  Census census() const;
 
   void Stop();
 
@@ -35,13 +40,17 @@ class Janitor {
   };
 
   void Step();
-  void CompactIfDue(const store::View& view);
+  absl::Status CountIfDue(const store::View& view);
   absl::Status Sweep(const store::View& view);
   void DeleteOverlay(const std::string& address_key, int64_t revision) const;
 
   const NamingParts& parts_;
-  const int64_t quota_bytes_;
-  std::atomic<bool> has_churn_ = false;
+  Grace grace_{&parts_};
+  std::atomic<bool> has_changes_ = true;
+  base::TimePoint count_at_;
+  mutable std::mutex mutex_;
+  // Guarded by mutex_.
+  Census census_;
   bool has_warned_ = false;
   // Overlays without an instance, by their key without its suffix.
   std::map<std::string, Orphan> orphans_;

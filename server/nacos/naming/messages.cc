@@ -53,7 +53,7 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
-absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persistent,
+absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_persistent,
                              const Message& request) {
   ASSIGN_OR_RETURN(const ServiceId service, ServiceInMessage(*request));
   const std::string& type = (*request)["type"];
@@ -77,18 +77,16 @@ absl::Status ChangeByMessage(Naming* naming, Sessions* sessions, bool is_persist
   } else if (const absl::StatusOr<Instance> named = Instance::Of(one); named.ok()) {
     registration.left_key = named->Key(service) + kSessionSuffix;
   }
-  RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
   registration.client = request->client().shared_from_this();
-  sessions->Await(request->client(), [naming, request, registration = std::move(registration)](
-                                         const std::shared_ptr<Session>& session) mutable {
-    if (session == nullptr)
-      return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
-    registration.done = [session, answer = AnswerWithType(request)](const absl::Status& status) {
-      session->NoteFailure(status);
-      answer(status);
-    };
-    naming->registrar.Change(session, std::move(registration));
-  });
+  routes->AwaitSession(
+      request, [naming, registration = std::move(registration)](
+                   const Message& asked, const std::shared_ptr<Session>& session) mutable {
+        registration.done = [session, answer = AnswerWithType(asked)](const absl::Status& status) {
+          session->NoteFailure(status);
+          answer(status);
+        };
+        naming->registrar.Change(session, std::move(registration));
+      });
   return absl::OkStatus();
 }
 
@@ -126,7 +124,7 @@ void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
   using Wish = Subscriptions::Wish;
   Sessions* const sessions = &routes->sessions();
   const auto change = [=](bool is_persistent, const Message& request) {
-    const absl::Status begun = ChangeByMessage(naming, sessions, is_persistent, request);
+    const absl::Status begun = ChangeByMessage(naming, routes, is_persistent, request);
     if (!begun.ok()) request->Answer(begun);
   };
   routes->Add("InstanceRequest", "InstanceResponse", std::bind_front(change, false));

@@ -6,14 +6,18 @@
 #include <utility>
 #include <vector>
 
+#include "store/ancestry/ancestry.h"
+
 namespace server::nacos {
 
-Naming::Naming(const NamingParts& given, size_t cache_bytes, int64_t quota_bytes)
+Naming::Naming(const NamingParts& given, size_t cache_bytes,
+               const std::vector<std::string>& probe_networks)
     : parts(given),
       cache(parts.state, cache_bytes),
       subscriptions(&cache, parts.state, parts.backend->clock),
       registrar(&parts),
-      janitor(&parts, quota_bytes) {}
+      janitor(&parts),
+      prober(&parts, probe_networks) {}
 
 void Naming::Drop(const std::shared_ptr<Session>& session) {
   subscriptions.Drop(session);
@@ -21,6 +25,7 @@ void Naming::Drop(const std::shared_ptr<Session>& session) {
 }
 
 void Naming::Stop() {
+  prober.Stop();
   janitor.Stop();
   registrar.Stop();
   subscriptions.loop().Stop();
@@ -30,19 +35,21 @@ void Naming::OnCommit(std::span<const store::WriteOperation> batch) {
   std::vector<std::string> prefixes;
   std::vector<std::string> session_keys;
   for (const store::WriteOperation& write : batch) {
+    // Clients of an earlier cluster ignore the lists from before the history has its time.
+    if (write.family == store::Family::kApplied && write.key == store::kAncestryName) OnInstalled();
     if (write.family != store::Family::kDatum || !write.key.starts_with(kServicePrefix)) continue;
     const InstanceKey key = InstanceKey::Of(write.key);
     if (prefixes.empty() || prefixes.back() != key.prefix)
       cache.Outdate(prefixes.emplace_back(key.prefix));
-    if (key.suffix == kSessionSuffix) session_keys.emplace_back(write.key);
-    if (key.suffix == kSessionSuffix || key.suffix == kBeatSuffix || key.suffix == kHealthySuffix)
-      janitor.NoteEphemeralChange();
+    if (key.is_of_session()) session_keys.emplace_back(write.key);
   }
+  if (!prefixes.empty()) janitor.NoteChange();
   subscriptions.loop().Tell(std::move(prefixes));
   registrar.loop().Tell(std::move(session_keys));
 }
 
 void Naming::OnInstalled() {
+  janitor.NoteChange();
   cache.OutdateAll();
   subscriptions.loop().TellAll();
   registrar.loop().TellAll();

@@ -9,10 +9,13 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
+#include <vector>
 
 #include "server/nacos/grpc_face.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/naming/janitor.h"
+#include "server/nacos/naming/prober.h"
 #include "server/nacos/naming/registrar.h"
 #include "server/nacos/naming/service_cache.h"
 #include "server/nacos/naming/subscriptions.h"
@@ -21,8 +24,9 @@
 namespace server::nacos {
 
 struct Naming {
-  // `quota_bytes` is that of Janitor.
-  Naming(const NamingParts& given, size_t cache_bytes, int64_t quota_bytes);
+  // `probe_networks` are those of Prober.
+  Naming(const NamingParts& given, size_t cache_bytes,
+         const std::vector<std::string>& probe_networks);
 
   void Drop(const std::shared_ptr<Session>& session);
   void Stop();
@@ -36,6 +40,7 @@ struct Naming {
   Subscriptions subscriptions;
   Registrar registrar;
   Janitor janitor;
+  Prober prober;
 };
 
 // `naming` must outlive the routes.
@@ -43,6 +48,7 @@ void AddNamingMessages(Naming* naming, GrpcRoutes* routes);
 void AddInstanceRoutes(Naming* naming, HttpRoutes* routes);
 void AddOverlayRoutes(Naming* naming, HttpRoutes* routes);
 void AddServiceRoutes(Naming* naming, HttpRoutes* routes);
+void AddCatalogRoutes(Naming* naming, HttpRoutes* routes);
 void AddPrometheusRoutes(Naming* naming, HttpRoutes* routes);
 
 }  // namespace server::nacos

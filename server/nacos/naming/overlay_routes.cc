@@ -63,17 +63,26 @@ absl::Status Edit(const Client& client, const std::string& key,
   return absl::AbortedError("datum: others keep changing this instance");
 }
 
-// A persistent instance has no client that could undo the change, so it takes its overlay in.
-absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
-                              Editable* keys) {
+// A persistent instance takes the change in, because older formats have no overlays. Its overlay
+// keeps the weight and the switch through the next registration.
+absl::Status UpdatePersistent(const Naming* naming, const HttpRequest& request,
+                              const ServiceId& service, Editable* keys) {
   if (keys->persistent.empty()) return absl::NotFoundError("no matched ip found");
   ASSIGN_OR_RETURN(Json json, Json::Parse(keys->persistent));
   ASSIGN_OR_RETURN(Instance instance, Instance::Of(json));
-  Overlay::Decode(std::exchange(keys->overlay, {})).ApplyTo(&instance);
+  Overlay overlay = Overlay::Decode(keys->overlay);
+  overlay.ApplyTo(&instance);
+  const Instance old = instance;
   ASSIGN_OR_RETURN(json, Json::Parse(instance.Encode(service)));
   ASSIGN_OR_RETURN(instance, InstanceOf(request, json));
   instance.ephemeral = false;
   keys->persistent = instance.Encode(service);
+  overlay.metadata.clear();
+  if (instance.weight != old.weight) overlay.weight = instance.weight;
+  if (instance.enabled != old.enabled) overlay.enabled = instance.enabled;
+  const bool has_overlay =
+      (overlay.weight || overlay.enabled) && CheckEphemeralFormat(*naming->parts.gate).ok();
+  keys->overlay = has_overlay ? overlay.Encode() : "";
   return absl::OkStatus();
 }
 
@@ -87,8 +96,9 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
   // Nacos does not wrap the answer to a PATCH in v2.
   HttpAnswer ok = is_patch && request.ApiVersion() == 2 ? HttpAnswer::Text("ok") : OkFor(request);
   if (!(place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral)) {
-    RETURN_IF_ERROR(Edit(request.client(), given.Key(id),
-                         [&](Editable* keys) { return UpdatePersistent(request, id, keys); }));
+    RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
+      return UpdatePersistent(naming, request, id, keys);
+    }));
     return ok;
   }
   if (is_patch && place == nullptr) return absl::NotFoundError("no matched ip found");
@@ -107,12 +117,12 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
   return ok;
 }
 
-absl::StatusOr<HttpAnswer> SetHealth(const HttpRequest& request) {
+absl::StatusOr<HttpAnswer> SetHealth(Naming* naming, const HttpRequest& request) {
   if (request["healthy"].empty()) return MissingParameter("healthy");
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
   const absl::Status edited = Edit(request.client(), given.Key(id), [&](Editable* keys) {
-    return UpdatePersistent(request, id, keys);
+    return UpdatePersistent(naming, request, id, keys);
   });
   RETURN_IF_ERROR(absl::IsNotFound(edited) ? WithCodes(edited, 400, kOtherError) : edited);
   return OkFor(request);
@@ -157,12 +167,14 @@ void AddOverlayRoutes(Naming* naming, HttpRoutes* routes) {
     routes->AddBlocking("PUT" + root + "/instance", std::bind_front(UpdateInstance, naming, false));
     routes->AddBlocking("PATCH" + root + "/instance",
                         std::bind_front(UpdateInstance, naming, true));
-    routes->AddBlocking("PUT" + root + "/health/instance", SetHealth);
+    routes->AddBlocking("PUT" + root + "/health/instance", std::bind_front(SetHealth, naming));
     routes->AddBlocking("PUT" + root + "/instance/metadata/batch",
                         std::bind_front(ChangeMetadata, naming, true));
     routes->AddBlocking("DELETE" + root + "/instance/metadata/batch",
                         std::bind_front(ChangeMetadata, naming, false));
   }
+  routes->AddBlocking("PUT /nacos/v3/admin/ns/instance/partial",
+                      std::bind_front(UpdateInstance, naming, true));
 }
 
 }  // namespace server::nacos

@@ -28,6 +28,7 @@ inline constexpr int kOtherError = 30'000;
 
 // From v2 on, it also refuses a flag that is neither true nor false.
 absl::StatusOr<ServiceId> ServiceOf(const HttpRequest& request);
+// The parameter `metadata`.
 absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
 // A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.
 absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old = {},

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// persistent.h: writes persistent instances. Datum does not probe them: one is as healthy as it was
-// registered.
+// persistent.h: writes persistent instances.
 
 #pragma once
 

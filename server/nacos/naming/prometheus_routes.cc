@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
@@ -32,26 +31,11 @@ std::string TargetOf(const Instance& instance) {
   Metadata labels;
   for (const auto& [name, value] : instance.metadata) labels[LabelName(name)] = value;
   labels["__meta_clusterName"] = instance.cluster;
-  const bool needs_brackets =
-      instance.ip.find(':') != std::string::npos && !instance.ip.starts_with('[');
-  const std::string target =
-      absl::StrCat(needs_brackets ? "[" + instance.ip + "]" : instance.ip, ":", instance.port);
+  const std::string target = absl::StrCat(instance.UrlHost(), ":", instance.port);
   return JsonObject()
       .Raw("targets", JsonList({JsonText(target)}))
       .Raw("labels", EncodeMetadata(labels))
       .Finish();
-}
-
-// Visits the folders that are `depth` levels below `prefix`.
-absl::Status Descend(const Client& client, const std::string& prefix, int depth,
-                     absl::FunctionRef<absl::Status(const std::string&)> visit) {
-  if (depth == 0) return visit(prefix);
-  ASSIGN_OR_RETURN(const auto folders, FoldersBelow(client, prefix));
-  for (const std::string& folder : folders) {
-    const absl::Status visited = Descend(client, folder, depth - 1, visit);
-    if (!absl::IsPermissionDenied(visited)) RETURN_IF_ERROR(visited);
-  }
-  return absl::OkStatus();
 }
 
 absl::StatusOr<HttpAnswer> GetTargets(Naming* naming, const HttpRequest& request) {

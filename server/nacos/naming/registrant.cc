@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/status.h"
+#include "absl/strings/str_cat.h"
 #include "server/nacos/naming/instance.h"
 #include "store/kv/view.h"
 
@@ -16,6 +16,8 @@ constexpr base::Duration kRenewPause = std::chrono::seconds(5);
 // Long enough for an election, and shorter than the timeout of clients.
 constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
 constexpr base::Duration kRetryPause = std::chrono::seconds(2);
+// The time in which a living connection answers a probe and writes its spare key.
+constexpr base::Duration kSpareTime = std::chrono::seconds(1);
 
 size_t BytesOfValues(const std::map<std::string, std::string>& values) {
   size_t bytes = 0;
@@ -34,17 +36,23 @@ etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key) {
   return operation;
 }
 
-bool IsStored(const State& state, const std::string& key, const std::string& value, int64_t lease) {
-  bool is_equal = false;
-  const absl::Status read = state.WithView([&](const auto& view) {
-    return view->keys()
-        .Get(key, store::kNewest,
-             [&](const store::Datum& datum) {
-               is_equal = datum.lease == lease && datum.value == value;
-             })
-        .status();
-  });
-  return read.ok() && is_equal;
+struct StoredKey {
+  int64_t lease = 0;
+  int64_t version = 0;
+  std::string value;
+};
+
+// Empty if the key is missing. The state reports its own damage.
+StoredKey ReadKey(const State& state, const std::string& key) {
+  StoredKey stored;
+  const auto take = [&](const store::Datum& datum) {
+    stored = {datum.lease, datum.timestamp, std::string(datum.value)};
+  };
+  state
+      .WithView(
+          [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
+      .IgnoreError();
+  return stored;
 }
 
 }  // namespace
@@ -108,7 +116,16 @@ void Registrant::EnqueueLost() {
   if (lost == lost_.end()) return;
   const auto held = held_.find(lost_.extract(lost).value());
   if (held == held_.end()) return;
-  Enqueue({.prefix = held->first, .values = held->second.values, .client = client_});
+  Registration again = {.prefix = held->first, .client = client_};
+  const bool may_share = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
+  for (const auto& [key, value] : held->second.values) {
+    const int64_t lease = ReadKey(*parts_.state, key).lease;
+    const bool is_taken =
+        may_share && lease != 0 && lease_ != 0 && lease != lease_ && key.ends_with(kSessionSuffix);
+    again.values[is_taken ? absl::StrCat(key, ".", absl::Hex(lease_)) : key] = value;
+    again.makes_spares |= is_taken;
+  }
+  Enqueue(std::move(again));
   // Ahead of the writes that keep failing.
   waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
 }
@@ -121,16 +138,8 @@ void Registrant::SetLease(int64_t lease) {
 // With a full quota a client cannot take its instances over, but it shows that they live.
 void Registrant::RenewEarlierLeases(const Registration& registration) const {
   std::set<int64_t> leases;
-  const auto find = [&](const std::shared_ptr<const store::View>& view) {
-    for (const auto& [key, value] : registration.values) {
-      RETURN_IF_ERROR(view->keys()
-                          .Get(key, store::kNewest,
-                               [&](const store::Datum& datum) { leases.insert(datum.lease); })
-                          .status());
-    }
-    return absl::OkStatus();
-  };
-  parts_.state->WithView(find).IgnoreError();
+  for (const auto& [key, value] : registration.values)
+    leases.insert(ReadKey(*parts_.state, key).lease);
   leases.erase(0);
   for (const int64_t lease : leases)
     parts_.leases->KeepAlive(lease, parts_.gate->Now() + kRenewPause, [](const auto&) {});
@@ -141,6 +150,11 @@ void Registrant::Advance() {
     EnqueueLost();
     if (waiting_.empty()) return;
     const Registration& next = waiting_.front().registration;
+    if (parts_.gate->Now() < stays_until_ && Ends(next)) return;
+    if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok()) {
+      OnFailure(format);
+      continue;
+    }
     if (lease_ == 0 && !next.values.empty()) {
       calls_ = true;
       return GrantLease(*next.client, kTtl, OnLoop(&Registrant::OnGranted));
@@ -150,8 +164,37 @@ void Registrant::Advance() {
     if (txn.success().empty()) {
       OnWritten(etcdserverpb::TxnResponse());
     } else {
-      next.client->Call<etcdserverpb::TxnResponse>(kTxnMethod, txn, OnLoop(&Registrant::OnWritten));
+      Write(txn);
     }
+  }
+}
+
+void Registrant::Write(const etcdserverpb::TxnRequest& txn) {
+  const auto done = OnLoop(&Registrant::OnWritten);
+  if (!waiting_.front().is_by_server)
+    return waiting_.front().registration.client->Call<etcdserverpb::TxnResponse>(kTxnMethod, txn,
+                                                                                 done);
+  etcdserverpb::InternalRaftRequest command;
+  *command.mutable_txn() = txn;
+  PublishAsServer(*parts_.gate, std::move(command), [done](const absl::Status& written) {
+    written.ok() ? done(etcdserverpb::TxnResponse()) : done(written);
+  });
+}
+
+bool Registrant::Ends(const Registration& registration) const {
+  const auto held = held_.find(registration.prefix);
+  return !registration.makes_spares && held != held_.end() &&
+         std::ranges::any_of(held->second.values, [&](const auto& own) {
+           return !registration.values.contains(own.first.substr(0, own.first.rfind('+')) +
+                                                kSessionSuffix);
+         });
+}
+
+void Registrant::NoteTakeovers(const Registration& written) {
+  const Held& held = held_.at(written.prefix);
+  for (const auto& [key, value] : written.values) {
+    if (!held.values.contains(key) && ReadKey(*parts_.state, key).version > 1)
+      stays_until_ = parts_.gate->Now() + kSpareTime;
   }
 }
 
@@ -163,13 +206,16 @@ etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
   for (const auto& [key, value] : held.values) unwanted.insert(key);
   // Later, the lease of an earlier connection has ended, and the key is another client's.
   if (unwanted.empty() && !registration.left_key.empty() &&
+      !left_.contains(std::hash<std::string>()(registration.prefix)) &&
       parts_.gate->Now() < session_->opened_at() + kTtl) {
     operations.push_back(DeleteOp(registration.left_key));
   }
   for (const auto& [key, value] : registration.values) {
     unwanted.erase(key);
-    if (!is_new && !held.doubtful.contains(key) && IsStored(*parts_.state, key, value, lease_))
-      continue;
+    if (!is_new && !held.doubtful.contains(key)) {
+      const StoredKey stored = ReadKey(*parts_.state, key);
+      if (stored.lease == lease_ && stored.value == value) continue;
+    }
     operations.push_back(PutOp(key, value, lease_));
   }
   for (const std::string& key : unwanted) operations.push_back(DeleteIfOn(lease_, key));
@@ -188,6 +234,9 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
   Registration& registration = waiting_.front().registration;
   if (written.ok()) {
     client_ = registration.client;
+    NoteTakeovers(registration);
+    if (registration.values.empty() && left_.size() < kBatchMax)
+      left_.insert(std::hash<std::string>()(registration.prefix));
     std::vector<std::string> keys;
     keys.reserve(registration.values.size());
     for (const auto& [key, value] : registration.values) keys.push_back(key);
@@ -209,7 +258,10 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
 
 void Registrant::OnFailure(const absl::Status& failure) {
   Waiting& first = waiting_.front();
-  if (IsRefusal(failure) || absl::IsInvalidArgument(failure)) {
+  if (first.registration.makes_spares && IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
+      !std::exchange(first.is_by_server, true))
+    return;
+  if (IsRefusal(failure) || absl::IsInvalidArgument(failure) || first.is_by_server) {
     // The token may have ended. On its next connection the client registers all with a new one.
     if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
     return FinishFirst(failure);

@@ -38,6 +38,8 @@ struct Registration {
   std::shared_ptr<const Client> client;
   // Null if nobody waits.
   StatusDone done;
+  // It moves instances to spare keys, because another connection has taken their keys.
+  bool makes_spares = false;
 };
 
 class Registrant : public std::enable_shared_from_this<Registrant> {
@@ -57,6 +59,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
 
   void Change(Registration registration);
   // Writes the key again, once the client has shown that it is still there.
+  // If another connection has the key by then, it writes a spare one.
   void OnLost(std::string_view key);
   // The same if this datum on its lease is not what it has written, as after a rollback.
   void Compare(const std::string& key, std::string_view value);
@@ -65,6 +68,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // Answers those that wait. Returns the lease, or 0. It must be the last call.
   int64_t End();
 
+  // Until then its keys must stay, because they may stand for a connection without a spare key.
+  base::TimePoint stays_until() const { return stays_until_; }
+  int64_t lease() const { return lease_; }
   Session& session() const { return *session_; }
 
  private:
@@ -78,6 +84,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     Registration registration;
     base::TimePoint answer_by;
     size_t bytes = 0;
+    // The client's token has ended, which must not end what the client has registered.
+    bool is_by_server = false;
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -91,6 +99,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void RenewEarlierLeases(const Registration& registration) const;
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
+  void Write(const etcdserverpb::TxnRequest& txn);
+  // True if the registration ends an instance of this connection.
+  bool Ends(const Registration& registration) const;
+  void NoteTakeovers(const Registration& written);
   void OnGranted(const absl::StatusOr<int64_t>& lease);
   void OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& written);
   void OnFailure(const absl::Status& failure);
@@ -109,6 +121,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   std::map<std::string, Held> held_;
   std::set<std::string> lost_;
   base::TimePoint lost_at_;
+  base::TimePoint stays_until_ = base::TimePoint::min();
+  // Hashes of the first prefixes that it has left. There, `left_key` is another client's.
+  std::set<size_t> left_;
   std::list<Waiting> waiting_;
   // A call for the first of them is under way.
   bool calls_ = false;

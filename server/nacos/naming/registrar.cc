@@ -57,7 +57,8 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
     const base::TimePoint now = parts_.gate->Now();
     const bool may_have_fled =
         session->opened_at() < troubled_at_ && now < troubled_at_ + kAfterTrouble;
-    if (!session->was_dismissed() && !may_have_fled) Revoke(lease, now + Registrant::kTtl);
+    if (!session->was_dismissed() && !may_have_fled)
+      Revoke(lease, std::max(now, connection.mapped().registrant->stays_until()));
   });
 }
 
@@ -67,14 +68,18 @@ void Registrar::Stop() {
     connection.registrant->End();
 }
 
-void Registrar::Revoke(int64_t lease, base::TimePoint until) {
-  if (lease == 0 || parts_.gate->Now() > until) return;
+void Registrar::Revoke(int64_t lease, base::TimePoint from) {
+  if (lease == 0 || parts_.gate->Now() > from + Registrant::kTtl) return;
+  if (parts_.gate->Now() < from) {
+    unrevoked_[lease] = from;
+    return;
+  }
   etcdserverpb::InternalRaftRequest command;
   command.mutable_lease_revoke()->set_id(lease);
   PublishAsServer(*parts_.gate, std::move(command),
-                  [this, lease, until](const absl::Status& revoked) {
+                  [this, lease, from](const absl::Status& revoked) {
                     if (!revoked.ok() && !IsLeaseGone(revoked) && parts_.gate->CheckInCharge().ok())
-                      loop_.Post([=, this] { unrevoked_[lease] = until; });
+                      loop_.Post([=, this] { unrevoked_[lease] = from; });
                   });
 }
 
@@ -86,11 +91,12 @@ absl::Status Registrar::Check(const store::View& view, const std::string& key) {
       owner->second->Compare(key, datum.value);
   };
   RETURN_IF_ERROR(view.keys().Get(key, store::kNewest, compare).status());
-  // A key on another lease was taken over, which is right while that client lives.
-  if (lease != 0) return absl::OkStatus();
+  // Older members would not list a spare key.
+  if (lease != 0 && view.format < store::kFormatOfWiderRegistry) return absl::OkStatus();
   for (auto owner = owners_.by_key.lower_bound({key, nullptr});
-       owner != owners_.by_key.end() && owner->first == key; ++owner)
-    owner->second->OnLost(key);
+       owner != owners_.by_key.end() && owner->first == key; ++owner) {
+    if (lease == 0 || lease != owner->second->lease()) owner->second->OnLost(key);
+  }
   return absl::OkStatus();
 }
 
@@ -126,7 +132,7 @@ base::TimePoint Registrar::Step() {
   const base::TimePoint now = parts_.gate->Now();
   if (now < tick_at_) return tick_at_;
   NoteTrouble();
-  for (const auto& [lease, until] : std::exchange(unrevoked_, {})) Revoke(lease, until);
+  for (const auto& [lease, from] : std::exchange(unrevoked_, {})) Revoke(lease, from);
   for (auto next = connections_.begin(); next != connections_.end();) {
     const auto one = next++;
     Registrant& registrant = *one->second.registrant;
@@ -136,7 +142,7 @@ base::TimePoint Registrar::Step() {
       continue;
     }
     const int64_t lease = registrant.End();
-    if (!was_dismissed) Revoke(lease, now + Registrant::kTtl);
+    if (!was_dismissed) Revoke(lease, now);
     registrant.session().OnEnd(absl::UnavailableError("datum: the client has not answered"));
     connections_.erase(one);
   }

@@ -29,7 +29,7 @@ class Registrar {
   // The instances stay.
   void Stop();
 
-  // Its names are keys with kSessionSuffix.
+  // Its names are the keys of sessions.
   ChangeLoop& loop() { return loop_; }
 
  private:
@@ -44,13 +44,14 @@ class Registrar {
   void NoteTrouble();
   // False if the client is dead.
   bool Watch(Connection* connection) const;
-  void Revoke(int64_t lease, base::TimePoint until);
+  // Not before `from`.
+  void Revoke(int64_t lease, base::TimePoint from);
 
   const NamingParts& parts_;
   // Used by the thread only.
   Registrant::Owners owners_;
   std::map<const Session*, Connection> connections_;
-  // Leases whose revoke has failed, each with the time at which it ends anyway.
+  // Leases whose revoke has failed or must wait, each with its `from`.
   std::map<int64_t, base::TimePoint> unrevoked_;
   base::TimePoint tick_at_;
   // When this member last refused clients, or did not run.

@@ -19,6 +19,8 @@ constexpr int64_t kCacheMs = 3000;
 // A client ignores a list whose lastRefTime is older than its own. Revisions are in order on all
 // members, and clocks are not. This lifts them above the times that the client has from Nacos.
 constexpr int64_t kFirstRefTime = int64_t{1} << 42;
+// A new or restored cluster begins above the earlier one, which has made fewer revisions than this.
+constexpr int64_t kRefTimePerMs = 1000;
 
 }  // namespace
 
@@ -33,19 +35,31 @@ std::shared_ptr<const Place> Service::Find(std::string_view address) const {
   return found != places.end() && (*found)->address == address ? *found : nullptr;
 }
 
-HostList Service::List(const InstanceFilter& filter) const {
+std::set<std::string> Service::Clusters() const {
+  std::set<std::string> names;
+  for (const auto& place : places) names.insert(place->hosts.front().cluster);
+  return names;
+}
+
+std::vector<const Host*> Service::Select(const InstanceFilter& filter) const {
   const std::set<absl::string_view> clusters =
       absl::StrSplit(filter.clusters, ',', absl::SkipEmpty());
   std::vector<const Host*> chosen;
-  size_t healthy = 0;
+  chosen.reserve(hosts);
   for (const auto& place : places) {
     for (const Host& host : place->hosts) {
-      if (!host.enabled || (filter.only_healthy && !host.healthy)) continue;
+      if (filter.only_healthy && !host.healthy) continue;
       if (!clusters.empty() && !clusters.contains(host.cluster)) continue;
       chosen.push_back(&host);
-      healthy += host.healthy ? 1 : 0;
     }
   }
+  return chosen;
+}
+
+HostList Service::List(const InstanceFilter& filter) const {
+  std::vector<const Host*> chosen = Select(filter);
+  std::erase_if(chosen, [](const Host* host) { return !host->enabled; });
+  const auto healthy = std::ranges::count_if(chosen, &Host::healthy);
   HostList list = {"[", settings && !chosen.empty() &&
                             static_cast<double>(healthy) / static_cast<double>(chosen.size()) <=
                                 settings->protect_threshold};
@@ -69,7 +83,8 @@ std::string Service::Info(const InstanceFilter& filter, const HostList& list,
   json.Text("name", filter.has_full_name ? id.FullName() : id.name);
   json.Text("groupName", id.group).Text("clusters", filter.clusters);
   json.Number("cacheMillis", kCacheMs)
-      .Number("lastRefTime", kFirstRefTime + std::max(revision, valid_at));
+      .Number("lastRefTime",
+              kFirstRefTime + kRefTimePerMs * begun_at_ms + std::max(revision, valid_at));
   json.Text("checksum", "")
       .Flag("allIPs", false)
       .Flag("reachProtectionThreshold", list.is_protected);
@@ -88,10 +103,15 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
   open_.stamp = absl::HashOf(open_.stamp, std::string(parts.suffix), revision);
   if (parts.suffix.empty()) open_.persistent = value;
   if (parts.suffix == kOverlaySuffix) open_.overlay = value;
-  if (parts.suffix == kSettingsSuffix) service_.settings = ServiceSettings::Decode(value);
+  if (parts.suffix == kSettingsSuffix) {
+    service_.settings = ServiceSettings::Decode(value);
+    service_.settings_bytes = value.size();
+  }
   // A copy, as from an export or a rollback, would never end.
   if (!has_lease) return true;
-  if (parts.suffix == kSessionSuffix) open_.session = value;
+  if (parts.is_of_session() && !value.empty() && open_.sessions_bytes < Service::kBytesMax &&
+      open_.sessions.emplace(value).second)
+    open_.sessions_bytes += value.size();
   if (parts.suffix == kBeatSuffix) open_.beat = value;
   if (parts.suffix == kHealthySuffix) open_.beats_in_time = true;
   return true;
@@ -100,36 +120,37 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
 // An address that is registered in several ways is listed once, by the one that says most about its
 // life.
 Place ServiceBuilder::PlaceOf(const Values& values) const {
-  const bool by_session = !values.session.empty();
+  const bool by_session = !values.sessions.empty();
   const bool by_beats = !by_session && !values.beat.empty();
-  Json json = Json::Parse(by_session ? values.session
-                          : by_beats ? values.beat
-                                     : values.persistent)
-                  .value_or(Json());
-  const std::vector<Json> all =
-      by_session ? std::move(json.children) : std::vector{std::move(json)};
   const Overlay overlay = Overlay::Decode(values.overlay);
   Place place = {values.address, values.stamp};
-  size_t bytes = 0;
-  for (const Json& one : all) {
+  std::set<std::string> listed;
+  size_t bytes = service_.json_bytes;
+  const auto add = [&](const Json& one) {
     absl::StatusOr<Instance> instance = Instance::Of(one);
-    if (!instance.ok()) continue;
+    // Each instance gets a copy of the overlay.
+    if (!instance.ok() || bytes >= Service::kBytesMax) return;
     instance->ephemeral = by_session || by_beats;
     if (by_beats) instance->healthy = values.beats_in_time;
     overlay.ApplyTo(&*instance);
+    std::string json = instance->Encode(service_.id);
+    if (values.sessions.size() > 1 && !listed.insert(json).second) return;
+    json.shrink_to_fit();
+    bytes += json.size();
     place.hosts.push_back(
-        {instance->healthy, instance->enabled, instance->cluster, instance->Encode(service_.id)});
-    place.hosts.back().json.shrink_to_fit();
-    // Each instance gets a copy of the overlay.
-    bytes += place.hosts.back().json.size();
-    if (service_.json_bytes + bytes >= Service::kBytesMax) break;
+        {instance->healthy, instance->enabled, instance->cluster, std::move(json)});
+  };
+  for (const std::string& session : values.sessions) {
+    const Json batch = Json::Parse(session).value_or(Json());
+    std::ranges::for_each(batch.children, add);
   }
+  if (!by_session) add(Json::Parse(by_beats ? values.beat : values.persistent).value_or(Json()));
   return place;
 }
 
 void ServiceBuilder::FinishPlace() {
   const Values values = std::exchange(open_, {});
-  if (values.persistent.empty() && values.session.empty() && values.beat.empty()) return;
+  if (values.persistent.empty() && values.sessions.empty() && values.beat.empty()) return;
   std::shared_ptr<const Place> place =
       earlier_ == nullptr ? nullptr : earlier_->Find(values.address);
   if (place == nullptr || place->stamp != values.stamp)

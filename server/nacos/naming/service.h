@@ -9,12 +9,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "server/nacos/naming/instance.h"
+#include "server/nacos/naming/settings.h"
 
 namespace server::nacos {
 
@@ -58,6 +60,9 @@ struct Service {
   // Null if there is none.
   std::shared_ptr<const Place> Find(std::string_view address) const;
 
+  std::set<std::string> Clusters() const;
+  // Has disabled instances too.
+  std::vector<const Host*> Select(const InstanceFilter& filter) const;
   // Leaves out disabled instances, and applies the protect threshold.
   HostList List(const InstanceFilter& filter) const;
   // Nacos's ServiceInfo. The list must be right at `valid_at` too, if that is a later revision.
@@ -65,7 +70,10 @@ struct Service {
 
   ServiceId id;
   int64_t revision = 0;
+  // Of the cluster's history. 0 before format 7.
+  int64_t begun_at_ms = 0;
   std::optional<ServiceSettings> settings;
+  size_t settings_bytes = 0;
   // By address.
   std::vector<std::shared_ptr<const Place>> places;
   size_t hosts = 0;
@@ -89,7 +97,8 @@ class ServiceBuilder {
     std::string address;
     size_t stamp = 0;
     std::string persistent;
-    std::string session;
+    std::set<std::string> sessions;
+    size_t sessions_bytes = 0;
     std::string beat;
     std::string overlay;
     bool beats_in_time = false;

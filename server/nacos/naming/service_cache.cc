@@ -11,6 +11,7 @@
 #include "proto/nacos.pb.h"
 #include "server/nacos/listening.h"
 #include "server/replica/errors.h"
+#include "store/ancestry/ancestry.h"
 #include "store/kv/view.h"
 
 namespace server::nacos {
@@ -30,10 +31,8 @@ size_t ServiceCache::Entry::Bytes() const {
   constexpr size_t kOverhead = 256;
   size_t bytes = 2 * kOverhead + 3 * prefix.size();
   if (service == nullptr) return bytes;
-  if (service->settings) {
-    for (const auto& [name, value] : service->settings->metadata)
-      bytes += kOverhead + name.size() + value.size();
-  }
+  // A short entry of metadata takes so many times its text.
+  bytes += 16 * service->settings_bytes;
   return bytes + service->json_bytes + kOverhead * service->hosts;
 }
 
@@ -49,7 +48,10 @@ absl::StatusOr<ServiceRef> ServiceCache::Load(const std::string& prefix,
                                                                       datum.mod_revision.main,
                                                                       datum.lease != 0);
                                       }));
-    service = std::make_shared<const Service>(builder.Finish());
+    ASSIGN_OR_RETURN(const store::Ancestry history, store::ReadAncestry(*view->reader));
+    Service built = builder.Finish();
+    built.begun_at_ms = history.begun_at_ms();
+    service = std::make_shared<const Service>(std::move(built));
     return absl::OkStatus();
   })));
   LOG_IF_EVERY_N(WARNING, !is_whole, 1000)
@@ -74,7 +76,8 @@ absl::StatusOr<ServiceRef> ServiceCache::Get(const std::string& prefix) {
   if (const auto found = by_prefix_.find(prefix); found != by_prefix_.end() && loaded.ok()) {
     Entry& entry = *found->second;
     bytes_ -= entry.Bytes();
-    if (entry.service == nullptr || entry.service->revision < (*loaded)->revision)
+    if (entry.service == nullptr || entry.service->revision < (*loaded)->revision ||
+        entry.service->begun_at_ms < (*loaded)->begun_at_ms)
       entry.service = *loaded;
     bytes_ += entry.Bytes();
     entry.is_current |= entry.outdated_at == outdated_at;

@@ -42,6 +42,17 @@ absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
   return found;
 }
 
+absl::Status Descend(const Client& client, const std::string& prefix, int depth,
+                     absl::FunctionRef<absl::Status(const std::string&)> visit) {
+  if (depth == 0) return visit(prefix);
+  ASSIGN_OR_RETURN(const auto folders, FoldersBelow(client, prefix));
+  for (const std::string& folder : folders) {
+    const absl::Status visited = Descend(client, folder, depth - 1, visit);
+    if (!absl::IsPermissionDenied(visited)) RETURN_IF_ERROR(visited);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<JsonObject> ListServices(const Client& client, const std::string& tenant,
                                         const std::string& group, const std::string& page_number,
                                         const std::string& page_size, const char* field) {

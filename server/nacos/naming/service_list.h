@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "server/nacos/client.h"
 #include "server/nacos/json.h"
@@ -21,6 +22,10 @@ inline constexpr size_t kServicesMax = 10'000;
 // may read none.
 absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
                                                       const std::string& prefix);
+
+// Visits the folders that are `depth` levels below `prefix`.
+absl::Status Descend(const Client& client, const std::string& prefix, int depth,
+                     absl::FunctionRef<absl::Status(const std::string&)> visit);
 
 // Returns "count", and one page of the names as `field`.
 absl::StatusOr<JsonObject> ListServices(const Client& client, const std::string& tenant,

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <optional>
 
+#include "absl/hash/hash.h"
 #include "absl/status/statusor.h"
 #include "base/status.h"
 #include "server/replica/errors.h"
@@ -45,7 +46,7 @@ Subscriptions::Rendered Subscriptions::Render(const Service& service,
                                               const InstanceFilter& filter) {
   const HostList list = service.List(filter);
   return {filter.clusters, service.Info(filter, list),
-          std::hash<std::string>()(list.json) + (list.is_protected ? 1 : 0)};
+          absl::HashOf(list.json, list.is_protected, service.begun_at_ms)};
 }
 
 void Subscriptions::Serve(const Client& client, std::shared_ptr<Session> session,

@@ -4,16 +4,23 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 
 namespace server::nacos {
 
+absl::Status CheckFormat(const Gate& gate, base::Format format, const char* what) {
+  if (gate.options().format() >= format) return absl::OkStatus();
+  // Clients repeat a call after this code, and stay with the member.
+  return absl::FailedPreconditionError(absl::StrCat(
+      "datum: ", what, " need format ", format,
+      ". A new cluster has it once all members have started. Otherwise upgrade all members, then "
+      "run `datumctl cluster upgrade`"));
+}
+
 absl::Status CheckEphemeralFormat(const Gate& gate) {
-  if (gate.options().format() >= store::kFormatOfFence) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "datum: ephemeral instances need format 6. Upgrade all members, then run `datumctl cluster "
-      "upgrade`");
+  return CheckFormat(gate, store::kFormatOfFence, "ephemeral instances");
 }
 
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done) {

@@ -27,10 +27,14 @@ struct NamingParts {
   const Gate* gate = nullptr;
   const State* state = nullptr;
   LeaseClock* leases = nullptr;
+  // After this time, clients log in again.
+  std::chrono::seconds token_ttl{};
 };
 
 using StatusDone = std::function<void(const absl::Status&)>;
 
+// Errors: FailedPrecondition, which names `what`, if the cluster has an older format.
+absl::Status CheckFormat(const Gate& gate, base::Format format, const char* what);
 // Older members would list no ephemeral instance, and would let leases age without a quorum.
 absl::Status CheckEphemeralFormat(const Gate& gate);
 

@@ -23,7 +23,7 @@ case $client in
     ;;
   python)
     python3 -m pip install --quiet --no-compile --no-warn-conflicts --target packages \
-      -r requirements.txt >&2
+      "nacos-sdk-python==$3" >&2
     printf '%s\n' env "PYTHONPATH=$PWD/packages" python3 "$PWD/client.py"
     ;;
   java | spring | cloud | dubbo)

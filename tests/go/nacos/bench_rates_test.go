@@ -236,6 +236,9 @@ func BenchmarkRates(b *testing.B) {
 	}
 	var loads []*load
 	for system, members := range systems {
+		if strings.HasPrefix(*only, "read") || strings.HasPrefix(*only, "publish") {
+			break
+		}
 		registerForQueries(b, members)
 		loads = append(loads, &load{name: "query, gRPC | " + names[system], members: members, connect: queriesByGRPC},
 			&load{name: "query, HTTP | " + names[system], members: members, connect: queriesByHTTP})

@@ -238,13 +238,76 @@ func TestInstancesOutlastARestartWithAFullQuota(t *testing.T) {
 	}
 }
 
-func TestRestartsDoNotFillTheQuota(t *testing.T) {
-	web, _ := startOne(t, "--quota-backend-bytes=2000000")
-	for range 300 {
+// Workers of one server share its address. Their tokens have ended by the time that others come.
+func TestAnAddressStaysWhileAnyConnectionHoldsIt(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 3)
+	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
+	root := must.Return[*clientv3.Client](t)(cluster.ConnectAs("root", cluster.Member(0).Endpoint()))
+	defer root.Close()
+	random := rand.New(rand.NewPCG(3, 4))
+	connect := func(user string) *GRPC {
+		web := must.Return[HTTP](t)(HTTP{Address: cluster.Member(random.IntN(3)).NacosAddress}.LogIn(user, launcher.Password))
 		connection := Connect(t, web.Address, clientIP)
-		must.Succeed(t, connection.Register("orders", At("a", Fields{"large": randomText(15000)})))
-		connection.Close()
-		time.Sleep(30 * time.Millisecond)
+		connection.Token = web.Token
+		return connection
+	}
+	var workers []*GRPC
+	consumer := connect("root")
+	for turn := range 24 {
+		if len(workers) > 1 && random.IntN(2) == 0 {
+			i := random.IntN(len(workers))
+			workers[i].Close()
+			workers = slices.Delete(workers, i, i+1)
+			continue
+		}
+		must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(patient(t), "app", launcher.Password))
+		worker := connect("app")
+		must.Succeed(t, worker.Register("orders", At("a", nil)))
+		if turn == 0 {
+			must.Succeed(t, consumer.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil))
+		}
+		if turn%3 != 1 {
+			workers = append(workers, worker)
+			continue
+		}
+		for range 2 {
+			must.Succeed(t, changeByGRPC(worker, "InstanceRequest", "deregisterInstance", "a", true))
+		}
+	}
+	must.Succeed(t, consumer.Register("orders", At("end", nil)))
+	var push struct{ ServiceInfo service }
+	for push.ServiceInfo.addresses() != "a:80 end:80" {
+		must.Succeed(t, consumer.NextPush("NotifySubscriberRequest", &push))
+		if got := push.ServiceInfo.addresses(); strings.Count(got, "a:80") != 1 {
+			t.Fatalf("a list is %q", got)
+		}
+	}
+	for _, worker := range workers {
+		worker.Close()
+	}
+	awaitInstances(t, HTTP{Address: cluster.Member(0).NacosAddress, Token: consumer.Token}, "end:80")
+}
+
+func TestANewClusterHasNewerListsAndTakesEarlyRegistrations(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 3)
+	web := HTTP{Address: cluster.Member(0).NacosAddress}
+	for i := range 20 {
+		must.Succeed(t, changeByHTTP(web, "POST", fmt.Sprint(i), ""))
+	}
+	old := listed(t, web).LastRefTime
+	for _, member := range cluster.Members {
+		must.Succeed(t, errors.Join(member.Kill9(), member.Wipe()))
+	}
+	must.Succeed(t, errors.Join(cluster.Member(1).Launch(), cluster.Member(0).Restart()))
+	wantCode(t, "by HTTP", changeByHTTP(web, "POST", "a", ""), 500)
+	client := Connect(t, web.Address, clientIP)
+	wantCode(t, "by gRPC", client.Register("orders", At("b", nil)), 500)
+	must.Succeed(t, errors.Join(client.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil), cluster.RestartAll()))
+	var push struct{ ServiceInfo service }
+	for push.ServiceInfo.LastRefTime <= old || push.ServiceInfo.addresses() != "b:80" {
+		must.Succeed(t, client.NextPush("NotifySubscriberRequest", &push))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -20,6 +21,10 @@ func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
 	if err := client.Call("HealthCheckRequest", Fields{}, nil); status.Code(err) != codes.Unavailable {
 		t.Errorf("the health check gets %v", err)
 	}
+	must.Succeed(t, client.Call("ServiceQueryRequest", orders(Fields{}), nil))
+	python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
+	defer python.Close()
+	wantCode(t, "the query of a client that sends no health checks", python.Call("ServiceQueryRequest", orders(Fields{}), nil), 301)
 }
 
 func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {

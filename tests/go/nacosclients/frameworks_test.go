@@ -148,7 +148,7 @@ func (s *system) oldRegistry() (registry, *launcher.Member) {
 	return old, server
 }
 
-// move follows docs/nacos-services.md.
+// move follows docs/nacos-services.md, also on the way back.
 func (s *system) move(stopsGracefully bool) {
 	t := s.t
 	old, server := s.oldRegistry()
@@ -173,22 +173,35 @@ func (s *system) move(stopsGracefully bool) {
 
 	consumer := s.launch("consumer", "8003", s.datum)
 	s.reaches(consumer, "8001")
-	s.launch("provider", "8002", s.datum)
+	provider := s.launch("provider", "8002", s.datum)
 	s.reaches(consumer, "8001 8002")
 	s.reaches(oldConsumer, "8001 8002")
-	if !stopsGracefully {
-		web := must.Return[nacos.HTTP](t)(nacos.HTTP{Address: old.servers[0]}.LogIn(old.user, old.password))
-		must.Return[nacos.Response](t)(web.Call("PUT", "/nacos/v1/ns/instance", url.Values{"serviceName": {"provider"},
-			"ip": {s.cluster.Member(0).Place.Host}, "port": {"8001"}, "enabled": {"false"}}, nil))
-		s.reaches(consumer, "8002")
-		s.reaches(oldConsumer, "8002")
+	retire := func(leaving *program, port string, at registry, staying string) {
+		if !stopsGracefully {
+			web := must.Return[nacos.HTTP](t)(nacos.HTTP{Address: at.servers[0]}.LogIn(at.user, at.password))
+			must.Return[nacos.Response](t)(web.Call("PUT", "/nacos/v1/ns/instance", url.Values{"serviceName": {"provider"},
+				"ip": {s.cluster.Member(0).Place.Host}, "port": {port}, "enabled": {"false"}}, nil))
+			s.reaches(consumer, staying)
+			s.reaches(oldConsumer, staying)
+		}
+		must.Succeed(t, leaving.process.Signal(syscall.SIGTERM))
+		s.reaches(consumer, staying)
+		s.reaches(oldConsumer, staying)
 	}
-	must.Succeed(t, oldProvider.process.Signal(syscall.SIGTERM))
-	s.reaches(consumer, "8002")
-	s.reaches(oldConsumer, "8002")
+	retire(oldProvider, "8001", old, "8002")
+
+	returned := s.launch("provider", "8004", old)
+	s.reaches(consumer, "8002 8004")
+	s.reaches(oldConsumer, "8002 8004")
+	retire(provider, "8002", s.datum, "8004")
+
+	s.launch("provider", "8005", s.datum)
+	s.reaches(consumer, "8004 8005")
+	s.reaches(oldConsumer, "8004 8005")
+	retire(returned, "8004", old, "8005")
 	must.Succeed(t, errors.Join(oldConsumer.process.Kill(), mirror.Kill9(), server.Kill9()))
 	time.Sleep(10 * time.Second)
-	s.reaches(consumer, "8002")
+	s.reaches(consumer, "8005")
 }
 
 func TestSpringCloud(t *testing.T)      { startSystem(t, "cloud").throughOutages() }

@@ -4,4 +4,4 @@ package nacosclients
 
 import "testing"
 
-func TestPython(t *testing.T) { client{folder: "python", cas: true}.test(t) }
+func TestPython(t *testing.T) { client{folder: "python", version: "3.2.0", cas: true}.test(t) }

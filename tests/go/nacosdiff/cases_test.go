@@ -3,14 +3,10 @@
 package nacosdiff
 
 import (
-	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
 )
-
-//go:embed testdata/requests.txt
-var requestsFile string
 
 type parameter struct{ name, value string }
 
@@ -72,7 +68,7 @@ func variantsOf(plain testCase) []testCase {
 	return cases
 }
 
-func allCases() (cases []testCase) {
+func allCases(requestsFile string) (cases []testCase) {
 	macros, macro := map[string]string{}, regexp.MustCompile(`<\w+>`)
 	var before, after string
 	for line := range strings.Lines(requestsFile) {

@@ -5,7 +5,7 @@
 package nacosdiff
 
 import (
-	_ "embed"
+	"embed"
 	"net/netip"
 	"net/url"
 	"os"
@@ -21,8 +21,10 @@ import (
 	"datum.dev/tests/nacos"
 )
 
-//go:embed testdata/differences.txt
-var differencesFile string
+// It has a folder for each major version of Nacos.
+//
+//go:embed testdata
+var testdata embed.FS
 
 // A rule allows an exact number of differences, so that a new one cannot hide behind it.
 type rule struct {
@@ -30,7 +32,7 @@ type rule struct {
 	want, seen int
 }
 
-func readRules(t *testing.T) (rules []*rule) {
+func readRules(t *testing.T, differencesFile string) (rules []*rule) {
 	for line := range strings.Lines(differencesFile) {
 		if count, pattern, is := strings.Cut(strings.TrimSpace(line), " "); is && count != "#" {
 			rules = append(rules, &rule{pattern: regexp.MustCompile(pattern), want: must.Return[int](t)(strconv.Atoi(count))})
@@ -67,7 +69,7 @@ func (s server) tryAll(t *testing.T, cases []testCase, atOnce int) map[string]ou
 }
 
 // askNacos renews the record, for the cases that DATUM_NACOS_CASES matches.
-func askNacos(t *testing.T, where string, cases []testCase, record map[string]outcome) {
+func askNacos(t *testing.T, where, folder string, cases []testCase, record map[string]outcome) {
 	target, err := url.Parse(where)
 	must.Succeed(t, err)
 	if address, err := netip.ParseAddrPort(target.Host); err != nil || !address.Addr().IsLoopback() {
@@ -85,15 +87,23 @@ func askNacos(t *testing.T, where string, cases []testCase, record map[string]ou
 			record[name] = result
 		}
 	}
-	writeRecord(t, slices.DeleteFunc(slices.Clone(cases), func(c testCase) bool { return record[c.name()] == nil }), record)
+	writeRecord(t, folder, slices.DeleteFunc(slices.Clone(cases), func(c testCase) bool { return record[c.name()] == nil }), record)
 }
 
-func TestDatumAnswersAsNacosDoes(t *testing.T) {
-	cases, rules, theirs := allCases(), readRules(t), readRecord(t)
+func TestDatumAnswersAsNacos2Does(t *testing.T) { compare(t, "testdata/2/") }
+
+// No instance has this address, so nothing is probed.
+func TestDatumAnswersAsNacos3Does(t *testing.T) {
+	compare(t, "testdata/3/", "--nacos-probe-networks=127.255.255.254")
+}
+
+func compare(t *testing.T, folder string, flags ...string) {
+	file := func(name string) string { return string(must.Return[[]byte](t)(testdata.ReadFile(folder + name))) }
+	cases, rules, theirs := allCases(file("requests.txt")), readRules(t, file("differences.txt")), readRecord(t, file(recordName))
 	if where := os.Getenv("DATUM_NACOS"); where != "" {
-		askNacos(t, where, cases, theirs)
+		askNacos(t, where, folder, cases, theirs)
 	}
-	cluster := nacos.Start(t, 1)
+	cluster := nacos.Start(t, 1, flags...)
 	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
 	ours := logIn(t, cluster.Member(0).NacosAddress, "root", launcher.Password).tryAll(t, cases, 8)
 	equal := 0

@@ -3,7 +3,6 @@
 package nacosdiff
 
 import (
-	_ "embed"
 	"encoding/json"
 	"maps"
 	"os"
@@ -16,16 +15,14 @@ import (
 
 // A line has a case, a tab, and JSON. A variant has only what differs from the plain request, with
 // the paths that it lacks in "-". There, "PREFIX*" stands for all that begin so.
-//
-//go:embed testdata/nacos.txt
-var recordFile string
+const recordName = "nacos.txt"
 
 func drop(o outcome, pattern string) {
 	prefix, isPrefix := strings.CutSuffix(pattern, "*")
 	maps.DeleteFunc(o, func(path, _ string) bool { return path == pattern || isPrefix && strings.HasPrefix(path, prefix) })
 }
 
-func readRecord(t *testing.T) map[string]outcome {
+func readRecord(t *testing.T, recordFile string) map[string]outcome {
 	all, plain := map[string]outcome{}, outcome{}
 	for line := range strings.Lines(recordFile) {
 		name, text, _ := strings.Cut(line, "\t")
@@ -62,7 +59,7 @@ func lacking(plain, variant outcome) (patterns []string) {
 	return slices.Compact(patterns)
 }
 
-func writeRecord(t *testing.T, cases []testCase, all map[string]outcome) {
+func writeRecord(t *testing.T, folder string, cases []testCase, all map[string]outcome) {
 	var text strings.Builder
 	for _, c := range cases {
 		changes := maps.Clone(all[c.name()])
@@ -78,5 +75,5 @@ func writeRecord(t *testing.T, cases []testCase, all map[string]outcome) {
 		text.WriteString(c.name() + "\t")
 		must.Succeed(t, json.NewEncoder(&text).Encode(changes))
 	}
-	must.Succeed(t, os.WriteFile("testdata/nacos.txt", []byte(text.String()), 0o644))
+	must.Succeed(t, os.WriteFile(folder+recordName, []byte(text.String()), 0o644))
 }

@@ -76,8 +76,10 @@ func (s server) try(c testCase) (result outcome, err error) {
 			return nil, err
 		}
 		// That depends on when Nacos has probed the instance.
-		if seen["hosts.0.ephemeral"] == "false" && !strings.Contains(c.path, "/health/") {
-			delete(seen, "hosts.0.healthy")
+		for _, first := range []string{"hosts.0.", "data.0."} {
+			if seen[first+"ephemeral"] == "false" && !strings.Contains(c.path, "/health/") {
+				delete(seen, first+"healthy")
+			}
 		}
 		for field, value := range seen {
 			result[fmt.Sprintf("then%d:%s", i+1, field)] = value

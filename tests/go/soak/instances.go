@@ -7,13 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/nacos"
 )
 
-const servicePrefix = "/nacos/service/public/DEFAULT_GROUP/orders/"
+const (
+	servicePrefix   = "/nacos/service/public/DEFAULT_GROUP/orders/"
+	providersPrefix = "/nacos/service/public/DEFAULT_GROUP/cart/"
+)
 
 // instances has one ephemeral instance in each round. While it beats, no fault may take it or its
 // overlay from the list of any member.
@@ -38,18 +44,74 @@ func instances() workload {
 		}
 		return err
 	}
-	// Nothing may expire while the members are compared.
-	check := func(ctx context.Context, c *cluster) error {
-		deleted, err := c.etcd.Delete(ctx, servicePrefix, clientv3.WithPrefix(), clientv3.WithPrevKV())
-		if err != nil {
+	check := func(ctx context.Context, c *cluster) error { return endInstances(ctx, c, servicePrefix) }
+	return workload{name: "instances", begin: begin, clients: []step{beat}, pause: 300 * time.Millisecond, check: check}
+}
+
+// Nothing may expire while the members are compared.
+func endInstances(ctx context.Context, c *cluster, prefix string) error {
+	deleted, err := c.etcd.Delete(ctx, prefix, clientv3.WithPrefix(), clientv3.WithPrevKV())
+	if err != nil {
+		return err
+	}
+	for _, kv := range deleted.PrevKvs {
+		if _, err := c.etcd.Revoke(ctx, clientv3.LeaseID(kv.Lease)); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			return err
 		}
-		for _, kv := range deleted.PrevKvs {
-			if _, err := c.etcd.Revoke(ctx, clientv3.LeaseID(kv.Lease)); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+	}
+	return nil
+}
+
+// providers has two gRPC clients that share an address. Each connects again after an error. Another
+// member must list what a client has just registered, and no other address.
+func providers() workload {
+	var connections [2]*nacos.GRPC
+	hangUp := func(i int) {
+		if connections[i] != nil {
+			connections[i].Close()
+			connections[i] = nil
+		}
+	}
+	register := func(ctx context.Context, via *session, i int) (err error) {
+		isNew := connections[i] == nil
+		if isNew {
+			if connections[i], err = nacos.Open(via.nacos.Address); err != nil {
 				return err
 			}
 		}
-		return nil
+		defer context.AfterFunc(ctx, connections[i].Close)()
+		connections[i].Token = via.nacos.Token
+		if isNew {
+			if err = connections[i].SetUp("127.0.0.1"); err != nil {
+				return err
+			}
+		}
+		type host struct{ IP string }
+		var list struct{ Hosts []host }
+		own := host{fmt.Sprint("own-", i)}
+		if err = connections[i].Register("cart", nacos.At("shared", nil), nacos.At(own.IP, nacos.Fields{"at": time.Now().String()})); err == nil {
+			err = via.next.nacos.JSON("GET", "/nacos/v1/ns/instance/list", url.Values{"serviceName": {"cart"}}, &list)
+		}
+		isStrange := func(one host) bool { return !slices.Contains([]string{"shared", "own-0", "own-1"}, one.IP) }
+		if err == nil && ctx.Err() == nil && (!slices.Contains(list.Hosts, own) || slices.ContainsFunc(list.Hosts, isStrange)) {
+			return wrong("the service of %s is listed as %v", own.IP, list.Hosts)
+		}
+		return errors.Join(err, ctx.Err())
 	}
-	return workload{name: "instances", begin: begin, clients: []step{beat}, pause: 300 * time.Millisecond, check: check}
+	w := workload{name: "providers", pause: 300 * time.Millisecond}
+	for i := range connections {
+		w.clients = append(w.clients, func(ctx context.Context, via *session) error {
+			err := register(ctx, via, i)
+			if err != nil {
+				hangUp(i)
+			}
+			return err
+		})
+	}
+	w.check = func(ctx context.Context, c *cluster) error {
+		hangUp(0)
+		hangUp(1)
+		return endInstances(ctx, c, providersPrefix)
+	}
+	return w
 }

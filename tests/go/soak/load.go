@@ -40,7 +40,7 @@ func allWorkloads() []workload {
 		historyLimit(), keyLimit(), rights(), registers(), ledger(), releases(retainedFolder),
 		releases(largeFolder), configurations(), compactions(), watchers(), backups(), applications(),
 		reviews(), signOn(),
-		instances(), leases(), // last, because nobody renews between their beginning and the load
+		providers(), instances(), leases(), // last, because nobody renews between their beginning and the load
 	}
 }
 

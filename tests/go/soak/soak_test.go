@@ -94,6 +94,7 @@ func TestTheChecksFindDamage(t *testing.T) {
 		{releases(retainedFolder), overwrite("/retained/1"), "is not of release"},
 		{configurations(), overwrite(counterConfig.Key()), "was acknowledged"},
 		{instances(), overwrite(servicePrefix + "DEFAULT#10.0.0.1#80+overlay"), "is listed as"},
+		{providers(), asRoot("/v3/kv/put", object{"key": []byte(providersPrefix + "x"), "value": []byte(`{"ip":"x","port":1}`)}), "is listed as"},
 		{keyLimit(), overwrite(keysLimited + "uncounted"), "and the limits are"},
 		{watchers(), overwrite("unwatched"), "follows revision"},
 		{reviews(), writeWithoutReview, "another author or approver"},

@@ -42,6 +42,9 @@ async def run_naming(naming: nacos.NacosNamingService, verb: str, name: str, ip:
         await naming.subscribe(
             nacos.SubscribeServiceParam(service_name=name, subscribe_callback=heard_instances))
         return "true"
+    if verb == "query":
+        await naming.list_services(nacos.ListServiceParam())
+        return "true"
     if verb == "join":
         joining = nacos.RegisterInstanceParam(service_name=name, ip=ip, port=80)
         return str(await naming.register_instance(joining)).lower()
@@ -60,7 +63,7 @@ async def main() -> None:
     while line := await asyncio.to_thread(sys.stdin.readline):
         words = [bytes.fromhex(word).decode() for word in line.split("\t")]
         try:
-            if words[0] in ("join", "leave", "subscribe"):
+            if words[0] in ("join", "leave", "query", "subscribe"):
                 naming = naming or await nacos.NacosNamingService.create_naming_service(options)
                 say("ok", await run_naming(naming, *words))
             else:

@@ -44,19 +44,26 @@ export function instancesOf(
   prefix: Bytes,
   datums: Map<Bytes, { value: Bytes; lease: string }>,
 ): Instance[] {
-  const keys = [...datums.keys()].map((key) =>
-    slice(key, 0, `${key}+`.indexOf("+", prefix.length)),
-  );
-  return [...new Set(keys)].flatMap((key) => {
+  const suffixesByKey = new Map<Bytes, string[]>();
+  for (const whole of datums.keys()) {
+    const key = slice(whole, 0, `${whole}+`.indexOf("+", prefix.length));
+    suffixesByKey.set(key, [...(suffixesByKey.get(key) ?? []), whole.slice(key.length)]);
+  }
+  return [...suffixesByKey].flatMap(([key, suffixes]) => {
     const living = (suffix: string): Bytes | undefined => {
       const datum = datums.get(join(key, suffix as Bytes));
       return suffix === "" || datum?.lease !== "0" ? datum?.value : undefined;
     };
-    const kind = (["session", "beat", "persistent"] as const).find((one) => living(SUFFIXES[one]));
+    const sessions = new Set(
+      suffixes.filter((one) => one.split(".")[0] === SUFFIXES.session).flatMap((one) => living(one) || []),
+    );
+    const kind = sessions.size > 0 ? "session" : (["beat", "persistent"] as const).find((one) => living(SUFFIXES[one]));
     if (!kind) return [];
-    const stored = fieldsIn(living(SUFFIXES[kind]));
+    const stored = kind === "session"
+      ? [...sessions].flatMap((batch) => Object.values(fieldsIn(batch)).map(asFields))
+      : [fieldsIn(living(SUFFIXES[kind]))];
     const overlay = fieldsIn(datums.get(join(key, OVERLAY))?.value);
-    return (kind === "session" ? Object.values(stored).map(asFields) : [stored])
+    return stored
       .filter((own) => own.ip)
       .map((own): Instance => ({
         key,

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/probes.h"
+
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <list>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+
+namespace server::nacos {
+namespace {
+
+constexpr int kPollMs = 50;
+constexpr std::string_view kStatusLine = "HTTP/1.1 200";
+// An answer that is read to its end leaves no error in the instance's log.
+constexpr size_t kAnswerBytesMax = 64 << 10;
+
+ProbeResult ResultOfError(int error) {
+  if (error == ECONNREFUSED) return ProbeResult::kRefused;
+  const bool is_ours = error == EADDRNOTAVAIL || error == EAGAIN || error == ENOBUFS;
+  return is_ours ? ProbeResult::kNotTried : ProbeResult::kFailed;
+}
+
+int Connect(int fd, const Probe& probe) {
+  const uint16_t port = htons(static_cast<uint16_t>(probe.port));
+  if (probe.address.is_v6) {
+    sockaddr_in6 to = {.sin6_family = AF_INET6, .sin6_port = port};
+    std::memcpy(&to.sin6_addr, probe.address.bytes.data(), sizeof to.sin6_addr);
+    return connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to);
+  }
+  sockaddr_in to = {.sin_family = AF_INET, .sin_port = port};
+  std::memcpy(&to.sin_addr, probe.address.bytes.data(), sizeof to.sin_addr);
+  return connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to);
+}
+
+// Begin and GoOn return false when the result is final.
+class Attempt {
+ public:
+  Attempt(const Probe* probe, ProbeResult* result)
+      : probe_(*probe),
+        result_(*result),
+        fd_(socket(probe->address.is_v6 ? AF_INET6 : AF_INET,
+                   SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {}
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
+  ~Attempt() {
+    if (fd_ >= 0) close(fd_);
+  }
+
+  bool Begin() {
+    if (fd_ < 0) return End(ProbeResult::kNotTried);
+    result_ = ProbeResult::kFailed;
+    return Connect(fd_, probe_) == 0 || errno == EINPROGRESS || End(ResultOfError(errno));
+  }
+  bool GoOn() { return has_sent_ ? Receive() : Send(); }
+  pollfd awaited() const { return {fd_, static_cast<int16_t>(has_sent_ ? POLLIN : POLLOUT), 0}; }
+
+ private:
+  bool End(ProbeResult result) {
+    result_ = result;
+    return false;
+  }
+
+  bool Send() {
+    int error = 0;
+    socklen_t size = sizeof error;
+    if (getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
+      return End(ProbeResult::kNotTried);
+    // Only an accepted connection can be reset.
+    if (probe_.request.empty() && (error == 0 || error == ECONNRESET))
+      return End(ProbeResult::kPassed);
+    if (error != 0) return End(ResultOfError(error));
+    has_sent_ = true;
+    // The buffer of a new socket takes the whole request.
+    return send(fd_, probe_.request.data(), probe_.request.size(), MSG_NOSIGNAL) > 0;
+  }
+
+  bool Receive() {
+    std::array<char, 4096> buffer{};
+    const ssize_t size = recv(fd_, buffer.data(), buffer.size(), 0);
+    if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
+    head_ += std::string_view(buffer.data(), size).substr(0, kStatusLine.size() - head_.size());
+    int status = 0;
+    if (head_.size() == kStatusLine.size() && head_.starts_with("HTTP/") &&
+        absl::SimpleAtoi(head_.substr(kStatusLine.find(' ')), &status)) {
+      const bool is_busy = status == 503 || status == 302;
+      result_ = status == probe_.expected_status ? ProbeResult::kPassed
+                : is_busy                        ? ProbeResult::kFailed
+                                                 : ProbeResult::kRefused;
+    }
+    return (received_ += size) < kAnswerBytesMax;
+  }
+
+  const Probe& probe_;
+  ProbeResult& result_;
+  const int fd_;
+  bool has_sent_ = false;
+  std::string head_;
+  size_t received_ = 0;
+};
+
+}  // namespace
+
+void RunProbes(std::map<Probe, ProbeResult>* probes, const std::function<bool()>& is_over) {
+  std::list<Attempt> attempts;
+  for (auto& [probe, result] : *probes) {
+    if (!attempts.emplace_back(&probe, &result).Begin()) attempts.pop_back();
+  }
+  for (bool is_last = false; !attempts.empty() && !is_last;) {
+    // One more look follows, because this thread may not have run for a while.
+    is_last = is_over();
+    std::vector<pollfd> awaited;
+    awaited.reserve(attempts.size());
+    for (const Attempt& attempt : attempts) awaited.push_back(attempt.awaited());
+    if (poll(awaited.data(), awaited.size(), is_last ? 0 : kPollMs) <= 0) continue;
+    auto attempt = attempts.begin();
+    for (const pollfd& one : awaited)
+      attempt = one.revents == 0 || attempt->GoOn() ? std::next(attempt) : attempts.erase(attempt);
+  }
+}
+
+}  // namespace server::nacos

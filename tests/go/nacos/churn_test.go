@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/must"
+)
+
+const churnQuota, churnBytes = 8 << 20, 12_000
+
+func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
+	const quietService = "/nacos/service/public/DEFAULT_GROUP/quiet/+service"
+	for name, c := range map[string]struct {
+		turn   func(connection *GRPC, i int) error
+		others []string
+	}{
+		"one service": {func(connection *GRPC, i int) error {
+			return connection.Register("orders", At(fmt.Sprint("pod-", i), Fields{"large": randomText(churnBytes)}))
+		}, []string{quietService}},
+		"many services": {func(connection *GRPC, i int) error {
+			return connection.Register(fmt.Sprint("s", i%100), At("a", Fields{"large": randomText(churnBytes)}))
+		}, nil},
+		"one configuration": {func(connection *GRPC, _ int) error {
+			return connection.Publish(Named("busy"), randomText(churnBytes), nil)
+		}, []string{quietService}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			web, client := startOne(t, fmt.Sprint("--quota-backend-bytes=", churnQuota))
+			others := append(c.others, "/app/pool", Named("busy2").Key())
+			putAll := func(value string) int64 {
+				for _, key := range others {
+					must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), key, value))
+				}
+				return revisionOf(t, client)
+			}
+			good := putAll("good")
+			putAll("bad")
+			connection := Connect(t, web.Address, clientIP)
+			for i := range 10 * churnQuota / churnBytes {
+				must.Succeed(t, c.turn(connection, i))
+			}
+			for _, key := range others {
+				rollback := exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+client.Endpoints()[0], "--command-timeout=1m",
+					"rollback", key, fmt.Sprint("--to=", good), "--yes")
+				if output, err := rollback.CombinedOutput(); err != nil {
+					t.Fatalf("%s: %s", key, output)
+				}
+				var values string
+				for events := client.Watch(patient(t), key, clientv3.WithRev(good+1)); values != "badgood"; {
+					response, isOpen := <-events
+					if !isOpen || response.Err() != nil {
+						t.Fatalf("the watch of %s ends after %q: %v", key, values, response.Err())
+					}
+					for _, event := range response.Events {
+						values += string(event.Kv.Value)
+					}
+				}
+			}
+			// A watcher of the busy keys must not miss their changes silently.
+			for response := range client.Watch(patient(t), "/nacos/", clientv3.WithPrefix(), clientv3.WithRev(good)) {
+				if !errors.Is(response.Err(), rpctypes.ErrCompacted) {
+					t.Fatalf("%d events, and %v", len(response.Events), response.Err())
+				}
+				return
+			}
+			t.Error("the watch of all has no answer")
+		})
+	}
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+// A provider is a persistent instance of "orders" with a listener on loopback.
+type provider struct {
+	http.Server
+	connections atomic.Int64
+	isIll       atomic.Bool
+	address     string
+}
+
+func startProvider(t *testing.T, web HTTP, ip, cluster string) *provider {
+	port := must.Return[[]int](t)(launcher.FreePorts(1))[0]
+	p := &provider{address: fmt.Sprint(ip, ":", port)}
+	p.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.isIll.Load() || r.URL.Path != "/up" || r.Header.Get("Probe") != "a:b" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	p.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			p.connections.Add(1)
+		}
+	}
+	listener := must.Return[net.Listener](t)(net.Listen("tcp", p.address))
+	go func() { _ = p.Serve(listener) }()
+	t.Cleanup(func() { p.Close() })
+	must.Succeed(t, changeByHTTP(web, "POST", ip, fmt.Sprint("ephemeral=false&clusterName=", cluster, "&port=", port)))
+	return p
+}
+
+func setChecker(web HTTP, cluster, checker string) error {
+	_, err := web.Call("PUT", "/nacos/v1/ns/cluster", url.Values{"serviceName": {"orders"}, "clusterName": {cluster},
+		"checkPort": {"80"}, "useInstancePort4Check": {"true"}, "healthChecker": {checker}}, nil)
+	return err
+}
+
+func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 3, "--nacos-probe-networks=127.0.0.0/30")
+	member := must.Return[*launcher.Member](t)(cluster.Follower(t.Context()))
+	web := HTTP{Address: member.NacosAddress}
+	awaitHealthy := func(healthy int) {
+		t.Helper()
+		must.Happen(t, fmt.Sprint(healthy, " are healthy"), func() bool {
+			var list service
+			return web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}, "healthyOnly": {"true"}}, &list) == nil &&
+				len(list.Hosts) == healthy &&
+				must.Return[float64](t)(member.Metric(`datum_nacos_instances{state="unhealthy"}`)) == float64(5-healthy)
+		})
+	}
+	byTCP := startProvider(t, web, "127.0.0.2", "tcp")
+	must.Succeed(t, errors.Join(setChecker(web, "none", `{"type":"NONE"}`),
+		setChecker(web, "http", `{"type":"HTTP","path":"/up","headers":"Other:1|Probe:a:b"}`)))
+	for _, checker := range []string{`{"type":"MYSQL"}`, `{"type":"HTTP","path":"/ a"}`, `{"type":"HTTP","headers":"a:b\r\nc:d"}`, "{"} {
+		wantCode(t, checker, setChecker(web, "http", checker), 400)
+	}
+	byHTTP := startProvider(t, web, "127.0.0.3", "http")
+	unprobed := []*provider{startProvider(t, web, "127.0.0.4", "tcp"), startProvider(t, web, "127.0.0.2", "none"),
+		startProvider(t, web, "localhost", "tcp")}
+
+	must.Succeed(t, byTCP.Close())
+	awaitHealthy(4)
+	byHTTP.isIll.Store(true)
+	awaitHealthy(3)
+	must.Succeed(t, must.Return[*launcher.Member](t)(cluster.Leader(t.Context())).Kill9())
+	byHTTP.isIll.Store(false)
+	awaitHealthy(4)
+	for _, p := range unprobed {
+		if p.connections.Load() > 0 {
+			t.Errorf("%s was probed", p.address)
+		}
+	}
+}
+
+func TestProbesHaveABoundedRate(t *testing.T) {
+	t.Parallel()
+	begin := time.Now()
+	member := Start(t, 1, "--nacos-probe-networks=127.0.0.0/8").Member(0)
+	port := must.Return[[]int](t)(launcher.FreePorts(1))[0]
+	const instances = 2000
+	for i := range instances {
+		must.Succeed(t, changeByHTTP(HTTP{Address: member.NacosAddress}, "POST", fmt.Sprint("127.1.", i/200, ".", i%200), fmt.Sprint("ephemeral=false&port=", port)))
+	}
+	must.Happen(t, "all are unhealthy", func() bool {
+		return must.Return[float64](t)(member.Metric(`datum_nacos_instances{state="unhealthy"}`)) == instances
+	})
+	if probes := must.Return[float64](t)(member.Metric(`datum_nacos_probes_total{result="failed"}`)); probes > 200*time.Since(begin).Seconds() {
+		t.Errorf("%v probes in %v", probes, time.Since(begin))
+	}
+}
