@@ -22,8 +22,9 @@ absl::Status UpdateLastChange(const store::View& view, const std::string& prefix
   if (!history.changes().empty()) {
     next.revision = std::max(next.revision, history.changes(0).mod_revision());
   }
-  const bool has_gap = std::max(next.revision, known->seen_at) < history.compact_revision() ||
-                       (history.changes().empty() && !history.next().empty());
+  const bool has_gap =
+      std::max(next.revision, known->seen_at) < view.CompactRevisionOf({prefix, end}) ||
+      (history.changes().empty() && !history.next().empty());
   if (has_gap || next.revision > known->revision) {
     next.keys = 0;
     const auto visit = [&](std::string_view, const store::Datum& datum) {

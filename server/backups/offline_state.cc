@@ -61,10 +61,12 @@ size_t ApplyEntries(std::span<const raft::EntryRef> entries, store::KvMachine* m
 
 absl::Status TidyOfflineState(store::KvMachine* machine) {
   const int64_t dropped_to = machine->dropped_to();
-  for (bool more = true; more;) {
+  // The work for a trim always takes several steps.
+  int steps = 0;
+  for (bool more = true; more; ++steps) {
     ASSIGN_OR_RETURN(more, machine->CompactStep(kCompactStepRecords));
   }
-  for (bool more = machine->dropped_to() != dropped_to; more;) {
+  for (bool more = steps > 1 || machine->dropped_to() != dropped_to; more;) {
     ASSIGN_OR_RETURN(more, machine->ReclaimStep({}));
   }
   return absl::OkStatus();

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +12,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/nacos/churn.h"
 #include "server/nacos/layout.h"
 #include "server/replica/ancestry_change.h"
 #include "store/history/trim_plan.h"
@@ -22,80 +22,29 @@ namespace {
 
 constexpr base::Duration kTrimmerPause = std::chrono::milliseconds(250);
 // Each read of the past is compared with each range.
-constexpr size_t kTrimsMax = 64;
-constexpr size_t kOwnersBytesMax = 4 << 20;
-constexpr size_t kOwnerBytesMax = 4 << 10;
+constexpr size_t kTrimsOfKindMax = 32;
+constexpr int64_t kUsualVersions = 10;
 
-// The history of one service or configuration, or of all of one kind.
-struct Churn {
-  void Add(int64_t revision, int64_t freed) {
-    bytes += freed;
-    weighted += static_cast<long double>(revision) * static_cast<long double>(freed);
+store::TrimmedRange TrimOfOwner(const std::string& owner, int64_t revision) {
+  store::TrimmedRange range;
+  range.set_key(owner);
+  range.set_end(owner.ends_with('/') ? store::EndOfPrefix(owner) : EndOfConfig(owner));
+  range.set_revision(revision);
+  return range;
+}
+
+// If there are too many trims below `prefix`, one range replaces the older half. No rule yields to
+// it.
+void MergeOldTrims(const store::Trims& trims, const char* prefix,
+                   std::vector<store::TrimmedRange>* added) {
+  std::vector<int64_t> revisions;
+  for (const store::TrimmedRange& trim : trims.ranges()) {
+    if (trim.key().starts_with(prefix)) revisions.push_back(trim.revision());
   }
-  // A trim to this revision frees about half.
-  int64_t Middle() const {
-    return static_cast<int64_t>(weighted / static_cast<long double>(bytes)) + 1;
-  }
-
-  int64_t bytes = 0;
-  long double weighted = 0;
-};
-
-class Tally {
- public:
-  void Add(std::string_view key, int64_t revision, int64_t bytes) {
-    const bool is_service = key.starts_with(kServicePrefix);
-    if (!is_service && !key.starts_with(kConfigPrefix)) return;
-    (is_service ? services_ : configs_).Add(revision, bytes);
-    const std::string owner(is_service ? key.substr(0, key.rfind('/') + 1) : ContentKeyOf(key));
-    if (owner.size() > kOwnerBytesMax) return;
-    if (!owners_.contains(owner) && (owners_bytes_ += BytesOf(owner)) > kOwnersBytesMax)
-      ForgetQuiet();
-    owners_[owner].Add(revision, bytes);
-  }
-
-  int64_t bytes() const { return services_.bytes + configs_.bytes; }
-  int64_t service_bytes() const { return services_.bytes; }
-
-  // The few owners that have most of the history, or else all of the busier kind.
-  std::vector<store::TrimmedRange> Choose(const store::View& view) const {
-    std::vector<store::TrimmedRange> ranges;
-    store::Trims planned = view.trims();
-    int64_t chosen = 0;
-    for (const auto& [owner, churn] : owners_) {
-      if (churn.bytes < bytes() / 16) continue;
-      store::AddTrim(ranges.emplace_back(RangeOf(view, owner, churn)), &planned);
-      chosen += churn.bytes;
-    }
-    if (chosen >= bytes() / 2 && std::cmp_less_equal(planned.ranges_size(), kTrimsMax))
-      return ranges;
-    return {services_.bytes >= configs_.bytes ? RangeOf(view, kServicePrefix, services_)
-                                              : RangeOf(view, kConfigPrefix, configs_)};
-  }
-
- private:
-  static size_t BytesOf(const std::string& owner) { return 128 + owner.size(); }
-
-  static store::TrimmedRange RangeOf(const store::View& view, const std::string& owner,
-                                     const Churn& churn) {
-    store::TrimmedRange range;
-    range.set_key(owner);
-    range.set_end(owner.ends_with('/') ? store::EndOfPrefix(owner) : EndOfConfig(owner));
-    range.set_revision(std::min(churn.Middle(), view.numbers.revision));
-    return range;
-  }
-
-  void ForgetQuiet() {
-    std::erase_if(owners_, [&](const auto& one) { return one.second.bytes <= bytes() / 256; });
-    owners_bytes_ = 0;
-    for (const auto& [owner, churn] : owners_) owners_bytes_ += BytesOf(owner);
-  }
-
-  Churn services_;
-  Churn configs_;
-  std::map<std::string, Churn> owners_;
-  size_t owners_bytes_ = 0;
-};
+  if (revisions.size() < kTrimsOfKindMax) return;
+  std::ranges::sort(revisions);
+  added->push_back(TrimOfOwner(prefix, revisions[revisions.size() / 2]));
+}
 
 }  // namespace
 
@@ -135,46 +84,56 @@ void Trimmer::OnCommit(std::span<const store::WriteOperation> batch) {
 absl::Status Trimmer::TrimIfDue(const store::View& view) {
   const int64_t quota = options_.quota_bytes;
   const int64_t size = view.numbers.size_bytes();
-  const int64_t room = std::max(quota - size, quota / 32);
+  const int64_t due_from = quota / 3 * 2;
+  const int64_t scarce_from = quota / 5 * 4;
+  // The alarm ends only below nine tenths.
+  const int64_t room = std::max(quota / 10 * 9 - size, quota / 64);
   const bool is_raised = std::exchange(format_, view.format) != view.format;
   looked_at_bytes_ = is_raised ? 0 : std::min(looked_at_bytes_, size);
   // A look reads the whole history, so it waits until the result can be different.
-  if (quota <= 0 || room > quota / 3 || size - looked_at_bytes_ < room / 4) return absl::OkStatus();
+  if (quota <= 0 || size < due_from || size - looked_at_bytes_ < room / 4) return absl::OkStatus();
   RETURN_IF_ERROR(backend_.check_serving());
   RETURN_IF_ERROR(gate_.CheckInCharge());
 
   const auto go_on = [this] {
     return gate_.stopping() ? absl::CancelledError() : absl::OkStatus();
   };
-  Tally tally;
-  RETURN_IF_ERROR(store::ForEachTrimmable(view, {kConfigPrefix, store::EndOfPrefix(kServicePrefix)},
-                                          DefaultRule(), go_on,
-                                          [&](std::string_view key, int64_t revision,
-                                              int64_t bytes) { tally.Add(key, revision, bytes); }));
-  const bool can_trim = view.format >= store::kFormatOfTrims;
+  const int64_t versions = size < scarce_from ? kUsualVersions : 1;
+  Churn churn;
+  ASSIGN_OR_RETURN(const int64_t owed,
+                   store::ForEachTrimmable(
+                       view, {kConfigPrefix, store::EndOfPrefix(kServicePrefix)}, DefaultRule(),
+                       go_on, [&](std::string_view key, int64_t revision, int64_t bytes) {
+                         churn.Add(key, revision, bytes);
+                       }));
+  if (size - owed < (versions == 1 ? scarce_from : due_from)) return absl::OkStatus();
   if (view.format == store::kFormatOfFence && !options_.has_auto_compaction &&
-      tally.service_bytes() > room / 2)
+      churn.BytesOf(kServicePrefix) > room / 2)
     return CompactAll(view);
-  if (!can_trim || tally.bytes() <= room / 2) {
+  const Churn::Owner busiest = churn.Busiest();
+  // The newest revision cannot be trimmed.
+  store::TrimmedRange range =
+      TrimOfOwner(busiest.name, std::min(busiest.middle, view.numbers.revision));
+  range.set_versions(versions);
+  if (view.format < store::kFormatOfTrims || churn.bytes() <= room / 2 ||
+      store::HasTrim(view.trims(), range)) {
     looked_at_bytes_ = size;
     return absl::OkStatus();
   }
 
-  const std::vector<store::TrimmedRange> ranges = tally.Choose(view);
-  // The newest revision cannot be trimmed.
-  if (std::ranges::all_of(ranges,
-                          [&](const auto& range) { return store::HasTrim(view.trims(), range); })) {
-    looked_at_bytes_ = size;
-    return absl::OkStatus();
-  }
+  std::vector<store::TrimmedRange> ranges;
+  for (const char* prefix : {kConfigPrefix, kServicePrefix})
+    MergeOldTrims(view.trims(), prefix, &ranges);
+  ranges.push_back(range);
   etcdserverpb::InternalRaftRequest command;
   ASSIGN_OR_RETURN(*command.mutable_retention()->mutable_trim(),
                    store::PlanTrim(view, ranges, DefaultRule(), go_on));
   RETURN_IF_ERROR(server::PublishAsServer(gate_, std::move(command)));
-  for (const store::TrimmedRange& range : ranges) {
-    LOG(INFO) << "history trimmed keys=" << base::Quoted(range.key())
-              << " revision=" << range.revision() << " cause=\"it would fill the quota\"";
+  for (const store::TrimmedRange& one : ranges) {
+    LOG(INFO) << "history trimmed keys=" << base::Quoted(one.key())
+              << " revision=" << one.revision() << " cause=\"it would fill the quota\"";
   }
+  looked_at_bytes_ = versions == 1 ? 0 : size;
   return absl::OkStatus();
 }
 

@@ -268,7 +268,9 @@ absl::Status ReadHistory(const View& view, const Caller& caller, const HistoryRe
                          HistoryResponse* response, const HistoryWork& work) {
   RETURN_IF_ERROR(view.auth->CheckRead(caller, request.key(), request.range_end()));
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
-  response->set_compact_revision(view.CompactRevisionOf(range));
+  // A purge relies on it for each key of the range.
+  response->set_compact_revision(range.single ? view.CompactRevisionOf(range)
+                                              : view.numbers.compact_revision);
   if (range.empty()) return absl::OkStatus();
   return Page(&view, &request, work, response).Fill();
 }

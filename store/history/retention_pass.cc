@@ -119,10 +119,12 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   const bool is_purged = IsPurged(key);
   const int64_t compacted = view_->CompactRevisionOf(OnlyKey(key));
   const auto is_compacted = [&] { return records->revision().main <= compacted; };
-  const auto is_yielded = [&] {
-    return Yields(rule, view_->trims().yielding_rule()) &&
-           IsTrimmed(view_->trims(), key, records->revision());
+  const bool yields = Yields(rule, view_->trims().yielding_rule());
+  const auto yielded_to = [&] {
+    return yields ? YieldedTo(view_->trims(), key, records->revision()) : INT64_MAX;
   };
+  // To forget the key would make the rule's other keys incomplete, so at first only its values go.
+  const bool yields_all = records->kind() == Kind::kDelete && yielded_to() != INT64_MAX;
   const auto is_past_age = [&] {
     const int64_t time_ms = records->time_ms() != 0 ? records->time_ms() : rule->set_at().time_ms();
     return AgeOfRevision(view_->clock(), records->revision().main, time_ms, now_ms_) / 1000 >=
@@ -130,7 +132,7 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   };
   const bool has_ended =
       rule == nullptr || (records->kind() == Kind::kDelete && rule->rule().age_seconds() > 0 &&
-                          (is_past_age() || is_yielded()));
+                          (is_past_age() || yielded_to() == 1));
   const bool forgets_key = has_ended && (rule == nullptr || is_compacted());
   // Limits leave out what only waits for a compaction, as they do without a rule.
   bool counts = !has_ended && use_.IsLimited(key);
@@ -139,7 +141,7 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   for (bool drops = forgets_key; !drops && records->IsAt(key);) {
     puts += records->kind() == Kind::kPut ? 1 : 0;
     const bool is_past_rule =
-        (puts >= kYieldedVersions && is_yielded()) ||
+        yields_all || puts >= yielded_to() ||
         (puts >= rule->rule().versions() && (rule->rule().age_seconds() == 0 || is_past_age()));
     drops = is_compacted() && (is_purged || is_past_rule);
     counts = counts && !drops && !is_past_rule;

@@ -49,49 +49,61 @@ absl::StatusOr<int64_t> FreedBy(const View& view, const Change& change) {
 }
 
 // Visits what RetentionPass would drop of the key at `records`, and moves to the next key.
-absl::Status ForEachYielded(const View& view, RetainedCursor* records, GoOn go_on,
-                            VisitTrimmable visit) {
+absl::StatusOr<int64_t> ForEachYielded(const View& view, RetainedCursor* records, GoOn go_on,
+                                       VisitTrimmable visit) {
   using Kind = RetainedCursor::Kind;
   const std::string key = records->key();
   const Revision newest = records->revision();
   const bool is_deleted = records->kind() == Kind::kDelete;
   int64_t puts = 0;
+  int64_t owed = 0;
   for (Revision newer = newest; records->IsAt(key); records->Next()) {
     RETURN_IF_ERROR(go_on());
     const Revision replaced_at = std::exchange(newer, records->revision());
-    const bool is_old = puts >= kYieldedVersions;
-    puts += records->kind() == Kind::kPut ? 1 : 0;
-    const Revision ends_at = is_old ? replaced_at : newest;
-    if ((!is_old && !is_deleted) || records->kind() == Kind::kGap ||
-        IsTrimmed(view.trims(), key, ends_at))
-      continue;
+    const bool is_put = records->kind() == Kind::kPut;
+    const int64_t newer_puts = std::exchange(puts, puts + (is_put ? 1 : 0));
+    const auto goes_with_key = [&](int64_t kept) {
+      return is_deleted && (is_put ? kept != INT64_MAX : kept == 1);
+    };
+    const auto is_old = [&](int64_t kept) { return is_put && newer_puts >= kept; };
+    const bool is_owed = goes_with_key(YieldedTo(view.trims(), key, newest)) ||
+                         is_old(YieldedTo(view.trims(), key, replaced_at));
+    if (!is_owed && !goes_with_key(1) && !is_old(1)) continue;
     ASSIGN_OR_RETURN(const StoredRecord record, ReadStored(*view.reader, records->revision()));
-    visit(key, ends_at.main,
-          static_cast<int64_t>(RetainedBytes(key, 0, 0)) + record.change().value_size());
+    const int64_t bytes = std::ssize(key) + static_cast<int64_t>(record.ByteSizeLong()) +
+                          record.change().value_size();
+    if (is_owed) {
+      owed += bytes;
+    } else {
+      visit(key, (is_old(1) ? replaced_at : newest).main, bytes);
+    }
   }
-  return absl::OkStatus();
+  return owed;
 }
 
 }  // namespace
 
-absl::Status ForEachTrimmable(const View& view, const KeyRange& range,
-                              const datum::config::RetentionRule& yielding, GoOn go_on,
-                              VisitTrimmable visit) {
+absl::StatusOr<int64_t> ForEachTrimmable(const View& view, const KeyRange& range,
+                                         const datum::config::RetentionRule& yielding, GoOn go_on,
+                                         VisitTrimmable visit) {
   RETURN_IF_ERROR(ForEachUntrimmed(view, go_on, [&](Revision revision, const Change& change) {
     if (!range.Contains(change.key)) return absl::OkStatus();
     ASSIGN_OR_RETURN(const int64_t bytes, FreedBy(view, change));
     if (bytes > 0) visit(change.key, revision.main, bytes);
     return absl::OkStatus();
   }));
+  int64_t owed = 0;
   RetainedCursor records(*view.reader, range);
   while (records.Valid()) {
     if (Yields(RuleOf(*view.retention, records.key()), yielding)) {
-      RETURN_IF_ERROR(ForEachYielded(view, &records, go_on, visit));
+      ASSIGN_OR_RETURN(const int64_t bytes, ForEachYielded(view, &records, go_on, visit));
+      owed += bytes;
     } else {
       records.NextKey();
     }
   }
-  return records.status();
+  RETURN_IF_ERROR(records.status());
+  return owed;
 }
 
 absl::StatusOr<datum::retention::Trim> PlanTrim(const View& view,

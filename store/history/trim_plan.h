@@ -25,10 +25,11 @@ using VisitTrimmable =
 // Called for each record. An error ends the work.
 using GoOn = absl::FunctionRef<absl::Status()>;
 
-// Visits the history of `range`, and what the rule `yielding` keeps beyond its newest versions.
-absl::Status ForEachTrimmable(const View& view, const KeyRange& range,
-                              const datum::config::RetentionRule& yielding, GoOn go_on,
-                              VisitTrimmable visit);
+// Visits the history of `range`, and what the rule `yielding` could give up. Returns the bytes that
+// the rule has yielded already, and that wait for the leader's pass.
+absl::StatusOr<int64_t> ForEachTrimmable(const View& view, const KeyRange& range,
+                                         const datum::config::RetentionRule& yielding, GoOn go_on,
+                                         VisitTrimmable visit);
 
 // Requires: no range has a revision above that of the view.
 absl::StatusOr<datum::retention::Trim> PlanTrim(const View& view,

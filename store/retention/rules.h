@@ -35,8 +35,6 @@ inline const datum::clock::Record& ClockOf(const RetentionState& state, bool for
 // The rule with the longest prefix of `key`. Null if there is none.
 const RuleState* RuleOf(const RetentionState& state, std::string_view key);
 
-// A rule that yields to trims still keeps so many values of each living key.
-inline constexpr int64_t kYieldedVersions = 10;
 // True if the server has set this rule by itself, and nobody has changed it from `original`.
 bool Yields(const RuleState* rule, const datum::config::RetentionRule& original);
 

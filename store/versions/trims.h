@@ -34,6 +34,9 @@ inline bool IsTrimmed(const Trims& trims, std::string_view key, Revision change)
   return change.main < TrimmedTo(trims, OnlyKey(key));
 }
 
+// The lowest `versions` of the trims that include this change. INT64_MAX if no rule must yield.
+int64_t YieldedTo(const Trims& trims, std::string_view key, Revision change);
+
 // True if one of the trims has ended all history that `range` would.
 bool HasTrim(const Trims& trims, const TrimmedRange& range);
 // Also removes the ranges that `added` makes needless.

@@ -113,10 +113,14 @@ struct Copier {
   absl::Status Keep(const Instance& copy, const Instance* old) const {
     KnownAddress& address = Known(copy);
     if (old != nullptr && !IsCopyFrom(source, *old) && address.was_taken) return absl::OkStatus();
+    const bool was_new =
+        std::exchange(address.is_new, old == nullptr && (address.is_new || !address.weight));
     address.weight = copy.weight;
     address.is_offline = copy.metadata.contains(kOfflineMark);
-    if (old != nullptr && old->metadata.contains(kOfflineMark) && !address.is_offline)
-      address.is_switched_off = true;
+    const bool was_offline = old != nullptr && old->metadata.contains(kOfflineMark);
+    // A switch from before a restart of the mirror shows only when the copy itself is online.
+    if (was_new && old != nullptr && !old->enabled && !was_offline) address.is_switched_off = true;
+    if (was_offline && !address.is_offline) address.is_new = true;
     const bool has_other_weight = old != nullptr && old->weight != copy.weight;
     address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
     // A server without a list for operators hides a copy that is offline.
@@ -132,7 +136,8 @@ struct Copier {
       RETURN_IF_ERROR(to.Beat(service, copy));
     }
     // The operator's switch also holds for the instance itself, from the moment that it arrives.
-    if (address.is_switched_off != address.is_offline) {
+    if (address.is_switched_off != address.is_offline &&
+        (to.is_datum() || !address.is_offline || (was_offline && old->enabled))) {
       RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !address.is_offline));
       address.is_switched_off = address.is_offline;
     } else if (old != nullptr && address.other_weight_rounds > kRoundsToSettle) {
@@ -151,6 +156,9 @@ struct Copier {
     }
     ++round.changes;
     KnownAddress& address = Known(copy);
+    // Nacos gets the switch only now that the instance may be moving.
+    if (address.was_wanted && address.is_offline && !address.is_switched_off)
+      address.is_switched_off = to.Override(service, copy, std::nullopt, false).ok();
     const int rounds = address.was_wanted ? 0 : address.orphan_rounds + 1;
     if (rounds == kRoundsToSettle) {
       const Instance marked = CopyOf({.enabled = false, .ephemeral = true}, source);

@@ -136,7 +136,12 @@ absl::Status Registry::Register(const std::string& service, const Instance& inst
   query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
                 {"enabled", instance.enabled ? "true" : "false"},
                 {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
-  return Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
+  const absl::Status sent = Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
+  if (is_datum() || !absl::IsInvalidArgument(sent)) return sent;
+  return absl::InvalidArgumentError(
+      absl::StrCat(sent.message(),
+                   ". Nacos takes 1024 characters of metadata, with the marks of a copy, and no "
+                   "service with both ephemeral and persistent instances"));
 }
 
 absl::Status Registry::Beat(const std::string& service, const Instance& instance) {
@@ -151,7 +156,8 @@ absl::Status Registry::Override(const std::string& service, const Instance& inst
                                 std::optional<double> weight, std::optional<bool> enabled) {
   Query query = AddressOf(service, instance);
   // Nacos resets a field that an operator leaves out.
-  const bool names_all = http_.name() == "Nacos";
+  const bool names_all = !is_datum();
+  if (is_datum() && enabled == true) query[server::nacos::kEndsSwitchName] = "true";
   if (weight || names_all)
     query["weight"] = server::nacos::JsonNumber(weight.value_or(instance.weight));
   if (enabled || names_all)

@@ -41,6 +41,8 @@ class Registry {
   // Finds a disabled one too. Errors: also NotFound.
   absl::Status Find(const std::string& service, const Instance& instance);
 
+  // Only there can an override be ended. In Nacos, it hides the instance's own values from then on.
+  bool is_datum() const { return http_.name() != "Nacos"; }
   bool Recovers() const { return http_.Recovers(); }
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);

@@ -31,6 +31,9 @@ inline constexpr char kBeatIntervalName[] = "preserved.heart.beat.interval";
 inline constexpr char kBeatTimeoutName[] = "preserved.heart.beat.timeout";
 inline constexpr char kDeleteTimeoutName[] = "preserved.ip.delete.timeout";
 
+// A parameter of Datum's own for an update: the instance's own `enabled` counts again.
+inline constexpr char kEndsSwitchName[] = "endsSwitch";
+
 inline constexpr char kSessionSuffix[] = "+session";
 inline constexpr char kBeatSuffix[] = "+beat";
 inline constexpr char kHealthySuffix[] = "+healthy";

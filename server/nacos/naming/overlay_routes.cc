@@ -63,26 +63,32 @@ absl::Status Edit(const Client& client, const std::string& key,
   return absl::AbortedError("datum: others keep changing this instance");
 }
 
-// A persistent instance takes the change in, because older formats have no overlays. Its overlay
-// keeps the weight and the switch through the next registration.
-absl::Status UpdatePersistent(const Naming* naming, const HttpRequest& request,
-                              const ServiceId& service, Editable* keys) {
-  if (keys->persistent.empty()) return absl::NotFoundError("no matched ip found");
-  ASSIGN_OR_RETURN(Json json, Json::Parse(keys->persistent));
-  ASSIGN_OR_RETURN(Instance instance, Instance::Of(json));
-  Overlay overlay = Overlay::Decode(keys->overlay);
-  overlay.ApplyTo(&instance);
-  const Instance old = instance;
-  ASSIGN_OR_RETURN(json, Json::Parse(instance.Encode(service)));
-  ASSIGN_OR_RETURN(instance, InstanceOf(request, json));
+absl::StatusOr<Json> PersistentIn(const Editable& keys) {
+  if (keys.persistent.empty()) return absl::NotFoundError("no matched ip found");
+  return Json::Parse(keys.persistent);
+}
+
+// Without `resets`, the overlay keeps what the request does not name.
+void Override(const HttpRequest& request, const Instance& given, bool resets, Overlay* overlay) {
+  if (resets || !request["weight"].empty()) overlay->weight = given.weight;
+  if (resets || !request["enabled"].empty() || !request["enable"].empty())
+    overlay->enabled = given.enabled;
+  if (FlagOf(request[kEndsSwitchName], false)) overlay->enabled.reset();
+}
+
+// As released, this changes the instance itself. The overlay keeps the weight and the switch
+// through the next registration.
+absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
+                              bool has_overlays, Editable* keys) {
+  ASSIGN_OR_RETURN(const Json json, PersistentIn(*keys));
+  ASSIGN_OR_RETURN(Instance instance, InstanceOf(request, json));
   instance.ephemeral = false;
   keys->persistent = instance.Encode(service);
-  overlay.metadata.clear();
-  if (instance.weight != old.weight) overlay.weight = instance.weight;
-  if (instance.enabled != old.enabled) overlay.enabled = instance.enabled;
-  const bool has_overlay =
-      (overlay.weight || overlay.enabled) && CheckEphemeralFormat(*naming->parts.gate).ok();
-  keys->overlay = has_overlay ? overlay.Encode() : "";
+  Overlay overlay = Overlay::Decode(keys->overlay);
+  Override(request, instance, /*resets=*/false, &overlay);
+  if (!request["metadata"].empty()) overlay.metadata.clear();
+  const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();
+  keys->overlay = has_overlays && !is_empty ? overlay.Encode() : "";
   return absl::OkStatus();
 }
 
@@ -95,9 +101,12 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
   const auto place = service->Find(given.Address());
   // Nacos does not wrap the answer to a PATCH in v2.
   HttpAnswer ok = is_patch && request.ApiVersion() == 2 ? HttpAnswer::Text("ok") : OkFor(request);
-  if (!(place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral)) {
+  const bool is_ephemeral =
+      place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral;
+  const absl::Status format = CheckEphemeralFormat(*naming->parts.gate);
+  if (!is_ephemeral && (request.ApiVersion() < 3 || !format.ok() || place == nullptr)) {
     RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
-      return UpdatePersistent(naming, request, id, keys);
+      return UpdatePersistent(request, id, format.ok(), keys);
     }));
     return ok;
   }
@@ -105,24 +114,29 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
   if (!service->exists())
     return WithCodes(absl::InvalidArgumentError("service not found: " + id.FullName()), 400,
                      kInstanceError);
-  RETURN_IF_ERROR(CheckEphemeralFormat(*naming->parts.gate));
+  RETURN_IF_ERROR(format);
   RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
     Overlay overlay = Overlay::Decode(keys->overlay);
-    if (!is_patch || !request["weight"].empty()) overlay.weight = given.weight;
-    if (!is_patch || !request["enabled"].empty()) overlay.enabled = given.enabled;
-    if (!is_patch || !request["metadata"].empty()) overlay.metadata = given.metadata;
+    const bool resets = !is_patch && is_ephemeral;
+    Override(request, given, resets, &overlay);
+    if (resets || !request["metadata"].empty()) overlay.metadata = given.metadata;
     keys->overlay = overlay.Encode();
     return absl::OkStatus();
   }));
   return ok;
 }
 
-absl::StatusOr<HttpAnswer> SetHealth(Naming* naming, const HttpRequest& request) {
+absl::StatusOr<HttpAnswer> SetHealth(const HttpRequest& request) {
   if (request["healthy"].empty()) return MissingParameter("healthy");
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
   const absl::Status edited = Edit(request.client(), given.Key(id), [&](Editable* keys) {
-    return UpdatePersistent(naming, request, id, keys);
+    ASSIGN_OR_RETURN(const Json json, PersistentIn(*keys));
+    ASSIGN_OR_RETURN(Instance instance, Instance::Of(json));
+    instance.ephemeral = false;
+    instance.healthy = given.healthy;
+    keys->persistent = instance.Encode(id);
+    return absl::OkStatus();
   });
   RETURN_IF_ERROR(absl::IsNotFound(edited) ? WithCodes(edited, 400, kOtherError) : edited);
   return OkFor(request);
@@ -167,7 +181,7 @@ void AddOverlayRoutes(Naming* naming, HttpRoutes* routes) {
     routes->AddBlocking("PUT" + root + "/instance", std::bind_front(UpdateInstance, naming, false));
     routes->AddBlocking("PATCH" + root + "/instance",
                         std::bind_front(UpdateInstance, naming, true));
-    routes->AddBlocking("PUT" + root + "/health/instance", std::bind_front(SetHealth, naming));
+    routes->AddBlocking("PUT" + root + "/health/instance", SetHealth);
     routes->AddBlocking("PUT" + root + "/instance/metadata/batch",
                         std::bind_front(ChangeMetadata, naming, true));
     routes->AddBlocking("DELETE" + root + "/instance/metadata/batch",

@@ -105,8 +105,8 @@ absl::Status Prober::FindTargets(const store::View& view, std::vector<Target>* t
       const auto instance = Instance::Of(Json::Parse(datum.value).value_or(Json()));
       if (!instance.ok() || !WithinLimit(EncodeMetadata(instance->metadata)).ok()) return;
       if (const auto probe = ProbeOf(*instance, settings.OfCluster(instance->cluster)))
-        targets->push_back(
-            {std::string(key), datum.mod_revision.main, settings_revision, *instance, *probe});
+        targets->push_back({std::string(key), datum.mod_revision.main, settings_revision,
+                            std::string(datum.origin.user), *instance, *probe});
     };
     read.Update(view.keys().Get(key, store::kNewest, take).status());
     return read.ok();
@@ -131,6 +131,10 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   etcdserverpb::InternalRaftRequest command;
   // A leader that was cut off may have reached no instance either.
   command.set_in_term(term.value());
+  // The key must go on counting towards the limits of its user.
+  command.mutable_header()->set_username(target.writer);
+  if (parts_.gate->options().format() >= store::kFormatOfHistory)
+    command.set_apply_message("Datum's probe has changed the health");
   etcdserverpb::TxnRequest* const txn = command.mutable_txn();
   RequireRevision(target.key, target.revision, txn);
   RequireRevision(prefix + kSettingsSuffix, target.settings_revision, txn);

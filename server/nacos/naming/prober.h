@@ -40,6 +40,7 @@ class Prober {
     std::string key;
     int64_t revision = 0;
     int64_t settings_revision = 0;
+    std::string writer;
     Instance instance;
     Probe probe;
   };

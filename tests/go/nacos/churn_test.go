@@ -76,3 +76,31 @@ func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 		})
 	}
 }
+
+func TestABusyNamespaceLeavesTheRetainedHistoryOfAnother(t *testing.T) {
+	for name, turn := range map[string]func(web HTTP, i int) error{
+		"many with few versions": func(web HTTP, i int) error {
+			return web.Publish(Config{fmt.Sprint(i % 100), "g", "dev"}, randomText(churnBytes), nil)
+		},
+		"short lives": func(web HTTP, i int) error {
+			config := Config{fmt.Sprint(i), "g", "dev"}
+			return errors.Join(web.Publish(config, randomText(churnBytes), nil), web.Remove(config))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			web, _ := startOne(t, fmt.Sprint("--quota-backend-bytes=", churnQuota))
+			quiet := Config{"quiet", "g", "prod"}
+			for range 20 {
+				must.Succeed(t, web.Publish(quiet, randomText(churnBytes), nil))
+			}
+			for i := range 2 * churnQuota / churnBytes {
+				must.Succeed(t, turn(web, i))
+			}
+			var history struct{ Data struct{ TotalCount int } }
+			must.Succeed(t, web.JSON("GET", "/nacos/v2/cs/history/list", quiet.Parameters(), &history))
+			if history.Data.TotalCount != 20 {
+				t.Errorf("%d of 20 versions are left", history.Data.TotalCount)
+			}
+		})
+	}
+}

@@ -134,3 +134,25 @@ func TestASubscriberFollowsTheInstancesOfItsService(t *testing.T) {
 	must.Succeed(t, changeByGRPC(connection, "PersistentInstanceRequest", "deregisterInstance", "10.0.0.2", false))
 	wantPushed("")
 }
+
+func TestAnOperatorsChangeOfAPersistentInstanceOutlastsOtherChanges(t *testing.T) {
+	web, _ := startOne(t)
+	const address = "serviceName=orders&ip=a&port=80&ephemeral=false&"
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false&enabled=false&metadata=own=1"))
+	for _, call := range [][2]string{
+		{"PUT", instancePath + "?" + address + "enabled=false&weight=5"},
+		{"PUT", "/nacos/v3/admin/ns/instance/partial?" + address + "metadata=tag=1"},
+		// Nacos's client for maintainers sends the defaults of all fields.
+		{"PUT", "/nacos/v3/admin/ns/health/instance?" + address + "healthy=false&enabled=true&weight=1&metadata=%7B%7D"},
+		{"POST", instancePath + "?" + address + "metadata=own=1"},
+	} {
+		must.Return[Response](t)(web.Send(call[0], call[1], "", nil))
+		var one instance
+		must.Succeed(t, web.JSON("GET", instancePath, must.Return[url.Values](t)(url.ParseQuery(address)), &one))
+		if one.Enabled || one.Weight != 5 || one.Metadata["own"] != "1" {
+			t.Errorf("after %v: %+v", call, one)
+		}
+	}
+	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "endsSwitch=true"))
+	wantInstances(t, web.Address, "a:80")
+}

@@ -51,7 +51,7 @@ func TestAMirrorLeavesTheCopiesOfAnotherSource(t *testing.T) {
 func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	to, _ := startOne(t)
 	from := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
-	mirror := startMirror(t, onlyVersion3(t, from), to.Address)
+	startMirror(t, onlyVersion3(t, from), to.Address)
 	await := func(what string, holds func(instance) bool) {
 		t.Helper()
 		must.Happen(t, what, func() bool {
@@ -75,7 +75,6 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 		awaitInstances(t, from, "a:80")
 		from, to = to, from
 	}
-	t.Log(mirror.Log())
 }
 
 func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {

@@ -68,7 +68,8 @@ async def main() -> None:
                 say("ok", await run_naming(naming, *words))
             else:
                 say("ok", await run(service, *words))
-        except nacos.NacosException as error:
+        # The client cancels the calls that are under way when it reconnects.
+        except (nacos.NacosException, asyncio.CancelledError) as error:
             say("error", str(error))
     await service.shutdown()
 

@@ -237,6 +237,7 @@ class TrimTest : public testing::TestWithParam<int> {
       datum::config::HistoryResponse page;
       EXPECT_EQ(ReadHistory(*ViewOfMachine(machine), Caller::Server(), request, &page),
                 absl::OkStatus());
+      EXPECT_TRUE(end.empty() || page.compact_revision() == model_.compact_revision());
       for (const datum::config::Change& change : page.changes()) {
         if (change.mod_revision() > std::max(model_.compact_revision(), FloorOf(change.key(), "")))
           changes += change.SerializeAsString();
