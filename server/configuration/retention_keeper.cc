@@ -55,10 +55,11 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
     if (std::exchange(tried_edition_, state.edition()) == state.edition() && now < retry_at_) {
       return absl::OkStatus();
     }
-    const bool may_drop = view->numbers.compact_revision != passed_compaction_ ||
-                          view->trims().edition() != passed_trims_ || now >= ages_due_;
+    const bool may_drop = view->numbers.compact_revision != passed_compaction_ || now >= ages_due_;
     const bool is_due =
         state.finished_edition() != state.edition() ||
+        // Writes may wait for the space of a trim.
+        (!state.rules().empty() && view->trims().edition() != passed_trims_) ||
         (!state.rules().empty() && now >= rested_at_ && (may_drop || NeedsRecount(*view, now)));
     if (!is_due) return absl::OkStatus();
     pass_.emplace(view, gate_->CalendarMs());

@@ -89,6 +89,16 @@ void Client::LogIn(Done<std::string> done) const {
 }
 
 void Client::Send(Method method, std::string request, rpc::UnaryDone done) const {
+  const std::string_view path = method.path;
+  if (path != kTxnMethod && path != kPutMethod)
+    return SendNow(method, std::move(request), std::move(done));
+  backend_.await_room([self = shared_from_this(), method, request = std::move(request),
+                       done = std::move(done)]() mutable {
+    self->SendNow(method, std::move(request), std::move(done));
+  });
+}
+
+void Client::SendNow(Method method, std::string request, rpc::UnaryDone done) const {
   if (!credentials_.token.empty() || credentials_.user.empty()) {
     return SendWith(credentials_.token, method, std::move(request), std::move(done));
   }

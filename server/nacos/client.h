@@ -73,6 +73,8 @@ struct Backend {
   // Grows with each change of a configuration: after reads can see it, and before they must.
   std::function<uint64_t()> config_changes;
   ConfigCache* configs = nullptr;
+  // See Trimmer::AwaitRoom.
+  std::function<void(std::function<void()> write)> await_room;
 };
 
 class Client : public std::enable_shared_from_this<Client> {
@@ -130,6 +132,7 @@ class Client : public std::enable_shared_from_this<Client> {
   };
 
   void Send(Method method, std::string request, rpc::UnaryDone done) const;
+  void SendNow(Method method, std::string request, rpc::UnaryDone done) const;
   void SendWith(std::string token, Method method, std::string request, rpc::UnaryDone done) const;
 
   const Backend& backend_;

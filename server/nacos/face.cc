@@ -45,7 +45,8 @@ Face::Face(const Parts& parts)
                .tickets = {std::bind_front(StoredHash, state_),
                            [this] { return gate_->CalendarMs(); }, parts.token_ttl, parts.secrets},
                .config_changes = [this] { return config_changes_.load(); },
-               .configs = &configs_},
+               .configs = &configs_,
+               .await_room = [this](auto write) { trimmer_.AwaitRoom(std::move(write)); }},
       listening_(gate_, state_, parts.methods),
       naming_(std::make_unique<Naming>(
           NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl}, parts.cache_bytes,

@@ -15,6 +15,7 @@
 #include "server/nacos/churn.h"
 #include "server/nacos/layout.h"
 #include "server/replica/ancestry_change.h"
+#include "store/format/errors.h"
 #include "store/history/trim_plan.h"
 
 namespace server::nacos {
@@ -57,16 +58,35 @@ datum::config::RetentionRule DefaultRule() {
 
 Trimmer::Trimmer(const Backend* backend, const Gate* gate, const State* state,
                  const Options& options)
-    : backend_(*backend), gate_(*gate), options_(options) {
-  thread_.Start("nacos trims", [this, state] {
-    while (true) {
-      wakes_.Wait(gate_.Now() + kTrimmerPause);
-      if (wakes_.closed()) return;
-      wakes_.TakeNow();
-      // The state reports its own damage, and the next round repeats a failed trim.
-      state->WithView([this](const auto& view) { return TrimIfDue(*view); }).IgnoreError();
+    : backend_(*backend), gate_(*gate), state_(*state), options_(options) {
+  thread_.Start("nacos trims", [this] { Run(); });
+}
+
+void Trimmer::Run() {
+  std::vector<std::function<void()>> writes;
+  base::TimePoint held_until;
+  for (bool stops = false; !stops;) {
+    wakes_.Wait(gate_.Now() + (writes.empty() ? kTrimmerPause : kTrimmerPause / 25));
+    stops = wakes_.closed();
+    if (writes.empty()) held_until = gate_.Now() + gate_.options().request_timeout;
+    for (auto& write : wakes_.TakeNow()) {
+      if (write) writes.push_back(std::move(write));
     }
-  });
+    bool frees = false;
+    const auto trim = [&](const auto& view) -> absl::Status {
+      ASSIGN_OR_RETURN(frees, TrimIfDue(*view));
+      return absl::OkStatus();
+    };
+    // The state reports its own damage, and the next round repeats a failed trim.
+    if (!stops && store::ErrorOf(state_.WithView(trim)) == store::Error::kStepOutdated)
+      frees = true;
+    if (frees && IsNearlyFull() && gate_.Now() < held_until) continue;
+    for (const auto& write : std::exchange(writes, {})) write();
+  }
+}
+
+void Trimmer::AwaitRoom(std::function<void()> write) {
+  if (!IsNearlyFull() || !wakes_.TryPush(&write)) write();
 }
 
 Trimmer::~Trimmer() {
@@ -81,7 +101,7 @@ void Trimmer::OnCommit(std::span<const store::WriteOperation> batch) {
   wakes_.Push({});
 }
 
-absl::Status Trimmer::TrimIfDue(const store::View& view) {
+absl::StatusOr<bool> Trimmer::TrimIfDue(const store::View& view) {
   const int64_t quota = options_.quota_bytes;
   const int64_t size = view.numbers.size_bytes();
   const int64_t due_from = quota / 3 * 2;
@@ -91,7 +111,7 @@ absl::Status Trimmer::TrimIfDue(const store::View& view) {
   const bool is_raised = std::exchange(format_, view.format) != view.format;
   looked_at_bytes_ = is_raised ? 0 : std::min(looked_at_bytes_, size);
   // A look reads the whole history, so it waits until the result can be different.
-  if (quota <= 0 || size < due_from || size - looked_at_bytes_ < room / 4) return absl::OkStatus();
+  if (quota <= 0 || size < due_from || size - looked_at_bytes_ < room / 4) return false;
   RETURN_IF_ERROR(backend_.check_serving());
   RETURN_IF_ERROR(gate_.CheckInCharge());
 
@@ -106,10 +126,10 @@ absl::Status Trimmer::TrimIfDue(const store::View& view) {
                        go_on, [&](std::string_view key, int64_t revision, int64_t bytes) {
                          churn.Add(key, revision, bytes);
                        }));
-  if (size - owed < (versions == 1 ? scarce_from : due_from)) return absl::OkStatus();
+  if (size - owed < (versions == 1 ? scarce_from : due_from)) return true;
   if (view.format == store::kFormatOfFence && !options_.has_auto_compaction &&
       churn.BytesOf(kServicePrefix) > room / 2)
-    return CompactAll(view);
+    return CompactAll(view).ok();
   const Churn::Owner busiest = churn.Busiest();
   // The newest revision cannot be trimmed.
   store::TrimmedRange range =
@@ -117,8 +137,8 @@ absl::Status Trimmer::TrimIfDue(const store::View& view) {
   range.set_versions(versions);
   if (view.format < store::kFormatOfTrims || churn.bytes() <= room / 2 ||
       store::HasTrim(view.trims(), range)) {
-    looked_at_bytes_ = size;
-    return absl::OkStatus();
+    if (owed <= room / 2) looked_at_bytes_ = size;
+    return owed > 0;
   }
 
   std::vector<store::TrimmedRange> ranges;
@@ -134,7 +154,7 @@ absl::Status Trimmer::TrimIfDue(const store::View& view) {
               << " revision=" << one.revision() << " cause=\"it would fill the quota\"";
   }
   looked_at_bytes_ = versions == 1 ? 0 : size;
-  return absl::OkStatus();
+  return true;
 }
 
 // Members of 0.3 cannot trim, and their clusters depend on this compaction to stay writable.

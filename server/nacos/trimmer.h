@@ -9,9 +9,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/batch_queue.h"
 #include "base/named_thread.h"
 #include "proto/configuration.pb.h"
@@ -38,23 +40,32 @@ class Trimmer {
   // For the apply thread.
   void OnCommit(std::span<const store::WriteOperation> batch);
 
+  // Runs `write` at once, or on the thread once the trims have caught up. So busy clients wait,
+  // where they would raise the alarm for all. The claims of their requests bound what waits.
+  void AwaitRoom(std::function<void()> write);
+
   // Does not wait, because the thread may wait for the node.
   void Stop() { wakes_.Close(); }
   void Join() { thread_.Join(); }
 
  private:
-  absl::Status TrimIfDue(const store::View& view);
+  void Run();
+  bool IsNearlyFull() const { return state_.size_bytes() > options_.quota_bytes / 8 * 7; }
+  // True if space is being freed.
+  absl::StatusOr<bool> TrimIfDue(const store::View& view);
   absl::Status CompactAll(const store::View& view) const;
 
   const Backend& backend_;
   const Gate& gate_;
+  const State& state_;
   const Options options_;
   // Used by the apply thread only.
   int64_t bytes_since_wake_ = 0;
   // The lowest size since the last look that has found too little.
   int64_t looked_at_bytes_ = 0;
   base::Format format_ = 0;
-  base::BatchQueue<char> wakes_;
+  // Writes that wait, and empty ones that only wake the thread.
+  base::BatchQueue<std::function<void()>> wakes_;
   base::NamedThread thread_;
 };
 
