@@ -344,14 +344,17 @@ absl::Status RequestApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest&
 
 absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& request) {
   const etcdserverpb::TxnRequest& txn = request.txn();
-  RETURN_IF_ERROR(CheckAlarms(HasPut(txn)));
+  // Like the expiry of a lease, a fact that the leader has observed must not wait for a person. It
+  // sends such a Txn only from kFormatOfWiderRegistry on.
+  const bool is_observed = request.in_term() != 0 && request.unlimited();
+  RETURN_IF_ERROR(CheckAlarms(!is_observed && HasPut(txn)));
   RETURN_IF_ERROR(CheckRights(txn));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(txn, keys_));
   absl::Status checked = CheckTxn(txn, branches, Scope());
   if (base::Planted("txn-not-checked")) checked = absl::OkStatus();
   RETURN_IF_ERROR(checked);
   std::string message = request.apply_message().substr(0, kMessageBytesMax);
-  absl::Status allowed = CheckPolicies(txn, branches);
+  absl::Status allowed = is_observed ? absl::OkStatus() : CheckPolicies(txn, branches);
   if (!allowed.ok()) {
     if (ErrorOf(allowed) != Error::kReviewNeeded || request.bypass_reason().empty()) return allowed;
     RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));

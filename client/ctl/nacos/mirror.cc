@@ -22,10 +22,7 @@ namespace {
 using Instance = Registry::Instance;
 using Listed = absl::StatusOr<std::vector<Instance>>;
 
-constexpr char kCopyMark[] = "datum.mirror";
 constexpr char kSourceMark[] = "datum.mirror.source";
-// Tells the copy of an offline instance from a copy that an operator has taken offline.
-constexpr char kOfflineMark[] = "datum.mirror.offline";
 constexpr size_t kMirrorThreads = 16;
 // Nacos's lists show a change only after a round or two.
 constexpr int kRoundsToSettle = 3;
@@ -43,7 +40,7 @@ bool IsCopyFrom(const std::string& source, const Instance& copy) {
 Instance CopyOf(Instance instance, const std::string& source) {
   instance.metadata[kCopyMark] = "true";
   instance.metadata[kSourceMark] = source;
-  if (!instance.enabled) instance.metadata[kOfflineMark] = "true";
+  if (!instance.enabled) instance.metadata.emplace(kOfflineMark, "true");
   if (!instance.ephemeral) return instance;
   // Time to restart the mirror.
   instance.metadata[server::nacos::kBeatTimeoutName] =
@@ -101,11 +98,11 @@ struct Copier {
     std::optional<double> weight;
     std::optional<bool> enabled;
     if (address.weight != 1 && address.weight != real.weight) weight = address.weight;
-    if (address.is_offline && !address.is_switched_off && real.enabled) enabled = false;
+    if (address.arrives_offline && !address.is_switched_off && real.enabled) enabled = false;
     if (weight || enabled) RETURN_IF_ERROR(to.Override(service, real, weight, enabled));
     address.weight.reset();
-    address.is_offline = false;
-    address.is_switched_off = !real.enabled;
+    address.arrives_offline = false;
+    address.is_switched_off = false;
     return absl::OkStatus();
   }
 
@@ -116,11 +113,12 @@ struct Copier {
     const bool was_new =
         std::exchange(address.is_new, old == nullptr && (address.is_new || !address.weight));
     address.weight = copy.weight;
-    address.is_offline = copy.metadata.contains(kOfflineMark);
+    const bool is_offline = copy.metadata.contains(kOfflineMark);
+    address.arrives_offline = is_offline && copy.metadata.at(kOfflineMark) != kByItself;
     const bool was_offline = old != nullptr && old->metadata.contains(kOfflineMark);
     // A switch from before a restart of the mirror shows only when the copy itself is online.
     if (was_new && old != nullptr && !old->enabled && !was_offline) address.is_switched_off = true;
-    if (was_offline && !address.is_offline) address.is_new = true;
+    if (was_offline && !is_offline) address.is_new = true;
     const bool has_other_weight = old != nullptr && old->weight != copy.weight;
     address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
     // A server without a list for operators hides a copy that is offline.
@@ -130,16 +128,15 @@ struct Copier {
       RETURN_IF_ERROR(to.Register(service, copy));
       address.was_taken = true;
       // Nacos does not know a new copy at once.
-      if (old == nullptr && !(address.is_offline && to.Find(service, copy).ok()))
-        return absl::OkStatus();
+      if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
     } else if (beats && copy.ephemeral) {
       RETURN_IF_ERROR(to.Beat(service, copy));
     }
     // The operator's switch also holds for the instance itself, from the moment that it arrives.
-    if (address.is_switched_off != address.is_offline &&
-        (to.is_datum() || !address.is_offline || (was_offline && old->enabled))) {
-      RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !address.is_offline));
-      address.is_switched_off = address.is_offline;
+    if (address.is_switched_off != is_offline && ((to.is_datum() && address.arrives_offline) ||
+                                                  !is_offline || (was_offline && old->enabled))) {
+      RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !is_offline));
+      address.is_switched_off = is_offline;
     } else if (old != nullptr && address.other_weight_rounds > kRoundsToSettle) {
       RETURN_IF_ERROR(to.Override(service, *old, copy.weight, std::nullopt));
     }
@@ -157,7 +154,7 @@ struct Copier {
     ++round.changes;
     KnownAddress& address = Known(copy);
     // Nacos gets the switch only now that the instance may be moving.
-    if (address.was_wanted && address.is_offline && !address.is_switched_off)
+    if (address.was_wanted && address.arrives_offline && !address.is_switched_off)
       address.is_switched_off = to.Override(service, copy, std::nullopt, false).ok();
     const int rounds = address.was_wanted ? 0 : address.orphan_rounds + 1;
     if (rounds == kRoundsToSettle) {

@@ -31,7 +31,7 @@ struct KnownAddress {
   int other_weight_rounds = 0;
   // Those of the original, until the instance itself arrives.
   std::optional<double> weight;
-  bool is_offline = false;
+  bool arrives_offline = false;
   // An operator's switch on this side is off because of the instance.
   bool is_switched_off = false;
   // The last round has made the first copy here, or has put it online.

@@ -19,6 +19,9 @@ constexpr char kV3InstancePath[] = "/v3/admin/ns/instance";
 absl::Status AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances) {
   for (const Json& host : hosts.children) {
     ASSIGN_OR_RETURN(instances->emplace_back(), Registry::Instance::Of(host));
+    server::nacos::Metadata& metadata = instances->back().metadata;
+    if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
+      metadata[kOfflineMark] = kByItself;
   }
   return absl::OkStatus();
 }

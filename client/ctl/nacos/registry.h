@@ -21,6 +21,12 @@
 
 namespace client {
 
+// In the metadata, it tells the copy of an offline instance from a copy that an operator has taken
+// offline. Its value is kByItself if Datum says that no operator has done so. Nacos does not tell.
+inline constexpr char kOfflineMark[] = "datum.mirror.offline";
+inline constexpr char kByItself[] = "itself";
+inline constexpr char kCopyMark[] = "datum.mirror";
+
 class Registry {
  public:
   using Instance = server::nacos::Instance;

@@ -42,7 +42,9 @@ absl::StatusOr<HttpAnswer> ListAllInstances(Naming* naming, const HttpRequest& r
   for (const Host* const host :
        service->Select({request["clusterName"], FlagOf(request["healthyOnly"], false)})) {
     if (version == 2 && !host->enabled && FlagOf(request["enabledOnly"], false)) continue;
-    if (page.Has(count++)) items.push_back(host->json);
+    if (!page.Has(count++)) continue;
+    std::string& json = items.emplace_back(host->json);
+    if (!host->enabled && !host->is_switched) json.insert(1, R"("disabledItself":true,)");
   }
   return JsonFor(request, version == 3
                               ? JsonList(items)

@@ -131,6 +131,8 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   etcdserverpb::InternalRaftRequest command;
   // A leader that was cut off may have reached no instance either.
   command.set_in_term(term.value());
+  // Neither a policy nor a full quota may keep a dead instance in rotation.
+  command.set_unlimited(parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   // The key must go on counting towards the limits of its user.
   command.mutable_header()->set_username(target.writer);
   if (parts_.gate->options().format() >= store::kFormatOfHistory)

@@ -137,8 +137,8 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
     if (values.sessions.size() > 1 && !listed.insert(json).second) return;
     json.shrink_to_fit();
     bytes += json.size();
-    place.hosts.push_back(
-        {instance->healthy, instance->enabled, instance->cluster, std::move(json)});
+    place.hosts.push_back({instance->healthy, instance->enabled, instance->cluster, std::move(json),
+                           overlay.enabled.has_value()});
   };
   for (const std::string& session : values.sessions) {
     const Json batch = Json::Parse(session).value_or(Json());

@@ -28,6 +28,8 @@ struct Host {
   bool enabled = true;
   std::string cluster;
   std::string json;
+  // An operator has set `enabled`.
+  bool is_switched = false;
 };
 
 // What is registered at one address.

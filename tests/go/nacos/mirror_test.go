@@ -77,6 +77,18 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	}
 }
 
+func TestAnInstanceThatHasDisabledItselfArrivesOnline(t *testing.T) {
+	web, _ := startOne(t)
+	old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	startMirror(t, old.Address, web.Address)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "enabled=false&metadata=preserved.heart.beat.timeout=600000,preserved.ip.delete.timeout=600000"))
+	must.Happen(t, "the copy", func() bool { return changeByHTTP(old, "GET", "a", "") == nil })
+	must.Succeed(t, changeByHTTP(web, "DELETE", "a", ""))
+	must.Happen(t, "its end", func() bool { return CodeOf(changeByHTTP(old, "GET", "a", "")) == 404 })
+	must.Succeed(t, Connect(t, old.Address, clientIP).Register("orders", At("a", nil)))
+	awaitInstances(t, web, "a:80")
+}
+
 func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	web, _ := startOne(t)
 	old := Start(t, 1).Member(0)

@@ -74,6 +74,9 @@ func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
 	unprobed := []*provider{startProvider(t, web, "127.0.0.4", "tcp"), startProvider(t, web, "127.0.0.2", "none"),
 		startProvider(t, web, "localhost", "tcp")}
 
+	gateway := launcher.Gateway{URL: member.ClientURL, Client: http.DefaultClient}
+	must.Succeed(t, gateway.Call(t.Context(), "/v3/maintenance/alarm", launcher.Object{"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": "1"}, nil))
+	wantCode(t, "a write under the alarm", changeByHTTP(web, "POST", "a", "ephemeral=false"), 429)
 	must.Succeed(t, byTCP.Close())
 	awaitHealthy(4)
 	byHTTP.isIll.Store(true)

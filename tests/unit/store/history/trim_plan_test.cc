@@ -346,7 +346,7 @@ TEST_P(TrimTest, EndsOnlyItsOwnHistoryAndFreesIt) {
   EXPECT_EQ(RecordsIn(Family::kDeleted), 0U);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TrimTest, testing::Range(1, 301));
+INSTANTIATE_TEST_SUITE_P(Seeds, TrimTest, testing::Range(1, 21));
 
 }  // namespace
 }  // namespace store

@@ -55,13 +55,19 @@ export function instancesOf(
       return suffix === "" || datum?.lease !== "0" ? datum?.value : undefined;
     };
     const sessions = new Set(
-      suffixes.filter((one) => one.split(".")[0] === SUFFIXES.session).flatMap((one) => living(one) || []),
+      suffixes
+        .filter((one) => one.split(".")[0] === SUFFIXES.session)
+        .flatMap((one) => living(one) || []),
     );
-    const kind = sessions.size > 0 ? "session" : (["beat", "persistent"] as const).find((one) => living(SUFFIXES[one]));
+    const kind =
+      sessions.size > 0
+        ? "session"
+        : (["beat", "persistent"] as const).find((one) => living(SUFFIXES[one]));
     if (!kind) return [];
-    const stored = kind === "session"
-      ? [...sessions].flatMap((batch) => Object.values(fieldsIn(batch)).map(asFields))
-      : [fieldsIn(living(SUFFIXES[kind]))];
+    const stored =
+      kind === "session"
+        ? [...sessions].flatMap((batch) => Object.values(fieldsIn(batch)).map(asFields))
+        : [fieldsIn(living(SUFFIXES[kind]))];
     const overlay = fieldsIn(datums.get(join(key, OVERLAY))?.value);
     return stored
       .filter((own) => own.ip)
