@@ -139,7 +139,7 @@ absl::Status Registry::Register(const std::string& service, const Instance& inst
   query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
                 {"enabled", instance.enabled ? "true" : "false"},
                 {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
-  const absl::Status sent = Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
+  absl::Status sent = Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
   if (is_datum() || !absl::IsInvalidArgument(sent)) return sent;
   return absl::InvalidArgumentError(
       absl::StrCat(sent.message(),

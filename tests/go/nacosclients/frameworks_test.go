@@ -128,7 +128,8 @@ func (s *system) throughOutages() {
 }
 
 // oldRegistry is a real Nacos if DATUM_NACOS_COMMAND is set. That command must serve on the port in
-// PORT, with the user and password nacos. Otherwise a second Datum plays its part.
+// PORT, with the user and password nacos, and with the operators' routes of version 1.
+// Otherwise a second Datum plays its part.
 func (s *system) oldRegistry() (registry, *launcher.Member) {
 	t, place := s.t, s.cluster.Member(0).Place
 	words := strings.Fields(os.Getenv("DATUM_NACOS_COMMAND"))

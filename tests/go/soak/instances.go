@@ -12,6 +12,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"datum.dev/tests/nacos"
 )
@@ -66,6 +68,7 @@ func endInstances(ctx context.Context, c *cluster, prefix string) error {
 // member must list what a client has just registered, and no other address.
 func providers() workload {
 	var connections [2]*nacos.GRPC
+	var secure grpc.DialOption
 	hangUp := func(i int) {
 		if connections[i] != nil {
 			connections[i].Close()
@@ -75,7 +78,7 @@ func providers() workload {
 	register := func(ctx context.Context, via *session, i int) (err error) {
 		isNew := connections[i] == nil
 		if isNew {
-			if connections[i], err = nacos.Open(via.nacos.Address); err != nil {
+			if connections[i], err = nacos.Open(via.nacos.Address, secure); err != nil {
 				return err
 			}
 		}
@@ -99,6 +102,10 @@ func providers() workload {
 		return errors.Join(err, ctx.Err())
 	}
 	w := workload{name: "providers", pause: 300 * time.Millisecond}
+	w.begin = func(_ context.Context, c *cluster) error {
+		secure = grpc.WithTransportCredentials(credentials.NewTLS(c.Certificates.ForClients()))
+		return nil
+	}
 	for i := range connections {
 		w.clients = append(w.clients, func(ctx context.Context, via *session) error {
 			err := register(ctx, via, i)

@@ -104,6 +104,7 @@ void AddMemberRows(std::map<std::string, Row>* rows) {
       {"listen-client-http-urls", Urls(FIELD(listen_client_http_urls))},
       {"listen-metrics-urls", Urls(FIELD(listen_metrics_urls))},
       {"nacos-listen-urls", Urls(FIELD(nacos_listen_urls))},
+      {"nacos-probe-networks", {FIELD(nacos_probe_networks), kRefused, kDefault, kRefused}},
       {"metrics", {FIELD(metrics), kDefault, kDefault, kDefault}},
       {"enable-grpc-gateway", Switch(FIELD(enable_grpc_gateway))},
       {"console", {FIELD(console), "off", kRefused, kRefused}},
