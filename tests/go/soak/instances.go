@@ -118,7 +118,26 @@ func providers() workload {
 	w.check = func(ctx context.Context, c *cluster) error {
 		hangUp(0)
 		hangUp(1)
-		return endInstances(ctx, c, providersPrefix)
+		return errors.Join(endInstances(ctx, c, providersPrefix), endConnectionLeases(ctx, c.sessions[0].admin))
 	}
 	return w
+}
+
+// A connection that a fault has ended leaves its lease, without keys.
+func endConnectionLeases(ctx context.Context, admin *clientv3.Client) error {
+	const connectionTTL = 60
+	all, err := admin.Leases(ctx)
+	if err != nil {
+		return err
+	}
+	for _, lease := range all.Leases {
+		state, err := admin.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys())
+		if err == nil && state.GrantedTTL == connectionTTL && len(state.Keys) == 0 {
+			_, err = admin.Revoke(ctx, lease.ID)
+		}
+		if err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+			return err
+		}
+	}
+	return nil
 }

@@ -108,10 +108,13 @@ func TestTheChecksFindDamage(t *testing.T) {
 			must.Succeed(t, w.begin(ctx, c))
 		}
 		must.Succeed(t, errors.Join(stepOnce(w), stepOnce(w), each.damage(ctx, c), overwrite("/next")(ctx, c)))
-		if w.check != nil && w.name != "leases" && w.name != "instances" {
+		if w.check != nil && w.name != "leases" && w.name != "instances" && w.name != "providers" {
 			expectWrong(t, w.check(ctx, c), each.finding)
 		} else {
 			expectWrong(t, stepOnce(w), each.finding)
+		}
+		if w.name == "providers" {
+			must.Succeed(t, w.check(ctx, c))
 		}
 	}
 	removeLimit := asRoot("/datum/v1/limits/remove", object{"name": "history"})
