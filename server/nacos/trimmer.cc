@@ -14,6 +14,7 @@
 #include "glog/logging.h"
 #include "server/nacos/churn.h"
 #include "server/nacos/layout.h"
+#include "server/nacos/listener_index.h"
 #include "server/replica/ancestry_change.h"
 #include "store/format/errors.h"
 #include "store/history/trim_plan.h"
@@ -25,11 +26,13 @@ constexpr base::Duration kTrimmerPause = std::chrono::milliseconds(250);
 // Each read of the past is compared with each range.
 constexpr size_t kTrimsOfKindMax = 32;
 constexpr int64_t kUsualVersions = 10;
+// Old configurations keep this part of the quota, whoever fills the rest.
+constexpr int64_t kShareOfConfigs = 16;
 
 store::TrimmedRange TrimOfOwner(const std::string& owner, int64_t revision) {
   store::TrimmedRange range;
   range.set_key(owner);
-  range.set_end(owner.ends_with('/') ? store::EndOfPrefix(owner) : EndOfConfig(owner));
+  range.set_end(EndOfTopic(owner));
   range.set_revision(revision);
   return range;
 }
@@ -119,13 +122,16 @@ absl::StatusOr<bool> Trimmer::TrimIfDue(const store::View& view) {
     return gate_.stopping() ? absl::CancelledError() : absl::OkStatus();
   };
   const int64_t versions = size < scarce_from ? kUsualVersions : 1;
-  Churn churn;
+  Churn all;
+  Churn services;
   ASSIGN_OR_RETURN(const int64_t owed,
                    store::ForEachTrimmable(
                        view, {kConfigPrefix, store::EndOfPrefix(kServicePrefix)}, DefaultRule(),
                        go_on, [&](std::string_view key, int64_t revision, int64_t bytes) {
-                         churn.Add(key, revision, bytes);
+                         all.Add(key, revision, bytes);
+                         if (key.starts_with(kServicePrefix)) services.Add(key, revision, bytes);
                        }));
+  const Churn& churn = all.BytesOf(kConfigPrefix) > quota / kShareOfConfigs ? all : services;
   if (size - owed < (versions == 1 ? scarce_from : due_from)) return true;
   if (view.format == store::kFormatOfFence && !options_.has_auto_compaction &&
       churn.BytesOf(kServicePrefix) > room / 2)

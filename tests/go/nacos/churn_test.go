@@ -5,6 +5,7 @@ package nacos
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"testing"
@@ -81,6 +82,14 @@ func TestABusyNamespaceLeavesTheRetainedHistoryOfAnother(t *testing.T) {
 	for name, turn := range map[string]func(web HTTP, i int) error{
 		"many with few versions": func(web HTTP, i int) error {
 			return web.Publish(Config{fmt.Sprint(i % 100), "g", "dev"}, randomText(churnBytes), nil)
+		},
+		"a service in a crowded store": func(web HTTP, i int) error {
+			if i < churnQuota/churnBytes*38/100 {
+				return web.Publish(Config{fmt.Sprint(i), "g", "dev"}, randomText(churnBytes), nil)
+			}
+			_, err := web.Call("POST", "/nacos/v1/ns/instance", url.Values{"serviceName": {"orders"}, "ip": {"a"},
+				"port": {"80"}, "ephemeral": {"false"}, "metadata": {"large=" + randomText(churnBytes/10)}}, nil)
+			return err
 		},
 		"short lives": func(web HTTP, i int) error {
 			config := Config{fmt.Sprint(i), "g", "dev"}
