@@ -168,7 +168,6 @@ func TestEachClientOutlastsEachEvent(t *testing.T) {
 		folder, version, _ := strings.Cut(name, " ")
 		commands[name] = prepare(t, folder, version)
 	}
-	commands["python 2.0.9 busy"] = commands["python 2.0.9"]
 	for name, event := range map[string]func(*fleet){
 		"rolling restart": (*fleet).rollingRestart, "restart of all": (*fleet).restartOfAll, "long outage": (*fleet).longOutage,
 		"restore": (*fleet).restore, "standby": (*fleet).switchToStandby,
@@ -179,6 +178,11 @@ func TestEachClientOutlastsEachEvent(t *testing.T) {
 			must.Succeed(t, f.cluster.TurnOnAuthentication(t.Context()))
 			for name, command := range commands {
 				f.add(name, command)
+			}
+			// Calls during an outage can make this client cancel its own task that registers again
+			// (docs/nacos-services.md).
+			if name == "rolling restart" {
+				f.add("python 2.0.9 busy", commands["python 2.0.9"])
 			}
 			f.allHear()
 			// The clients start one after the other, because their first calls have short timeouts.
