@@ -48,9 +48,9 @@ Face::Face(const Parts& parts)
                .configs = &configs_,
                .await_room = [this](auto write) { trimmer_.AwaitRoom(std::move(write)); }},
       listening_(gate_, state_, parts.methods),
-      naming_(std::make_unique<Naming>(
-          NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl}, parts.cache_bytes,
-          parts.probe_networks)),
+      naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases,
+                                                   parts.token_ttl, parts.space.quota_bytes},
+                                       parts.cache_bytes, parts.probe_networks)),
       trimmer_(&backend_, gate_, state_, parts.space),
       sessions_(&backend_,
                 [this](const std::shared_ptr<Session>& closed) {

@@ -16,6 +16,16 @@ int CodeOf(const absl::Status& status) {
   return absl::IsInvalidArgument(status) ? 400 : 500;
 }
 
+// A script with the same library of gRPC may call without a stream. The client's own calls have
+// these fields, although they are empty.
+bool IsOfPythonClient(const rpc::Call& call, const Json& body) {
+  const auto is_blank = [&](const char* name) {
+    return !body[name].name.empty() && body[name].text.empty();
+  };
+  return call.Metadata("user-agent").value_or("").starts_with("grpc-python-asyncio") &&
+         is_blank("requestId") && is_blank("module");
+}
+
 }  // namespace
 
 void GrpcRequest::Answer(absl::StatusOr<JsonObject> fields) const {
@@ -113,7 +123,7 @@ void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
   if (const absl::Status claimed = request->ClaimMemory(); !claimed.ok())
     return request->Answer(claimed);
   // Python's client ignores the end of its stream, and sends no health check while calls succeed.
-  if (is_served && call.Metadata("user-agent").value_or("").starts_with("grpc-python-asyncio") &&
+  if (is_served && IsOfPythonClient(call, request->json()) &&
       !metadata.type().ends_with("CheckRequest")) {
     return AwaitSession(
         request, [route](const Request& asked, const auto&) { route->second.second(asked); });

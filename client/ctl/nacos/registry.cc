@@ -104,7 +104,11 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std
   std::vector<Instance> instances;
   const auto found =
       Get("/v1/ns/service", "clusters", "/v3/admin/ns/service", {{"serviceName", service}});
-  if (is_v3_ && absl::IsInvalidArgument(found.status())) return instances;
+  // An unknown service gets the status 400, which can have other causes too.
+  if (is_v3_ && absl::IsInvalidArgument(found.status())) {
+    ASSIGN_OR_RETURN(const auto known, ServicesOfVersion(service.substr(0, service.find("@@"))));
+    if (!known.contains(service)) return instances;
+  }
   RETURN_IF_ERROR(found.status());
   for (const Json& cluster : (is_v3_ ? (*found)["clusterMap"] : *found).children) {
     ASSIGN_OR_RETURN(const Json hosts,

@@ -125,6 +125,10 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
     if (doubts_.size() < kDoubtsMax) doubts_[hash] = in_a_row;
     return;
   }
+  // Instances that come and go must not grow a full store without end.
+  if (healthy && parts_.state->no_space() &&
+      parts_.state->size_bytes() - parts_.quota_bytes > parts_.quota_bytes / 8)
+    return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;

@@ -136,11 +136,12 @@ void Registrant::SetLease(int64_t lease) {
 }
 
 // With a full quota a client cannot take its instances over, but it shows that they live.
-void Registrant::RenewEarlierLeases(const Registration& registration) const {
+void Registrant::RenewEarlierLeases(const Registration& registration) {
   std::set<int64_t> leases;
   for (const auto& [key, value] : registration.values)
     leases.insert(ReadKey(*parts_.state, key).lease);
   leases.erase(0);
+  if (leases.size() > leases.count(lease_)) earlier_renewed_at_ = parts_.gate->Now();
   for (const int64_t lease : leases)
     parts_.leases->KeepAlive(lease, parts_.gate->Now() + kRenewPause, [](const auto&) {});
 }
@@ -207,7 +208,7 @@ etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
   // Later, the lease of an earlier connection has ended, and the key is another client's.
   if (unwanted.empty() && !registration.left_key.empty() &&
       !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-      parts_.gate->Now() < session_->opened_at() + kTtl) {
+      parts_.gate->Now() < std::max(session_->opened_at(), earlier_renewed_at_) + kTtl) {
     operations.push_back(DeleteOp(registration.left_key));
   }
   for (const auto& [key, value] : registration.values) {

@@ -96,7 +96,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   bool Awaits(std::string_view prefix) const;
   void SetLease(int64_t lease);
-  void RenewEarlierLeases(const Registration& registration) const;
+  void RenewEarlierLeases(const Registration& registration);
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
   void Write(const etcdserverpb::TxnRequest& txn);
@@ -116,6 +116,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // That of the last write, with its token.
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
+  base::TimePoint earlier_renewed_at_{};
   base::TimePoint renew_at_;
   // By prefix.
   std::map<std::string, Held> held_;

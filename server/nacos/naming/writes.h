@@ -29,6 +29,7 @@ struct NamingParts {
   LeaseClock* leases = nullptr;
   // After this time, clients log in again.
   std::chrono::seconds token_ttl{};
+  int64_t quota_bytes = 0;
 };
 
 using StatusDone = std::function<void(const absl::Status&)>;

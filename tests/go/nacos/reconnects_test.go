@@ -24,7 +24,9 @@ func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
 	must.Succeed(t, client.Call("ServiceQueryRequest", orders(Fields{}), nil))
 	python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
 	defer python.Close()
-	wantCode(t, "the query of a client that sends no health checks", python.Call("ServiceQueryRequest", orders(Fields{}), nil), 301)
+	must.Succeed(t, python.Call("ServiceQueryRequest", orders(Fields{}), nil))
+	ofClient := orders(Fields{"requestId": "", "module": ""})
+	wantCode(t, "the query of a client that sends no health checks", python.Call("ServiceQueryRequest", ofClient, nil), 301)
 }
 
 func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {
