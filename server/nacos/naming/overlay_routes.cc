@@ -57,9 +57,7 @@ absl::Status Edit(const Client& client, const std::string& key,
       else if (edited.*field != old.*field)
         *txn.add_success() = PutOp(name, edited.*field);
     }
-    // This branch never runs, and checks that right too.
-    if (txn.success().empty())
-      *txn.add_success()->mutable_request_txn()->add_failure() = DeleteOp(key);
+    if (txn.success().empty()) txn = CheckOfWriteRights({key});
     ASSIGN_OR_RETURN(const auto response, client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn));
     if (response.succeeded()) return absl::OkStatus();
   }

@@ -126,9 +126,8 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
     return;
   }
   // Instances that come and go must not grow a full store without end.
-  if (healthy && parts_.state->no_space() &&
-      parts_.state->size_bytes() - parts_.quota_bytes > parts_.quota_bytes / 8)
-    return;
+  const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
+  if (healthy && is_wider && !MayPassQuota(parts_)) return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;
@@ -136,7 +135,7 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   // A leader that was cut off may have reached no instance either.
   command.set_in_term(term.value());
   // Neither a policy nor a full quota may keep a dead instance in rotation.
-  command.set_unlimited(parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
+  command.set_unlimited(is_wider);
   // The key must go on counting towards the limits of its user.
   command.mutable_header()->set_username(target.writer);
   if (parts_.gate->options().format() >= store::kFormatOfHistory)

@@ -126,6 +126,7 @@ void Registrant::EnqueueLost() {
     again.makes_spares |= is_taken;
   }
   Enqueue(std::move(again));
+  waiting_.back().was_held = true;
   // Ahead of the writes that keep failing.
   waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
 }
@@ -136,14 +137,25 @@ void Registrant::SetLease(int64_t lease) {
 }
 
 // With a full quota a client cannot take its instances over, but it shows that they live.
-void Registrant::RenewEarlierLeases(const Registration& registration) {
+void Registrant::RenewEarlierLeases(Waiting* waiting) {
+  if (parts_.gate->Now() < waiting->renews_at) return;
+  waiting->renews_at = parts_.gate->Now() + kRenewPause;
   std::set<int64_t> leases;
-  for (const auto& [key, value] : registration.values)
+  for (const auto& [key, value] : waiting->registration.values)
     leases.insert(ReadKey(*parts_.state, key).lease);
   leases.erase(0);
-  if (leases.size() > leases.count(lease_)) earlier_renewed_at_ = parts_.gate->Now();
-  for (const int64_t lease : leases)
-    parts_.leases->KeepAlive(lease, parts_.gate->Now() + kRenewPause, [](const auto&) {});
+  leases.erase(lease_);
+  for (const int64_t lease : leases) {
+    const auto keys = parts_.state->KeysOfLease(lease);
+    if (!keys.ok() || keys->empty()) continue;
+    earlier_renewed_at_ = parts_.gate->Now();
+    const auto renew = [parts = &parts_, lease](const auto& allowed) {
+      if (allowed.ok())
+        parts->leases->KeepAlive(lease, parts->gate->Now() + kRenewPause, [](const auto&) {});
+    };
+    waiting->registration.client->Call<etcdserverpb::TxnResponse>(kTxnMethod,
+                                                                  CheckOfWriteRights(*keys), renew);
+  }
 }
 
 void Registrant::Advance() {
@@ -177,6 +189,10 @@ void Registrant::Write(const etcdserverpb::TxnRequest& txn) {
                                                                                  done);
   etcdserverpb::InternalRaftRequest command;
   *command.mutable_txn() = txn;
+  if (parts_.state->no_space() && MayPassQuota(parts_)) {
+    command.set_in_term(parts_.gate->Term());
+    command.set_unlimited(true);
+  }
   PublishAsServer(*parts_.gate, std::move(command), [done](const absl::Status& written) {
     written.ok() ? done(etcdserverpb::TxnResponse()) : done(written);
   });
@@ -262,12 +278,16 @@ void Registrant::OnFailure(const absl::Status& failure) {
   if (first.registration.makes_spares && IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
       !std::exchange(first.is_by_server, true))
     return;
+  // A full quota must not keep a living instance out.
+  if (first.was_held && lease_ != 0 && absl::IsResourceExhausted(failure) &&
+      parts_.state->no_space() && MayPassQuota(parts_) && !std::exchange(first.is_by_server, true))
+    return;
   if (IsRefusal(failure) || absl::IsInvalidArgument(failure) || first.is_by_server) {
     // The token may have ended. On its next connection the client registers all with a new one.
     if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
     return FinishFirst(failure);
   }
-  if (absl::IsResourceExhausted(failure)) RenewEarlierLeases(first.registration);
+  if (absl::IsResourceExhausted(failure)) RenewEarlierLeases(&first);
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };

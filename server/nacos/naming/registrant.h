@@ -86,6 +86,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // The client's token has ended, which must not end what the client has registered.
     bool is_by_server = false;
+    // It writes again what somebody has deleted or taken over.
+    bool was_held = false;
+    base::TimePoint renews_at{};
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -96,7 +99,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   bool Awaits(std::string_view prefix) const;
   void SetLease(int64_t lease);
-  void RenewEarlierLeases(const Registration& registration);
+  void RenewEarlierLeases(Waiting* waiting);
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
   void Write(const etcdserverpb::TxnRequest& txn);

@@ -37,6 +37,22 @@ bool IsLeaseGone(const absl::Status& status) {
   return status == ErrorStatus(WireError::kLeaseNotFound);
 }
 
+bool MayPassQuota(const NamingParts& parts) {
+  return parts.gate->options().format() >= store::kFormatOfWiderRegistry &&
+         (parts.quota_bytes <= 0 ||
+          parts.state->size_bytes() - parts.quota_bytes <= parts.quota_bytes / 8);
+}
+
+etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys) {
+  std::vector<etcdserverpb::RequestOp> deletes;
+  deletes.reserve(keys.size());
+  for (const std::string& key : keys) deletes.push_back(DeleteOp(key));
+  etcdserverpb::TxnRequest txn = TxnOf(std::move(deletes));
+  // Without compares, this branch never runs.
+  txn.mutable_failure()->Swap(txn.mutable_success());
+  return txn;
+}
+
 void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
                      const StatusDone& done) {
   command.set_by_server(true);

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
@@ -235,6 +236,31 @@ func TestInstancesOutlastARestartWithAFullQuota(t *testing.T) {
 	wantCode(t, "the takeover", Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)), 500)
 	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
 		t.Error("nobody renews the lease of the old connection")
+	}
+}
+
+func TestAFullQuotaNeitherLosesAnInstanceNorLetsAStrangerKeepIt(t *testing.T) {
+	t.Parallel()
+	cluster, _ := startWithRights(t, 1)
+	member := cluster.Member(0)
+	root := must.Return[*clientv3.Client](t)(cluster.ConnectAs("root", member.Endpoint()))
+	defer root.Close()
+	connect := func(user string) *GRPC {
+		connection := Connect(t, member.NacosAddress, clientIP)
+		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
+		return connection
+	}
+	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
+	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(patient(t),
+		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
+	must.Return[*clientv3.DeleteResponse](t)(root.Delete(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+	must.Happen(t, "the instance comes back", func() bool {
+		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 1
+	})
+	must.Succeed(t, member.Restart())
+	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 500)
+	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
+		t.Error("a user without the right renews the lease")
 	}
 }
 
