@@ -282,6 +282,14 @@ class Client {
       const datum::policy::CloseRequest& request) const;
   absl::StatusOr<datum::policy::ProposalResponse> ProposalWithdraw(
       const datum::policy::CloseRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> RolloutStart(
+      const datum::policy::StartRequest& request) const;
+  absl::StatusOr<datum::policy::ProgressResponse> RolloutProgress(
+      const datum::policy::ShowRequest& request) const;
+  absl::StatusOr<datum::policy::ProposalResponse> RolloutSteer(
+      const datum::policy::SteerRequest& request) const;
+  absl::StatusOr<datum::policy::OutcomeResponse> RolloutOutcome(
+      const datum::policy::OutcomeRequest& request) const;
 
   // The format of the cluster and the versions of its members (docs/operations/upgrade.md).
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;

@@ -71,4 +71,28 @@ absl::StatusOr<policy::ProposalResponse> Client::ProposalWithdraw(
                            &policy::Proposals::Stub::Withdraw, request);
 }
 
+absl::StatusOr<policy::ProposalResponse> Client::RolloutStart(
+    const policy::StartRequest& request) const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Start,
+                           request);
+}
+
+absl::StatusOr<policy::ProgressResponse> Client::RolloutProgress(
+    const policy::ShowRequest& request) const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Progress,
+                           request);
+}
+
+absl::StatusOr<policy::ProposalResponse> Client::RolloutSteer(
+    const policy::SteerRequest& request) const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Steer,
+                           request);
+}
+
+absl::StatusOr<policy::OutcomeResponse> Client::RolloutOutcome(
+    const policy::OutcomeRequest& request) const {
+  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Outcome,
+                           request);
+}
+
 }  // namespace client

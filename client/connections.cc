@@ -138,6 +138,7 @@ absl::Status Connections::Open() {
     endpoint.configuration = datum::config::Configuration::NewStub(channel);
     endpoint.policies = datum::policy::Policies::NewStub(channel);
     endpoint.proposals = datum::policy::Proposals::NewStub(channel);
+    endpoint.rollouts = datum::policy::Rollouts::NewStub(channel);
     endpoint.format = datum::format::ClusterFormat::NewStub(channel);
     endpoint.archive = datum::archive::Archive::NewStub(channel);
     endpoint.applications = datum::applications::Applications::NewStub(channel);

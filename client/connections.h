@@ -66,6 +66,7 @@ struct Endpoint {
   std::unique_ptr<datum::config::Configuration::Stub> configuration;
   std::unique_ptr<datum::policy::Policies::Stub> policies;
   std::unique_ptr<datum::policy::Proposals::Stub> proposals;
+  std::unique_ptr<datum::policy::Rollouts::Stub> rollouts;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
   std::unique_ptr<datum::archive::Archive::Stub> archive;
   std::unique_ptr<datum::applications::Applications::Stub> applications;

@@ -45,9 +45,23 @@ class Subscription::Calls {
 
   absl::StatusOr<bool> AwaitChange(int64_t revision, base::Duration timeout) {
     std::unique_lock lock(mutex_);
-    news_.wait_for(lock, timeout, [&] { return !ended_.ok() || changed_at_ > revision; });
+    const bool has_news = news_.wait_for(
+        lock, timeout, [&] { return !ended_.ok() || changed_at_ > revision || trial_; });
     RETURN_IF_ERROR(ended_);
-    return changed_at_ > revision;
+    return has_news;
+  }
+
+  std::optional<datum::applications::Trial> TakeTrial() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(trial_, std::nullopt);
+  }
+
+  void SayStop() {
+    std::unique_lock lock(mutex_);
+    report_.set_stops(true);
+    is_report_new_ = true;
+    news_.notify_all();
+    news_.wait_for(lock, std::chrono::seconds(1), [&] { return !is_reporting_; });
   }
 
   void Report(const ReportRequest& report) {
@@ -101,19 +115,29 @@ class Subscription::Calls {
 
   void KeepReporting(const Endpoint& endpoint) {
     const auto call = endpoint.applications->Report(&report_context_);
-    datum::applications::ReportResponse listed;
-    if (call->Write(NextReport()) && call->Read(&listed)) {
-      while (call->Write(NextReport())) continue;
+    std::thread writer([&] {
+      while (const std::optional<ReportRequest> report = NextReport()) {
+        if (!call->Write(*report) || report->stops()) break;
+      }
+      call->WritesDone();
+    });
+    for (datum::applications::ReportResponse response; is_reporting_;) {
+      const bool is_open = call->Read(&response);
+      const std::lock_guard lock(mutex_);
+      is_reporting_ = is_open;
+      if (is_open && response.has_trial()) trial_ = std::move(*response.mutable_trial());
+      news_.notify_all();
     }
-    while (call->Read(&listed)) continue;
+    writer.join();
     const absl::Status cause = StatusOf(call->Finish());
     if (!absl::IsUnimplemented(cause)) End(cause);
   }
 
-  ReportRequest NextReport() {
+  std::optional<ReportRequest> NextReport() {
     std::unique_lock lock(mutex_);
     news_.wait_for(lock, std::chrono::seconds(int{ReportRequest::REPEAT_SECONDS}),
-                   [&] { return !ended_.ok() || is_report_new_; });
+                   [&] { return !is_reporting_ || is_report_new_; });
+    if (!is_reporting_) return std::nullopt;
     is_report_new_ = false;
     return report_;
   }
@@ -135,6 +159,8 @@ class Subscription::Calls {
   int unanswered_ = 0;
   ReportRequest report_;
   bool is_report_new_ = true;
+  bool is_reporting_ = true;
+  std::optional<datum::applications::Trial> trial_;
 };
 
 absl::StatusOr<std::unique_ptr<Subscription>> Subscription::Open(const Client& client,
@@ -157,5 +183,9 @@ absl::StatusOr<bool> Subscription::AwaitChange(int64_t revision, absl::Duration 
 }
 
 void Subscription::Report(const ReportRequest& report) { calls_->Report(report); }
+
+void Subscription::SayStop() { calls_->SayStop(); }
+
+std::optional<datum::applications::Trial> Subscription::TakeTrial() { return calls_->TakeTrial(); }
 
 }  // namespace client

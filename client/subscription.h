@@ -6,13 +6,14 @@
 // Unlike a Watcher, it ends with its connection. The cluster may be restored from a backup before
 // the next one, so the application must then read its keys again.
 //
-// Threads: one. It has three of its own, so the application stays listed while it is busy.
+// Threads: one. It has four of its own, so the application stays listed while it is busy.
 // Errors:  the server's; Unavailable if the member is silent for Options::call_timeout.
 
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -28,10 +29,15 @@ class Subscription {
       const Client& client, const datum::applications::ReportRequest& report, int64_t revision);
   ~Subscription();
 
-  // Returns true as soon as the prefix has changed after `revision`, and false after `timeout`.
+  // Returns true as soon as the prefix has changed after `revision` or a trial has come, and false
+  // after `timeout`.
   absl::StatusOr<bool> AwaitChange(int64_t revision, absl::Duration timeout);
   // A member without the service Applications ignores it.
   void Report(const datum::applications::ReportRequest& report);
+  // Sends a last report, and waits a moment until the member has it.
+  void SayStop();
+  // The newest one since the last call.
+  std::optional<datum::applications::Trial> TakeTrial();
 
  private:
   class Calls;

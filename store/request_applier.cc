@@ -21,7 +21,7 @@
 #include "store/marks.h"
 #include "store/policy/plans.h"
 #include "store/policy/policy_check.h"
-#include "store/policy/review.h"
+#include "store/policy/waits.h"
 
 namespace store {
 namespace {
@@ -220,10 +220,19 @@ absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& comman
 
 absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequest& request) {
   const datum::policy::Command& command = request.policy();
-  // A full store must still take the proposal to delete keys.
-  RETURN_IF_ERROR(CheckAlarms(HasPut(request.txn())));
-  Review review({&policies_, pending_, &keys_, &auth_->current(), &caller_, time_ms_,
-                 !retention_.clock().samples().empty()});
+  // A full store must still take the proposal to delete keys, and no alarm may keep a trial going.
+  if (command.steer().action() != datum::policy::SteerRequest::ABORT && !command.step().has_fail())
+    RETURN_IF_ERROR(CheckAlarms(HasPut(request.txn())));
+  // The leader writes in the name of an author, whose limits count.
+  if (command.has_step() || command.has_judge()) unlimited_ = request.unlimited();
+  ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
+  const auto write = std::bind_front(&RequestApplier::WriteApproved, this);
+  if (command.has_judge()) {
+    ASSIGN_OR_RETURN(const auto outcome, JudgeWait(parts, *leases_, command.judge(), write));
+    if (response_ != nullptr) CHECK(outcome.SerializeToString(response_));
+    return absl::OkStatus();
+  }
+  Review review(parts);
   absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
   if (command.has_propose()) {
     // Nobody should review what a limit refuses already.
@@ -232,8 +241,11 @@ absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequ
     RETURN_IF_ERROR(CheckLimits(caller_.user, request.txn(), Branches{true}));
     proposal = review.Propose(request);
   } else if (command.has_approve()) {
-    proposal = review.Approve(command.approve(), checked_edition_,
-                              std::bind_front(&RequestApplier::WriteApproved, this));
+    proposal = review.Approve(request, write);
+  } else if (command.has_steer()) {
+    proposal = review.Steer(command.steer());
+  } else if (command.has_step()) {
+    proposal = review.Step(request, write);
   } else if (command.has_reject()) {
     proposal = review.Close(command.reject(), Proposal::REJECTED);
   } else if (command.has_withdraw()) {
@@ -243,19 +255,37 @@ absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequ
   return proposal.status();
 }
 
-absl::StatusOr<int64_t> RequestApplier::WriteApproved(const etcdserverpb::TxnRequest& plan,
-                                                      std::string_view author,
-                                                      std::string_view message) {
+absl::StatusOr<Review::Parts> RequestApplier::ReviewParts() {
+  ASSIGN_OR_RETURN(const Ancestry ancestry, ReadAncestry(*pending_));
+  return Review::Parts{&policies_,
+                       pending_,
+                       &keys_,
+                       &auth_->current(),
+                       &caller_,
+                       time_ms_,
+                       !retention_.clock().samples().empty(),
+                       numbers_->revision,
+                       ParentOf(ancestry)};
+}
+
+absl::StatusOr<int64_t> RequestApplier::WriteApproved(const Review::Write& write) {
+  const etcdserverpb::TxnRequest& plan = write.plan;
+  const std::string& author = write.author.user;
   const Branches branches = {true};
-  RETURN_IF_ERROR(CheckAlarms(HasPut(plan)));
+  // The values of an undo count already.
+  RETURN_IF_ERROR(CheckAlarms(HasPut(plan) && !write.is_undo));
   RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
   RETURN_IF_ERROR(CheckLimits(author, plan, branches));
+  if (write.wait != nullptr) {
+    ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
+    RETURN_IF_ERROR(BeginWait(parts, plan, *write.wait, write.author, ""));
+  }
   const int64_t before = numbers_->revision;
-  writer_.Begin({time_ms_, author}, message);
+  writer_.Begin({time_ms_, author}, write.message);
   RETURN_IF_ERROR(operations_.Txn(plan, branches, nullptr));
   writer_.End();
-  if (numbers_->revision > before)
-    RETURN_IF_ERROR(policies_.AddReview(plan, author, message, time_ms_));
+  if (numbers_->revision > before && write.has_review)
+    RETURN_IF_ERROR(policies_.AddReview(plan, author, write.message, time_ms_));
   return numbers_->revision;
 }
 
@@ -356,13 +386,22 @@ absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& reques
   std::string message = request.apply_message().substr(0, kMessageBytesMax);
   absl::Status allowed = is_observed ? absl::OkStatus() : CheckPolicies(txn, branches);
   if (!allowed.ok()) {
-    if (ErrorOf(allowed) != Error::kReviewNeeded || request.bypass_reason().empty()) return allowed;
+    const bool is_guarded =
+        ErrorOf(allowed) == Error::kReviewNeeded || ErrorOf(allowed) == Error::kStagesNeeded;
+    if (!is_guarded || request.bypass_reason().empty()) return allowed;
     RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
     datum::config::Review bypass;
     bypass.set_bypass_reason(request.bypass_reason());
     message = MessageWithReview(message, bypass);
   }
   RETURN_IF_ERROR(CheckLimits(caller_.user, txn, branches));
+  if (request.has_wait() && branches.front()) {
+    ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
+    const absl::Status begun =
+        BeginWait(parts, txn, request.wait(), caller_, request.bypass_reason());
+    // datumctl then waits by itself.
+    if (ErrorOf(begun) != Error::kTooManyWaits) RETURN_IF_ERROR(begun);
+  }
   etcdserverpb::TxnResponse answer;
   answer.set_succeeded(branches.front());
   writer_.Begin({time_ms_, caller_.user}, message);

@@ -25,6 +25,7 @@
 #include "store/kv/operations.h"
 #include "store/members/cluster_record.h"
 #include "store/policy/policy_table.h"
+#include "store/policy/review.h"
 #include "store/versions/key_space.h"
 #include "store/versions/pending_writes.h"
 
@@ -74,9 +75,9 @@ class RequestApplier {
   absl::Status SetAncestry(const std::string& record);
   absl::Status ChangePolicies(const datum::policy::Command& command);
   absl::Status ChangeProposal(const etcdserverpb::InternalRaftRequest& request);
+  absl::StatusOr<Review::Parts> ReviewParts();
   // A Review::WritePlan.
-  absl::StatusOr<int64_t> WriteApproved(const etcdserverpb::TxnRequest& plan,
-                                        std::string_view author, std::string_view message);
+  absl::StatusOr<int64_t> WriteApproved(const Review::Write& write);
   // kReviewNeeded, or an error of PolicyCheck. The arguments are those of PolicyCheck::Add.
   template <typename... Writes>
   absl::Status CheckPolicies(const Writes&... writes) const;

@@ -288,11 +288,17 @@ struct PrefixArguments {
   absl::Duration wait_timeout = absl::Seconds(60);
   bool rollback_on_refusal = false;
   bool propose = false;
+  // Without stages, there is no rollout.
+  datum::policy::Strategy strategy;
   // Zero: the server's default.
   absl::Duration proposal_ttl;
   std::string bypass_reason;
   // The prefix that `copy` reads.
   std::string source;
+
+  bool waits() const { return wait || rollback_on_refusal; }
+  bool rolls_out() const { return !strategy.stages().empty(); }
+  bool makes_proposal() const { return propose || rolls_out(); }
 };
 
 struct Arguments : Handler {

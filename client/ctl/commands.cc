@@ -58,7 +58,7 @@ void AddCommands(CLI::App* parent, Arguments* arguments) {
   add("Keys", {AddKeyVerbs, AddList, AddEdit, AddWatchVerb, AddSearch});
   add("Configuration", {AddApply, AddExport, AddDiff, AddCopy, AddHistory, AddRollback,
                         AddRetention, AddSync, AddApplications});
-  add("Checks and reviews", {AddPolicy, AddProposal});
+  add("Checks and reviews", {AddPolicy, AddProposal, AddRollout});
   add("Leases and locks", {AddLeaseVerbs, AddSessionVerbs});
   add("Cluster", {AddEndpointVerbs, AddMemberVerbs, AddCluster, AddMaintenanceVerbs});
   add("Backups", {AddSnapshotVerbs, AddInspect, AddArchive, AddSwitch});

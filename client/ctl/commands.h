@@ -16,8 +16,8 @@ using Declaration = void(CLI::App* parent, Arguments* arguments);
 Declaration AddAccessVerbs, AddApplications, AddApply, AddArchive, AddCluster, AddCompletion,
     AddCopy, AddDiff, AddEdit, AddEndpointVerbs, AddExport, AddHistory, AddInspect, AddKeyVerbs,
     AddLeaseVerbs, AddList, AddMaintenanceVerbs, AddMemberVerbs, AddMirrorVerb, AddNacos,
-    AddNacosMirror, AddNacosRights, AddPolicy, AddProposal, AddRetention, AddRollback, AddSearch,
-    AddSessionVerbs, AddSignOn, AddSnapshotVerbs, AddSwitch, AddSync, AddWatchVerb;
+    AddNacosMirror, AddNacosRights, AddPolicy, AddProposal, AddRetention, AddRollback, AddRollout,
+    AddSearch, AddSessionVerbs, AddSignOn, AddSnapshotVerbs, AddSwitch, AddSync, AddWatchVerb;
 
 // Adds them all, in the groups of --help.
 Declaration AddCommands;

@@ -46,8 +46,17 @@ std::string WritersOf(const Change& change) {
     return absl::StrCat(user, " (bypassed the review: ",
                         absl::StrReplaceAll(review.bypass_reason(), {{",", ";"}}), ")");
   }
-  return absl::StrCat(user, " (proposal ", review.proposal(), " approved by ",
-                      absl::StrJoin(review.approvers(), " and "), ")");
+  absl::StrAppend(&user, " (proposal ", review.proposal());
+  if (!review.approvers().empty())
+    absl::StrAppend(&user, " approved by ", absl::StrJoin(review.approvers(), " and "));
+  if (!review.stages().empty()) {
+    absl::StrAppend(&user, "; stages ", absl::StrJoin(review.stages(), " then "), "; bake time ",
+                    absl::FormatDuration(absl::Milliseconds(review.bake_ms())), "; tried by ",
+                    review.canaries());
+  }
+  if (review.promoted_stages() > 0)
+    absl::StrAppend(&user, "; ", review.promoted_stages(), " promoted early");
+  return user + ")";
 }
 
 // Scripts read these cells by their place, so the key and the message come last.

@@ -15,4 +15,4 @@ PATH=$plugins:$PATH protoc -I. \
   --go_out=client/go --go_opt=module=datum.dev/client/go \
   --go-grpc_out=client/go --go-grpc_opt=module=datum.dev/client/go \
   proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto \
-  proto/{applications,archive,cluster_format,configuration,limits,policy}.proto
+  proto/{applications,archive,cluster_format,configuration,limits,policy,rollout}.proto

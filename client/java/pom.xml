@@ -97,6 +97,7 @@
                     <include>configuration.proto</include>
                     <include>limits.proto</include>
                     <include>policy.proto</include>
+                    <include>rollout.proto</include>
                   </includes>
                 </resource>
               </resources>

@@ -17,8 +17,13 @@ using datum::applications::MemberApplications;
 using datum::applications::ReportRequest;
 
 constexpr size_t kListedBytesMax = 2 << 20;
+constexpr size_t kDepartedBytesMax = 1 << 20;
 constexpr int kAcceptedIdsMax = 100'000;
 constexpr std::string_view kWithoutEnd("\0", 1);
+
+size_t BytesOfDeparted(const ApplicationTable::Entry& entry) {
+  return sizeof(entry) + entry.application.ByteSizeLong();
+}
 
 bool IsSilent(const ApplicationTable::Entry& entry, base::TimePoint now) {
   return now - entry.heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX});
@@ -45,6 +50,20 @@ void HideRestartNames(ReportRequest* report) {
   if (!report->needs_restart().empty()) report->set_needs_restart("...");
 }
 
+void HideUnreadable(const ListRequest& request, const store::Access& access,
+                    datum::applications::Application* application) {
+  ReportRequest* const report = application->mutable_report();
+  if (CheckPrefixes(access, *report).ok()) return;
+  application->set_is_partial(true);
+  report->clear_refusal();
+  report->clear_trial_failure();
+  report->clear_read_keys();
+  HideRestartNames(report);
+  for (const std::string& prefix : std::exchange(*report->mutable_prefixes(), {})) {
+    if (Concerns(request, prefix)) report->add_prefixes(prefix);
+  }
+}
+
 void ApplicationTable::Set(const Owner& owner, Entry entry) {
   const auto shared = std::make_shared<const Entry>(std::move(entry));
   const std::lock_guard lock(mutex_);
@@ -55,7 +74,7 @@ void ApplicationTable::Set(const Owner& owner, Entry entry) {
   }
 }
 
-void ApplicationTable::Remove(const Owner& owner) {
+void ApplicationTable::Remove(const Owner& owner, int64_t revision) {
   const std::lock_guard lock(mutex_);
   const auto place = entries_.find(owner);
   if (place == entries_.end()) return;
@@ -64,15 +83,33 @@ void ApplicationTable::Remove(const Owner& owner) {
     followers.erase(&place->second);
     if (followers.empty()) by_prefix_.erase(prefix);
   }
+  departed_.push_back({place->second, revision});
+  departed_bytes_ += BytesOfDeparted(*place->second);
+  for (; departed_bytes_ > kDepartedBytesMax; departed_.pop_front())
+    departed_bytes_ -= BytesOfDeparted(*departed_.front().entry);
   entries_.erase(place);
 }
 
-std::vector<ApplicationTable::Owner> ApplicationTable::Owners() const {
+auto ApplicationTable::All() const -> std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> {
   const std::lock_guard lock(mutex_);
-  std::vector<Owner> owners;
-  owners.reserve(entries_.size());
-  for (const auto& [owner, entry] : entries_) owners.push_back(owner);
-  return owners;
+  return {entries_.begin(), entries_.end()};
+}
+
+void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint now,
+                                    MemberApplications* list) const {
+  std::unique_lock lock(mutex_);
+  const std::deque<Departure> departed = departed_;
+  lock.unlock();
+  for (const auto& [entry, left_at] : departed) {
+    const ReportRequest& report = entry->application.report();
+    const bool is_wanted = request.with_ended_trials()
+                               ? report.stops() || !report.trial_failure().empty()
+                               : entry->joined_at < request.connected_at() &&
+                                     request.connected_at() <= left_at && !IsSilent(*entry, now);
+    const auto concerns = [&](const std::string& prefix) { return Concerns(request, prefix); };
+    if (is_wanted && std::ranges::any_of(report.prefixes(), concerns))
+      *list->add_departed() = entry->application;
+  }
 }
 
 std::vector<std::shared_ptr<const ApplicationTable::Entry>> ApplicationTable::Find(
@@ -100,13 +137,14 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   std::vector<std::shared_ptr<const Entry>> found = Find(request);
   std::ranges::sort(found, {}, [](const std::shared_ptr<const Entry>& entry) {
     const ReportRequest& report = entry->application.report();
-    return std::tuple(report.refused_revision() == 0, report.accepted_revision(), report.id(),
-                      entry.get());
+    return std::tuple(report.rollout() == 0, report.refused_revision() == 0,
+                      report.accepted_revision(), report.id(), entry.get());
   });
   // An application is found once for each of its prefixes.
   found.erase(std::unique(found.begin(), found.end()), found.end());
 
   MemberApplications list;
+  if (request.connected_at() > 0 || request.with_ended_trials()) ListDeparted(request, now, &list);
   size_t bytes = 0;
   for (const auto& entry : found) {
     const ReportRequest& report = entry->application.report();
@@ -139,16 +177,10 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
 
 ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
                                                  base::TimePoint now) const {
-  std::vector<std::shared_ptr<const Entry>> all;
-  {
-    const std::lock_guard lock(mutex_);
-    all.reserve(entries_.size());
-    for (const auto& [owner, entry] : entries_) all.push_back(entry);
-  }
   Counts counts = {
       {"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}, {"unknown", 0}};
   std::map<std::string, std::optional<int64_t>> changed_at;
-  for (const auto& entry : all) {
+  for (const auto& [owner, entry] : All()) {
     if (IsSilent(*entry, now)) continue;
     const ReportRequest& report = entry->application.report();
     bool is_unknown = false;

@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,6 +32,10 @@ absl::Status CheckPrefixes(const store::Access& access,
                            const datum::applications::ReportRequest& report);
 
 void HideRestartNames(datum::applications::ReportRequest* report);
+// A reason may quote any value that its application reads. So a caller who may not read all of
+// those gets no texts, and only the prefixes that concern the request.
+void HideUnreadable(const datum::applications::ListRequest& request, const store::Access& access,
+                    datum::applications::Application* application);
 
 class ApplicationTable {
  public:
@@ -43,13 +48,16 @@ class ApplicationTable {
     datum::applications::Application application;
     store::Caller caller;
     base::TimePoint heard_at;
+    // The revision of the store at its first report.
+    int64_t joined_at = 0;
   };
   using Owner = std::shared_ptr<rpc::Stream>;
 
   // Requires: all entries of an owner have the same prefixes.
   void Set(const Owner& owner, Entry entry);
-  void Remove(const Owner& owner);
-  std::vector<Owner> Owners() const;
+  // `revision` is that of the store.
+  void Remove(const Owner& owner, int64_t revision = 0);
+  std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
 
   // Leaves out those who are silent, or have lost the right to read their keys.
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
@@ -59,6 +67,13 @@ class ApplicationTable {
   Counts Count(const LastChange& last_change, base::TimePoint now) const;
 
  private:
+  struct Departure {
+    std::shared_ptr<const Entry> entry;
+    int64_t left_at = 0;
+  };
+
+  void ListDeparted(const datum::applications::ListRequest& request, base::TimePoint now,
+                    datum::applications::MemberApplications* list) const;
   std::vector<std::shared_ptr<const Entry>> Find(
       const datum::applications::ListRequest& request) const;
 
@@ -67,6 +82,9 @@ class ApplicationTable {
   std::map<Owner, std::shared_ptr<const Entry>> entries_;
   // Points to the values of entries_.
   std::map<std::string, std::set<const std::shared_ptr<const Entry>*>, std::less<>> by_prefix_;
+  // The newest is the last.
+  std::deque<Departure> departed_;
+  size_t departed_bytes_ = 0;
 };
 
 }  // namespace server

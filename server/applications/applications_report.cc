@@ -20,12 +20,14 @@ namespace {
 
 using datum::applications::Application;
 using datum::applications::ListRequest;
+using datum::applications::ListResponse;
 using datum::applications::MemberApplications;
 using datum::applications::ReportRequest;
 
 // The two copies of an entry with its longest texts, and its nodes in the table.
 constexpr size_t kApplicationBytes = 7 << 10;
 constexpr size_t kFollowedPrefixBytes = 256;
+constexpr int kLabelsMax = 32;
 constexpr base::Duration kCountPause = std::chrono::seconds(2);
 constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
 // An application leaves a silent member after 5 s.
@@ -35,22 +37,27 @@ constexpr base::Duration kRemovedTime = std::chrono::seconds(7) + kCountPause;
 class ReportCall final : public rpc::StreamHandler {
  public:
   ReportCall(std::shared_ptr<rpc::Stream> stream, const Gate* gate, const State* state,
-             std::shared_ptr<ApplicationTable> table)
+             std::shared_ptr<ApplicationTable> table, std::function<void()> on_joined)
       : stream_(std::move(stream)),
         gate_(gate),
         state_(state),
         table_(std::move(table)),
+        on_joined_(std::move(on_joined)),
         memory_(stream_->account()) {}
 
   void OnMessage(std::string message) override {
     if (const absl::Status taken = Take(message); !taken.ok()) End(taken);
   }
   void OnHalfClose() override { End(absl::OkStatus()); }
-  void OnDone() override { table_->Remove(stream_); }
+  void OnDone() override { Leave(); }
 
  private:
+  void Leave() {
+    if (entry_.application.has_report()) table_->Remove(stream_, state_->revision());
+  }
+
   void End(const absl::Status& status) {
-    table_->Remove(stream_);
+    Leave();
     stream_->Finish(status);
   }
 
@@ -64,9 +71,34 @@ class ReportCall final : public rpc::StreamHandler {
     report->set_refused_revision(sent.refused_revision());
     report->set_refusal(base::AsUtf8(sent.refusal(), ReportRequest::REFUSAL_BYTES_MAX));
     report->set_needs_restart(base::AsUtf8(sent.needs_restart(), ReportRequest::REFUSAL_BYTES_MAX));
+    RETURN_IF_ERROR(TakeTrial(sent, report));
     entry_.heard_at = gate_->Now();
     table_->Set(stream_, entry_);
     if (is_first) stream_->Write("");
+    if (is_first && sent.rollout() != 0) on_joined_();
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeTrial(const ReportRequest& sent, ReportRequest* report) {
+    constexpr size_t kListBytesMax = ReportRequest::LIST_BYTES_MAX;
+    size_t label_bytes = 0;
+    for (const std::string& label : sent.labels()) label_bytes += label.size();
+    if (label_bytes > kListBytesMax || sent.labels_size() > kLabelsMax) {
+      return absl::InvalidArgumentError(absl::StrCat("datum: a report has up to ", kLabelsMax,
+                                                     " labels, with ", kListBytesMax, " bytes"));
+    }
+    report->set_tries(sent.tries());
+    *report->mutable_labels() = sent.labels();
+    report->clear_read_keys();
+    if (sizeof(uint32_t) * sent.read_keys_size() <= kListBytesMax)
+      *report->mutable_read_keys() = sent.read_keys();
+    report->set_rollout(sent.rollout());
+    report->set_tried_ms(sent.tried_ms());
+    report->set_trial_failure(base::AsUtf8(sent.trial_failure(), ReportRequest::REFUSAL_BYTES_MAX));
+    report->set_stops(sent.stops());
+    memory_.Set(fixed_bytes_ +
+                2 * (label_bytes + sizeof(std::string) * sent.labels_size() +
+                     sizeof(uint32_t) * report->read_keys_size() + report->trial_failure().size()));
     return absl::OkStatus();
   }
 
@@ -80,7 +112,9 @@ class ReportCall final : public rpc::StreamHandler {
           absl::StrCat("datum: a report has 1 to ", int{ReportRequest::PREFIXES_MAX},
                        " prefixes, with up to ", int{ReportRequest::PREFIX_BYTES_MAX}, " bytes"));
     }
-    RETURN_IF_ERROR(memory_.TrySet(kApplicationBytes + count * kFollowedPrefixBytes + 3 * bytes));
+    fixed_bytes_ = kApplicationBytes + count * kFollowedPrefixBytes + 3 * bytes;
+    RETURN_IF_ERROR(memory_.TrySet(fixed_bytes_));
+    entry_.joined_at = state_->revision();
     ReportRequest* const report = entry_.application.mutable_report();
     report->set_id(sent.id());
     report->set_name(base::AsUtf8(sent.name(), ReportRequest::NAME_BYTES_MAX));
@@ -106,28 +140,18 @@ class ReportCall final : public rpc::StreamHandler {
   const Gate* const gate_;
   const State* const state_;
   const std::shared_ptr<ApplicationTable> table_;
+  const std::function<void()> on_joined_;
+  size_t fixed_bytes_ = 0;
   rpc::MemoryClaim memory_;
   ApplicationTable::Entry entry_;
 };
 
-// A refusal may quote any value that its application reads.
-void HideUnreadable(const ListRequest& request, const store::Access& access,
-                    Application* application) {
-  ReportRequest* const report = application->mutable_report();
-  if (CheckPrefixes(access, *report).ok()) return;
-  application->set_is_partial(true);
-  report->clear_refusal();
-  HideRestartNames(report);
-  for (const std::string& prefix : std::exchange(*report->mutable_prefixes(), {})) {
-    if (Concerns(request, prefix)) report->add_prefixes(prefix);
-  }
-}
+}  // namespace
 
-std::string JoinApplications(const std::vector<Survey::Reply>& replies, const ListRequest& request,
-                             const store::Access& access, const std::vector<uint64_t>& removed) {
+ListResponse ApplicationsReport::Join(const std::vector<Survey::Reply>& replies) const {
   using datum::console::Source;
-  datum::applications::ListResponse response;
-  response.mutable_removed_ids()->Assign(removed.begin(), removed.end());
+  ListResponse response;
+  for (const uint64_t id : JustRemoved()) response.add_removed_ids(id);
   for (const Survey::Reply& reply : replies) {
     MemberApplications* const member = response.add_members();
     const Source source = reply.Decode(member);
@@ -137,30 +161,27 @@ std::string JoinApplications(const std::vector<Survey::Reply>& replies, const Li
       member->set_outcome(source.outcome() == Source::TOO_OLD ? MemberApplications::TOO_OLD
                                                               : MemberApplications::UNREACHABLE);
     }
-    for (Application& application : *member->mutable_applications()) {
-      HideUnreadable(request, access, &application);
-    }
   }
-  return response.SerializeAsString();
+  return response;
 }
-
-}  // namespace
 
 ApplicationsReport::ApplicationsReport(const Survey::Parts& parts, const Gate* gate,
                                        MethodRegistry* registry)
     : state_(parts.state),
       gate_(gate),
+      trials_(gate, state_, table_.get()),
       survey_(parts, "applications", "/datum.Peer/ApplicationsReport",
               std::bind_front(&ApplicationsReport::ListOwn, this)) {
   registry->AddStream(kReportMethod, [this](std::shared_ptr<rpc::Stream> stream) {
-    return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_);
+    return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_,
+                                        [this] { trials_.Wake(); });
   });
   registry->AddUnary(kApplicationsMethod, rpc::TypedUnary<ListRequest>(
                                               std::bind_front(&ApplicationsReport::Serve, this)));
 }
 
 void ApplicationsReport::EndReports() const {
-  for (const auto& stream : table_->Owners()) stream->Abort(ErrorStatus(WireError::kStopped));
+  for (const auto& [stream, entry] : table_->All()) stream->Abort(ErrorStatus(WireError::kStopped));
 }
 
 base::Duration ApplicationsReport::Recount() {
@@ -208,11 +229,18 @@ void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,
     request.clear_range_end();
   }
   request.DiscardUnknownFields();
+  request.clear_connected_at();
+  request.clear_with_ended_trials();
   request.set_guards_restarts(true);
   survey_.AskForReader(
       gate_, call, request.key(), request.range_end(), request.SerializeAsString(),
       [this, request](auto& all, auto& access) {
-        return JoinApplications(all, request, access, JustRemoved());
+        ListResponse response = Join(all);
+        for (MemberApplications& member : *response.mutable_members()) {
+          for (Application& one : *member.mutable_applications())
+            HideUnreadable(request, access, &one);
+        }
+        return response.SerializeAsString();
       },
       done);
 }

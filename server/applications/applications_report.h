@@ -17,6 +17,7 @@
 #include "rpc/handler.h"
 #include "server/applications/application_table.h"
 #include "server/applications/last_change.h"
+#include "server/applications/trials.h"
 #include "server/console/reports/survey.h"
 #include "server/methods/method_registry.h"
 #include "server/replica/gate.h"
@@ -57,17 +58,22 @@ class ApplicationsReport {
   // Counts the applications again, and returns the pause until the next call. It reads the disk.
   base::Duration Recount();
   ApplicationTable::Counts counts() const;
+  Trials& trials() { return trials_; }
+
+  // The two halves of a survey with a ListRequest. Neither hides anything.
+  void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
+  datum::applications::ListResponse Join(const std::vector<Survey::Reply>& replies) const;
 
  private:
   void Serve(const rpc::Call& call, datum::applications::ListRequest request,
              const rpc::UnaryDone& done);
-  void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
   std::vector<uint64_t> JustRemoved() const;
 
   const State* const state_;
   const Gate* const gate_;
   // Shared, because a call that has waited for its rights may end after this object.
   const std::shared_ptr<ApplicationTable> table_ = std::make_shared<ApplicationTable>();
+  Trials trials_;
   Survey survey_;
   // Only for Recount.
   std::map<std::string, LastChange> last_changes_;

@@ -102,13 +102,15 @@ void AuditTrail::Write(const rpc::Call& call, AuditLine line,
 }
 
 void AuditTrail::ReportOwn(const DeclaredMethod& method, const std::string& cause,
-                           const google::protobuf::Message& request,
-                           const absl::Status& status) const {
+                           const google::protobuf::Message& request, const absl::Status& status,
+                           int64_t revision) const {
   if (!IsWanted(method)) return;
+  if (!options_.prefixes.empty() && !IsWanted(RequestKeys(*method.keys, request))) return;
   const AuditLine line = {.at = absl::Now(),
                           .client = cause,
                           .method = std::string(method.path),
                           .request = SummaryOf(request, method.audited_names),
+                          .revision = revision,
                           .status = status};
   write_(line.at, line.Text());
 }

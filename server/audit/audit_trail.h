@@ -50,9 +50,10 @@ class AuditTrail {
 
   // Wraps the handlers of the reported methods. This object must outlive the transport.
   void Follow(MethodRegistry* registry) const;
-  // Reports a request without keys that the server has made itself. `cause` stands for the client.
+  // Reports a request that the server has made itself. `cause` stands for the client.
   void ReportOwn(const DeclaredMethod& method, const std::string& cause,
-                 const google::protobuf::Message& request, const absl::Status& status) const;
+                 const google::protobuf::Message& request, const absl::Status& status,
+                 int64_t revision = 0) const;
 
  private:
   class Waiting;

@@ -93,7 +93,8 @@ constexpr Method kApply = {
     .keys = kKeysBy<config::ApplyRequest, KeysOfApply>,
     .request_bytes_max = config::ApplyRequest::ENCODED_BYTES_MAX,
     .audited_fields =
-        "edits key action mod_revision lease message prefix unchanged_since bypass_reason",
+        "edits key action mod_revision lease message prefix unchanged_since bypass_reason wait "
+        "rollback_on_refusal",
     .load = MethodLoad::kWrite,
 };
 
@@ -144,6 +145,9 @@ absl::Status ConfigurationService::Resolve(config::Moment* moment) const {
 
 void ConfigurationService::Apply(const rpc::Call& call, config::ApplyRequest request,
                                  rpc::UnaryDone done) const {
+  // A member of an older release ignores it too.
+  if (request.has_wait() && gate_->options().format() < store::kFormatOfRollouts)
+    request.clear_wait();
   const auto command = CommandOf(&request, gate_->options().max_request_bytes);
   if (!command.ok()) return done(command.status(), "");
   const GoOn name_conflict = [this, done,

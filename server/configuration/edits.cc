@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
+#include "store/policy/stages.h"
 
 namespace server {
 namespace {
@@ -45,6 +46,7 @@ absl::Status Check(const ApplyRequest& request, size_t put_bytes_max) {
       absl::StripAsciiWhitespace(request.bypass_reason()).empty()) {
     return Refusal("the reason for the bypass is blank");
   }
+  RETURN_IF_ERROR(CheckWait(request.wait()));
   size_t bytes = request.prefix().size();
   std::vector<std::string_view> keys;
   for (const Edit& edit : request.edits()) {
@@ -81,12 +83,21 @@ void AddCompare(const std::string& key, Compare::CompareResult result, int64_t m
 
 }  // namespace
 
+absl::Status CheckWait(const datum::config::Wait& wait) {
+  const bool fits = wait.timeout_ms() >= 0 && wait.timeout_ms() <= store::kRolloutTimeMaxMs;
+  return fits ? absl::OkStatus() : Refusal("the timeout of a wait can be up to a day");
+}
+
 absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(ApplyRequest* request,
                                                             size_t put_bytes_max) {
   RETURN_IF_ERROR(Check(*request, put_bytes_max));
   etcdserverpb::InternalRaftRequest command;
   command.set_apply_message(request->message());
   command.set_bypass_reason(request->bypass_reason());
+  if (request->has_wait()) {
+    *command.mutable_wait() = request->wait();
+    command.DiscardUnknownFields();
+  }
   etcdserverpb::TxnRequest& txn = *command.mutable_txn();
   for (Edit& edit : *request->mutable_edits()) {
     AddCompare(edit.key(), Compare::EQUAL, edit.mod_revision(), txn.add_compare());

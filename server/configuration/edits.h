@@ -22,8 +22,15 @@ namespace server {
 absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(datum::config::ApplyRequest* request,
                                                             size_t put_bytes_max);
 
+absl::Status CheckWait(const datum::config::Wait& wait);
+
 // The reverse, for the Txn of a command without leases.
 datum::config::ApplyRequest RequestOfPlan(etcdserverpb::TxnRequest plan);
+
+inline bool ChangesKey(const datum::config::Edit& edit) {
+  return edit.action() == datum::config::Edit::PUT ||
+         (edit.action() == datum::config::Edit::DELETE && edit.mod_revision() != 0);
+}
 
 void KeysOfApply(const datum::config::ApplyRequest& request, RequestKeys* keys);
 

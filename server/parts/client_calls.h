@@ -55,6 +55,9 @@ class ClientCalls {
   // Requires: the node has stopped.
   void FinishStop();
   void DrainAuditLog(base::Duration within);
+  // For a plan that the leader has written, or given up. Threads: any.
+  void AuditApply(const std::string& cause, const datum::config::ApplyRequest& plan,
+                  const absl::StatusOr<int64_t>& revision) const;
 
   MethodRegistry registry;
   oidc::SingleSignOn sign_on;

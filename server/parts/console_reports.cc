@@ -68,7 +68,7 @@ WatchersReport::AddOthers ListenersOf(nacos::Face* nacos) {
 
 }  // namespace
 
-ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, const Services* services,
+ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, Services* services,
                                nacos::Face* nacos)
     : clock_(&member->clock),
       load_(&member->metrics.calls().reads(), &member->metrics.calls().writes(), clock_->Now()),
@@ -76,20 +76,42 @@ ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, const Se
       health_(SurveyPartsOf(member), HealthSourcesOf(member, services, &load_), &calls->registry),
       watchers_(SurveyPartsOf(member), &calls->gate, &member->watch_hub, ListenersOf(nacos),
                 &calls->registry),
-      applications_(SurveyPartsOf(member), &calls->gate, &calls->registry) {}
+      applications_(SurveyPartsOf(member), &calls->gate, &calls->registry),
+      conductor_(SurveyPartsOf(member), &calls->gate, &applications_,
+                 &services->policies().checks(), std::bind_front(&ClientCalls::AuditApply, calls)),
+      rollouts_(SurveyPartsOf(member), &calls->gate, &services->policies().reads(), &conductor_,
+                &calls->registry) {
+  const auto wake = [this] {
+    applications_.trials().Wake();
+    conductor_.Wake();
+  };
+  const auto on_commit = [wake](std::span<const store::WriteOperation> batch) {
+    const auto is_of_policy = [](const store::WriteOperation& write) {
+      return write.family == store::Family::kApplied &&
+             write.key.starts_with(store::kPolicyRecords);
+    };
+    if (std::ranges::any_of(batch, is_of_policy)) wake();
+  };
+  member->Observe({.on_commit = on_commit, .on_installed = wake});
+}
 
-std::array<Survey*, 4> ConsoleReports::Surveys() {
-  return {&cluster_.survey(), &health_.survey(), &watchers_.survey(), &applications_.survey()};
+std::array<Survey*, 6> ConsoleReports::Surveys() {
+  return {&cluster_.survey(),      &health_.survey(),    &watchers_.survey(),
+          &applications_.survey(), &conductor_.survey(), &rollouts_.survey()};
 }
 
 void ConsoleReports::Start() {
   sampler_.Repeat("load", [this] { return load_.Sample(clock_->Now()); });
   counter_.Repeat("reports", [this] { return applications_.Recount(); });
+  applications_.trials().Start();
+  conductor_.Start();
 }
 
 void ConsoleReports::BeginStop() {
   sampler_.Stop();
   counter_.Stop();
+  conductor_.Stop();
+  applications_.trials().Stop();
   applications_.EndReports();
   for (Survey* survey : Surveys()) survey->BeginStop();
 }

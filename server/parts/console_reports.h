@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// console_reports.h: connects the console's reports (server/console/reports) to this member.
+// console_reports.h: connects what asks all members to this one: the console's reports
+// (server/console/reports), and applications with their rollouts.
 //
 // Threads: its functions from the thread that starts and stops the server.
 
@@ -10,6 +11,7 @@
 
 #include "base/worker.h"
 #include "server/applications/applications_report.h"
+#include "server/applications/rollout_reads.h"
 #include "server/console/reports/cluster_report.h"
 #include "server/console/reports/health_report.h"
 #include "server/console/reports/load_history.h"
@@ -25,8 +27,7 @@ class ConsoleReports {
  public:
   // Adds methods to `calls` and to the peer port. All arguments must outlive this object. `nacos`
   // may be null.
-  ConsoleReports(LocalMember* member, ClientCalls* calls, const Services* services,
-                 nacos::Face* nacos);
+  ConsoleReports(LocalMember* member, ClientCalls* calls, Services* services, nacos::Face* nacos);
 
   void Start();
   // Requires: the node has not stopped yet.
@@ -37,7 +38,7 @@ class ConsoleReports {
   const ApplicationsReport& applications() const { return applications_; }
 
  private:
-  std::array<Survey*, 4> Surveys();
+  std::array<Survey*, 6> Surveys();
 
   const base::Clock* const clock_;
   LoadHistory load_;
@@ -45,6 +46,8 @@ class ConsoleReports {
   HealthReport health_;
   WatchersReport watchers_;
   ApplicationsReport applications_;
+  Conductor conductor_;
+  RolloutReads rollouts_;
   base::Worker sampler_;
   base::Worker counter_;
 };

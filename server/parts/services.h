@@ -56,6 +56,7 @@ class Services {
   void ReportServing();
   // Null without --backup-dir. Threads: any.
   const ScheduledBackups* scheduled_backups() const { return scheduled_backups_.get(); }
+  policy::Policies& policies() { return policies_; }
 
  private:
   void UpdateHealth();

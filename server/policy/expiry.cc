@@ -26,6 +26,8 @@ void Expiry::Step() {
       is_due |= must_go ? std::abs(time_ms - proposal.closed_at_ms()) >= kKeptIfFullMs
                         : store::IsDue(proposal, view->clock(), time_ms);
     }
+    for (const auto& [revision, wait] : view->policy->waits)
+      is_due |= store::IsDue(*wait, time_ms, is_full);
     return absl::OkStatus();
   };
   // Only a cluster that has the format of this command can have a proposal.

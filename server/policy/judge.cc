@@ -10,6 +10,7 @@
 #include "base/values/check.h"
 #include "server/nacos/layout.h"
 #include "store/format/state_format.h"
+#include "store/policy/stages.h"
 
 namespace server::policy {
 namespace {
@@ -167,9 +168,12 @@ absl::StatusOr<std::unique_ptr<const Judge>> Judge::ForNew(const Policy& policy,
   if (policy.approvals() < 0 || policy.approvals() > kApprovalsMax) {
     return InvalidPolicy("it can ask for 0 to ", kApprovalsMax, " approvals");
   }
-  if (!store::ChecksValues(policy) && policy.approvals() == 0) {
-    return InvalidPolicy("it needs a check of the syntax, a schema or approvals");
+  if (!store::ChecksValues(policy) && !store::Guards(policy)) {
+    return InvalidPolicy("it needs a check of the syntax, a schema or approvals, or else stages");
   }
+  if (policy.has_rollout() && policy.rollout().stages().empty())
+    return InvalidPolicy("its rollout has no stages");
+  RETURN_IF_ERROR(store::CheckStrategy(policy.rollout()));
   if (!Policy::Language_IsValid(policy.language()))
     return InvalidPolicy("its language is not known");
   if (!store::ChecksValues(policy) && policy.language() != Policy::BY_NAME) {

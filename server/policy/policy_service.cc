@@ -14,6 +14,7 @@
 #include "store/policy/plans.h"
 #include "store/policy/policy_check.h"
 #include "store/policy/policy_state.h"
+#include "store/policy/stages.h"
 
 namespace server::policy {
 namespace {
@@ -41,7 +42,8 @@ constexpr Method kSetPolicy = {
     .rate_limit = RateLimit::kNever,
     .request_bytes_max = kPolicyBytesMax,
     .audited_fields =
-        "policy prefix match syntax schema approvals language spring proposer_roles approver_roles",
+        "policy prefix match syntax schema approvals language spring proposer_roles approver_roles "
+        "rollout stages bake_ms",
 };
 
 constexpr Method kRemovePolicy = {
@@ -99,7 +101,8 @@ absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Poli
       continue;
     if (store::HasWiderFields(old) && !store::HasWiderFields(wanted)) {
       return absl::FailedPreconditionError(
-          "datum: the policy would lose its roles or Spring's rules. Use a newer datumctl, or name "
+          "datum: the policy would lose its roles, stages or Spring's rules. Use a newer datumctl, "
+          "or name "
           "the edition that you replace");
     }
   }
@@ -200,6 +203,8 @@ void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
         CheckMayTake(store::ReviewPart::kPropose, plan, *view.policy->policies, access).ok());
     response->set_may_bypass(access.has_all_keys());
     response->set_approvals_needed(store::ApprovalsFor(plan, *view.policy->policies));
+    const store::Strategy strategy = store::StrategyFor(plan, *view.policy->policies);
+    if (!strategy.stages().empty()) *response->mutable_rollout() = strategy;
     ASSIGN_OR_RETURN(const auto found, checks_->FindViolations(gate_->DeadlineOf(call), view,
                                                                access, *command, kViolationsMax));
     response->mutable_violations()->Assign(found.begin(), found.end());

@@ -24,27 +24,6 @@ constexpr size_t kPresentBytesMax = 8 << 20;
 // One check of a large value can take seconds.
 constexpr int64_t kListedCheckBytesMax = 32 << 10;
 
-// Nothing if the caller may not see it.
-std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View& view,
-                                 int64_t time_ms, store::ProposalRecord record,
-                                 const etcdserverpb::TxnRequest& plan) {
-  const store::Access access(*view.auth, caller);
-  if (!store::CheckMayRead(plan, access).ok()) return std::nullopt;
-  Proposal& proposal = *record.mutable_proposal();
-  proposal = store::ProposalAt(time_ms, proposal);
-  proposal.set_is_mine(store::IsAuthor(caller, record));
-  if (proposal.state() != Proposal::OPEN) return proposal;
-  store::CountApprovals(plan, *view.auth, *view.policy->policies, &record);
-  proposal.set_may_withdraw(proposal.is_mine() || access.has_all_keys());
-  proposal.set_may_reject(
-      store::CheckReviewer(caller, plan, *view.auth, *view.policy->policies, record).ok());
-  // If the policy asks for fewer approvals by now, a repeated one writes the plan.
-  const bool has_enough = proposal.approvers_size() >= proposal.approvals_needed();
-  proposal.set_waits_for_me(proposal.may_reject() &&
-                            (has_enough || !store::HasApproved(caller, record)));
-  return proposal;
-}
-
 // Why an open proposal cannot be written. Empty if it can.
 absl::StatusOr<std::string> ObstacleOf(const store::View& view, const store::ProposalRecord& record,
                                        const etcdserverpb::TxnRequest& plan,
@@ -72,6 +51,35 @@ absl::Status AddPresentValues(const store::View& view, datum::policy::ShowRespon
 
 }  // namespace
 
+std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View& view,
+                                 int64_t time_ms, store::ProposalRecord record,
+                                 const etcdserverpb::TxnRequest& plan) {
+  const store::Access access(*view.auth, caller);
+  if (!store::CheckMayRead(plan, access).ok()) return std::nullopt;
+  Proposal& proposal = *record.mutable_proposal();
+  proposal = store::ProposalAt(time_ms, proposal);
+  proposal.set_is_mine(store::IsAuthor(caller, record));
+  if (proposal.state() != Proposal::OPEN) return proposal;
+  store::CountApprovals(plan, *view.auth, *view.policy->policies, &record);
+  proposal.set_may_withdraw(proposal.is_mine() || access.has_all_keys());
+  proposal.set_may_reject(
+      store::CheckReviewer(caller, plan, *view.auth, *view.policy->policies, record).ok());
+  if (store::IsRolling(proposal)) {
+    const auto may = [&](bool promote) {
+      return store::CheckSteerer(caller, promote, plan, *view.auth, *view.policy->policies, record)
+          .ok();
+    };
+    proposal.set_may_steer(may(false));
+    proposal.set_may_promote(may(true));
+    return proposal;
+  }
+  // If the policy asks for fewer approvals by now, a repeated one writes the plan.
+  const bool has_enough = proposal.approvers_size() >= proposal.approvals_needed();
+  proposal.set_waits_for_me(proposal.may_reject() &&
+                            (has_enough || !store::HasApproved(caller, record)));
+  return proposal;
+}
+
 absl::Status ListProposals(const store::View& view, const store::Caller& caller, int64_t time_ms,
                            FindBrokenValue find_broken,
                            const datum::policy::ProposalListRequest& request,
@@ -87,8 +95,9 @@ absl::Status ListProposals(const store::View& view, const store::Caller& caller,
     const auto if_small = [&](int64_t id, const etcdserverpb::TxnRequest& outline) {
       return record.plan_bytes() <= kListedCheckBytesMax ? find_broken(id, outline) : "";
     };
-    ASSIGN_OR_RETURN(const std::string obstacle,
-                     is_open ? ObstacleOf(view, record, plan, if_small) : std::string());
+    ASSIGN_OR_RETURN(const std::string obstacle, is_open && !store::IsRolling(*seen)
+                                                     ? ObstacleOf(view, record, plan, if_small)
+                                                     : std::string());
     // Nobody should be asked to review what cannot be written.
     if (!obstacle.empty()) {
       seen->set_state(Proposal::OUTDATED);

@@ -19,6 +19,7 @@
 #include "store/kv/txn.h"
 #include "store/policy/policy_state.h"
 #include "store/policy/review.h"
+#include "store/policy/stages.h"
 
 namespace server::policy {
 namespace {
@@ -42,7 +43,25 @@ constexpr Method kPropose = {
     .right = MethodRight::kUser,
     .keys = kKeysBy<api::ProposeRequest, KeysOfProposal>,
     .request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX,
-    .audited_fields = "plan edits key action mod_revision message prefix unchanged_since",
+    .audited_fields =
+        "plan edits key action mod_revision message prefix unchanged_since wait "
+        "rollback_on_refusal",
+    .load = MethodLoad::kWrite,
+};
+
+void KeysOfStart(const api::StartRequest& request, RequestKeys* keys) {
+  KeysOfProposal(request.proposal(), keys);
+}
+
+constexpr Method kStartRollout = {
+    .path = "/datum.policy.Rollouts/Start",
+    .routes = {"/datum/v1/rollout/start"},
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<api::StartRequest, KeysOfStart>,
+    .request_bytes_max = datum::config::ApplyRequest::ENCODED_BYTES_MAX,
+    .audited_fields =
+        "proposal plan edits key action mod_revision message wait rollback_on_refusal strategy "
+        "stages bake_ms needs_review",
     .load = MethodLoad::kWrite,
 };
 
@@ -63,13 +82,22 @@ constexpr Method kListProposals =
 constexpr Method kShowProposal =
     OnProposals("/datum.policy.Proposals/Show", "/datum/v1/proposal/show", "id", MethodLoad::kRead);
 constexpr Method kApproveProposal =
-    OnProposals("/datum.policy.Proposals/Approve", "/datum/v1/proposal/approve", "id digest",
-                MethodLoad::kWrite);
+    OnProposals("/datum.policy.Proposals/Approve", "/datum/v1/proposal/approve",
+                "id digest wait rollback_on_refusal", MethodLoad::kWrite);
 constexpr Method kRejectProposal = OnProposals(
     "/datum.policy.Proposals/Reject", "/datum/v1/proposal/reject", "id reason", MethodLoad::kWrite);
 constexpr Method kWithdrawProposal =
     OnProposals("/datum.policy.Proposals/Withdraw", "/datum/v1/proposal/withdraw", "id reason",
                 MethodLoad::kWrite);
+constexpr Method kSteerRollout =
+    OnProposals("/datum.policy.Rollouts/Steer", "/datum/v1/rollout/steer", "id action stage reason",
+                MethodLoad::kWrite);
+
+absl::Status CheckReason(const std::string& reason) {
+  return reason.size() <= store::kMessageBytesMax
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError("datum: the reason is longer than 1024 bytes");
+}
 
 template <typename... Parts>
 absl::Status NotProposed(const Parts&... parts) {
@@ -89,8 +117,7 @@ absl::Status CheckProposal(const api::ProposeRequest& request) {
   bool has_change = false;
   for (const datum::config::Edit& edit : plan.edits()) {
     if (edit.lease() != 0) return NotProposed(store::KeyInError(edit.key()), " has a lease");
-    has_change |= edit.action() == datum::config::Edit::PUT ||
-                  (edit.action() == datum::config::Edit::DELETE && edit.mod_revision() != 0);
+    has_change |= ChangesKey(edit);
   }
   return has_change ? absl::OkStatus() : NotProposed("the plan changes no key");
 }
@@ -128,6 +155,8 @@ void ProposalService::Register(MethodRegistry* registry) const {
                      Reading<api::ProposalListRequest, api::ProposalListResponse>(ListProposals));
   registry->AddUnary(kShowProposal, Reading<api::ShowRequest, api::ShowResponse>(ShowProposal));
   registry->AddUnary(kApproveProposal, rpc::TypedUnary(this, &ProposalService::Approve));
+  registry->AddUnary(kStartRollout, rpc::TypedUnary(this, &ProposalService::Start));
+  registry->AddUnary(kSteerRollout, rpc::TypedUnary(this, &ProposalService::Steer));
   for (const bool rejects : {true, false}) {
     registry->AddUnary(rejects ? kRejectProposal : kWithdrawProposal,
                        rpc::TypedUnary<api::CloseRequest>(
@@ -158,6 +187,38 @@ rpc::UnaryDone ProposalService::Responder(rpc::UnaryDone done, FindConflict find
 
 void ProposalService::Propose(const rpc::Call& call, api::ProposeRequest request,
                               rpc::UnaryDone done) const {
+  Submit(call, std::move(request), {}, std::move(done));
+}
+
+void ProposalService::Start(const rpc::Call& call, api::StartRequest request,
+                            rpc::UnaryDone done) const {
+  absl::Status checked = store::CheckStrategy(request.strategy());
+  checked.Update(NeedsFormat(store::kFormatOfRollouts, gate_->options().format()));
+  if (!checked.ok()) return done(checked, "");
+  api::Command::Propose how;
+  *how.mutable_strategy() = request.strategy();
+  how.set_begins(!request.needs_review());
+  how.DiscardUnknownFields();
+  Submit(call, std::move(*request.mutable_proposal()), how, std::move(done));
+}
+
+void ProposalService::Steer(const rpc::Call& call, const api::SteerRequest& request,
+                            rpc::UnaryDone done) const {
+  if (request.action() == api::SteerRequest::NONE ||
+      !api::SteerRequest::Action_IsValid(request.action()))
+    return done(
+        absl::InvalidArgumentError("datum: the action must be PAUSE, RESUME, PROMOTE or ABORT"),
+        "");
+  absl::Status checked = CheckReason(request.reason());
+  checked.Update(NeedsFormat(store::kFormatOfRollouts, gate_->options().format()));
+  if (!checked.ok()) return done(checked, "");
+  etcdserverpb::InternalRaftRequest command;
+  *command.mutable_policy()->mutable_steer() = request;
+  gate_->Publish(call, command, Responder(std::move(done)));
+}
+
+void ProposalService::Submit(const rpc::Call& call, api::ProposeRequest request,
+                             const api::Command::Propose& how, rpc::UnaryDone done) const {
   const absl::Status checked = CheckProposal(request);
   if (!checked.ok()) return done(checked, "");
   const auto plan =
@@ -166,7 +227,8 @@ void ProposalService::Propose(const rpc::Call& call, api::ProposeRequest request
   if (!command.ok()) return done(command.status(), "");
   base::Sha256 digest;
   digest.Add(command->SerializeAsString());
-  api::Command::Propose& propose = *command->mutable_policy()->mutable_propose();
+  digest.Add(how.SerializeAsString());
+  api::Command::Propose& propose = *command->mutable_policy()->mutable_propose() = how;
   propose.set_digest(absl::BytesToHexString(digest.Finish()));
   propose.set_ttl_seconds(request.ttl_seconds() == 0 ? kDefaultTtlSeconds : request.ttl_seconds());
   done = Responder(std::move(done), [plan](const auto& view) { return ConflictIn(view, *plan); });
@@ -186,6 +248,9 @@ void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& 
   }
   etcdserverpb::InternalRaftRequest command;
   *command.mutable_policy()->mutable_approve() = request;
+  if (const absl::Status checked = CheckWait(request.wait()); !checked.ok())
+    return done(checked, "");
+  command.set_allocated_wait(command.mutable_policy()->mutable_approve()->release_wait());
   const auto find_conflict = [id = request.id()](const store::View& view) -> absl::Status {
     if (view.policy->FindProposal(id) == nullptr) return PlanOutdated();
     ASSIGN_OR_RETURN(auto plan, store::ReadOutline(*view.reader, id));
@@ -196,9 +261,8 @@ void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& 
 
 void ProposalService::Close(bool rejects, const rpc::Call& call, api::CloseRequest request,
                             rpc::UnaryDone done) const {
-  if (request.reason().size() > store::kMessageBytesMax) {
-    return done(absl::InvalidArgumentError("datum: the reason is longer than 1024 bytes"), "");
-  }
+  if (const absl::Status checked = CheckReason(request.reason()); !checked.ok())
+    return done(checked, "");
   etcdserverpb::InternalRaftRequest command;
   api::Command& close = *command.mutable_policy();
   *(rejects ? close.mutable_reject() : close.mutable_withdraw()) = std::move(request);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// proposal_service.h: the service datum.policy.Proposals. Apply decides who may do what
-// (store/policy/review.h).
+// proposal_service.h: the service datum.policy.Proposals, and the writes of Rollouts. Apply decides
+// who may do what (store/policy/review.h).
 //
 // Threads: any.
 
@@ -32,6 +32,12 @@ class ProposalService {
 
   void Propose(const rpc::Call& call, datum::policy::ProposeRequest request,
                rpc::UnaryDone done) const;
+  void Start(const rpc::Call& call, datum::policy::StartRequest request, rpc::UnaryDone done) const;
+  // `how` has only the fields for a rollout.
+  void Submit(const rpc::Call& call, datum::policy::ProposeRequest request,
+              const datum::policy::Command::Propose& how, rpc::UnaryDone done) const;
+  void Steer(const rpc::Call& call, const datum::policy::SteerRequest& request,
+             rpc::UnaryDone done) const;
   void Approve(const rpc::Call& call, const datum::policy::ApproveRequest& request,
                rpc::UnaryDone done) const;
   void Close(bool rejects, const rpc::Call& call, datum::policy::CloseRequest request,

@@ -30,7 +30,7 @@ absl::Status ScanKeys(const store::View& view, const Judge& judge,
     if (judge.policies().Find(key, [](const auto&) { return true; }) == nullptr)
       return absl::OkStatus();
     ASSIGN_OR_RETURN(Verdict verdict, judge.Check(key, datum.value, types, spring));
-    if (datum.lease != 0 && policy.approvals() > 0) {
+    if (datum.lease != 0 && store::Guards(policy)) {
       verdict.violation.emplace().set_key(std::string(key));
       verdict.violation->set_reason("it has a lease, so it cannot be under review");
     }

@@ -126,6 +126,21 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
       TextOfViolation(store::KeyInError(found.front().key()), found.front()));
 }
 
+absl::StatusOr<int64_t> WriteChecks::CheckRollout(const store::View& view, int64_t id) {
+  ASSIGN_OR_RETURN(
+      const auto write,
+      ApprovedWrite(view, id, store::Access(*view.auth, store::Caller::Server()), *quota_));
+  if (!write.has_value()) return store::ErrorStatus(store::Error::kNoRollout);
+  if (state_->no_space() && store::HasPut(write->txn())) return ErrorStatus(WireError::kNoSpace);
+  const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
+  ASSIGN_OR_RETURN(const auto found, FindViolations(gate_->Now() + gate_->options().request_timeout,
+                                                    view, author, *write, 1));
+  if (found.empty()) return view.policy->counters.edition();
+  return absl::InvalidArgumentError(
+      "a value breaks its policy: " +
+      TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+}
+
 absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
     base::TimePoint deadline, const store::View& view, const store::Access& access,
     const InternalRaftRequest& command, size_t most) {

@@ -38,6 +38,9 @@ class WriteChecks final : public ValueChecks {
   absl::StatusOr<std::vector<Violation>> FindViolations(
       base::TimePoint deadline, const store::View& view, const store::Access& access,
       const etcdserverpb::InternalRaftRequest& command, size_t most);
+  // For the write of a rollout. Returns the checked edition. Threads: any but the event loops.
+  // Errors: InvalidArgument for a bad value; kNoSpace; those above.
+  absl::StatusOr<int64_t> CheckRollout(const store::View& view, int64_t id);
   // Commands under the same policies have the same lane in a queue.
   std::string LaneOf(const etcdserverpb::InternalRaftRequest& command) const;
   CheckMemory* memory() { return &memory_; }

@@ -74,6 +74,7 @@ std::span<const NewField> NewFields() {
       {"etcdserverpb.InternalRaftRequest.checked_edition", store::kFormatOfPolicies},
       {"etcdserverpb.InternalRaftRequest.bypass_reason", store::kFormatOfPolicies},
       {"etcdserverpb.InternalRaftRequest.ancestry", store::kFormatOfAncestry},
+      {"etcdserverpb.InternalRaftRequest.wait", store::kFormatOfRollouts},
   };
   return kFields;
 }
@@ -82,11 +83,16 @@ absl::Status CheckFormatOfFields(const etcdserverpb::InternalRaftRequest& comman
                                  std::span<const NewField> fields, base::Format format) {
   for (const NewField& field : fields) {
     if (field.format <= format || !HasField(command, field.full_name)) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "datum: this request needs format ", field.format, ", but the cluster has format ", format,
-        ". Upgrade all members, then run `datumctl cluster upgrade`"));
+    return NeedsFormat(field.format, format);
   }
   return absl::OkStatus();
+}
+
+absl::Status NeedsFormat(base::Format needed, base::Format format) {
+  if (needed <= format) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("datum: this request needs format ", needed, ", but the cluster has format ",
+                   format, ". Upgrade all members, then run `datumctl cluster upgrade`"));
 }
 
 }  // namespace server

@@ -33,5 +33,7 @@ std::span<const NewField> NewFields();
 // text names the command that raises the format.
 absl::Status CheckFormatOfFields(const etcdserverpb::InternalRaftRequest& command,
                                  std::span<const NewField> fields, base::Format format);
+// The same for a request that needs the format as a whole.
+absl::Status NeedsFormat(base::Format needed, base::Format format);
 
 }  // namespace server

@@ -163,6 +163,10 @@ std::optional<WireError> Named(store::Error error) {
     case store::Error::kTooManyPolicies:
     case store::Error::kValuesNotChecked:
     case store::Error::kReviewNeeded:
+    case store::Error::kStagesNeeded:
+    case store::Error::kNoRollout:
+    case store::Error::kWaitNotFound:
+    case store::Error::kTooManyWaits:
     case store::Error::kLeaseUnderReview:
     case store::Error::kReviewWithoutUsers:
     case store::Error::kProposalNotFound:
@@ -205,7 +209,8 @@ bool IsReviewRefusal(const absl::Status& status) {
   const auto is = [&](store::Error error) {
     return absl::StartsWith(status.message(), store::ErrorStatus(error).message());
   };
-  return is(store::Error::kReviewNeeded) || is(store::Error::kLeaseUnderReview);
+  return is(store::Error::kReviewNeeded) || is(store::Error::kStagesNeeded) ||
+         is(store::Error::kLeaseUnderReview);
 }
 
 absl::Status FromPublish(raft::PublishOutcome::Kind kind, bool leader_lost_meanwhile) {

@@ -39,6 +39,11 @@ Ancestry AncestryIn(uint64_t cluster_id, const Ancestry& recorded);
 // Adds the restores, the replaced histories and the highest revision of `other`.
 void LearnFrom(const Ancestry& other, Ancestry* ancestry);
 
+// Changes with each force, restore and promotion, and before the new history has an id.
+inline uint64_t ParentOf(const Ancestry& ancestry) {
+  return ancestry.ancestors().empty() ? 0 : *ancestry.ancestors().rbegin();
+}
+
 bool HasRestore(const Ancestry& ancestry, const std::string& restore_id);
 // Both are false if `earlier` has no id.
 bool DescendsFrom(const Ancestry& later, const Ancestry& earlier);

@@ -84,6 +84,7 @@ base::Format FormatForReaders(const View& view) {
   // It would also take the gaps of a trim for damage.
   if (TrimmedTo(view.trims()) > view.numbers.compact_revision) return kFormatOfTrims;
   if (std::ranges::any_of(view.policy->policies->all(), IsWider)) return kFormatOfWiderPolicies;
+  if (view.policy->HasRollouts()) return kFormatOfRollouts;
   if (view.policy->was_used()) return kFormatOfPolicies;
   return view.retention->rules().empty() ? base::kUnstatedFormat : kFormatOfHistory;
 }

@@ -34,6 +34,11 @@ absl::StatusOr<int64_t> ImportPolicyBucket(const bolt::FileReader& file, Engine*
     if (record->proposal().state() != Proposal::OPEN) continue;
     RETURN_IF_ERROR(AddProposedValues(*engine, id, &plan));
   }
+  for (const auto& [revision, wait] : state.waits) {
+    ASSIGN_OR_RETURN(etcdserverpb::TxnRequest undo, ReadOutline(*engine, PlanOfWait(revision)));
+    if (wait->has_values())
+      RETURN_IF_ERROR(AddProposedValues(*engine, PlanOfWait(revision), &undo));
+  }
   return size;
 }
 

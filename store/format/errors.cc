@@ -112,6 +112,13 @@ constexpr Row kTable[] = {
     {Error::kPlanOutdated, StatusCode::kAborted,
      "datum: nothing was written, because keys have changed"},
     {Error::kRoleNeeded, StatusCode::kPermissionDenied, "datum: you lack a role"},
+    {Error::kStagesNeeded, StatusCode::kFailedPrecondition, "datum: this change needs a rollout"},
+    {Error::kNoRollout, StatusCode::kFailedPrecondition,
+     "datum: the proposal has no rollout that runs"},
+    {Error::kWaitNotFound, StatusCode::kNotFound,
+     "datum: the cluster has no wait for this revision, or you may not read all its keys"},
+    {Error::kTooManyWaits, StatusCode::kResourceExhausted,
+     "datum: too many changes wait for their applications; try again"},
 };
 static_assert(sizeof(kTable) / sizeof(kTable[0]) == kErrorCount);
 

@@ -87,8 +87,12 @@ enum class Error : uint8_t {
   kAuthorLacksRights,
   kPlanOutdated,
   kRoleNeeded,
+  kStagesNeeded,
+  kNoRollout,
+  kWaitNotFound,
+  kTooManyWaits,
 };
-inline constexpr int kErrorCount = 55;
+inline constexpr int kErrorCount = 59;
 
 absl::Status ErrorStatus(Error error);
 // Adds `detail` behind a colon.

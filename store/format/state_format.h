@@ -51,6 +51,8 @@ inline constexpr base::Format kFormatOfTicketSecrets = 7;
 inline constexpr base::Format kFormatOfTrims = 7;
 // From this format on, Nacos's connections can share an address, and instances can be probed.
 inline constexpr base::Format kFormatOfWiderRegistry = 7;
+// From this format on, there are rollouts, and the cluster waits for applications.
+inline constexpr base::Format kFormatOfRollouts = 7;
 
 std::string EncodeFormat(base::Format format);
 

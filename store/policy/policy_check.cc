@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "store/format/errors.h"
+#include "store/policy/stages.h"
 
 namespace store {
 namespace {
@@ -22,9 +23,10 @@ bool EndsBefore(std::string_view end, std::string_view other) {
 
 void PolicyCheck::Add(const etcdserverpb::PutRequest& put) {
   policies_->Find(put.key(), [&](const Policy& policy) {
-    if (policy.approvals() > (review_ == nullptr ? 0 : review_->approvals())) review_ = &policy;
+    if (review_ == nullptr ? Guards(policy) : policy.approvals() > review_->approvals())
+      review_ = &policy;
     if (!puts_.ok()) return true;
-    if (policy.approvals() > 0 && put.lease() != 0) {
+    if (Guards(policy) && put.lease() != 0) {
       puts_ = ErrorStatus(
           Error::kLeaseUnderReview,
           absl::StrCat("propose ", KeyInError(put.key()),
@@ -38,7 +40,7 @@ void PolicyCheck::Add(const etcdserverpb::PutRequest& put) {
 
 void PolicyCheck::Add(const etcdserverpb::DeleteRangeRequest& request) {
   const KeyRange range = KeyRangeOf(request.key(), request.range_end());
-  if (range.single ? policies_->ReviewOf(range.begin) != nullptr : !range.empty()) {
+  if (range.single ? policies_->GuardOf(range.begin) != nullptr : !range.empty()) {
     deleted_.push_back(range);
   }
 }
@@ -56,7 +58,7 @@ absl::StatusOr<const Policy*> PolicyCheck::FindReview(const KeySpace& keys) {
   std::ranges::stable_sort(deleted_, {}, &KeyRange::begin);
   std::string_view read_to;
   for (KeyRange range : deleted_) {
-    if (review_ != nullptr) break;
+    if (HasReview()) break;
     if (!range.single) range.begin = std::max(range.begin, read_to);
     if (range.empty()) continue;
     RETURN_IF_ERROR(FindReviewIn(range, keys));
@@ -70,14 +72,14 @@ absl::StatusOr<const Policy*> PolicyCheck::FindReview(const KeySpace& keys) {
 absl::Status PolicyCheck::FindReviewIn(const KeyRange& range, const KeySpace& keys) {
   const KeySpace names = keys.WithoutValues();
   const auto visit = [&](std::string_view key, const Datum&) {
-    review_ = policies_->ReviewOf(key);
-    return review_ == nullptr;
+    if (const Policy* const guard = policies_->GuardOf(key)) review_ = guard;
+    return !HasReview();
   };
   if (range.single) return names.Scan(range, kNewest, visit);
   const Policy* outer = nullptr;
   for (const Policy& policy : policies_->all()) {
-    if (review_ != nullptr) break;
-    if (policy.approvals() == 0) continue;
+    if (HasReview()) break;
+    if (!Guards(policy)) continue;
     if (outer != nullptr && policy.prefix().starts_with(outer->prefix())) continue;
     outer = &policy;
     const std::string end = EndOfPrefix(policy.prefix());
@@ -89,6 +91,7 @@ absl::Status PolicyCheck::FindReviewIn(const KeyRange& range, const KeySpace& ke
 }
 
 absl::Status ReviewNeeded(const Policy& policy) {
+  if (policy.approvals() == 0) return StagesNeeded(policy.rollout());
   return ErrorStatus(
       Error::kReviewNeeded,
       absl::StrCat("the policy ", NameOfPolicy(policy), " asks for ", policy.approvals(),

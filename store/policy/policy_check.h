@@ -33,11 +33,12 @@ class PolicyCheck {
 
   // What holds also after a review or a bypass. Errors: kValuesNotChecked, kLeaseUnderReview.
   absl::Status CheckPuts() const { return puts_; }
-  // A policy that asks for a review of these writes, or null. A delete counts only if it finds a
+  // A policy that guards these writes, or null. A delete counts only if it finds a
   // key. Errors: those of the reads.
   absl::StatusOr<const Policy*> FindReview(const KeySpace& keys);
 
  private:
+  bool HasReview() const { return review_ != nullptr && review_->approvals() > 0; }
   absl::Status FindReviewIn(const KeyRange& range, const KeySpace& keys);
 
   const PolicySet* const policies_;
@@ -48,7 +49,7 @@ class PolicyCheck {
   size_t next_branch_ = 0;
 };
 
-// kReviewNeeded, with what to do instead.
+// kReviewNeeded or kStagesNeeded, with what to do instead.
 absl::Status ReviewNeeded(const Policy& policy);
 
 }  // namespace store

@@ -69,4 +69,9 @@ const Policy* PolicySet::ReviewOf(std::string_view key) const {
   return strictest;
 }
 
+const Policy* PolicySet::GuardOf(std::string_view key) const {
+  const Policy* const review = ReviewOf(key);
+  return review != nullptr ? review : Find(key, Guards);
+}
+
 }  // namespace store

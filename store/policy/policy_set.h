@@ -23,8 +23,12 @@ inline bool ChecksValues(const Policy& policy) {
   return policy.syntax() || !policy.schema().empty();
 }
 
+// True if only a proposal or a bypass can write its keys.
+inline bool Guards(const Policy& policy) { return policy.approvals() > 0 || policy.has_rollout(); }
+
 inline bool HasWiderFields(const Policy& policy) {
-  return policy.spring() || !policy.proposer_roles().empty() || !policy.approver_roles().empty();
+  return policy.spring() || policy.has_rollout() || !policy.proposer_roles().empty() ||
+         !policy.approver_roles().empty();
 }
 // True if it needs kFormatOfWiderPolicies. This compiles its schema, so apply must not ask.
 bool IsWider(const Policy& policy);
@@ -50,6 +54,8 @@ class PolicySet {
   const Policy* Find(std::string_view key, absl::FunctionRef<bool(const Policy&)> test) const;
   // The policy that asks for the most approvals. Null if none asks for any.
   const Policy* ReviewOf(std::string_view key) const;
+  // That policy, or else one that asks for stages.
+  const Policy* GuardOf(std::string_view key) const;
 
  private:
   struct Link {

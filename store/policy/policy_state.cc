@@ -37,6 +37,22 @@ const ProposalRecord* PolicyState::FindProposal(int64_t id) const {
   return found == proposals.end() ? nullptr : found->second.get();
 }
 
+const WaitRecord* PolicyState::FindWait(int64_t revision) const {
+  const auto found = waits.find(revision);
+  return found == waits.end() ? nullptr : found->second.get();
+}
+
+bool PolicyState::HasRollouts() const {
+  return !waits.empty() || std::ranges::any_of(proposals, [](const auto& each) {
+    return each.second->proposal().has_rollout() || each.second->proposal().has_wait();
+  });
+}
+
+bool IsDue(const WaitRecord& wait, int64_t time_ms, bool is_full) {
+  return wait.outcome().is_over() &&
+         std::abs(time_ms - wait.ended_at_ms()) >= (is_full ? 10'000 : 600'000);
+}
+
 int64_t DueAgeMs(const Proposal& proposal) {
   const int64_t ttl_ms = proposal.expires_at_ms() - proposal.proposed_at_ms();
   if (proposal.state() == Proposal::OPEN) return ttl_ms;
@@ -54,6 +70,7 @@ bool IsDue(const Proposal& proposal, const ClockRecord& clock, int64_t time_ms) 
 }
 
 Proposal ProposalAt(int64_t time_ms, Proposal proposal) {
+  if (IsRolling(proposal) && time_ms < INT64_MAX) return proposal;
   if (proposal.state() == Proposal::OPEN && time_ms >= proposal.expires_at_ms()) {
     proposal.set_state(Proposal::EXPIRED);
     proposal.set_closed_at_ms(proposal.expires_at_ms());
@@ -86,6 +103,13 @@ absl::StatusOr<PolicyState> ReadPolicyState(const Reader& state) {
     return absl::OkStatus();
   };
   RETURN_IF_ERROR(ForEachPolicyRecord(state, kProposalRecords, add_proposal));
+  const auto add_wait = [&](std::string_view, std::string_view bytes) {
+    const auto record = std::make_shared<WaitRecord>();
+    RETURN_IF_ERROR(ParseRecord(bytes, record.get()));
+    found.waits[record->outcome().revision()] = record;
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachPolicyRecord(state, kWaitRecords, add_wait));
   return found;
 }
 

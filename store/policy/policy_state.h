@@ -9,6 +9,7 @@
 //   "policy/outline/" id       its plan, as an etcdserverpb.TxnRequest without values
 //   "policy/values/" id        datum.policy.ProposedValues, while it is open
 //   "policy/review/" ~number   datum.policy.ReviewRecord, the newest first
+//   "policy/wait/" revision    datum.policy.WaitRecord. Its plan has the id PlanOfWait(revision)
 //
 // Plans are not kept in memory.
 //
@@ -35,6 +36,7 @@ namespace store {
 
 using datum::policy::Proposal;
 using datum::policy::ProposalRecord;
+using datum::policy::WaitRecord;
 
 inline constexpr std::string_view kPolicyRecords = "policy/";
 inline constexpr std::string_view kPolicyCountersName = "policy/counters";
@@ -43,24 +45,42 @@ inline constexpr std::string_view kProposalRecords = "policy/proposal/";
 inline constexpr std::string_view kOutlineRecords = "policy/outline/";
 inline constexpr std::string_view kValueRecords = "policy/values/";
 inline constexpr std::string_view kReviewRecords = "policy/review/";
+inline constexpr std::string_view kWaitRecords = "policy/wait/";
+
+inline int64_t PlanOfWait(int64_t revision) { return -revision; }
 
 std::string PolicyRecordName(std::string_view kind, int64_t number);
 
 struct PolicyState {
   // Null if there is none.
   const ProposalRecord* FindProposal(int64_t id) const;
+  const WaitRecord* FindWait(int64_t revision) const;
+  // True if a proposal or a wait needs kFormatOfRollouts.
+  bool HasRollouts() const;
   // False while the state has no record of this file.
-  bool was_used() const { return counters.edition() > 0 || counters.proposal_id() > 0; }
+  bool was_used() const {
+    return counters.edition() > 0 || counters.proposal_id() > 0 || !waits.empty();
+  }
 
   datum::policy::Counters counters;
   std::shared_ptr<const PolicySet> policies = std::make_shared<PolicySet>();
   std::map<int64_t, std::shared_ptr<const ProposalRecord>> proposals;
+  // By revision.
+  std::map<int64_t, std::shared_ptr<const WaitRecord>> waits;
 };
+
+// True while its rollout runs, or is paused.
+inline bool IsRolling(const Proposal& proposal) {
+  return proposal.state() == Proposal::OPEN && proposal.rollout().has_begun();
+}
+// True if a wait can be forgotten.
+bool IsDue(const WaitRecord& wait, int64_t time_ms, bool is_full);
 
 // The age at which an open proposal expires, or a closed one is forgotten.
 int64_t DueAgeMs(const Proposal& proposal);
 bool IsDue(const Proposal& proposal, const ClockRecord& clock, int64_t time_ms);
-// A proposal is EXPIRED from its time on, also before the log says so.
+// A proposal is EXPIRED from its time on, also before the log says so. But only the log ends a
+// rollout, because applications have its values until then.
 Proposal ProposalAt(int64_t time_ms, Proposal proposal);
 
 using VisitRecord = absl::FunctionRef<absl::Status(std::string_view name, std::string_view bytes)>;

@@ -18,7 +18,7 @@
 namespace store {
 namespace {
 
-void AddTo(ProposalBounds* use, const ProposalRecord& record, int sign = 1) {
+void AddTo(ProposalBounds* use, const auto& record, int sign = 1) {
   use->count += sign;
   use->bytes += sign * record.plan_bytes();
 }
@@ -64,6 +64,15 @@ int64_t TakeOut(const std::string& prefix, const std::string& match,
   return edition;
 }
 
+datum::policy::ProposedValues TakeValues(etcdserverpb::TxnRequest* plan) {
+  datum::policy::ProposedValues values;
+  for (etcdserverpb::RequestOp& operation : *plan->mutable_success()) {
+    if (!operation.has_request_put()) continue;
+    values.add_values()->swap(*operation.mutable_request_put()->mutable_value());
+  }
+  return values;
+}
+
 }  // namespace
 
 absl::Status PolicyTable::Load() {
@@ -98,7 +107,7 @@ absl::Status PolicyTable::CheckNoLeases(const Policy& policy) const {
   const PolicySet alone({policy});
   return WalkKeys(*pending_, Family::kLeaseKey, {}, {}, [&](std::string_view record) {
     const std::string_view key = record.substr(std::min(record.size(), kLeaseBytes));
-    if (alone.ReviewOf(key) == nullptr) return absl::OkStatus();
+    if (alone.GuardOf(key) == nullptr) return absl::OkStatus();
     return ErrorStatus(
         Error::kLeaseUnderReview,
         KeyInError(key) + " has one. Write it without its lease, or narrow the policy");
@@ -113,7 +122,7 @@ absl::Status PolicyTable::SetPolicy(Policy policy) {
   if (policies.size() >= kPoliciesMax || schema_bytes > kAllSchemaBytesMax) {
     return ErrorStatus(Error::kTooManyPolicies);
   }
-  if (policy.approvals() > 0) RETURN_IF_ERROR(CheckNoLeases(policy));
+  if (Guards(policy)) RETURN_IF_ERROR(CheckNoLeases(policy));
   PolicyState* const state = Change();
   policy.set_edition(state->counters.edition() + 1);
   state->counters.set_edition(policy.edition());
@@ -147,11 +156,7 @@ absl::Status PolicyTable::CheckRoom(const ProposalRecord& added) const {
 }
 
 absl::Status PolicyTable::AddProposal(etcdserverpb::TxnRequest plan, ProposalRecord* record) {
-  datum::policy::ProposedValues values;
-  for (etcdserverpb::RequestOp& operation : *plan.mutable_success()) {
-    if (!operation.has_request_put()) continue;
-    values.add_values()->swap(*operation.mutable_request_put()->mutable_value());
-  }
+  const datum::policy::ProposedValues values = TakeValues(&plan);
   record->set_plan_bytes(static_cast<int64_t>(plan.ByteSizeLong() + values.ByteSizeLong()));
   RETURN_IF_ERROR(CheckRoom(*record));
   PolicyState* const state = Change();
@@ -178,6 +183,8 @@ absl::Status PolicyTable::Store(ProposalRecord record, PolicyState* state) {
   if (record.proposal().state() != Proposal::OPEN) {
     ASSIGN_OR_RETURN(const int64_t freed, Write(PolicyRecordName(kValueRecords, id), nullptr));
     record.set_plan_bytes(record.plan_bytes() - freed);
+    // Clear would keep their memory.
+    google::protobuf::RepeatedPtrField<datum::policy::Canary>().Swap(record.mutable_canaries());
   }
   RETURN_IF_ERROR(Write(PolicyRecordName(kProposalRecords, id), &record).status());
   state->proposals[id] = std::make_shared<ProposalRecord>(std::move(record));
@@ -188,6 +195,51 @@ absl::Status PolicyTable::Forget(int64_t id, PolicyState* state) {
   state->proposals.erase(id);
   RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, id), nullptr).status());
   return Write(PolicyRecordName(kProposalRecords, id), nullptr).status();
+}
+
+absl::Status PolicyTable::AddWait(etcdserverpb::TxnRequest undo, WaitRecord record) {
+  datum::policy::ProposedValues values = TakeValues(&undo);
+  if (!record.has_values()) values.Clear();
+  record.set_plan_bytes(static_cast<int64_t>(undo.ByteSizeLong() + values.ByteSizeLong()));
+  ProposalBounds all = {1, record.plan_bytes()};
+  ProposalBounds own = all;
+  const std::shared_ptr<const PolicyState> before = state_;
+  for (const auto& [revision, other] : before->waits) {
+    if (other->outcome().is_over()) continue;
+    AddTo(&all, *other);
+    if (other->author() == record.author()) AddTo(&own, *other);
+  }
+  if (Exceeds(own, kWaitsOfUserMax) || Exceeds(all, kWaitsMax))
+    return ErrorStatus(Error::kTooManyWaits);
+  PolicyState* const state = Change();
+  for (auto each = before->waits.rbegin(); each != before->waits.rend(); ++each) {
+    if (!each->second->outcome().is_over()) continue;
+    AddTo(&all, *each->second);
+    if (Exceeds(all, kWaitsMax)) RETURN_IF_ERROR(ForgetWait(each->first, state));
+  }
+  const int64_t id = PlanOfWait(record.outcome().revision());
+  RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, id), &undo).status());
+  RETURN_IF_ERROR(Write(PolicyRecordName(kValueRecords, id), &values).status());
+  return UpdateWait(std::move(record));
+}
+
+absl::Status PolicyTable::UpdateWait(WaitRecord record) {
+  const int64_t revision = record.outcome().revision();
+  if (record.outcome().has_verdict()) {
+    ASSIGN_OR_RETURN(const int64_t freed,
+                     Write(PolicyRecordName(kValueRecords, PlanOfWait(revision)), nullptr));
+    record.set_plan_bytes(record.plan_bytes() - freed);
+    record.clear_has_values();
+  }
+  RETURN_IF_ERROR(Write(PolicyRecordName(kWaitRecords, revision), &record).status());
+  Change()->waits[revision] = std::make_shared<WaitRecord>(std::move(record));
+  return absl::OkStatus();
+}
+
+absl::Status PolicyTable::ForgetWait(int64_t revision, PolicyState* state) {
+  state->waits.erase(revision);
+  RETURN_IF_ERROR(Write(PolicyRecordName(kOutlineRecords, PlanOfWait(revision)), nullptr).status());
+  return Write(PolicyRecordName(kWaitRecords, revision), nullptr).status();
 }
 
 absl::Status PolicyTable::AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
@@ -225,6 +277,9 @@ absl::Status PolicyTable::AddReview(const etcdserverpb::TxnRequest& plan, std::s
 absl::Status PolicyTable::Expire(const ClockRecord& clock, int64_t time_ms, bool is_full) {
   const std::shared_ptr<const PolicyState> before = state_;
   PolicyState* const state = Change();
+  for (const auto& [revision, wait] : before->waits) {
+    if (IsDue(*wait, time_ms, is_full)) RETURN_IF_ERROR(ForgetWait(revision, state));
+  }
   for (const auto& [id, record] : before->proposals) {
     const bool is_closed = record->proposal().state() != Proposal::OPEN;
     if (!IsDue(record->proposal(), clock, time_ms) && !(is_closed && is_full)) continue;

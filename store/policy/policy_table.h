@@ -30,6 +30,8 @@ struct ProposalBounds {
 };
 inline constexpr ProposalBounds kProposalsMax = {1000, 32 << 20};
 inline constexpr ProposalBounds kProposalsOfUserMax = {100, 8 << 20};
+inline constexpr ProposalBounds kWaitsMax = {128, 24 << 20};
+inline constexpr ProposalBounds kWaitsOfUserMax = {64, 16 << 20};
 
 class PolicyTable {
  public:
@@ -53,6 +55,11 @@ class PolicyTable {
   // A full store forgets all closed proposals, because nothing else frees their space.
   absl::Status Expire(const ClockRecord& clock, int64_t time_ms, bool is_full);
 
+  // The oldest waits that are over make room. Errors: kTooManyWaits.
+  absl::Status AddWait(etcdserverpb::TxnRequest undo, WaitRecord record);
+  // A wait with a verdict loses its values.
+  absl::Status UpdateWait(WaitRecord record);
+
   // From now on, AddReview has an effect (kFormatOfReviews).
   void KeepReviews() { keeps_reviews_ = true; }
   // `plan` has just become the newest revision. The oldest reviews make room.
@@ -66,6 +73,7 @@ class PolicyTable {
   absl::Status CheckRoom(const ProposalRecord& added) const;
   absl::Status Store(ProposalRecord record, PolicyState* state);
   absl::Status Forget(int64_t id, PolicyState* state);
+  absl::Status ForgetWait(int64_t revision, PolicyState* state);
   // Null deletes the record. Returns the size of the old one.
   absl::StatusOr<int64_t> Write(std::string_view name, const google::protobuf::MessageLite* record);
 

@@ -13,23 +13,13 @@
 #include "store/format/review_note.h"
 #include "store/policy/plans.h"
 #include "store/policy/policy_check.h"
+#include "store/policy/rollout_moves.h"
+#include "store/policy/stages.h"
 
 namespace store {
 namespace {
 
 constexpr size_t kCommonPrefixBytesMax = 256;
-
-// A new password ends the tokens of a user, but not the proposals and approvals.
-std::string SignatureOf(Caller caller) {
-  caller.token_revision = 0;
-  return HeaderOfCaller(caller).SerializeAsString();
-}
-
-// A damaged signature gives a caller without rights.
-Caller SignerOf(const std::string& signature) {
-  etcdserverpb::RequestHeader header;
-  return header.ParseFromString(signature) ? CallerOfHeader(header) : Caller();
-}
 
 // One name counts as one person too, because a provider may give each client other subjects.
 bool MayBeSigner(const Caller& caller, const std::string& signature) {
@@ -60,7 +50,49 @@ absl::Status ClosedError(const Proposal& proposal) {
                      "it is " + absl::AsciiStrToLower(Proposal::State_Name(proposal.state())));
 }
 
+absl::Status CheckWantedRollout(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
+                                const datum::policy::Command::Propose& wanted) {
+  if (!wanted.has_strategy()) return absl::OkStatus();
+  for (const etcdserverpb::RequestOp& edit : plan.success()) {
+    const Policy* const review = wanted.begins() ? policies.ReviewOf(KeyOfEdit(edit)) : nullptr;
+    if (review != nullptr) return ReviewNeeded(*review);
+  }
+  const auto& own = wanted.strategy().stages();
+  const Strategy strategy = StrategyFor(plan, policies, wanted.strategy());
+  const auto& all = strategy.stages();
+  if (all.empty())
+    return ErrorStatus(Error::kNoRollout, "neither the request nor a policy has stages");
+  return own.empty() || std::equal(own.begin(), own.end(), all.begin(), all.end())
+             ? absl::OkStatus()
+             : StagesNeeded(strategy);
+}
+
+void AddWait(const datum::config::Wait& added, Proposal* proposal) {
+  const int64_t before_ms = proposal->has_wait() ? OrOneMinute(proposal->wait().timeout_ms()) : 0;
+  proposal->mutable_wait()->MergeFrom(added);
+  proposal->mutable_wait()->set_timeout_ms(std::max(before_ms, OrOneMinute(added.timeout_ms())));
+}
+
 }  // namespace
+
+// A new password ends the tokens of a user, but not the proposals and approvals.
+std::string SignatureOf(Caller caller) {
+  caller.token_revision = 0;
+  return HeaderOfCaller(caller).SerializeAsString();
+}
+
+// A damaged signature gives a caller without rights.
+Caller SignerOf(const std::string& signature) {
+  etcdserverpb::RequestHeader header;
+  return header.ParseFromString(signature) ? CallerOfHeader(header) : Caller();
+}
+
+absl::StatusOr<std::string> ReasonOf(const absl::Status& error) {
+  const std::optional<Error> refusal = ErrorOf(error);
+  if (!refusal.has_value()) return error;
+  if (refusal == Error::kLimitReached) return "the write would exceed a limit of keys or bytes";
+  return std::string(ErrorStatus(*refusal).message());
+}
 
 Caller AuthorOf(const ProposalRecord& record) { return SignerOf(record.author()); }
 
@@ -94,11 +126,41 @@ absl::Status CheckReviewer(const Caller& caller, const etcdserverpb::TxnRequest&
 void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                     const PolicySet& policies, ProposalRecord* record) {
   Proposal& proposal = *record->mutable_proposal();
-  proposal.set_approvals_needed(std::max(ApprovalsFor(plan, policies), 1));
+  proposal.set_approvals_needed(
+      std::max(ApprovalsFor(plan, policies), record->needs_no_review() ? 0 : 1));
+  const Strategy strategy = StrategyFor(plan, policies, proposal.rollout().strategy());
+  if (!strategy.stages().empty()) *proposal.mutable_rollout()->mutable_strategy() = strategy;
   for (int i = std::min(record->approvers_size(), proposal.approvers_size()) - 1; i >= 0; --i) {
     const Access approver(auth, SignerOf(record->approvers(i)));
     if (!CheckMayTake(ReviewPart::kApprove, plan, policies, approver).ok()) DropApproval(i, record);
   }
+}
+
+absl::StatusOr<std::string> WhyOutdated(const etcdserverpb::TxnRequest& plan, const KeySpace& keys,
+                                        const AuthView& auth, const PolicySet& policies,
+                                        ProposalRecord record) {
+  ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan, keys));
+  if (!branches.front()) return "somebody has written one of its keys";
+  if (!CheckAuthor(plan, auth, policies, record).ok()) return "its author may no longer propose it";
+  const Proposal& proposal = record.proposal();
+  const std::string strategy = proposal.rollout().strategy().SerializeAsString();
+  CountApprovals(plan, auth, policies, &record);
+  if (proposal.approvers_size() < proposal.approvals_needed()) return "it needs more approvals now";
+  return proposal.rollout().strategy().SerializeAsString() == strategy
+             ? ""
+             : "a policy asks for other stages now";
+}
+
+absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverpb::TxnRequest& plan,
+                          const AuthView& auth, const PolicySet& policies,
+                          const ProposalRecord& record) {
+  if (auth.CheckAdmin(caller).ok()) return absl::OkStatus();
+  if (promotes && record.proposal().rollout().stage() < StrategyFor(plan, policies).stages_size())
+    return ErrorStatus(Error::kRoleNeeded, "only root can skip a stage that a policy asks for");
+  const Access access(auth, caller);
+  if (IsAuthor(caller, record) || CheckMayTake(ReviewPart::kApprove, plan, policies, access).ok())
+    return absl::OkStatus();
+  return CheckMayWrite(plan, access);
 }
 
 absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table) {
@@ -126,15 +188,16 @@ absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* 
 
 absl::Status Review::CheckPuts(const etcdserverpb::TxnRequest& plan,
                                int64_t checked_edition) const {
-  PolicyCheck check(parts_.table->state()->policies.get(), checked_edition);
+  PolicyCheck check(&policies(), checked_edition);
   check.Add(plan, {true});
   return check.CheckPuts();
 }
 
 absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest& request) {
-  if (!parts_.auth->enabled) return ErrorStatus(Error::kReviewWithoutUsers);
   const etcdserverpb::TxnRequest& plan = request.txn();
   const datum::policy::Command::Propose& wanted = request.policy().propose();
+  if (!parts_.auth->enabled && !wanted.begins()) return ErrorStatus(Error::kReviewWithoutUsers);
+  RETURN_IF_ERROR(CheckWantedRollout(plan, policies(), wanted));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan, *parts_.keys));
   if (!branches.front()) return ErrorStatus(Error::kPlanOutdated);
   RETURN_IF_ERROR(CheckPuts(plan, request.checked_edition()));
@@ -151,7 +214,11 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   proposal().set_expires_at_ms(parts_.time_ms + 1000 * wanted.ttl_seconds());
   proposal().set_change_count(plan.success_size());
   proposal().set_common_prefix(CommonPrefixOf(plan));
-  CountApprovals(plan, *parts_.auth, *parts_.table->state()->policies, &record_);
+  if (request.has_wait()) *proposal().mutable_wait() = request.wait();
+  if (wanted.has_strategy()) *proposal().mutable_rollout()->mutable_strategy() = wanted.strategy();
+  record_.set_needs_no_review(wanted.begins());
+  CountApprovals(plan, *parts_.auth, policies(), &record_);
+  if (wanted.begins()) BeginRollout();
   RETURN_IF_ERROR(parts_.table->AddProposal(plan, &record_));
   return proposal();
 }
@@ -167,19 +234,19 @@ absl::Status Review::Load(int64_t id) {
 }
 
 absl::Status Review::CheckMayReview() const {
-  return CheckReviewer(*parts_.caller, plan_, *parts_.auth, *parts_.table->state()->policies,
-                       record_);
+  return CheckReviewer(*parts_.caller, plan_, *parts_.auth, policies(), record_);
 }
 
 void Review::AddApproval() {
-  CountApprovals(plan_, *parts_.auth, *parts_.table->state()->policies, &record_);
+  CountApprovals(plan_, *parts_.auth, policies(), &record_);
   if (HasApproved(*parts_.caller, record_)) return;
   record_.add_approvers(SignatureOf(*parts_.caller));
   proposal().add_approvers(user());
 }
 
-absl::StatusOr<Proposal> Review::Approve(const datum::policy::ApproveRequest& request,
-                                         int64_t checked_edition, WritePlan write) {
+absl::StatusOr<Proposal> Review::Approve(const etcdserverpb::InternalRaftRequest& command,
+                                         WritePlan write) {
+  const datum::policy::ApproveRequest& request = command.policy().approve();
   RETURN_IF_ERROR(Load(request.id()));
   RETURN_IF_ERROR(CheckMayReview());
   if (request.digest() != proposal().digest()) return ErrorStatus(Error::kOtherDigest);
@@ -189,20 +256,86 @@ absl::StatusOr<Proposal> Review::Approve(const datum::policy::ApproveRequest& re
     return proposal();
   }
   if (state != Proposal::OPEN) return ClosedError(proposal());
-  RETURN_IF_ERROR(CheckAuthor(plan_, *parts_.auth, *parts_.table->state()->policies, record_));
+  if (command.has_wait()) AddWait(command.wait(), &proposal());
+  if (IsRolling(proposal())) return Save(Proposal::OPEN);
+  RETURN_IF_ERROR(CheckAuthor(plan_, *parts_.auth, policies(), record_));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan_, *parts_.keys));
   if (!branches.front()) return Save(Proposal::OUTDATED);
-  RETURN_IF_ERROR(CheckPuts(plan_, checked_edition));
+  RETURN_IF_ERROR(CheckPuts(plan_, command.checked_edition()));
   AddApproval();
   if (proposal().approvers_size() < proposal().approvals_needed()) return Save(Proposal::OPEN);
+  if (!proposal().has_rollout()) return WriteNow(write);
+  BeginRollout();
+  return Save(Proposal::OPEN);
+}
+
+void Review::BeginRollout() {
+  proposal().mutable_rollout()->set_has_begun(true);
+  const Strategy& strategy = proposal().rollout().strategy();
+  proposal().set_expires_at_ms(proposal().expires_at_ms() +
+                               strategy.stages_size() * strategy.bake_ms());
+  record_.set_based_on(parts_.revision);
+  record_.set_parent(parts_.parent);
+}
+
+absl::StatusOr<Proposal> Review::WriteNow(WritePlan write) {
   datum::config::Review note;
-  note.set_proposal(request.id());
+  note.set_proposal(proposal().id());
   *note.mutable_approvers() = proposal().approvers();
-  RETURN_IF_ERROR(AddProposedValues(*parts_.state, request.id(), &plan_));
-  ASSIGN_OR_RETURN(const int64_t revision, write(plan_, proposal().author(),
-                                                 MessageWithReview(proposal().message(), note)));
+  const datum::policy::Rollout& rollout = proposal().rollout();
+  *note.mutable_stages() = rollout.strategy().stages();
+  note.set_bake_ms(rollout.strategy().bake_ms());
+  note.set_canaries(record_.canaries_size());
+  note.set_promoted_stages(rollout.promoted_size());
+  RETURN_IF_ERROR(AddProposedValues(*parts_.state, proposal().id(), &plan_));
+  ASSIGN_OR_RETURN(const int64_t revision,
+                   write({plan_, AuthorOf(record_), MessageWithReview(proposal().message(), note),
+                          proposal().has_wait() ? &proposal().wait() : nullptr}));
   proposal().set_revision(revision);
   return Save(Proposal::WRITTEN);
+}
+
+absl::StatusOr<Proposal> Review::Steer(const datum::policy::SteerRequest& request) {
+  using datum::policy::SteerRequest;
+  RETURN_IF_ERROR(Load(request.id()));
+  if (!proposal().rollout().has_begun()) return ErrorStatus(Error::kNoRollout);
+  const bool aborts = request.action() == SteerRequest::ABORT;
+  const bool promotes = request.action() == SteerRequest::PROMOTE;
+  const Proposal::State state = proposal().state();
+  if (state == Proposal::OPEN) HaltIfRestored(parts_.parent, &record_);
+  RETURN_IF_ERROR(CheckSteerer(*parts_.caller, promotes, plan_, *parts_.auth, policies(), record_));
+  if ((aborts && state == Proposal::ABORTED) || (promotes && state == Proposal::WRITTEN))
+    return proposal();
+  if (state != Proposal::OPEN) return ClosedError(proposal());
+  if (aborts) return End(Proposal::ABORTED, request.reason());
+  TakeSteer(request, &record_);
+  return Save(Proposal::OPEN);
+}
+
+absl::StatusOr<Proposal> Review::Step(const etcdserverpb::InternalRaftRequest& command,
+                                      WritePlan write) {
+  const datum::policy::RolloutStep& step = command.policy().step();
+  RETURN_IF_ERROR(Load(step.id()));
+  if (!IsRolling(proposal())) return ErrorStatus(Error::kNoRollout);
+  if (step.has_fail()) {
+    if (step.fail().has_culprit()) *record_.mutable_culprit() = step.fail().culprit();
+    return End(Proposal::FAILED, step.fail().reason());
+  }
+  ASSIGN_OR_RETURN(std::string why,
+                   WhyOutdated(plan_, *parts_.keys, *parts_.auth, policies(), record_));
+  if (!why.empty()) return End(Proposal::OUTDATED, why);
+  HaltIfRestored(parts_.parent, &record_);
+  if (!TakeStep(step, CanariesOf(*parts_.table->state()), &record_)) return Save(Proposal::OPEN);
+  RETURN_IF_ERROR(CheckPuts(plan_, command.checked_edition()));
+  absl::StatusOr<Proposal> written = WriteNow(write);
+  // The leader tries again after other refusals.
+  if (ErrorOf(written.status()) != Error::kLimitReached) return written;
+  return End(Proposal::FAILED, *ReasonOf(written.status()));
+}
+
+absl::StatusOr<Proposal> Review::End(Proposal::State state, std::string reason) {
+  proposal().set_reason(std::move(reason));
+  return Save(state);
 }
 
 absl::StatusOr<Proposal> Review::Close(const datum::policy::CloseRequest& request,
@@ -216,8 +349,7 @@ absl::StatusOr<Proposal> Review::Close(const datum::policy::CloseRequest& reques
   if (proposal().state() == state && proposal().closed_by() == user()) return proposal();
   if (parts_.has_elapsed_time) record_ = *parts_.table->state()->FindProposal(request.id());
   if (proposal().state() != Proposal::OPEN) return ClosedError(proposal());
-  proposal().set_reason(request.reason());
-  return Save(state);
+  return End(state, request.reason());
 }
 
 absl::StatusOr<Proposal> Review::Save(Proposal::State state) {

@@ -35,20 +35,35 @@ class Review {
     int64_t time_ms;
     // Only elapsed time frees the room of a proposal that the calendar calls expired.
     bool has_elapsed_time = false;
+    // The newest one.
+    int64_t revision = 0;
+    // ParentOf the history.
+    uint64_t parent = 0;
+  };
+  struct Write {
+    const etcdserverpb::TxnRequest& plan;
+    const Caller& author;
+    std::string_view message;
+    // May be null.
+    const datum::config::Wait* wait = nullptr;
+    bool has_review = true;
+    bool is_undo = false;
   };
   // Writes the plan as one revision, and returns that. After a refusal, nothing was written.
-  using WritePlan = absl::FunctionRef<absl::StatusOr<int64_t>(
-      const etcdserverpb::TxnRequest& plan, std::string_view author, std::string_view message)>;
+  using WritePlan = absl::FunctionRef<absl::StatusOr<int64_t>(const Write& write)>;
 
   explicit Review(const Parts& parts) : parts_(parts), access_(*parts.auth, *parts.caller) {}
 
   // Each returns the proposal as it is afterwards. Propose requires that the caller has passed the
   // rights and limits of the plan's Txn.
   absl::StatusOr<Proposal> Propose(const etcdserverpb::InternalRaftRequest& request);
-  absl::StatusOr<Proposal> Approve(const datum::policy::ApproveRequest& request,
-                                   int64_t checked_edition, WritePlan write);
+  absl::StatusOr<Proposal> Approve(const etcdserverpb::InternalRaftRequest& command,
+                                   WritePlan write);
   // `state` is REJECTED or WITHDRAWN.
   absl::StatusOr<Proposal> Close(const datum::policy::CloseRequest& request, Proposal::State state);
+  absl::StatusOr<Proposal> Steer(const datum::policy::SteerRequest& request);
+  // Requires: the leader is the caller.
+  absl::StatusOr<Proposal> Step(const etcdserverpb::InternalRaftRequest& command, WritePlan write);
 
  private:
   // Fills `record_`, and `plan_` with its outline.
@@ -56,6 +71,10 @@ class Review {
   absl::Status CheckMayReview() const;
   absl::Status CheckPuts(const etcdserverpb::TxnRequest& plan, int64_t checked_edition) const;
   void AddApproval();
+  void BeginRollout();
+  absl::StatusOr<Proposal> WriteNow(WritePlan write);
+  absl::StatusOr<Proposal> End(Proposal::State state, std::string reason);
+  const PolicySet& policies() const { return *parts_.table->state()->policies; }
   absl::StatusOr<Proposal> Save(Proposal::State state);
   Proposal& proposal() { return *record_.mutable_proposal(); }
   const std::string& user() const { return parts_.caller->user; }
@@ -67,13 +86,28 @@ class Review {
 };
 
 // Brings an open proposal up to date with the rights and policies: it loses the approvals of those
-// who may no longer approve it, and gets the number of approvals that it needs now.
+// who may no longer approve it, and gets the approvals and stages that it needs now.
 void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                     const PolicySet& policies, ProposalRecord* record);
 
 // Withdraws the open proposals and approvals of a deleted user, so that a new user with that name
 // does not inherit them.
 absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table);
+
+// What a record keeps of a caller, and the reverse.
+std::string SignatureOf(Caller caller);
+Caller SignerOf(const std::string& signature);
+// The text of a refusal, without details that only one member may have. Other errors stay errors.
+absl::StatusOr<std::string> ReasonOf(const absl::Status& error);
+
+// Why a rollout that runs could not be written any more. Empty if it could.
+absl::StatusOr<std::string> WhyOutdated(const etcdserverpb::TxnRequest& plan, const KeySpace& keys,
+                                        const AuthView& auth, const PolicySet& policies,
+                                        ProposalRecord record);
+// Whether the caller may pause, resume and abort it, or also promote it.
+absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverpb::TxnRequest& plan,
+                          const AuthView& auth, const PolicySet& policies,
+                          const ProposalRecord& record);
 
 Caller AuthorOf(const ProposalRecord& record);
 bool IsAuthor(const Caller& caller, const ProposalRecord& record);

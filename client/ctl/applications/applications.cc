@@ -6,7 +6,6 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/applications/verdicts.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/json.h"
@@ -18,7 +17,8 @@ namespace {
 
 std::string ReasonOf(const datum::applications::Application& application) {
   const auto& report = application.report();
-  if (report.refused_revision() != 0) return RefusalOf(application);
+  if (report.refused_revision() != 0) return ReasonIn(application, report.refusal());
+  if (report.tried_ms() > 0) return absl::StrCat("tries rollout ", report.rollout());
   if (report.needs_restart().empty()) return "-";
   return "needs a restart: " + base::Printable(report.needs_restart());
 }
@@ -51,6 +51,27 @@ Exit RunApplications(Command* command) {
 }
 
 }  // namespace
+
+std::string Who(const datum::applications::Application& application) {
+  const std::string& user = application.user();
+  return base::Printable(absl::StrCat(application.report().name(), " (", user,
+                                      user.empty() ? "" : " at ", application.client(), ")"));
+}
+
+std::string ReasonIn(const datum::applications::Application& application,
+                     const std::string& reason) {
+  return application.is_partial() ? "you may not read all of its keys, so its reason is hidden"
+                                  : base::Printable(reason);
+}
+
+std::string CountOfApplications(int count) {
+  return absl::StrCat(count, count == 1 ? " application" : " applications");
+}
+
+bool MayPass(const absl::Status& status) {
+  return status.ok() || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsResourceExhausted(status);
+}
 
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,

@@ -14,6 +14,15 @@
 
 namespace client {
 
+// Its name, user and address. The other gives a reason of its report, if the caller may see that.
+// Both are safe for a terminal.
+std::string Who(const datum::applications::Application& application);
+std::string ReasonIn(const datum::applications::Application& application,
+                     const std::string& reason);
+std::string CountOfApplications(int count);
+// True for the errors after which a poll goes on.
+bool MayPass(const absl::Status& status);
+
 // `revision` is that of a ListRequest. Errors: as in client/client.h.
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,

@@ -29,6 +29,7 @@ namespace fs = std::filesystem;
 constexpr char kGoodLink[] = "good";
 constexpr char kReloadMark[] = "reload";
 constexpr char kRefusedMark[] = "refused";
+constexpr char kTrialEnding[] = "-trial";
 
 std::string UniqueName() { return absl::StrCat(absl::Hex(base::EntropySeed() >> 32)); }
 
@@ -215,6 +216,10 @@ fs::path SyncedFolder::Current() const { return VersionBehind(link_); }
 
 fs::path SyncedFolder::Good() const { return VersionBehind(versions_ / kGoodLink); }
 
+bool SyncedFolder::HasTrial() const {
+  return Current().string().ends_with(kTrialEnding) && !Good().empty();
+}
+
 fs::path SyncedFolder::VersionBehind(const Path& link) const {
   std::error_code error;
   const Path name = fs::read_symlink(link, error).filename();
@@ -275,7 +280,8 @@ absl::Status SyncedFolder::ReplaceIfDeleted() const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision) const {
+absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision,
+                                               bool is_trial) const {
   RETURN_IF_ERROR(ReplaceIfDeleted());
   const std::string unique = UniqueName();
   // A crash can leave a second spare. It stays, because it may have a watcher.
@@ -286,7 +292,7 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revis
   paths.push_back(folder);
   for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
   // After a restore, a revision can come again with other files.
-  Path version = versions_ / absl::StrCat(revision, "-", unique);
+  Path version = versions_ / absl::StrCat(revision, "-", unique, is_trial ? kTrialEnding : "");
   RETURN_IF_ERROR(SetLink(version, folder.filename()));
   return version;
 }
@@ -324,11 +330,21 @@ absl::Status SyncedFolder::SwitchTo(const Path& version) const {
   time_t second = SecondOf(versions_);
   for (const Path& path : AllBelow(Current())) second = std::max(second, SecondOf(path) + 1);
   for (const Path& path : AllBelow(version)) Touch(path, second);
-  // The dot makes datumctl 0.3 refuse the link. It would delete the folders behind the versions.
-  RETURN_IF_ERROR(SetLink(link_, "." / versions_.filename() / version.filename()));
+  RETURN_IF_ERROR(PointAt(version));
   // The watchers then read the new files through the link.
   for (const Path& path : AllBelow(versions_)) Touch(path, second);
   return absl::OkStatus();
+}
+
+// The dot makes datumctl 0.3 refuse the link. It would delete the folders behind the versions.
+absl::Status SyncedFolder::PointAt(const Path& version) const {
+  return SetLink(link_, "." / versions_.filename() / version.filename());
+}
+
+absl::Status SyncedFolder::RenameCurrent(int64_t revision) const {
+  const Path version = versions_ / absl::StrCat(revision, "-", UniqueName());
+  RETURN_IF_ERROR(SetLink(version, FolderOf(Current()).filename()));
+  return PointAt(version);
 }
 
 absl::Status SyncedFolder::MarkGood(const Path& version) const {

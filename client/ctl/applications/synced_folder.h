@@ -40,12 +40,14 @@ class SyncedFolder {
   Path Current() const;
   // The last version that the program has loaded. Empty if there is none.
   Path Good() const;
+  // True if the current version is that of a rollout, and there is a good one to return to.
+  bool HasTrial() const;
   // True if the current version has exactly these files.
   bool Has(const Files& files) const;
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
   // old files has time until the next change.
-  absl::StatusOr<Path> Prepare(const Files& files, int64_t revision) const;
+  absl::StatusOr<Path> Prepare(const Files& files, int64_t revision, bool is_trial) const;
   // If `files` lack a current file, this runs the check in a folder that no program can watch.
   // Prepare would end the watchers of that file, also if the change is then refused.
   absl::Status TryDeletes(const Files& files, int64_t revision,
@@ -54,6 +56,8 @@ class SyncedFolder {
   // have neither refused files nor deleted secrets.
   absl::StatusOr<std::vector<Path>> ResetSpares() const;
   absl::Status SwitchTo(const Path& version) const;
+  // Gives the current files a version of this revision, without events.
+  absl::Status RenameCurrent(int64_t revision) const;
   absl::Status MarkGood(const Path& version) const;
   // True if the program may run with other files than the good ones, or not at all.
   bool OwesReload() const;
@@ -69,6 +73,7 @@ class SyncedFolder {
   SyncedFolder(Path link, Path versions, int lock);
   absl::Status ReplaceIfDeleted() const;
   absl::Status SetLink(const Path& link, const Path& target) const;
+  absl::Status PointAt(const Path& version) const;
   Path VersionBehind(const Path& link) const;
 
   const Path link_;

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "server/moments/when.h"
@@ -141,6 +142,33 @@ void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file) {
   app->add_option("--nacos-cacert", *ca_file, "the CA of Nacos's certificate, for https");
 }
 
+CLI::Option* AddStages(CLI::App* app, datum::policy::Strategy* strategy, const std::string& help) {
+  const auto set_stages = [strategy](const std::string& text) {
+    for (const auto stage : absl::StrSplit(text, ','))
+      strategy->add_stages(std::string(absl::StripAsciiWhitespace(stage)));
+  };
+  CLI::Option* const stages = app->add_option_function<std::string>("--rollout", set_stages,
+                                                                    help + ", such as 1,zone=a,25%")
+                                  ->type_name("STAGES")
+                                  ->multi_option_policy(CLI::MultiOptionPolicy::Throw)
+                                  ->check(CheckNotBlank)
+                                  ->check(CheckShortText);
+  const auto add_time = [&](const std::string& name, auto set, const char* text) {
+    const auto parse = [=](const std::string& given) {
+      absl::Duration time;
+      if (!base::ParseDuration(given, &time) || time < absl::ZeroDuration())
+        throw CLI::ValidationError(name, "'" + given + "' is not a duration like 30s or 2m");
+      (strategy->*set)(std::max<int64_t>(absl::ToInt64Milliseconds(time), 1));
+    };
+    app->add_option_function<std::string>(name, parse, text)->type_name("DURATION")->needs(stages);
+  };
+  add_time("--bake", &datum::policy::Strategy::set_bake_ms,
+           "how long each stage must stay healthy (default: 1m)");
+  add_time("--health-timeout", &datum::policy::Strategy::set_timeout_ms,
+           "a stage fails if an application gives no sign of health for so long (default: 1m)");
+  return stages;
+}
+
 void AddReviewFlags(CLI::App* app, PrefixArguments* keys) {
   app->add_option("-m,--message", keys->message, "the reason, for the history")
       ->check(CheckShortText);
@@ -148,11 +176,14 @@ void AddReviewFlags(CLI::App* app, PrefixArguments* keys) {
       app->add_flag("--propose", keys->propose, "write nothing, but ask other users to approve it");
   AddAge(app, "--expires-in", &keys->proposal_ttl, "how long the proposal stays open (default: 7d)")
       ->needs(propose);
-  app->add_option("--bypass", keys->bypass_reason, "as an administrator, write without a review")
+  CLI::Option* const stages =
+      AddStages(app, &keys->strategy, "applications try it before the write, in stages");
+  app->add_option("--bypass", keys->bypass_reason,
+                  "as an administrator, write without a review or stages")
       ->type_name("REASON")
       ->check(CheckNotBlank)
       ->check(CheckShortText)
-      ->excludes(propose);
+      ->excludes(propose, stages);
 }
 
 void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
@@ -162,13 +193,16 @@ void AddWriteFlags(CLI::App* app, PrefixArguments* keys) {
 
 void AddRolloutFlags(CLI::App* app, PrefixArguments* keys) {
   AddWriteFlags(app, keys);
+  AddWaitFlags(app, keys);
+}
+
+void AddWaitFlags(CLI::App* app, PrefixArguments* keys) {
   app->add_flag("--wait", keys->wait,
                 "end when all connected applications have accepted the change, or else fail");
   AddDuration(app, "--wait-timeout", &keys->wait_timeout, "the time limit of --wait")
       ->each([keys](const std::string& /*text*/) { keys->wait = true; });
   app->add_flag("--rollback-on-refusal", keys->rollback_on_refusal,
                 "wait, and undo the change if an application refuses it");
-  app->get_option("--propose")->excludes("--wait", "--wait-timeout", "--rollback-on-refusal");
 }
 
 std::string CheckShortText(const std::string& text) {

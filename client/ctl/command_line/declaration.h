@@ -65,6 +65,9 @@ void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file);
 void AddReviewFlags(CLI::App* app, PrefixArguments* keys);
 void AddWriteFlags(CLI::App* app, PrefixArguments* keys);
 void AddRolloutFlags(CLI::App* app, PrefixArguments* keys);
+// Parts of those.
+void AddWaitFlags(CLI::App* app, PrefixArguments* keys);
+CLI::Option* AddStages(CLI::App* app, datum::policy::Strategy* strategy, const std::string& help);
 
 // For CLI::Option::check and transform.
 std::string CheckShortText(const std::string& text);

@@ -12,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/applications/rollout.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/files/folder.h"
@@ -133,7 +133,7 @@ Exit RunApply(Command* command) {
     plan.Warn("the prefix " + GoQuoted(prefix) + " is the top of the store");
   }
   PlanFiles(folder, std::move(*files), prefix, *present, &plan);
-  return RollOut(*command, &plan, wanted.message, Asks::kIfSurprised);
+  return WriteAndWait(*command, &plan, wanted.message, Asks::kIfSurprised);
 }
 
 }  // namespace
@@ -152,7 +152,8 @@ void AddApply(CLI::App* parent, Arguments* arguments) {
   AddRolloutFlags(app, keys);
   AddNote(app, kFolderNote);
   AddExamples(app, {"apply ./config --prefix /shop/ --dry-run",
-                    "apply ./config --prefix /shop/ --prune --wait -m 'a larger pool'"});
+                    "apply ./config --prefix /shop/ --prune --wait -m 'a larger pool'",
+                    "apply ./config --prefix /shop/ --rollout 1,25% --bake 2m"});
 }
 
 }  // namespace client

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "client/ctl/applications/rollout.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/files/folder.h"
@@ -55,8 +55,8 @@ Exit RunCopy(Command* command) {
   }
   const std::string title =
       absl::StrCat("Copy of ", GoQuoted(from.substr(0, 200)), " at revision ", source.revision);
-  return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message,
-                 Asks::kIfSurprised);
+  return WriteAndWait(*command, &plan, wanted.message.empty() ? title : wanted.message,
+                      Asks::kIfSurprised);
 }
 
 }  // namespace

@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
-#include "client/ctl/applications/rollout.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/planned_write.h"
 #include "client/ctl/files/folder.h"
@@ -84,7 +84,7 @@ int EditInFile(const Command& command, const std::string& key, const KeysAtMomen
   } else {
     std::cerr << "The file is unchanged. An editor with a window needs a flag such as --wait\n";
   }
-  return RollOut(command, &plan, command.arguments.keys.message, Asks::kIfSurprised);
+  return WriteAndWait(command, &plan, command.arguments.keys.message, Asks::kIfSurprised);
 }
 
 int RunEdit(Command* command, const std::string& key) {

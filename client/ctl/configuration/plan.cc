@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/applications/stages.h"
 #include "client/ctl/json.h"
 #include "client/ctl/review/policies.h"
 #include "client/ctl/text.h"
@@ -154,7 +155,7 @@ std::string Plan::Json(int64_t revision) const {
 
 absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   const PrefixArguments& wanted = command.arguments.keys;
-  if (!wanted.propose) {
+  if (!wanted.makes_proposal()) {
     ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
     return response.header().revision();
   }
@@ -166,16 +167,29 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   auto& edits = *plan.mutable_edits();
   edits.erase(std::remove_if(edits.begin(), edits.end(), is_check), edits.end());
   request.set_ttl_seconds(absl::ToInt64Seconds(absl::Ceil(wanted.proposal_ttl, absl::Seconds(1))));
-  ASSIGN_OR_RETURN(const auto response, command.client->Propose(request));
+  datum::policy::StartRequest start;
+  start.mutable_proposal()->Swap(&request);
+  *start.mutable_strategy() = wanted.strategy;
+  start.set_needs_review(wanted.propose);
+  if (wanted.rolls_out() || wanted.waits())
+    RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
+  ASSIGN_OR_RETURN(const auto response, wanted.rolls_out()
+                                            ? command.client->RolloutStart(start)
+                                            : command.client->Propose(start.proposal()));
   proposal_ = response.proposal();
-  return 0;
+  if (wanted.propose) return 0;
+  ASSIGN_OR_RETURN(proposal_, FollowProposal(command, proposal_));
+  return proposal_.revision();
 }
 
 absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& message, Asks asks) {
   const PrefixArguments& wanted = command.arguments.keys;
   request_.set_message(message);
   request_.set_bypass_reason(wanted.bypass_reason);
-  RETURN_IF_ERROR(CheckLimits(wanted.propose));
+  RETURN_IF_ERROR(CheckLimits(wanted.makes_proposal()));
+  // With a longer timeout, datumctl waits by itself.
+  if (wanted.waits() && (wanted.propose || wanted.wait_timeout <= absl::Hours(24)))
+    *request_.mutable_wait() = WaitOf(wanted);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;
   if (!writes) asks = Asks::kNever;
@@ -203,7 +217,7 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   const int64_t revision = *submitted;
   if (is_json) {
     std::cout << Json(revision) << "\n";
-  } else if (proposal_.id() != 0) {
+  } else if (proposal_.id() != 0 && revision == 0) {
     std::cout << "Proposal " << proposal_.id() << " is open, with " << proposal_.approvers_size()
               << " of " << proposal_.approvals_needed() << " approvals\n";
     std::cerr << "Another user approves it in the console, or with: datumctl proposal approve "
@@ -258,6 +272,13 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   }
   RETURN_IF_ERROR(response.status());
   return response->header().revision();
+}
+
+datum::config::Wait WaitOf(const PrefixArguments& wanted) {
+  datum::config::Wait wait;
+  wait.set_timeout_ms(std::max<int64_t>(absl::ToInt64Milliseconds(wanted.wait_timeout), 1));
+  wait.set_rollback_on_refusal(wanted.rollback_on_refusal);
+  return wait;
 }
 
 absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease) {

@@ -35,13 +35,15 @@ class Plan {
   std::vector<std::string> Keys(Which which) const;
   const std::string& prefix() const { return request_.prefix(); }
   const KeysAtMoment& present() const { return present_; }
+  // What Run has proposed. Otherwise its id is 0.
+  const datum::policy::Proposal& proposal() const { return proposal_; }
 
   void Warn(std::string surprise) { surprises_.push_back(std::move(surprise)); }
   // Warns if the plan so far deletes most of the present keys, or one with a lease.
   void WarnOfDeletions();
 
-  // Prints the plan, and writes or proposes it unless that is a dry run. Returns the new revision,
-  // or 0.
+  // Prints the plan, and writes or proposes it unless that is a dry run. It follows a rollout
+  // that begins at once to its end. Returns the new revision, or 0.
   absl::StatusOr<int64_t> Run(const Command& command, const std::string& message, Asks asks);
   // Takes back what Run has written as `revision`, unless one of those keys has changed again.
   // Returns the new revision.
@@ -55,7 +57,7 @@ class Plan {
   };
 
   absl::Status CheckLimits(bool proposes) const;
-  // Returns the new revision. A proposal has none, and sets `proposal_`.
+  // Returns the new revision. A proposal sets `proposal_`.
   absl::StatusOr<int64_t> Submit(const Command& command);
   std::string Summary() const;
   // `revision` is 0 if nothing was written.
@@ -70,6 +72,8 @@ class Plan {
   int writes_ = 0;
   int unchanged_ = 0;
 };
+
+datum::config::Wait WaitOf(const PrefixArguments& wanted);
 
 absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease);
 

@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/status.h"
-#include "client/ctl/applications/rollout.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/configuration/plan.h"
 
 namespace client {
@@ -34,7 +34,7 @@ absl::StatusOr<KeysAtMoment> ReadTargets(const Client& client,
 
 bool NeedsPlan(const Arguments& arguments) {
   const PrefixArguments& wanted = arguments.keys;
-  return wanted.propose || !wanted.bypass_reason.empty() || !wanted.message.empty();
+  return wanted.makes_proposal() || !wanted.bypass_reason.empty() || !wanted.message.empty();
 }
 
 Exit PutByPlan(const Command& command, const etcdserverpb::PutRequest& put) {
@@ -42,7 +42,7 @@ Exit PutByPlan(const Command& command, const etcdserverpb::PutRequest& put) {
   ASSIGN_OR_RETURN(const auto present, ReadTargets(*command.client, RangeOf(put.key())));
   Plan plan("", &present, /*owns_prefix=*/false);
   plan.Put(put.key(), put.value(), put.lease());
-  return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
+  return WriteAndWait(command, &plan, command.arguments.keys.message, Asks::kNever);
 }
 
 Exit DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest& request) {
@@ -55,7 +55,7 @@ Exit DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest
   ASSIGN_OR_RETURN(const auto present, ReadTargets(*command.client, range));
   Plan plan("", &present, /*owns_prefix=*/false);
   for (const auto& [key, datum] : present.datums) plan.Delete(key);
-  return RollOut(command, &plan, command.arguments.keys.message, Asks::kNever);
+  return WriteAndWait(command, &plan, command.arguments.keys.message, Asks::kNever);
 }
 
 }  // namespace client

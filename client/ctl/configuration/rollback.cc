@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "client/ctl/applications/rollout.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/progress.h"
@@ -146,7 +146,8 @@ Exit RunRollback(Command* command) {
   const std::string title = undoes ? absl::StrCat("Undo revision ", wanted.undo)
                                    : absl::StrCat("Rollback to revision ", planned.revision());
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
-  return RollOut(*command, &plan, wanted.message.empty() ? title : wanted.message, Asks::kAlways);
+  return WriteAndWait(*command, &plan, wanted.message.empty() ? title : wanted.message,
+                      Asks::kAlways);
 }
 
 }  // namespace

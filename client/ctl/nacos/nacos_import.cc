@@ -164,7 +164,7 @@ Exit RunNacos(Command* command, const NacosArguments& wanted) {
   RETURN_IF_ERROR(
       plan.Run(*command, keys.message.empty() ? "import from Nacos" : keys.message, Asks::kAlways)
           .status());
-  if (keys.dry_run || keys.propose) return kDone;
+  if (keys.dry_run || keys.makes_proposal()) return kDone;
   const absl::Status compared = CompareWithSource(*command, wanted, *import, *kept);
   return compared.ok() ? kDone : Fail(compared, kFailed);
 }

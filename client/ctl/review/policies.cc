@@ -18,6 +18,7 @@
 #include "base/status.h"
 #include "base/values/bundle.h"
 #include "base/values/schema.h"
+#include "client/ctl/applications/stages.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/json.h"
@@ -31,8 +32,9 @@ namespace {
 enum class PolicyJob { kSet, kRemove, kList };
 
 struct PolicyArguments {
-  // Without its schema.
+  // Without its schema and its stages.
   datum::policy::Policy policy;
+  datum::policy::Strategy strategy;
   std::string schema_file;
   std::vector<std::string> references;
   bool dry_run = false;
@@ -67,6 +69,8 @@ void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format)
       review += " by " + absl::StrJoin(policy.approver_roles(), " or ");
     if (!policy.proposer_roles().empty())
       review += "; proposed by " + absl::StrJoin(policy.proposer_roles(), " or ");
+    if (policy.has_rollout())
+      review += "; stages " + absl::StrJoin(policy.rollout().stages(), " then ");
     rows.push_back(
         {GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(), checks, review});
   }
@@ -113,6 +117,7 @@ Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& 
       lost.emplace_back("--proposers");
     if (wanted.approver_roles().empty() && !old.approver_roles().empty())
       lost.emplace_back("--approvers");
+    if (!wanted.has_rollout() && old.has_rollout()) lost.emplace_back("--rollout");
     if (wanted.approvals() < old.approvals())
       lost.push_back(absl::StrCat("--approvals ", old.approvals()));
   }
@@ -141,6 +146,10 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   const Client& client = *command.client;
   datum::policy::SetRequest request;
   Policy& policy = *request.mutable_policy() = wanted.policy;
+  if (!wanted.strategy.stages().empty()) {
+    RETURN_IF_ERROR(CheckServerHasRollouts(client));
+    *policy.mutable_rollout() = wanted.strategy;
+  }
   if (!wanted.schema_file.empty()) {
     ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted, command.arguments.strict));
   }
@@ -156,8 +165,8 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
       absl::IsUnimplemented(client.WhoAmI().status()))
     return absl::UnimplementedError("this server knows no --spring, --proposers or --approvers");
   RETURN_IF_ERROR(NoteUnknownRoles(client, policy, &surprises));
-  const bool refuses_most =
-      policy.approvals() > 0 || !policy.schema().empty() || policy.language() != Policy::BY_NAME;
+  const bool refuses_most = policy.approvals() > 0 || policy.has_rollout() ||
+                            !policy.schema().empty() || policy.language() != Policy::BY_NAME;
   if (refuses_most && policy.match().empty() &&
       std::string_view("/nacos/").starts_with(policy.prefix())) {
     surprises.emplace_back(
@@ -273,6 +282,7 @@ void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
   };
   add_roles("--proposers", policy->mutable_proposer_roles(), "who may propose (default: writers)");
   add_roles("--approvers", policy->mutable_approver_roles(), "who may approve (default: writers)");
+  AddStages(app, &wanted->strategy, "each change must begin with these stages");
   app->add_flag("--dry-run", wanted->dry_run, "only list the keys that break it");
   AddNote(app,
           "Lists the keys that break the policy already. They keep their values.\n"
@@ -296,7 +306,13 @@ absl::Status AskPolicies(const Command& command, const datum::config::ApplyReque
   // A pipeline often makes its dry runs as a user who may only read.
   if (!answer->may_write() && !(command.arguments.keys.propose && answer->may_propose()))
     std::cerr << "This user may not write all these keys\n";
-  if (answer->approvals_needed() == 0 || command.arguments.keys.propose) return absl::OkStatus();
+  const bool lacks_stages = answer->has_rollout() && !command.arguments.keys.rolls_out();
+  if ((answer->approvals_needed() == 0 && !lacks_stages) || command.arguments.keys.propose)
+    return absl::OkStatus();
+  if (plan.bypass_reason().empty() && answer->approvals_needed() == 0) {
+    return absl::FailedPreconditionError("this change needs a rollout. Add --rollout " +
+                                         absl::StrJoin(answer->rollout().stages(), ","));
+  }
   if (plan.bypass_reason().empty())
     return absl::FailedPreconditionError("this change needs a review. Add --propose");
   return answer->may_bypass()

@@ -13,6 +13,8 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/applications/stages.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/unified_diff.h"
@@ -53,6 +55,8 @@ std::string Headline(const Proposal& proposal) {
   std::string line = absl::StrCat("Proposal ", proposal.id(), " is ", StateOfProposal(proposal));
   if (proposal.state() == Proposal::OPEN)
     absl::StrAppend(&line, ", with ", ApprovalsOf(proposal), " approvals");
+  if (proposal.state() == Proposal::OPEN && proposal.rollout().has_begun())
+    absl::StrAppend(&line, ". Its rollout has begun");
   if (proposal.state() == Proposal::WRITTEN)
     absl::StrAppend(&line, " as revision ", proposal.revision());
   return line;
@@ -109,6 +113,8 @@ void PrintProposal(const ShowResponse& shown, std::ostream* out) {
   print("Message", proposal.message());
   print("Proposed", UtcSecond(proposal.proposed_at_ms()));
   print("Approved by", absl::StrJoin(proposal.approvers(), ", "));
+  print("Stages", StagesOf(proposal.rollout().strategy()));
+  print("After a refusal", proposal.wait().rollback_on_refusal() ? "it is rolled back" : "");
   print(is_open ? "Expires" : "Closed",
         UtcSecond(is_open ? proposal.expires_at_ms() : proposal.closed_at_ms()));
   print("Closed by", proposal.closed_by());
@@ -131,6 +137,10 @@ absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command,
   datum::policy::ApproveRequest request;
   request.set_id(wanted.id);
   request.set_digest(wanted.digest);
+  if (command.arguments.keys.waits()) {
+    RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
+    *request.mutable_wait() = WaitOf(command.arguments.keys);
+  }
   if (request.digest().empty()) {
     ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command, wanted));
     request.set_digest(shown.proposal().digest());
@@ -163,8 +173,8 @@ absl::Status RunProposalVerb(const Command& command, const ProposalArguments& wa
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const ProposalResponse response, ChangeProposal(command, wanted, verb));
-  std::cout << (is_json ? GoJson(response) : Headline(response.proposal())) << "\n";
-  return absl::OkStatus();
+  std::cout << (is_json ? GoJson(response) : Headline(response.proposal())) << "\n" << std::flush;
+  return AwaitProposal(command, response.proposal());
 }
 
 Exit RunProposal(Command* command, const ProposalArguments& wanted, ProposalJob verb) {
@@ -201,6 +211,7 @@ void AddProposal(CLI::App* parent, Arguments* arguments) {
                    "approve only the content that `show` has printed with this digest")
       ->check(CheckNotBlank)
       ->check(CheckShortText);
+  AddWaitFlags(approve, &arguments->keys);
   CLI::App* const reject =
       AddVerb(group, "reject", "Closes the proposal of another user",
               {With(RunProposal, wanted, ProposalJob::kReject), kSimpleOrJson}, arguments);

@@ -38,6 +38,8 @@ const (
 	// A longer name is cut. So are a longer refusal and a longer `needs_restart`.
 	ReportRequest_NAME_BYTES_MAX    ReportRequest_Limit = 256
 	ReportRequest_REFUSAL_BYTES_MAX ReportRequest_Limit = 1024
+	// Of all labels together, and of `read_keys` with 4 bytes for each.
+	ReportRequest_LIST_BYTES_MAX ReportRequest_Limit = 2048
 	// Of all prefixes together.
 	ReportRequest_PREFIX_BYTES_MAX ReportRequest_Limit = 4096
 )
@@ -51,6 +53,7 @@ var (
 		30:   "SILENT_SECONDS_MAX",
 		256:  "NAME_BYTES_MAX",
 		1024: "REFUSAL_BYTES_MAX",
+		2048: "LIST_BYTES_MAX",
 		4096: "PREFIX_BYTES_MAX",
 	}
 	ReportRequest_Limit_value = map[string]int32{
@@ -60,6 +63,7 @@ var (
 		"SILENT_SECONDS_MAX": 30,
 		"NAME_BYTES_MAX":     256,
 		"REFUSAL_BYTES_MAX":  1024,
+		"LIST_BYTES_MAX":     2048,
 		"PREFIX_BYTES_MAX":   4096,
 	}
 )
@@ -137,7 +141,7 @@ func (x MemberApplications_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberApplications_Outcome.Descriptor instead.
 func (MemberApplications_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{4, 0}
+	return file_proto_applications_proto_rawDescGZIP(), []int{5, 0}
 }
 
 type ReportRequest struct {
@@ -153,7 +157,22 @@ type ReportRequest struct {
 	RefusedRevision int64  `protobuf:"varint,5,opt,name=refused_revision,json=refusedRevision,proto3" json:"refused_revision,omitempty"`
 	Refusal         string `protobuf:"bytes,6,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The accepted settings that it will use only after a restart, with ", " between their names.
-	NeedsRestart  string `protobuf:"bytes,7,opt,name=needs_restart,json=needsRestart,proto3" json:"needs_restart,omitempty"`
+	NeedsRestart string `protobuf:"bytes,7,opt,name=needs_restart,json=needsRestart,proto3" json:"needs_restart,omitempty"`
+	// It takes part in rollouts.
+	Tries bool `protobuf:"varint,8,opt,name=tries,proto3" json:"tries,omitempty"`
+	// Each is like "zone=a".
+	Labels []string `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`
+	// The CRC32C of each key that it has read, or looked for. Empty: it may read all.
+	ReadKeys []uint32 `protobuf:"fixed32,10,rep,packed,name=read_keys,json=readKeys,proto3" json:"read_keys,omitempty"`
+	// The rollout of the last Trial that it has got. During a trial, it reports each second.
+	Rollout int64 `protobuf:"varint,11,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	// How long it had used the trial when its last good health check began. It is at least 1 from the
+	// acceptance on, and 0 while the application uses the stored keys.
+	TriedMs int64 `protobuf:"varint,12,opt,name=tried_ms,json=triedMs,proto3" json:"tried_ms,omitempty"`
+	// Why it has refused the trial, or was unhealthy. It stays until the next Trial of another rollout.
+	TrialFailure string `protobuf:"bytes,13,opt,name=trial_failure,json=trialFailure,proto3" json:"trial_failure,omitempty"`
+	// Its last report before an orderly stop.
+	Stops         bool `protobuf:"varint,14,opt,name=stops,proto3" json:"stops,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -237,15 +256,137 @@ func (x *ReportRequest) GetNeedsRestart() string {
 	return ""
 }
 
+func (x *ReportRequest) GetTries() bool {
+	if x != nil {
+		return x.Tries
+	}
+	return false
+}
+
+func (x *ReportRequest) GetLabels() []string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *ReportRequest) GetReadKeys() []uint32 {
+	if x != nil {
+		return x.ReadKeys
+	}
+	return nil
+}
+
+func (x *ReportRequest) GetRollout() int64 {
+	if x != nil {
+		return x.Rollout
+	}
+	return 0
+}
+
+func (x *ReportRequest) GetTriedMs() int64 {
+	if x != nil {
+		return x.TriedMs
+	}
+	return 0
+}
+
+func (x *ReportRequest) GetTrialFailure() string {
+	if x != nil {
+		return x.TrialFailure
+	}
+	return ""
+}
+
+func (x *ReportRequest) GetStops() bool {
+	if x != nil {
+		return x.Stops
+	}
+	return false
+}
+
+// Changes that an application lays over the stored keys, and never saves. Each replaces the last.
+type Trial struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 ends the trial.
+	Rollout int64           `protobuf:"varint,1,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	Changes []*Trial_Change `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	// A write of one of the keys after this revision ends the trial too.
+	BasedOn int64 `protobuf:"varint,3,opt,name=based_on,json=basedOn,proto3" json:"based_on,omitempty"`
+	// The last trial was written as this revision. The application keeps it until that has arrived.
+	WrittenAs     int64 `protobuf:"varint,4,opt,name=written_as,json=writtenAs,proto3" json:"written_as,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trial) Reset() {
+	*x = Trial{}
+	mi := &file_proto_applications_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trial) ProtoMessage() {}
+
+func (x *Trial) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_applications_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trial.ProtoReflect.Descriptor instead.
+func (*Trial) Descriptor() ([]byte, []int) {
+	return file_proto_applications_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Trial) GetRollout() int64 {
+	if x != nil {
+		return x.Rollout
+	}
+	return 0
+}
+
+func (x *Trial) GetChanges() []*Trial_Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *Trial) GetBasedOn() int64 {
+	if x != nil {
+		return x.BasedOn
+	}
+	return 0
+}
+
+func (x *Trial) GetWrittenAs() int64 {
+	if x != nil {
+		return x.WrittenAs
+	}
+	return 0
+}
+
 type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trial         *Trial                 `protobuf:"bytes,1,opt,name=trial,proto3" json:"trial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_proto_applications_proto_msgTypes[1]
+	mi := &file_proto_applications_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -257,7 +398,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[1]
+	mi := &file_proto_applications_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -270,7 +411,14 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{1}
+	return file_proto_applications_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ReportResponse) GetTrial() *Trial {
+	if x != nil {
+		return x.Trial
+	}
+	return nil
 }
 
 type ListRequest struct {
@@ -283,13 +431,17 @@ type ListRequest struct {
 	Revision int64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Only between members: the asking member hides `needs_restart` from callers with partial rights.
 	GuardsRestarts bool `protobuf:"varint,4,opt,name=guards_restarts,json=guardsRestarts,proto3" json:"guards_restarts,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Only between members: `departed` has those who were connected when this revision was written,
+	// or those who have stopped or failed a trial.
+	ConnectedAt     int64 `protobuf:"varint,5,opt,name=connected_at,json=connectedAt,proto3" json:"connected_at,omitempty"`
+	WithEndedTrials bool  `protobuf:"varint,6,opt,name=with_ended_trials,json=withEndedTrials,proto3" json:"with_ended_trials,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_proto_applications_proto_msgTypes[2]
+	mi := &file_proto_applications_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -301,7 +453,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[2]
+	mi := &file_proto_applications_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -314,7 +466,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{2}
+	return file_proto_applications_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListRequest) GetKey() []byte {
@@ -345,6 +497,20 @@ func (x *ListRequest) GetGuardsRestarts() bool {
 	return false
 }
 
+func (x *ListRequest) GetConnectedAt() int64 {
+	if x != nil {
+		return x.ConnectedAt
+	}
+	return 0
+}
+
+func (x *ListRequest) GetWithEndedTrials() bool {
+	if x != nil {
+		return x.WithEndedTrials
+	}
+	return false
+}
+
 type Application struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Report *ReportRequest         `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
@@ -360,7 +526,7 @@ type Application struct {
 
 func (x *Application) Reset() {
 	*x = Application{}
-	mi := &file_proto_applications_proto_msgTypes[3]
+	mi := &file_proto_applications_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -372,7 +538,7 @@ func (x *Application) String() string {
 func (*Application) ProtoMessage() {}
 
 func (x *Application) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[3]
+	mi := &file_proto_applications_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -385,7 +551,7 @@ func (x *Application) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Application.ProtoReflect.Descriptor instead.
 func (*Application) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{3}
+	return file_proto_applications_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Application) GetReport() *ReportRequest {
@@ -427,14 +593,16 @@ type MemberApplications struct {
 	// Up to 100,000.
 	AcceptedIds []uint64 `protobuf:"fixed64,6,rep,packed,name=accepted_ids,json=acceptedIds,proto3" json:"accepted_ids,omitempty"`
 	// Those of them who need a restart, and have found no room in `applications`.
-	RestartIds    []uint64 `protobuf:"fixed64,7,rep,packed,name=restart_ids,json=restartIds,proto3" json:"restart_ids,omitempty"`
+	RestartIds []uint64 `protobuf:"fixed64,7,rep,packed,name=restart_ids,json=restartIds,proto3" json:"restart_ids,omitempty"`
+	// The last reports of calls that have ended a short time ago.
+	Departed      []*Application `protobuf:"bytes,8,rep,name=departed,proto3" json:"departed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberApplications) Reset() {
 	*x = MemberApplications{}
-	mi := &file_proto_applications_proto_msgTypes[4]
+	mi := &file_proto_applications_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +614,7 @@ func (x *MemberApplications) String() string {
 func (*MemberApplications) ProtoMessage() {}
 
 func (x *MemberApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[4]
+	mi := &file_proto_applications_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +627,7 @@ func (x *MemberApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberApplications.ProtoReflect.Descriptor instead.
 func (*MemberApplications) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{4}
+	return file_proto_applications_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *MemberApplications) GetId() uint64 {
@@ -511,6 +679,13 @@ func (x *MemberApplications) GetRestartIds() []uint64 {
 	return nil
 }
 
+func (x *MemberApplications) GetDeparted() []*Application {
+	if x != nil {
+		return x.Departed
+	}
+	return nil
+}
+
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Sorted by name.
@@ -523,7 +698,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_proto_applications_proto_msgTypes[5]
+	mi := &file_proto_applications_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +710,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[5]
+	mi := &file_proto_applications_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +723,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{5}
+	return file_proto_applications_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListResponse) GetMembers() []*MemberApplications {
@@ -565,11 +740,80 @@ func (x *ListResponse) GetRemovedIds() []uint64 {
 	return nil
 }
 
+type Trial_Change struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value   []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Deleted bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// That of the stored key. 0 if it does not exist.
+	ModRevision   int64 `protobuf:"varint,4,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trial_Change) Reset() {
+	*x = Trial_Change{}
+	mi := &file_proto_applications_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trial_Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trial_Change) ProtoMessage() {}
+
+func (x *Trial_Change) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_applications_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trial_Change.ProtoReflect.Descriptor instead.
+func (*Trial_Change) Descriptor() ([]byte, []int) {
+	return file_proto_applications_proto_rawDescGZIP(), []int{1, 0}
+}
+
+func (x *Trial_Change) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Trial_Change) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Trial_Change) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *Trial_Change) GetModRevision() int64 {
+	if x != nil {
+		return x.ModRevision
+	}
+	return 0
+}
+
 var File_proto_applications_proto protoreflect.FileDescriptor
 
 const file_proto_applications_proto_rawDesc = "" +
 	"\n" +
-	"\x18proto/applications.proto\x12\x12datum.applications\"\xfc\x02\n" +
+	"\x18proto/applications.proto\x12\x12datum.applications\"\xcc\x04\n" +
 	"\rReportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -577,7 +821,15 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\x11accepted_revision\x18\x04 \x01(\x03R\x10acceptedRevision\x12)\n" +
 	"\x10refused_revision\x18\x05 \x01(\x03R\x0frefusedRevision\x12\x18\n" +
 	"\arefusal\x18\x06 \x01(\tR\arefusal\x12#\n" +
-	"\rneeds_restart\x18\a \x01(\tR\fneedsRestart\"\x93\x01\n" +
+	"\rneeds_restart\x18\a \x01(\tR\fneedsRestart\x12\x14\n" +
+	"\x05tries\x18\b \x01(\bR\x05tries\x12\x16\n" +
+	"\x06labels\x18\t \x03(\tR\x06labels\x12\x1b\n" +
+	"\tread_keys\x18\n" +
+	" \x03(\aR\breadKeys\x12\x18\n" +
+	"\arollout\x18\v \x01(\x03R\arollout\x12\x19\n" +
+	"\btried_ms\x18\f \x01(\x03R\atriedMs\x12#\n" +
+	"\rtrial_failure\x18\r \x01(\tR\ftrialFailure\x12\x14\n" +
+	"\x05stops\x18\x0e \x01(\bR\x05stops\"\xa8\x01\n" +
 	"\x05Limit\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x12\n" +
 	"\x0eREPEAT_SECONDS\x10\n" +
@@ -585,20 +837,35 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\fPREFIXES_MAX\x10\x10\x12\x16\n" +
 	"\x12SILENT_SECONDS_MAX\x10\x1e\x12\x13\n" +
 	"\x0eNAME_BYTES_MAX\x10\x80\x02\x12\x16\n" +
-	"\x11REFUSAL_BYTES_MAX\x10\x80\b\x12\x15\n" +
-	"\x10PREFIX_BYTES_MAX\x10\x80 \"\x10\n" +
-	"\x0eReportResponse\"\x81\x01\n" +
+	"\x11REFUSAL_BYTES_MAX\x10\x80\b\x12\x13\n" +
+	"\x0eLIST_BYTES_MAX\x10\x80\x10\x12\x15\n" +
+	"\x10PREFIX_BYTES_MAX\x10\x80 \"\x86\x02\n" +
+	"\x05Trial\x12\x18\n" +
+	"\arollout\x18\x01 \x01(\x03R\arollout\x12:\n" +
+	"\achanges\x18\x02 \x03(\v2 .datum.applications.Trial.ChangeR\achanges\x12\x19\n" +
+	"\bbased_on\x18\x03 \x01(\x03R\abasedOn\x12\x1d\n" +
+	"\n" +
+	"written_as\x18\x04 \x01(\x03R\twrittenAs\x1am\n" +
+	"\x06Change\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted\x12!\n" +
+	"\fmod_revision\x18\x04 \x01(\x03R\vmodRevision\"A\n" +
+	"\x0eReportResponse\x12/\n" +
+	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xd0\x01\n" +
 	"\vListRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x03R\brevision\x12'\n" +
-	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\"\x93\x01\n" +
+	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\x12!\n" +
+	"\fconnected_at\x18\x05 \x01(\x03R\vconnectedAt\x12*\n" +
+	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\"\x93\x01\n" +
 	"\vApplication\x129\n" +
 	"\x06report\x18\x01 \x01(\v2!.datum.applications.ReportRequestR\x06report\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +
-	"is_partial\x18\x04 \x01(\bR\tisPartial\"\xdd\x02\n" +
+	"is_partial\x18\x04 \x01(\bR\tisPartial\"\x9a\x03\n" +
 	"\x12MemberApplications\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12H\n" +
@@ -607,7 +874,8 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\bleft_out\x18\x05 \x01(\x03R\aleftOut\x12!\n" +
 	"\faccepted_ids\x18\x06 \x03(\x06R\vacceptedIds\x12\x1f\n" +
 	"\vrestart_ids\x18\a \x03(\x06R\n" +
-	"restartIds\"5\n" +
+	"restartIds\x12;\n" +
+	"\bdeparted\x18\b \x03(\v2\x1f.datum.applications.ApplicationR\bdeparted\"5\n" +
 	"\aOutcome\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\x0f\n" +
 	"\vUNREACHABLE\x10\x01\x12\v\n" +
@@ -634,31 +902,36 @@ func file_proto_applications_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_applications_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_applications_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_proto_applications_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_proto_applications_proto_goTypes = []any{
 	(ReportRequest_Limit)(0),        // 0: datum.applications.ReportRequest.Limit
 	(MemberApplications_Outcome)(0), // 1: datum.applications.MemberApplications.Outcome
 	(*ReportRequest)(nil),           // 2: datum.applications.ReportRequest
-	(*ReportResponse)(nil),          // 3: datum.applications.ReportResponse
-	(*ListRequest)(nil),             // 4: datum.applications.ListRequest
-	(*Application)(nil),             // 5: datum.applications.Application
-	(*MemberApplications)(nil),      // 6: datum.applications.MemberApplications
-	(*ListResponse)(nil),            // 7: datum.applications.ListResponse
+	(*Trial)(nil),                   // 3: datum.applications.Trial
+	(*ReportResponse)(nil),          // 4: datum.applications.ReportResponse
+	(*ListRequest)(nil),             // 5: datum.applications.ListRequest
+	(*Application)(nil),             // 6: datum.applications.Application
+	(*MemberApplications)(nil),      // 7: datum.applications.MemberApplications
+	(*ListResponse)(nil),            // 8: datum.applications.ListResponse
+	(*Trial_Change)(nil),            // 9: datum.applications.Trial.Change
 }
 var file_proto_applications_proto_depIdxs = []int32{
-	2, // 0: datum.applications.Application.report:type_name -> datum.applications.ReportRequest
-	1, // 1: datum.applications.MemberApplications.outcome:type_name -> datum.applications.MemberApplications.Outcome
-	5, // 2: datum.applications.MemberApplications.applications:type_name -> datum.applications.Application
-	6, // 3: datum.applications.ListResponse.members:type_name -> datum.applications.MemberApplications
-	2, // 4: datum.applications.Applications.Report:input_type -> datum.applications.ReportRequest
-	4, // 5: datum.applications.Applications.List:input_type -> datum.applications.ListRequest
-	3, // 6: datum.applications.Applications.Report:output_type -> datum.applications.ReportResponse
-	7, // 7: datum.applications.Applications.List:output_type -> datum.applications.ListResponse
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	9, // 0: datum.applications.Trial.changes:type_name -> datum.applications.Trial.Change
+	3, // 1: datum.applications.ReportResponse.trial:type_name -> datum.applications.Trial
+	2, // 2: datum.applications.Application.report:type_name -> datum.applications.ReportRequest
+	1, // 3: datum.applications.MemberApplications.outcome:type_name -> datum.applications.MemberApplications.Outcome
+	6, // 4: datum.applications.MemberApplications.applications:type_name -> datum.applications.Application
+	6, // 5: datum.applications.MemberApplications.departed:type_name -> datum.applications.Application
+	7, // 6: datum.applications.ListResponse.members:type_name -> datum.applications.MemberApplications
+	2, // 7: datum.applications.Applications.Report:input_type -> datum.applications.ReportRequest
+	5, // 8: datum.applications.Applications.List:input_type -> datum.applications.ListRequest
+	4, // 9: datum.applications.Applications.Report:output_type -> datum.applications.ReportResponse
+	8, // 10: datum.applications.Applications.List:output_type -> datum.applications.ListResponse
+	9, // [9:11] is the sub-list for method output_type
+	7, // [7:9] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_proto_applications_proto_init() }
@@ -672,7 +945,7 @@ func file_proto_applications_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_applications_proto_rawDesc), len(file_proto_applications_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -228,7 +228,7 @@ func (x RollbackStep_Skip) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RollbackStep_Skip.Descriptor instead.
 func (RollbackStep_Skip) EnumDescriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{15, 0}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{16, 0}
 }
 
 type Header struct {
@@ -405,10 +405,16 @@ type Review struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Proposal  int64                  `protobuf:"varint,1,opt,name=proposal,proto3" json:"proposal,omitempty"`
 	Approvers []string               `protobuf:"bytes,2,rep,name=approvers,proto3" json:"approvers,omitempty"`
-	// In place of the other two.
-	BypassReason  string `protobuf:"bytes,3,opt,name=bypass_reason,json=bypassReason,proto3" json:"bypass_reason,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// In place of the others.
+	BypassReason string `protobuf:"bytes,3,opt,name=bypass_reason,json=bypassReason,proto3" json:"bypass_reason,omitempty"`
+	// Of its rollout.
+	Stages   []string `protobuf:"bytes,4,rep,name=stages,proto3" json:"stages,omitempty"`
+	BakeMs   int64    `protobuf:"varint,5,opt,name=bake_ms,json=bakeMs,proto3" json:"bake_ms,omitempty"`
+	Canaries int32    `protobuf:"varint,6,opt,name=canaries,proto3" json:"canaries,omitempty"`
+	// The stages that a person has ended early.
+	PromotedStages int32 `protobuf:"varint,7,opt,name=promoted_stages,json=promotedStages,proto3" json:"promoted_stages,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Review) Reset() {
@@ -460,6 +466,34 @@ func (x *Review) GetBypassReason() string {
 		return x.BypassReason
 	}
 	return ""
+}
+
+func (x *Review) GetStages() []string {
+	if x != nil {
+		return x.Stages
+	}
+	return nil
+}
+
+func (x *Review) GetBakeMs() int64 {
+	if x != nil {
+		return x.BakeMs
+	}
+	return 0
+}
+
+func (x *Review) GetCanaries() int32 {
+	if x != nil {
+		return x.Canaries
+	}
+	return 0
+}
+
+func (x *Review) GetPromotedStages() int32 {
+	if x != nil {
+		return x.PromotedStages
+	}
+	return 0
 }
 
 // A put or a deletion of one key. The fields that etcd's KeyValue has mean the same here.
@@ -1258,6 +1292,7 @@ type ApplyRequest struct {
 	// With a reason of up to 1,024 bytes, an administrator writes without approvals. The values are
 	// still checked.
 	BypassReason  string `protobuf:"bytes,5,opt,name=bypass_reason,json=bypassReason,proto3" json:"bypass_reason,omitempty"`
+	Wait          *Wait  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1327,6 +1362,68 @@ func (x *ApplyRequest) GetBypassReason() string {
 	return ""
 }
 
+func (x *ApplyRequest) GetWait() *Wait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+// After the write, the cluster waits for the applications. Rollouts.Outcome has the result. Apply
+// writes without a wait before format 7, and if too many changes wait.
+type Wait struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to a day. 0 means a minute.
+	TimeoutMs         int64 `protobuf:"varint,1,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	RollbackOnRefusal bool  `protobuf:"varint,2,opt,name=rollback_on_refusal,json=rollbackOnRefusal,proto3" json:"rollback_on_refusal,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *Wait) Reset() {
+	*x = Wait{}
+	mi := &file_proto_configuration_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Wait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Wait) ProtoMessage() {}
+
+func (x *Wait) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_configuration_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Wait.ProtoReflect.Descriptor instead.
+func (*Wait) Descriptor() ([]byte, []int) {
+	return file_proto_configuration_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Wait) GetTimeoutMs() int64 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *Wait) GetRollbackOnRefusal() bool {
+	if x != nil {
+		return x.RollbackOnRefusal
+	}
+	return false
+}
+
 type ApplyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -1336,7 +1433,7 @@ type ApplyResponse struct {
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[13]
+	mi := &file_proto_configuration_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1348,7 +1445,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[13]
+	mi := &file_proto_configuration_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1361,7 +1458,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{13}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApplyResponse) GetHeader() *Header {
@@ -1391,7 +1488,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1403,7 +1500,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[14]
+	mi := &file_proto_configuration_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1416,7 +1513,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{14}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RollbackRequest) GetKey() []byte {
@@ -1491,7 +1588,7 @@ type RollbackStep struct {
 
 func (x *RollbackStep) Reset() {
 	*x = RollbackStep{}
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1503,7 +1600,7 @@ func (x *RollbackStep) String() string {
 func (*RollbackStep) ProtoMessage() {}
 
 func (x *RollbackStep) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[15]
+	mi := &file_proto_configuration_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1516,7 +1613,7 @@ func (x *RollbackStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackStep.ProtoReflect.Descriptor instead.
 func (*RollbackStep) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{15}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RollbackStep) GetEdit() *Edit {
@@ -1578,7 +1675,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1687,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[16]
+	mi := &file_proto_configuration_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1603,7 +1700,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{16}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackResponse) GetHeader() *Header {
@@ -1664,7 +1761,7 @@ type RetentionRule struct {
 
 func (x *RetentionRule) Reset() {
 	*x = RetentionRule{}
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1773,7 @@ func (x *RetentionRule) String() string {
 func (*RetentionRule) ProtoMessage() {}
 
 func (x *RetentionRule) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[17]
+	mi := &file_proto_configuration_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1786,7 @@ func (x *RetentionRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRule.ProtoReflect.Descriptor instead.
 func (*RetentionRule) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{17}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetentionRule) GetPrefix() []byte {
@@ -1722,7 +1819,7 @@ type RetentionSetRequest struct {
 
 func (x *RetentionSetRequest) Reset() {
 	*x = RetentionSetRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1831,7 @@ func (x *RetentionSetRequest) String() string {
 func (*RetentionSetRequest) ProtoMessage() {}
 
 func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[18]
+	mi := &file_proto_configuration_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1844,7 @@ func (x *RetentionSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionSetRequest.ProtoReflect.Descriptor instead.
 func (*RetentionSetRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{18}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetentionSetRequest) GetRule() *RetentionRule {
@@ -1766,7 +1863,7 @@ type RetentionRemoveRequest struct {
 
 func (x *RetentionRemoveRequest) Reset() {
 	*x = RetentionRemoveRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[19]
+	mi := &file_proto_configuration_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1875,7 @@ func (x *RetentionRemoveRequest) String() string {
 func (*RetentionRemoveRequest) ProtoMessage() {}
 
 func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[19]
+	mi := &file_proto_configuration_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1888,7 @@ func (x *RetentionRemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionRemoveRequest.ProtoReflect.Descriptor instead.
 func (*RetentionRemoveRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{19}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RetentionRemoveRequest) GetPrefix() []byte {
@@ -1811,7 +1908,7 @@ type RetentionPurgeRequest struct {
 
 func (x *RetentionPurgeRequest) Reset() {
 	*x = RetentionPurgeRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[20]
+	mi := &file_proto_configuration_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1823,7 +1920,7 @@ func (x *RetentionPurgeRequest) String() string {
 func (*RetentionPurgeRequest) ProtoMessage() {}
 
 func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[20]
+	mi := &file_proto_configuration_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1836,7 +1933,7 @@ func (x *RetentionPurgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionPurgeRequest.ProtoReflect.Descriptor instead.
 func (*RetentionPurgeRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{20}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RetentionPurgeRequest) GetKey() []byte {
@@ -1861,7 +1958,7 @@ type RetentionListRequest struct {
 
 func (x *RetentionListRequest) Reset() {
 	*x = RetentionListRequest{}
-	mi := &file_proto_configuration_proto_msgTypes[21]
+	mi := &file_proto_configuration_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1873,7 +1970,7 @@ func (x *RetentionListRequest) String() string {
 func (*RetentionListRequest) ProtoMessage() {}
 
 func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[21]
+	mi := &file_proto_configuration_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1886,7 +1983,7 @@ func (x *RetentionListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionListRequest.ProtoReflect.Descriptor instead.
 func (*RetentionListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{21}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{22}
 }
 
 type RetentionResponse struct {
@@ -1905,7 +2002,7 @@ type RetentionResponse struct {
 
 func (x *RetentionResponse) Reset() {
 	*x = RetentionResponse{}
-	mi := &file_proto_configuration_proto_msgTypes[22]
+	mi := &file_proto_configuration_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2014,7 @@ func (x *RetentionResponse) String() string {
 func (*RetentionResponse) ProtoMessage() {}
 
 func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_configuration_proto_msgTypes[22]
+	mi := &file_proto_configuration_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2027,7 @@ func (x *RetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetentionResponse.ProtoReflect.Descriptor instead.
 func (*RetentionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_configuration_proto_rawDescGZIP(), []int{22}
+	return file_proto_configuration_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RetentionResponse) GetHeader() *Header {
@@ -1983,11 +2080,15 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x03H\x00R\brevision\x12\x19\n" +
 	"\atime_ms\x18\x02 \x01(\x03H\x00R\x06timeMs\x12\x17\n" +
 	"\x06ago_ms\x18\x03 \x01(\x03H\x00R\x05agoMsB\b\n" +
-	"\x06moment\"g\n" +
+	"\x06moment\"\xdd\x01\n" +
 	"\x06Review\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x03R\bproposal\x12\x1c\n" +
 	"\tapprovers\x18\x02 \x03(\tR\tapprovers\x12#\n" +
-	"\rbypass_reason\x18\x03 \x01(\tR\fbypassReason\"\xf0\x02\n" +
+	"\rbypass_reason\x18\x03 \x01(\tR\fbypassReason\x12\x16\n" +
+	"\x06stages\x18\x04 \x03(\tR\x06stages\x12\x17\n" +
+	"\abake_ms\x18\x05 \x01(\x03R\x06bakeMs\x12\x1a\n" +
+	"\bcanaries\x18\x06 \x01(\x05R\bcanaries\x12'\n" +
+	"\x0fpromoted_stages\x18\a \x01(\x05R\x0epromotedStages\"\xf0\x02\n" +
 	"\x06Change\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12'\n" +
 	"\x0fcreate_revision\x18\x02 \x01(\x03R\x0ecreateRevision\x12!\n" +
@@ -2065,19 +2166,24 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\x03PUT\x10\x00\x12\n" +
 	"\n" +
 	"\x06DELETE\x10\x01\x12\t\n" +
-	"\x05CHECK\x10\x02\"\x88\x02\n" +
+	"\x05CHECK\x10\x02\"\xb0\x02\n" +
 	"\fApplyRequest\x12(\n" +
 	"\x05edits\x18\x01 \x03(\v2\x12.datum.config.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06prefix\x18\x03 \x01(\fR\x06prefix\x12'\n" +
 	"\x0funchanged_since\x18\x04 \x01(\x03R\x0eunchangedSince\x12#\n" +
-	"\rbypass_reason\x18\x05 \x01(\tR\fbypassReason\"N\n" +
+	"\rbypass_reason\x18\x05 \x01(\tR\fbypassReason\x12&\n" +
+	"\x04wait\x18\x06 \x01(\v2\x12.datum.config.WaitR\x04wait\"N\n" +
 	"\x05Limit\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x0f\n" +
 	"\tEDITS_MAX\x10І\x03\x12\x10\n" +
 	"\tBYTES_MAX\x10\x80\x80\x80\n" +
 	"\x12\x18\n" +
-	"\x11ENCODED_BYTES_MAX\x10\x80\x80\x80\f\"=\n" +
+	"\x11ENCODED_BYTES_MAX\x10\x80\x80\x80\f\"U\n" +
+	"\x04Wait\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x01 \x01(\x03R\ttimeoutMs\x12.\n" +
+	"\x13rollback_on_refusal\x18\x02 \x01(\bR\x11rollbackOnRefusal\"=\n" +
 	"\rApplyResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\"\x82\x02\n" +
 	"\x0fRollbackRequest\x12\x10\n" +
@@ -2155,7 +2261,7 @@ func file_proto_configuration_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_configuration_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_proto_configuration_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_proto_configuration_proto_goTypes = []any{
 	(SearchRequest_Scope)(0),       // 0: datum.config.SearchRequest.Scope
 	(Edit_Action)(0),               // 1: datum.config.Edit.Action
@@ -2174,16 +2280,17 @@ var file_proto_configuration_proto_goTypes = []any{
 	(*SearchResponse)(nil),         // 14: datum.config.SearchResponse
 	(*Edit)(nil),                   // 15: datum.config.Edit
 	(*ApplyRequest)(nil),           // 16: datum.config.ApplyRequest
-	(*ApplyResponse)(nil),          // 17: datum.config.ApplyResponse
-	(*RollbackRequest)(nil),        // 18: datum.config.RollbackRequest
-	(*RollbackStep)(nil),           // 19: datum.config.RollbackStep
-	(*RollbackResponse)(nil),       // 20: datum.config.RollbackResponse
-	(*RetentionRule)(nil),          // 21: datum.config.RetentionRule
-	(*RetentionSetRequest)(nil),    // 22: datum.config.RetentionSetRequest
-	(*RetentionRemoveRequest)(nil), // 23: datum.config.RetentionRemoveRequest
-	(*RetentionPurgeRequest)(nil),  // 24: datum.config.RetentionPurgeRequest
-	(*RetentionListRequest)(nil),   // 25: datum.config.RetentionListRequest
-	(*RetentionResponse)(nil),      // 26: datum.config.RetentionResponse
+	(*Wait)(nil),                   // 17: datum.config.Wait
+	(*ApplyResponse)(nil),          // 18: datum.config.ApplyResponse
+	(*RollbackRequest)(nil),        // 19: datum.config.RollbackRequest
+	(*RollbackStep)(nil),           // 20: datum.config.RollbackStep
+	(*RollbackResponse)(nil),       // 21: datum.config.RollbackResponse
+	(*RetentionRule)(nil),          // 22: datum.config.RetentionRule
+	(*RetentionSetRequest)(nil),    // 23: datum.config.RetentionSetRequest
+	(*RetentionRemoveRequest)(nil), // 24: datum.config.RetentionRemoveRequest
+	(*RetentionPurgeRequest)(nil),  // 25: datum.config.RetentionPurgeRequest
+	(*RetentionListRequest)(nil),   // 26: datum.config.RetentionListRequest
+	(*RetentionResponse)(nil),      // 27: datum.config.RetentionResponse
 }
 var file_proto_configuration_proto_depIdxs = []int32{
 	6,  // 0: datum.config.Change.review:type_name -> datum.config.Review
@@ -2199,38 +2306,39 @@ var file_proto_configuration_proto_depIdxs = []int32{
 	13, // 10: datum.config.SearchResponse.hits:type_name -> datum.config.Hit
 	1,  // 11: datum.config.Edit.action:type_name -> datum.config.Edit.Action
 	15, // 12: datum.config.ApplyRequest.edits:type_name -> datum.config.Edit
-	4,  // 13: datum.config.ApplyResponse.header:type_name -> datum.config.Header
-	5,  // 14: datum.config.RollbackRequest.at:type_name -> datum.config.Moment
-	15, // 15: datum.config.RollbackStep.edit:type_name -> datum.config.Edit
-	3,  // 16: datum.config.RollbackStep.skip:type_name -> datum.config.RollbackStep.Skip
-	4,  // 17: datum.config.RollbackResponse.header:type_name -> datum.config.Header
-	19, // 18: datum.config.RollbackResponse.steps:type_name -> datum.config.RollbackStep
-	21, // 19: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
-	4,  // 20: datum.config.RetentionResponse.header:type_name -> datum.config.Header
-	21, // 21: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
-	8,  // 22: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
-	10, // 23: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
-	12, // 24: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
-	16, // 25: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
-	18, // 26: datum.config.Configuration.PlanRollback:input_type -> datum.config.RollbackRequest
-	22, // 27: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
-	23, // 28: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
-	24, // 29: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
-	25, // 30: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
-	9,  // 31: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
-	11, // 32: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
-	14, // 33: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
-	17, // 34: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
-	20, // 35: datum.config.Configuration.PlanRollback:output_type -> datum.config.RollbackResponse
-	26, // 36: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
-	26, // 37: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
-	26, // 38: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
-	26, // 39: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
-	31, // [31:40] is the sub-list for method output_type
-	22, // [22:31] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	17, // 13: datum.config.ApplyRequest.wait:type_name -> datum.config.Wait
+	4,  // 14: datum.config.ApplyResponse.header:type_name -> datum.config.Header
+	5,  // 15: datum.config.RollbackRequest.at:type_name -> datum.config.Moment
+	15, // 16: datum.config.RollbackStep.edit:type_name -> datum.config.Edit
+	3,  // 17: datum.config.RollbackStep.skip:type_name -> datum.config.RollbackStep.Skip
+	4,  // 18: datum.config.RollbackResponse.header:type_name -> datum.config.Header
+	20, // 19: datum.config.RollbackResponse.steps:type_name -> datum.config.RollbackStep
+	22, // 20: datum.config.RetentionSetRequest.rule:type_name -> datum.config.RetentionRule
+	4,  // 21: datum.config.RetentionResponse.header:type_name -> datum.config.Header
+	22, // 22: datum.config.RetentionResponse.rules:type_name -> datum.config.RetentionRule
+	8,  // 23: datum.config.Configuration.History:input_type -> datum.config.HistoryRequest
+	10, // 24: datum.config.Configuration.Read:input_type -> datum.config.ReadRequest
+	12, // 25: datum.config.Configuration.Search:input_type -> datum.config.SearchRequest
+	16, // 26: datum.config.Configuration.Apply:input_type -> datum.config.ApplyRequest
+	19, // 27: datum.config.Configuration.PlanRollback:input_type -> datum.config.RollbackRequest
+	23, // 28: datum.config.Configuration.RetentionSet:input_type -> datum.config.RetentionSetRequest
+	24, // 29: datum.config.Configuration.RetentionRemove:input_type -> datum.config.RetentionRemoveRequest
+	25, // 30: datum.config.Configuration.RetentionPurge:input_type -> datum.config.RetentionPurgeRequest
+	26, // 31: datum.config.Configuration.RetentionList:input_type -> datum.config.RetentionListRequest
+	9,  // 32: datum.config.Configuration.History:output_type -> datum.config.HistoryResponse
+	11, // 33: datum.config.Configuration.Read:output_type -> datum.config.ReadResponse
+	14, // 34: datum.config.Configuration.Search:output_type -> datum.config.SearchResponse
+	18, // 35: datum.config.Configuration.Apply:output_type -> datum.config.ApplyResponse
+	21, // 36: datum.config.Configuration.PlanRollback:output_type -> datum.config.RollbackResponse
+	27, // 37: datum.config.Configuration.RetentionSet:output_type -> datum.config.RetentionResponse
+	27, // 38: datum.config.Configuration.RetentionRemove:output_type -> datum.config.RetentionResponse
+	27, // 39: datum.config.Configuration.RetentionPurge:output_type -> datum.config.RetentionResponse
+	27, // 40: datum.config.Configuration.RetentionList:output_type -> datum.config.RetentionResponse
+	32, // [32:41] is the sub-list for method output_type
+	23, // [23:32] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_proto_configuration_proto_init() }
@@ -2249,7 +2357,7 @@ func file_proto_configuration_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_configuration_proto_rawDesc), len(file_proto_configuration_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -12,6 +12,7 @@
 package policypb
 
 import (
+	applicationspb "datum.dev/client/go/applicationspb"
 	configpb "datum.dev/client/go/configpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
@@ -92,6 +93,9 @@ const (
 	// An approval has found that a key had changed. List also says so of an open proposal that
 	// cannot be written.
 	Proposal_OUTDATED Proposal_State = 5
+	// Only for rollouts.
+	Proposal_FAILED  Proposal_State = 6
+	Proposal_ABORTED Proposal_State = 7
 )
 
 // Enum value maps for Proposal_State.
@@ -103,6 +107,8 @@ var (
 		3: "WITHDRAWN",
 		4: "EXPIRED",
 		5: "OUTDATED",
+		6: "FAILED",
+		7: "ABORTED",
 	}
 	Proposal_State_value = map[string]int32{
 		"OPEN":      0,
@@ -111,6 +117,8 @@ var (
 		"WITHDRAWN": 3,
 		"EXPIRED":   4,
 		"OUTDATED":  5,
+		"FAILED":    6,
+		"ABORTED":   7,
 	}
 )
 
@@ -188,6 +196,64 @@ func (ProposeRequest_Limit) EnumDescriptor() ([]byte, []int) {
 	return file_proto_policy_proto_rawDescGZIP(), []int{15, 0}
 }
 
+type SteerRequest_Action int32
+
+const (
+	SteerRequest_NONE SteerRequest_Action = 0
+	// The canaries keep the trial, and can still fail it.
+	SteerRequest_PAUSE SteerRequest_Action = 1
+	// Also replaces the canaries that have stopped.
+	SteerRequest_RESUME SteerRequest_Action = 2
+	// Resumes, and ends the stage without evidence.
+	SteerRequest_PROMOTE SteerRequest_Action = 3
+	SteerRequest_ABORT   SteerRequest_Action = 4
+)
+
+// Enum value maps for SteerRequest_Action.
+var (
+	SteerRequest_Action_name = map[int32]string{
+		0: "NONE",
+		1: "PAUSE",
+		2: "RESUME",
+		3: "PROMOTE",
+		4: "ABORT",
+	}
+	SteerRequest_Action_value = map[string]int32{
+		"NONE":    0,
+		"PAUSE":   1,
+		"RESUME":  2,
+		"PROMOTE": 3,
+		"ABORT":   4,
+	}
+)
+
+func (x SteerRequest_Action) Enum() *SteerRequest_Action {
+	p := new(SteerRequest_Action)
+	*p = x
+	return p
+}
+
+func (x SteerRequest_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SteerRequest_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_policy_proto_enumTypes[3].Descriptor()
+}
+
+func (SteerRequest_Action) Type() protoreflect.EnumType {
+	return &file_proto_policy_proto_enumTypes[3]
+}
+
+func (x SteerRequest_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SteerRequest_Action.Descriptor instead.
+func (SteerRequest_Action) EnumDescriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{26, 0}
+}
+
 // A key follows all policies that cover it.
 type Policy struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -208,6 +274,8 @@ type Policy struct {
 	// the right to read. Empty: those who may write the keys.
 	ProposerRoles []string `protobuf:"bytes,9,rep,name=proposer_roles,json=proposerRoles,proto3" json:"proposer_roles,omitempty"`
 	ApproverRoles []string `protobuf:"bytes,10,rep,name=approver_roles,json=approverRoles,proto3" json:"approver_roles,omitempty"`
+	// Each change must begin with these stages, after its approvals.
+	Rollout       *Strategy `protobuf:"bytes,11,opt,name=rollout,proto3" json:"rollout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +376,13 @@ func (x *Policy) GetProposerRoles() []string {
 func (x *Policy) GetApproverRoles() []string {
 	if x != nil {
 		return x.ApproverRoles
+	}
+	return nil
+}
+
+func (x *Policy) GetRollout() *Strategy {
+	if x != nil {
+		return x.Rollout
 	}
 	return nil
 }
@@ -835,8 +910,10 @@ type CheckResponse struct {
 	MayWrite        bool  `protobuf:"varint,4,opt,name=may_write,json=mayWrite,proto3" json:"may_write,omitempty"`
 	MayBypass       bool  `protobuf:"varint,5,opt,name=may_bypass,json=mayBypass,proto3" json:"may_bypass,omitempty"`
 	MayPropose      bool  `protobuf:"varint,6,opt,name=may_propose,json=mayPropose,proto3" json:"may_propose,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Set if the policies ask for stages.
+	Rollout       *Strategy `protobuf:"bytes,7,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckResponse) Reset() {
@@ -909,6 +986,13 @@ func (x *CheckResponse) GetMayPropose() bool {
 		return x.MayPropose
 	}
 	return false
+}
+
+func (x *CheckResponse) GetRollout() *Strategy {
+	if x != nil {
+		return x.Rollout
+	}
+	return nil
 }
 
 type SyntaxRequest struct {
@@ -1029,10 +1113,15 @@ type Proposal struct {
 	// If it is WRITTEN.
 	Revision int64 `protobuf:"varint,15,opt,name=revision,proto3" json:"revision,omitempty"`
 	// What the caller can do with it. Only List and Show set these.
-	WaitsForMe    bool `protobuf:"varint,16,opt,name=waits_for_me,json=waitsForMe,proto3" json:"waits_for_me,omitempty"`
-	MayReject     bool `protobuf:"varint,17,opt,name=may_reject,json=mayReject,proto3" json:"may_reject,omitempty"`
-	MayWithdraw   bool `protobuf:"varint,18,opt,name=may_withdraw,json=mayWithdraw,proto3" json:"may_withdraw,omitempty"`
-	IsMine        bool `protobuf:"varint,19,opt,name=is_mine,json=isMine,proto3" json:"is_mine,omitempty"`
+	WaitsForMe  bool `protobuf:"varint,16,opt,name=waits_for_me,json=waitsForMe,proto3" json:"waits_for_me,omitempty"`
+	MayReject   bool `protobuf:"varint,17,opt,name=may_reject,json=mayReject,proto3" json:"may_reject,omitempty"`
+	MayWithdraw bool `protobuf:"varint,18,opt,name=may_withdraw,json=mayWithdraw,proto3" json:"may_withdraw,omitempty"`
+	IsMine      bool `protobuf:"varint,19,opt,name=is_mine,json=isMine,proto3" json:"is_mine,omitempty"`
+	MaySteer    bool `protobuf:"varint,20,opt,name=may_steer,json=maySteer,proto3" json:"may_steer,omitempty"`
+	MayPromote  bool `protobuf:"varint,21,opt,name=may_promote,json=mayPromote,proto3" json:"may_promote,omitempty"`
+	// The proposal is OPEN while this runs.
+	Rollout       *Rollout       `protobuf:"bytes,22,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	Wait          *configpb.Wait `protobuf:"bytes,23,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1198,6 +1287,34 @@ func (x *Proposal) GetIsMine() bool {
 		return x.IsMine
 	}
 	return false
+}
+
+func (x *Proposal) GetMaySteer() bool {
+	if x != nil {
+		return x.MaySteer
+	}
+	return false
+}
+
+func (x *Proposal) GetMayPromote() bool {
+	if x != nil {
+		return x.MayPromote
+	}
+	return false
+}
+
+func (x *Proposal) GetRollout() *Rollout {
+	if x != nil {
+		return x.Rollout
+	}
+	return nil
+}
+
+func (x *Proposal) GetWait() *configpb.Wait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
 }
 
 type ProposeRequest struct {
@@ -1581,7 +1698,9 @@ type ApproveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// That of the proposal which the approver has read. After a restore, an id may name another one.
-	Digest        string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	// Adds to that of the plan.
+	Wait          *configpb.Wait `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1628,6 +1747,13 @@ func (x *ApproveRequest) GetDigest() string {
 		return x.Digest
 	}
 	return ""
+}
+
+func (x *ApproveRequest) GetWait() *configpb.Wait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
 }
 
 type CloseRequest struct {
@@ -1683,11 +1809,309 @@ func (x *CloseRequest) GetReason() string {
 	return ""
 }
 
+type StartRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Proposal *ProposeRequest        `protobuf:"bytes,1,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	// Without stages: that of the policies.
+	Strategy *Strategy `protobuf:"bytes,2,opt,name=strategy,proto3" json:"strategy,omitempty"`
+	// Otherwise it begins at once, or is refused if a policy asks for approvals.
+	NeedsReview   bool `protobuf:"varint,3,opt,name=needs_review,json=needsReview,proto3" json:"needs_review,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartRequest) Reset() {
+	*x = StartRequest{}
+	mi := &file_proto_policy_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartRequest) ProtoMessage() {}
+
+func (x *StartRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
+func (*StartRequest) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *StartRequest) GetProposal() *ProposeRequest {
+	if x != nil {
+		return x.Proposal
+	}
+	return nil
+}
+
+func (x *StartRequest) GetStrategy() *Strategy {
+	if x != nil {
+		return x.Strategy
+	}
+	return nil
+}
+
+func (x *StartRequest) GetNeedsReview() bool {
+	if x != nil {
+		return x.NeedsReview
+	}
+	return false
+}
+
+type ProgressResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Header   *configpb.Header       `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Proposal *Proposal              `protobuf:"bytes,2,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	// Missing unless it runs, and for a moment after an election.
+	Progress *Progress `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
+	// The canary that has made it fail, with its last report.
+	Culprit       *applicationspb.Application `protobuf:"bytes,4,opt,name=culprit,proto3" json:"culprit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProgressResponse) Reset() {
+	*x = ProgressResponse{}
+	mi := &file_proto_policy_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProgressResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProgressResponse) ProtoMessage() {}
+
+func (x *ProgressResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProgressResponse.ProtoReflect.Descriptor instead.
+func (*ProgressResponse) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *ProgressResponse) GetHeader() *configpb.Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *ProgressResponse) GetProposal() *Proposal {
+	if x != nil {
+		return x.Proposal
+	}
+	return nil
+}
+
+func (x *ProgressResponse) GetProgress() *Progress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *ProgressResponse) GetCulprit() *applicationspb.Application {
+	if x != nil {
+		return x.Culprit
+	}
+	return nil
+}
+
+type SteerRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Id     int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Action SteerRequest_Action    `protobuf:"varint,2,opt,name=action,proto3,enum=datum.policy.SteerRequest_Action" json:"action,omitempty"`
+	// For PROMOTE: Rollout.stage as the caller has seen it. So a repeated call ends no second stage.
+	Stage int32 `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"`
+	// For ABORT. Up to 1,024 bytes.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SteerRequest) Reset() {
+	*x = SteerRequest{}
+	mi := &file_proto_policy_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SteerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SteerRequest) ProtoMessage() {}
+
+func (x *SteerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SteerRequest.ProtoReflect.Descriptor instead.
+func (*SteerRequest) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *SteerRequest) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *SteerRequest) GetAction() SteerRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return SteerRequest_NONE
+}
+
+func (x *SteerRequest) GetStage() int32 {
+	if x != nil {
+		return x.Stage
+	}
+	return 0
+}
+
+func (x *SteerRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type OutcomeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutcomeRequest) Reset() {
+	*x = OutcomeRequest{}
+	mi := &file_proto_policy_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutcomeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutcomeRequest) ProtoMessage() {}
+
+func (x *OutcomeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutcomeRequest.ProtoReflect.Descriptor instead.
+func (*OutcomeRequest) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *OutcomeRequest) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+type OutcomeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *configpb.Header       `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Outcome       *Outcome               `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutcomeResponse) Reset() {
+	*x = OutcomeResponse{}
+	mi := &file_proto_policy_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutcomeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutcomeResponse) ProtoMessage() {}
+
+func (x *OutcomeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutcomeResponse.ProtoReflect.Descriptor instead.
+func (*OutcomeResponse) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *OutcomeResponse) GetHeader() *configpb.Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *OutcomeResponse) GetOutcome() *Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
 var File_proto_policy_proto protoreflect.FileDescriptor
 
 const file_proto_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x19proto/configuration.proto\"\xfc\x02\n" +
+	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x18proto/applications.proto\x1a\x19proto/configuration.proto\x1a\x13proto/rollout.proto\"\xae\x03\n" +
 	"\x06Policy\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05match\x18\x02 \x01(\tR\x05match\x12\x16\n" +
@@ -1699,7 +2123,8 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x06spring\x18\b \x01(\bR\x06spring\x12%\n" +
 	"\x0eproposer_roles\x18\t \x03(\tR\rproposerRoles\x12%\n" +
 	"\x0eapprover_roles\x18\n" +
-	" \x03(\tR\rapproverRoles\";\n" +
+	" \x03(\tR\rapproverRoles\x120\n" +
+	"\arollout\x18\v \x01(\v2\x16.datum.policy.StrategyR\arollout\";\n" +
 	"\bLanguage\x12\v\n" +
 	"\aBY_NAME\x10\x00\x12\b\n" +
 	"\x04JSON\x10\x01\x12\b\n" +
@@ -1736,7 +2161,7 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x04next\x18\x05 \x01(\fR\x04next\x12!\n" +
 	"\fschema_notes\x18\x06 \x03(\tR\vschemaNotes\">\n" +
 	"\fCheckRequest\x12.\n" +
-	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xfe\x01\n" +
+	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xb0\x02\n" +
 	"\rCheckResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x127\n" +
 	"\n" +
@@ -1747,12 +2172,13 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\n" +
 	"may_bypass\x18\x05 \x01(\bR\tmayBypass\x12\x1f\n" +
 	"\vmay_propose\x18\x06 \x01(\bR\n" +
-	"mayPropose\"9\n" +
+	"mayPropose\x120\n" +
+	"\arollout\x18\a \x01(\v2\x16.datum.policy.StrategyR\arollout\"9\n" +
 	"\rSyntaxRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"G\n" +
 	"\x0eSyntaxResponse\x125\n" +
-	"\tviolation\x18\x01 \x01(\v2\x17.datum.policy.ViolationR\tviolation\"\xbb\x05\n" +
+	"\tviolation\x18\x01 \x01(\v2\x17.datum.policy.ViolationR\tviolation\"\xeb\x06\n" +
 	"\bProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x122\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1c.datum.policy.Proposal.StateR\x05state\x12\x16\n" +
@@ -1776,14 +2202,22 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\n" +
 	"may_reject\x18\x11 \x01(\bR\tmayReject\x12!\n" +
 	"\fmay_withdraw\x18\x12 \x01(\bR\vmayWithdraw\x12\x17\n" +
-	"\ais_mine\x18\x13 \x01(\bR\x06isMine\"V\n" +
+	"\ais_mine\x18\x13 \x01(\bR\x06isMine\x12\x1b\n" +
+	"\tmay_steer\x18\x14 \x01(\bR\bmaySteer\x12\x1f\n" +
+	"\vmay_promote\x18\x15 \x01(\bR\n" +
+	"mayPromote\x12/\n" +
+	"\arollout\x18\x16 \x01(\v2\x15.datum.policy.RolloutR\arollout\x12&\n" +
+	"\x04wait\x18\x17 \x01(\v2\x12.datum.config.WaitR\x04wait\"o\n" +
 	"\x05State\x12\b\n" +
 	"\x04OPEN\x10\x00\x12\v\n" +
 	"\aWRITTEN\x10\x01\x12\f\n" +
 	"\bREJECTED\x10\x02\x12\r\n" +
 	"\tWITHDRAWN\x10\x03\x12\v\n" +
 	"\aEXPIRED\x10\x04\x12\f\n" +
-	"\bOUTDATED\x10\x05\"\x8b\x01\n" +
+	"\bOUTDATED\x10\x05\x12\n" +
+	"\n" +
+	"\x06FAILED\x10\x06\x12\v\n" +
+	"\aABORTED\x10\a\"\x8b\x01\n" +
 	"\x0eProposeRequest\x12.\n" +
 	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\x12\x1f\n" +
 	"\vttl_seconds\x18\x02 \x01(\x03R\n" +
@@ -1810,13 +2244,40 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x122\n" +
 	"\bproposal\x18\x02 \x01(\v2\x16.datum.policy.ProposalR\bproposal\x126\n" +
 	"\achanges\x18\x03 \x03(\v2\x1c.datum.policy.ProposedChangeR\achanges\x12\x1a\n" +
-	"\bconflict\x18\x04 \x01(\tR\bconflict\"8\n" +
+	"\bconflict\x18\x04 \x01(\tR\bconflict\"`\n" +
 	"\x0eApproveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\tR\x06digest\"6\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\x12&\n" +
+	"\x04wait\x18\x03 \x01(\v2\x12.datum.config.WaitR\x04wait\"6\n" +
 	"\fCloseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason2\x95\x03\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x9f\x01\n" +
+	"\fStartRequest\x128\n" +
+	"\bproposal\x18\x01 \x01(\v2\x1c.datum.policy.ProposeRequestR\bproposal\x122\n" +
+	"\bstrategy\x18\x02 \x01(\v2\x16.datum.policy.StrategyR\bstrategy\x12!\n" +
+	"\fneeds_review\x18\x03 \x01(\bR\vneedsReview\"\xe3\x01\n" +
+	"\x10ProgressResponse\x12,\n" +
+	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x122\n" +
+	"\bproposal\x18\x02 \x01(\v2\x16.datum.policy.ProposalR\bproposal\x122\n" +
+	"\bprogress\x18\x03 \x01(\v2\x16.datum.policy.ProgressR\bprogress\x129\n" +
+	"\aculprit\x18\x04 \x01(\v2\x1f.datum.applications.ApplicationR\aculprit\"\xca\x01\n" +
+	"\fSteerRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\x129\n" +
+	"\x06action\x18\x02 \x01(\x0e2!.datum.policy.SteerRequest.ActionR\x06action\x12\x14\n" +
+	"\x05stage\x18\x03 \x01(\x05R\x05stage\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"A\n" +
+	"\x06Action\x12\b\n" +
+	"\x04NONE\x10\x00\x12\t\n" +
+	"\x05PAUSE\x10\x01\x12\n" +
+	"\n" +
+	"\x06RESUME\x10\x02\x12\v\n" +
+	"\aPROMOTE\x10\x03\x12\t\n" +
+	"\x05ABORT\x10\x04\",\n" +
+	"\x0eOutcomeRequest\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\"p\n" +
+	"\x0fOutcomeResponse\x12,\n" +
+	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x12/\n" +
+	"\aoutcome\x18\x02 \x01(\v2\x15.datum.policy.OutcomeR\aoutcome2\x95\x03\n" +
 	"\bPolicies\x12:\n" +
 	"\x03Set\x12\x18.datum.policy.SetRequest\x1a\x19.datum.policy.SetResponse\x12C\n" +
 	"\x06Remove\x12\x1b.datum.policy.RemoveRequest\x1a\x1c.datum.policy.RemoveResponse\x12=\n" +
@@ -1830,7 +2291,12 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x04Show\x12\x19.datum.policy.ShowRequest\x1a\x1a.datum.policy.ShowResponse\x12G\n" +
 	"\aApprove\x12\x1c.datum.policy.ApproveRequest\x1a\x1e.datum.policy.ProposalResponse\x12D\n" +
 	"\x06Reject\x12\x1a.datum.policy.CloseRequest\x1a\x1e.datum.policy.ProposalResponse\x12F\n" +
-	"\bWithdraw\x12\x1a.datum.policy.CloseRequest\x1a\x1e.datum.policy.ProposalResponseB;\n" +
+	"\bWithdraw\x12\x1a.datum.policy.CloseRequest\x1a\x1e.datum.policy.ProposalResponse2\xa3\x02\n" +
+	"\bRollouts\x12C\n" +
+	"\x05Start\x12\x1a.datum.policy.StartRequest\x1a\x1e.datum.policy.ProposalResponse\x12E\n" +
+	"\bProgress\x12\x19.datum.policy.ShowRequest\x1a\x1e.datum.policy.ProgressResponse\x12C\n" +
+	"\x05Steer\x12\x1a.datum.policy.SteerRequest\x1a\x1e.datum.policy.ProposalResponse\x12F\n" +
+	"\aOutcome\x12\x1c.datum.policy.OutcomeRequest\x1a\x1d.datum.policy.OutcomeResponseB;\n" +
 	"\x19dev.datum.client.policypbP\x01Z\x1cdatum.dev/client/go/policypbb\x06proto3"
 
 var (
@@ -1845,91 +2311,125 @@ func file_proto_policy_proto_rawDescGZIP() []byte {
 	return file_proto_policy_proto_rawDescData
 }
 
-var file_proto_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_proto_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_proto_policy_proto_goTypes = []any{
-	(Policy_Language)(0),          // 0: datum.policy.Policy.Language
-	(Proposal_State)(0),           // 1: datum.policy.Proposal.State
-	(ProposeRequest_Limit)(0),     // 2: datum.policy.ProposeRequest.Limit
-	(*Policy)(nil),                // 3: datum.policy.Policy
-	(*Violation)(nil),             // 4: datum.policy.Violation
-	(*SetRequest)(nil),            // 5: datum.policy.SetRequest
-	(*SetResponse)(nil),           // 6: datum.policy.SetResponse
-	(*RemoveRequest)(nil),         // 7: datum.policy.RemoveRequest
-	(*RemoveResponse)(nil),        // 8: datum.policy.RemoveResponse
-	(*ListRequest)(nil),           // 9: datum.policy.ListRequest
-	(*ListResponse)(nil),          // 10: datum.policy.ListResponse
-	(*ScanRequest)(nil),           // 11: datum.policy.ScanRequest
-	(*ScanResponse)(nil),          // 12: datum.policy.ScanResponse
-	(*CheckRequest)(nil),          // 13: datum.policy.CheckRequest
-	(*CheckResponse)(nil),         // 14: datum.policy.CheckResponse
-	(*SyntaxRequest)(nil),         // 15: datum.policy.SyntaxRequest
-	(*SyntaxResponse)(nil),        // 16: datum.policy.SyntaxResponse
-	(*Proposal)(nil),              // 17: datum.policy.Proposal
-	(*ProposeRequest)(nil),        // 18: datum.policy.ProposeRequest
-	(*ProposalResponse)(nil),      // 19: datum.policy.ProposalResponse
-	(*ProposalListRequest)(nil),   // 20: datum.policy.ProposalListRequest
-	(*ProposalListResponse)(nil),  // 21: datum.policy.ProposalListResponse
-	(*ShowRequest)(nil),           // 22: datum.policy.ShowRequest
-	(*ProposedChange)(nil),        // 23: datum.policy.ProposedChange
-	(*ShowResponse)(nil),          // 24: datum.policy.ShowResponse
-	(*ApproveRequest)(nil),        // 25: datum.policy.ApproveRequest
-	(*CloseRequest)(nil),          // 26: datum.policy.CloseRequest
-	(*configpb.Header)(nil),       // 27: datum.config.Header
-	(*configpb.ApplyRequest)(nil), // 28: datum.config.ApplyRequest
-	(*configpb.Edit)(nil),         // 29: datum.config.Edit
+	(Policy_Language)(0),               // 0: datum.policy.Policy.Language
+	(Proposal_State)(0),                // 1: datum.policy.Proposal.State
+	(ProposeRequest_Limit)(0),          // 2: datum.policy.ProposeRequest.Limit
+	(SteerRequest_Action)(0),           // 3: datum.policy.SteerRequest.Action
+	(*Policy)(nil),                     // 4: datum.policy.Policy
+	(*Violation)(nil),                  // 5: datum.policy.Violation
+	(*SetRequest)(nil),                 // 6: datum.policy.SetRequest
+	(*SetResponse)(nil),                // 7: datum.policy.SetResponse
+	(*RemoveRequest)(nil),              // 8: datum.policy.RemoveRequest
+	(*RemoveResponse)(nil),             // 9: datum.policy.RemoveResponse
+	(*ListRequest)(nil),                // 10: datum.policy.ListRequest
+	(*ListResponse)(nil),               // 11: datum.policy.ListResponse
+	(*ScanRequest)(nil),                // 12: datum.policy.ScanRequest
+	(*ScanResponse)(nil),               // 13: datum.policy.ScanResponse
+	(*CheckRequest)(nil),               // 14: datum.policy.CheckRequest
+	(*CheckResponse)(nil),              // 15: datum.policy.CheckResponse
+	(*SyntaxRequest)(nil),              // 16: datum.policy.SyntaxRequest
+	(*SyntaxResponse)(nil),             // 17: datum.policy.SyntaxResponse
+	(*Proposal)(nil),                   // 18: datum.policy.Proposal
+	(*ProposeRequest)(nil),             // 19: datum.policy.ProposeRequest
+	(*ProposalResponse)(nil),           // 20: datum.policy.ProposalResponse
+	(*ProposalListRequest)(nil),        // 21: datum.policy.ProposalListRequest
+	(*ProposalListResponse)(nil),       // 22: datum.policy.ProposalListResponse
+	(*ShowRequest)(nil),                // 23: datum.policy.ShowRequest
+	(*ProposedChange)(nil),             // 24: datum.policy.ProposedChange
+	(*ShowResponse)(nil),               // 25: datum.policy.ShowResponse
+	(*ApproveRequest)(nil),             // 26: datum.policy.ApproveRequest
+	(*CloseRequest)(nil),               // 27: datum.policy.CloseRequest
+	(*StartRequest)(nil),               // 28: datum.policy.StartRequest
+	(*ProgressResponse)(nil),           // 29: datum.policy.ProgressResponse
+	(*SteerRequest)(nil),               // 30: datum.policy.SteerRequest
+	(*OutcomeRequest)(nil),             // 31: datum.policy.OutcomeRequest
+	(*OutcomeResponse)(nil),            // 32: datum.policy.OutcomeResponse
+	(*Strategy)(nil),                   // 33: datum.policy.Strategy
+	(*configpb.Header)(nil),            // 34: datum.config.Header
+	(*configpb.ApplyRequest)(nil),      // 35: datum.config.ApplyRequest
+	(*Rollout)(nil),                    // 36: datum.policy.Rollout
+	(*configpb.Wait)(nil),              // 37: datum.config.Wait
+	(*configpb.Edit)(nil),              // 38: datum.config.Edit
+	(*Progress)(nil),                   // 39: datum.policy.Progress
+	(*applicationspb.Application)(nil), // 40: datum.applications.Application
+	(*Outcome)(nil),                    // 41: datum.policy.Outcome
 }
 var file_proto_policy_proto_depIdxs = []int32{
 	0,  // 0: datum.policy.Policy.language:type_name -> datum.policy.Policy.Language
-	3,  // 1: datum.policy.SetRequest.policy:type_name -> datum.policy.Policy
-	27, // 2: datum.policy.ListResponse.header:type_name -> datum.config.Header
-	3,  // 3: datum.policy.ListResponse.policies:type_name -> datum.policy.Policy
-	3,  // 4: datum.policy.ScanRequest.policy:type_name -> datum.policy.Policy
-	27, // 5: datum.policy.ScanResponse.header:type_name -> datum.config.Header
-	4,  // 6: datum.policy.ScanResponse.violations:type_name -> datum.policy.Violation
-	28, // 7: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
-	27, // 8: datum.policy.CheckResponse.header:type_name -> datum.config.Header
-	4,  // 9: datum.policy.CheckResponse.violations:type_name -> datum.policy.Violation
-	4,  // 10: datum.policy.SyntaxResponse.violation:type_name -> datum.policy.Violation
-	1,  // 11: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
-	28, // 12: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
-	27, // 13: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
-	17, // 14: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
-	27, // 15: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
-	17, // 16: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
-	29, // 17: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
-	27, // 18: datum.policy.ShowResponse.header:type_name -> datum.config.Header
-	17, // 19: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
-	23, // 20: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
-	5,  // 21: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
-	7,  // 22: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
-	9,  // 23: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
-	11, // 24: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
-	13, // 25: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
-	15, // 26: datum.policy.Policies.CheckSyntax:input_type -> datum.policy.SyntaxRequest
-	18, // 27: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
-	20, // 28: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
-	22, // 29: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
-	25, // 30: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
-	26, // 31: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
-	26, // 32: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
-	6,  // 33: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
-	8,  // 34: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
-	10, // 35: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
-	12, // 36: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
-	14, // 37: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
-	16, // 38: datum.policy.Policies.CheckSyntax:output_type -> datum.policy.SyntaxResponse
-	19, // 39: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
-	21, // 40: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
-	24, // 41: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
-	19, // 42: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
-	19, // 43: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
-	19, // 44: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
-	33, // [33:45] is the sub-list for method output_type
-	21, // [21:33] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	33, // 1: datum.policy.Policy.rollout:type_name -> datum.policy.Strategy
+	4,  // 2: datum.policy.SetRequest.policy:type_name -> datum.policy.Policy
+	34, // 3: datum.policy.ListResponse.header:type_name -> datum.config.Header
+	4,  // 4: datum.policy.ListResponse.policies:type_name -> datum.policy.Policy
+	4,  // 5: datum.policy.ScanRequest.policy:type_name -> datum.policy.Policy
+	34, // 6: datum.policy.ScanResponse.header:type_name -> datum.config.Header
+	5,  // 7: datum.policy.ScanResponse.violations:type_name -> datum.policy.Violation
+	35, // 8: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
+	34, // 9: datum.policy.CheckResponse.header:type_name -> datum.config.Header
+	5,  // 10: datum.policy.CheckResponse.violations:type_name -> datum.policy.Violation
+	33, // 11: datum.policy.CheckResponse.rollout:type_name -> datum.policy.Strategy
+	5,  // 12: datum.policy.SyntaxResponse.violation:type_name -> datum.policy.Violation
+	1,  // 13: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
+	36, // 14: datum.policy.Proposal.rollout:type_name -> datum.policy.Rollout
+	37, // 15: datum.policy.Proposal.wait:type_name -> datum.config.Wait
+	35, // 16: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
+	34, // 17: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
+	18, // 18: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
+	34, // 19: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
+	18, // 20: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
+	38, // 21: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
+	34, // 22: datum.policy.ShowResponse.header:type_name -> datum.config.Header
+	18, // 23: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
+	24, // 24: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
+	37, // 25: datum.policy.ApproveRequest.wait:type_name -> datum.config.Wait
+	19, // 26: datum.policy.StartRequest.proposal:type_name -> datum.policy.ProposeRequest
+	33, // 27: datum.policy.StartRequest.strategy:type_name -> datum.policy.Strategy
+	34, // 28: datum.policy.ProgressResponse.header:type_name -> datum.config.Header
+	18, // 29: datum.policy.ProgressResponse.proposal:type_name -> datum.policy.Proposal
+	39, // 30: datum.policy.ProgressResponse.progress:type_name -> datum.policy.Progress
+	40, // 31: datum.policy.ProgressResponse.culprit:type_name -> datum.applications.Application
+	3,  // 32: datum.policy.SteerRequest.action:type_name -> datum.policy.SteerRequest.Action
+	34, // 33: datum.policy.OutcomeResponse.header:type_name -> datum.config.Header
+	41, // 34: datum.policy.OutcomeResponse.outcome:type_name -> datum.policy.Outcome
+	6,  // 35: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
+	8,  // 36: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
+	10, // 37: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
+	12, // 38: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
+	14, // 39: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
+	16, // 40: datum.policy.Policies.CheckSyntax:input_type -> datum.policy.SyntaxRequest
+	19, // 41: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
+	21, // 42: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
+	23, // 43: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
+	26, // 44: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
+	27, // 45: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
+	27, // 46: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
+	28, // 47: datum.policy.Rollouts.Start:input_type -> datum.policy.StartRequest
+	23, // 48: datum.policy.Rollouts.Progress:input_type -> datum.policy.ShowRequest
+	30, // 49: datum.policy.Rollouts.Steer:input_type -> datum.policy.SteerRequest
+	31, // 50: datum.policy.Rollouts.Outcome:input_type -> datum.policy.OutcomeRequest
+	7,  // 51: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
+	9,  // 52: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
+	11, // 53: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
+	13, // 54: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
+	15, // 55: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
+	17, // 56: datum.policy.Policies.CheckSyntax:output_type -> datum.policy.SyntaxResponse
+	20, // 57: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
+	22, // 58: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
+	25, // 59: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
+	20, // 60: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
+	20, // 61: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
+	20, // 62: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
+	20, // 63: datum.policy.Rollouts.Start:output_type -> datum.policy.ProposalResponse
+	29, // 64: datum.policy.Rollouts.Progress:output_type -> datum.policy.ProgressResponse
+	20, // 65: datum.policy.Rollouts.Steer:output_type -> datum.policy.ProposalResponse
+	32, // 66: datum.policy.Rollouts.Outcome:output_type -> datum.policy.OutcomeResponse
+	51, // [51:67] is the sub-list for method output_type
+	35, // [35:51] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_proto_policy_proto_init() }
@@ -1937,15 +2437,16 @@ func file_proto_policy_proto_init() {
 	if File_proto_policy_proto != nil {
 		return
 	}
+	file_proto_rollout_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_policy_proto_rawDesc), len(file_proto_policy_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   24,
+			NumEnums:      4,
+			NumMessages:   29,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_proto_policy_proto_goTypes,
 		DependencyIndexes: file_proto_policy_proto_depIdxs,

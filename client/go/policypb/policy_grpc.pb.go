@@ -349,8 +349,8 @@ type ProposalsClient interface {
 	// Newest first.
 	List(ctx context.Context, in *ProposalListRequest, opts ...grpc.CallOption) (*ProposalListResponse, error)
 	Show(ctx context.Context, in *ShowRequest, opts ...grpc.CallOption) (*ShowResponse, error)
-	// The last approval writes the plan. ABORTED names the keys that have changed, and the proposal
-	// is then OUTDATED.
+	// The last approval writes the plan, or begins its rollout. ABORTED names the keys that have
+	// changed, and the proposal is then OUTDATED.
 	Approve(ctx context.Context, in *ApproveRequest, opts ...grpc.CallOption) (*ProposalResponse, error)
 	// For those who may approve.
 	Reject(ctx context.Context, in *CloseRequest, opts ...grpc.CallOption) (*ProposalResponse, error)
@@ -437,8 +437,8 @@ type ProposalsServer interface {
 	// Newest first.
 	List(context.Context, *ProposalListRequest) (*ProposalListResponse, error)
 	Show(context.Context, *ShowRequest) (*ShowResponse, error)
-	// The last approval writes the plan. ABORTED names the keys that have changed, and the proposal
-	// is then OUTDATED.
+	// The last approval writes the plan, or begins its rollout. ABORTED names the keys that have
+	// changed, and the proposal is then OUTDATED.
 	Approve(context.Context, *ApproveRequest) (*ProposalResponse, error)
 	// For those who may approve.
 	Reject(context.Context, *CloseRequest) (*ProposalResponse, error)
@@ -631,6 +631,234 @@ var Proposals_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Withdraw",
 			Handler:    _Proposals_Withdraw_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "proto/policy.proto",
+}
+
+const (
+	Rollouts_Start_FullMethodName    = "/datum.policy.Rollouts/Start"
+	Rollouts_Progress_FullMethodName = "/datum.policy.Rollouts/Progress"
+	Rollouts_Steer_FullMethodName    = "/datum.policy.Rollouts/Steer"
+	Rollouts_Outcome_FullMethodName  = "/datum.policy.Rollouts/Outcome"
+)
+
+// RolloutsClient is the client API for Rollouts service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// The routes are /datum/v1/rollout/start, and so on. A rollout is a proposal that some applications
+// try before it is written. It has the proposal's id, and Proposals lists and shows it too.
+type RolloutsClient interface {
+	Start(ctx context.Context, in *StartRequest, opts ...grpc.CallOption) (*ProposalResponse, error)
+	Progress(ctx context.Context, in *ShowRequest, opts ...grpc.CallOption) (*ProgressResponse, error)
+	// For the author, and for those who may write or approve the plan. Only an administrator promotes
+	// the stages of a policy.
+	Steer(ctx context.Context, in *SteerRequest, opts ...grpc.CallOption) (*ProposalResponse, error)
+	// For a revision that was written with a Wait, until 10 minutes after its end. Else NOT_FOUND.
+	Outcome(ctx context.Context, in *OutcomeRequest, opts ...grpc.CallOption) (*OutcomeResponse, error)
+}
+
+type rolloutsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewRolloutsClient(cc grpc.ClientConnInterface) RolloutsClient {
+	return &rolloutsClient{cc}
+}
+
+func (c *rolloutsClient) Start(ctx context.Context, in *StartRequest, opts ...grpc.CallOption) (*ProposalResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProposalResponse)
+	err := c.cc.Invoke(ctx, Rollouts_Start_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *rolloutsClient) Progress(ctx context.Context, in *ShowRequest, opts ...grpc.CallOption) (*ProgressResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProgressResponse)
+	err := c.cc.Invoke(ctx, Rollouts_Progress_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *rolloutsClient) Steer(ctx context.Context, in *SteerRequest, opts ...grpc.CallOption) (*ProposalResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProposalResponse)
+	err := c.cc.Invoke(ctx, Rollouts_Steer_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *rolloutsClient) Outcome(ctx context.Context, in *OutcomeRequest, opts ...grpc.CallOption) (*OutcomeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OutcomeResponse)
+	err := c.cc.Invoke(ctx, Rollouts_Outcome_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// RolloutsServer is the server API for Rollouts service.
+// All implementations must embed UnimplementedRolloutsServer
+// for forward compatibility.
+//
+// The routes are /datum/v1/rollout/start, and so on. A rollout is a proposal that some applications
+// try before it is written. It has the proposal's id, and Proposals lists and shows it too.
+type RolloutsServer interface {
+	Start(context.Context, *StartRequest) (*ProposalResponse, error)
+	Progress(context.Context, *ShowRequest) (*ProgressResponse, error)
+	// For the author, and for those who may write or approve the plan. Only an administrator promotes
+	// the stages of a policy.
+	Steer(context.Context, *SteerRequest) (*ProposalResponse, error)
+	// For a revision that was written with a Wait, until 10 minutes after its end. Else NOT_FOUND.
+	Outcome(context.Context, *OutcomeRequest) (*OutcomeResponse, error)
+	mustEmbedUnimplementedRolloutsServer()
+}
+
+// UnimplementedRolloutsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedRolloutsServer struct{}
+
+func (UnimplementedRolloutsServer) Start(context.Context, *StartRequest) (*ProposalResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Start not implemented")
+}
+func (UnimplementedRolloutsServer) Progress(context.Context, *ShowRequest) (*ProgressResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Progress not implemented")
+}
+func (UnimplementedRolloutsServer) Steer(context.Context, *SteerRequest) (*ProposalResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Steer not implemented")
+}
+func (UnimplementedRolloutsServer) Outcome(context.Context, *OutcomeRequest) (*OutcomeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Outcome not implemented")
+}
+func (UnimplementedRolloutsServer) mustEmbedUnimplementedRolloutsServer() {}
+func (UnimplementedRolloutsServer) testEmbeddedByValue()                  {}
+
+// UnsafeRolloutsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to RolloutsServer will
+// result in compilation errors.
+type UnsafeRolloutsServer interface {
+	mustEmbedUnimplementedRolloutsServer()
+}
+
+func RegisterRolloutsServer(s grpc.ServiceRegistrar, srv RolloutsServer) {
+	// If the following call panics, it indicates UnimplementedRolloutsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Rollouts_ServiceDesc, srv)
+}
+
+func _Rollouts_Start_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StartRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RolloutsServer).Start(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rollouts_Start_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RolloutsServer).Start(ctx, req.(*StartRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Rollouts_Progress_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShowRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RolloutsServer).Progress(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rollouts_Progress_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RolloutsServer).Progress(ctx, req.(*ShowRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Rollouts_Steer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SteerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RolloutsServer).Steer(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rollouts_Steer_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RolloutsServer).Steer(ctx, req.(*SteerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Rollouts_Outcome_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OutcomeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RolloutsServer).Outcome(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rollouts_Outcome_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RolloutsServer).Outcome(ctx, req.(*OutcomeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Rollouts_ServiceDesc is the grpc.ServiceDesc for Rollouts service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Rollouts_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "datum.policy.Rollouts",
+	HandlerType: (*RolloutsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Start",
+			Handler:    _Rollouts_Start_Handler,
+		},
+		{
+			MethodName: "Progress",
+			Handler:    _Rollouts_Progress_Handler,
+		},
+		{
+			MethodName: "Steer",
+			Handler:    _Rollouts_Steer_Handler,
+		},
+		{
+			MethodName: "Outcome",
+			Handler:    _Rollouts_Outcome_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -103,7 +103,7 @@ absl::Status Janitor::Sweep(const store::View& view) {
     if (const auto known = orphans_.find(key);
         known != orphans_.end() && known->second.revision == revision)
       orphan = known->second;
-    if (view.policy->policies->ReviewOf(key + kOverlaySuffix) != nullptr) continue;
+    if (view.policy->policies->GuardOf(key + kOverlaySuffix) != nullptr) continue;
     if (now >= orphan.since + kOverlayLife) DeleteOverlay(key, revision);
   }
   orphans_ = std::move(found);

@@ -219,7 +219,9 @@ std::string GuardModel::CheckLimits(const etcdserverpb::PutRequest& put) const {
 std::string GuardModel::Check(const Command& command) {
   if (!Command().ParseFromString(command.SerializeAsString())) return TextOf(Error::kUndecodable);
   if (command.has_alarm()) return "";
-  if (alarms_.contains(etcdserverpb::CORRUPT)) return TextOf(Error::kCorrupt);
+  const bool ends_trial = command.policy().step().has_fail() ||
+                          command.policy().steer().action() == datum::policy::SteerRequest::ABORT;
+  if (alarms_.contains(etcdserverpb::CORRUPT) && !ends_trial) return TextOf(Error::kCorrupt);
   etcdserverpb::TxnRequest txn = command.txn();
   if (command.has_put()) *txn.add_success()->mutable_request_put() = command.put();
   if (command.has_delete_range()) {

@@ -16,6 +16,8 @@
 namespace store {
 namespace {
 
+using datum::policy::SteerRequest;
+
 bool IsCoveredBy(const Policy& policy, const std::string& key) {
   return key.starts_with(policy.prefix()) &&
          (policy.match().empty() ||
@@ -45,8 +47,9 @@ std::vector<std::string> NamesOf(const std::vector<PolicyModel::Sender>& senders
 }  // namespace
 
 Proposal::State PolicyModel::Proposed::StateAt(uint64_t time_ms) const {
-  const bool is_over =
-      time_ms >= command.time_ms() + 1000 * command.policy().propose().ttl_seconds();
+  const bool is_over = time_ms >= command.time_ms() +
+                                      1000 * command.policy().propose().ttl_seconds() +
+                                      (has_begun ? 60'000 : 0);
   return state == Proposal::OPEN && is_over ? Proposal::EXPIRED : state;
 }
 
@@ -67,6 +70,7 @@ PolicyModel::Command PolicyModel::NextPolicy(RandomRequests* requests) {
   policy.set_approvals(static_cast<int>(random_.Below(3)));
   if (policy.approvals() > 0 && random_.Chance(0.3))
     *(random_.Chance(0.5) ? policy.add_approver_roles() : policy.add_proposer_roles()) = "unknown";
+  if (random_.Chance(0.2)) policy.mutable_rollout()->add_stages("1");
   return command;
 }
 
@@ -91,13 +95,54 @@ PolicyModel::Command PolicyModel::NextProposal(RandomRequests* requests) {
   command.set_apply_message(std::string(random_.Between(1, 60), 'm'));
   command.mutable_policy()->mutable_propose()->set_digest(absl::StrCat(proposals_.size() + 1));
   command.mutable_policy()->mutable_propose()->set_ttl_seconds(random_.Chance(0.2) ? 2 : 200);
+  if (random_.Chance(0.4)) {
+    command.mutable_policy()->mutable_propose()->mutable_strategy()->add_stages("1");
+    command.mutable_policy()->mutable_propose()->set_begins(random_.Chance(0.8));
+  }
+  if (random_.Chance(0.5)) command.mutable_wait()->set_rollback_on_refusal(true);
+  return command;
+}
+
+PolicyModel::Command PolicyModel::NextMove(const Sender& sender, int64_t id) {
+  Command command;
+  command.set_unlimited(true);
+  const Proposed& proposed = proposals_[id - 1];
+  if (random_.Chance(proposed.is_promoted ? 0.2 : 0.8)) {
+    SteerRequest& steer = *command.mutable_policy()->mutable_steer();
+    steer.set_id(id);
+    steer.set_action(random_.Chance(0.7)
+                         ? SteerRequest::PROMOTE
+                         : static_cast<SteerRequest::Action>(random_.Between(1, 4)));
+    *command.mutable_header() = sender;
+    return command;
+  }
+  command.set_by_server(true);
+  datum::policy::RolloutStep& step = *command.mutable_policy()->mutable_step();
+  step.set_id(id);
+  step.set_edition(proposed.edition - (random_.Chance(0.1) ? 1 : 0));
+  step.set_write(true);
+  if (random_.Chance(0.1)) step.mutable_fail()->set_reason("it has died");
+  AddChecks(&command);
   return command;
 }
 
 PolicyModel::Command PolicyModel::NextCommand(const Sender& sender, RandomRequests* requests) {
+  Command command;
+  if (!undos_.empty() && random_.Chance(0.7)) {
+    command.set_by_server(true);
+    command.set_unlimited(true);
+    datum::policy::WaitStep& step = *command.mutable_policy()->mutable_judge();
+    step.set_revision(undos_.begin()->first);
+    step.mutable_verdict()->set_revision(step.revision());
+    step.mutable_verdict()->mutable_refused()->set_count(random_.Chance(0.8) ? 1 : 0);
+    return command;
+  }
+  if (!proposals_.empty() &&
+      random_.Chance(
+          proposals_.back().has_begun && proposals_.back().state == Proposal::OPEN ? 0.8 : 0.03))
+    return NextMove(sender, std::ssize(proposals_));
   const uint64_t what = random_.Below(20);
   if (what < 3) return NextPolicy(requests);
-  Command command;
   const int64_t id = std::ssize(proposals_) - static_cast<int64_t>(random_.Below(2));
   if (what == 3) {
     command.mutable_policy()->set_expire(true);
@@ -138,6 +183,32 @@ int PolicyModel::ApprovalsOf(const std::string& key) const {
   return most;
 }
 
+bool PolicyModel::NeedsStage(const std::string& key) const {
+  return std::ranges::any_of(policies_, [&](const auto& each) {
+    return each.second.has_rollout() && IsCoveredBy(each.second, key);
+  });
+}
+
+bool PolicyModel::NeedsStage(const etcdserverpb::TxnRequest& plan) const {
+  return std::ranges::any_of(plan.compare(),
+                             [&](const auto& each) { return NeedsStage(each.key()); });
+}
+
+bool PolicyModel::MayTake(const Sender& sender, const etcdserverpb::TxnRequest& plan,
+                          bool approves) const {
+  return allows_(sender, plan) && !LacksRole(sender, plan, approves);
+}
+
+bool PolicyModel::HasApprovals(const Proposed& proposed,
+                               const std::vector<Sender>& approvers) const {
+  const etcdserverpb::TxnRequest& plan = proposed.command.txn();
+  const auto count = std::ranges::count_if(
+      approvers, [&](const Sender& each) { return MayTake(each, plan, true); });
+  return (count > 0 || proposed.command.policy().propose().begins()) &&
+         std::ranges::all_of(plan.compare(),
+                             [&](const auto& each) { return ApprovalsOf(each.key()) <= count; });
+}
+
 bool PolicyModel::LacksRole(const Sender& sender, const etcdserverpb::TxnRequest& plan,
                             bool approves) const {
   if (std::ranges::count(sender.outside_roles(), "unknown") > 0) return false;
@@ -156,7 +227,7 @@ PolicyModel::Refusal PolicyModel::CheckPuts(const Command& write, int64_t checke
     for (auto each = policies_.rbegin(); each != policies_.rend(); ++each) {
       const Policy& policy = each->second;
       if (!operation.has_request_put() || !IsCoveredBy(policy, put.key())) continue;
-      if (policy.approvals() > 0 && put.lease() != 0) return Error::kLeaseUnderReview;
+      if (Guards(policy) && put.lease() != 0) return Error::kLeaseUnderReview;
       if (policy.syntax() && !put.ignore_value() && checked_edition < policy.edition())
         return Error::kValuesNotChecked;
     }
@@ -166,15 +237,19 @@ PolicyModel::Refusal PolicyModel::CheckPuts(const Command& write, int64_t checke
 
 PolicyModel::Refusal PolicyModel::CheckWrite(const Command& command) {
   if (const Refusal refusal = CheckPuts(command, command.checked_edition())) return refusal;
-  int approvals = 0;
+  std::vector<std::string> keys;
   for (const etcdserverpb::RequestOp& operation : model_.WritesOf(command)) {
-    if (operation.has_request_put()) approvals += ApprovalsOf(operation.request_put().key());
+    if (operation.has_request_put()) keys.push_back(operation.request_put().key());
     const etcdserverpb::DeleteRangeRequest& range = operation.request_delete_range();
     for (const auto& datum : model_.Range(range.key(), range.range_end(), 0))
-      approvals += ApprovalsOf(datum.key());
+      keys.push_back(datum.key());
   }
-  if (approvals == 0) return std::nullopt;
-  if (command.bypass_reason().empty()) return Error::kReviewNeeded;
+  const bool needs_review =
+      std::ranges::any_of(keys, [&](const auto& key) { return ApprovalsOf(key) > 0; });
+  if (!needs_review && std::ranges::none_of(keys, [&](const auto& key) { return NeedsStage(key); }))
+    return std::nullopt;
+  if (command.bypass_reason().empty())
+    return needs_review ? Error::kReviewNeeded : Error::kStagesNeeded;
   if (!command.by_server() && !IsAdministrator(command.header())) return Error::kPermissionDenied;
   model_.reviews[model_.revision() + 1].set_bypass_reason(command.bypass_reason());
   return std::nullopt;
@@ -186,7 +261,7 @@ bool PolicyModel::IsCurrent(const etcdserverpb::TxnRequest& plan) const {
 
 PolicyModel::Refusal PolicyModel::Set(Policy policy) {
   for (const mvccpb::KeyValue& datum : model_.Range("a", "~", 0)) {
-    if (policy.approvals() > 0 && datum.lease() != 0 && IsCoveredBy(policy, datum.key()))
+    if (Guards(policy) && datum.lease() != 0 && IsCoveredBy(policy, datum.key()))
       return Error::kLeaseUnderReview;
   }
   policy.set_edition(++edition_);
@@ -196,9 +271,15 @@ PolicyModel::Refusal PolicyModel::Set(Policy policy) {
 
 PolicyModel::Refusal PolicyModel::Propose(const Command& command) {
   if (LacksRole(command.header(), command.txn(), false)) return Error::kRoleNeeded;
+  const bool begins = command.policy().propose().begins();
+  if (begins && !HasApprovals({command}, {})) return Error::kReviewNeeded;
   if (!IsCurrent(command.txn())) return Error::kPlanOutdated;
   const Refusal refusal = CheckPuts(command, command.checked_edition());
-  if (!refusal) proposals_.push_back({command});
+  if (!refusal)
+    proposals_.push_back(
+        {.command = command,
+         .has_stage = command.policy().propose().has_strategy() || NeedsStage(command.txn()),
+         .has_begun = begins});
   return refusal;
 }
 
@@ -210,38 +291,113 @@ PolicyModel::Refusal PolicyModel::Approve(const Command& command, bool has_space
   std::vector<Sender> approvers = proposed->approvers;
   const auto is_caller = [&](const Sender& each) { return MayBeOne(each, command.header()); };
   const bool repeats = std::ranges::any_of(approvers, is_caller);
-  const Proposal::State state = proposed->StateAt(command.time_ms());
+  const Proposal::State state = proposed->StateAt(proposed->has_begun ? 0 : command.time_ms());
   if (state == Proposal::OUTDATED || (state == Proposal::WRITTEN && repeats)) return std::nullopt;
   if (state != Proposal::OPEN) return Error::kProposalClosed;
-  if (!allows_(proposed->command.header(), plan) ||
-      LacksRole(proposed->command.header(), plan, false))
-    return Error::kAuthorLacksRights;
+  if (proposed->has_begun) return std::nullopt;
+  if (!MayTake(proposed->command.header(), plan, false)) return Error::kAuthorLacksRights;
   if (!IsCurrent(plan)) {
     proposed->state = Proposal::OUTDATED;
     return std::nullopt;
   }
   if (const Refusal refusal = CheckPuts(proposed->command, command.checked_edition()))
     return refusal;
-  std::erase_if(approvers, [&](const Sender& each) {
-    return !allows_(each, plan) || LacksRole(each, plan, true);
-  });
+  std::erase_if(approvers, [&](const Sender& each) { return !MayTake(each, plan, true); });
   if (std::ranges::none_of(approvers, is_caller)) approvers.push_back(command.header());
-  const auto is_approved = [&](const auto& each) {
-    return ApprovalsOf(each.key()) <= std::ssize(approvers);
-  };
-  if (std::ranges::all_of(plan.compare(), is_approved)) {
-    if (!has_space && HasPut(plan)) return Error::kNoSpace;
-    const int64_t before = model_.revision();
-    std::string never_refused;
-    model_.Apply(proposed->command, &never_refused);
-    proposed->state = Proposal::WRITTEN;
-    if (model_.revision() > before) {
-      datum::config::Review& review = model_.reviews[model_.revision()];
-      review.set_proposal(request.id());
-      for (const Sender& each : approvers) review.add_approvers(each.username());
+  const bool is_approved = HasApprovals(*proposed, approvers);
+  proposed->has_stage |= NeedsStage(plan);
+  proposed->has_begun = is_approved && proposed->has_stage;
+  const bool writes = is_approved && !proposed->has_stage;
+  if (writes && !has_space && HasPut(plan)) return Error::kNoSpace;
+  proposed->approvers = approvers;
+  if (writes) Write(request.id(), proposed);
+  return std::nullopt;
+}
+
+void PolicyModel::Write(int64_t id, Proposed* proposed) {
+  const int64_t before = model_.revision();
+  std::string never_refused;
+  model_.Apply(proposed->command, &never_refused);
+  proposed->state = Proposal::WRITTEN;
+  if (model_.revision() == before) return;
+  datum::config::Review& review = model_.reviews[model_.revision()];
+  review.set_proposal(id);
+  for (const Sender& each : proposed->approvers) review.add_approvers(each.username());
+  if (proposed->has_stage) {
+    review.add_stages("1");
+    review.set_bake_ms(60'000);
+    review.set_promoted_stages(1);
+  }
+  if (!proposed->command.has_wait()) return;
+  Command& undo = undos_[model_.revision()];
+  *undo.mutable_header() = proposed->command.header();
+  undo.set_apply_message(absl::StrCat("Undo revision ", model_.revision(), ", which was refused"));
+  for (etcdserverpb::Compare compare : proposed->command.txn().compare()) {
+    compare.set_mod_revision(model_.Range(compare.key(), "", 0).empty() ? 0 : model_.revision());
+    *undo.mutable_txn()->add_compare() = compare;
+    etcdserverpb::RequestOp& edit = *undo.mutable_txn()->add_success();
+    edit.mutable_request_delete_range()->set_key(compare.key());
+    for (const mvccpb::KeyValue& old : model_.Range(compare.key(), "", before)) {
+      edit.mutable_request_put()->set_key(old.key());
+      edit.mutable_request_put()->set_value(old.value());
+      edit.mutable_request_put()->set_lease(old.lease());
     }
   }
-  proposed->approvers = approvers;
+}
+
+void PolicyModel::Judge(const datum::policy::WaitStep& step) {
+  Command undo = undos_.extract(step.revision()).mapped();
+  if (step.verdict().refused().count() == 0 || !IsCurrent(undo.txn()) ||
+      !allows_(undo.header(), undo.txn()))
+    return;
+  for (const auto& edit : std::exchange(*undo.mutable_txn()->mutable_success(), {})) {
+    const int64_t lease = edit.request_put().lease();
+    if (lease == 0 || model_.leases().contains(lease)) *undo.mutable_txn()->add_success() = edit;
+  }
+  Command bypass = undo;
+  bypass.set_by_server(true);
+  bypass.set_checked_edition(edition_);
+  bypass.set_bypass_reason("an automatic undo");
+  std::string never_refused;
+  if (!CheckWrite(bypass)) model_.Apply(undo, &never_refused);
+}
+
+PolicyModel::Refusal PolicyModel::Steer(const Command& command, Proposed* proposed) {
+  const SteerRequest::Action action = command.policy().steer().action();
+  const bool promotes = action == SteerRequest::PROMOTE;
+  if (!proposed->has_begun) return Error::kNoRollout;
+  if (promotes && !proposed->is_promoted && NeedsStage(proposed->command.txn()) &&
+      !IsAdministrator(command.header()))
+    return Error::kRoleNeeded;
+  if (action == SteerRequest::ABORT &&
+      (proposed->state == Proposal::OPEN || proposed->state == Proposal::ABORTED)) {
+    proposed->state = Proposal::ABORTED;
+    return std::nullopt;
+  }
+  if (proposed->state != Proposal::OPEN && !(promotes && proposed->state == Proposal::WRITTEN))
+    return Error::kProposalClosed;
+  ++proposed->edition;
+  if (!promotes || !proposed->is_promoted) proposed->is_paused = action == SteerRequest::PAUSE;
+  proposed->is_promoted |= promotes;
+  return std::nullopt;
+}
+
+PolicyModel::Refusal PolicyModel::Step(const Command& command, bool has_space, Proposed* proposed) {
+  const datum::policy::RolloutStep& step = command.policy().step();
+  const etcdserverpb::TxnRequest& plan = proposed->command.txn();
+  if (!proposed->has_begun || proposed->state != Proposal::OPEN) return Error::kNoRollout;
+  if (!IsCurrent(plan) || !MayTake(proposed->command.header(), plan, false) ||
+      !HasApprovals(*proposed, proposed->approvers))
+    proposed->state = Proposal::OUTDATED;
+  if (step.has_fail()) proposed->state = Proposal::FAILED;
+  if (proposed->state != Proposal::OPEN || step.edition() != proposed->edition) return std::nullopt;
+  if (proposed->is_promoted && !proposed->is_paused) {
+    if (const Refusal refusal = CheckPuts(proposed->command, command.checked_edition()))
+      return refusal;
+    if (!has_space && HasPut(plan)) return Error::kNoSpace;
+    Write(step.id(), proposed);
+  }
+  ++proposed->edition;
   return std::nullopt;
 }
 
@@ -253,7 +409,7 @@ PolicyModel::Refusal PolicyModel::Close(const Command& command, Proposed* propos
     return Error::kPermissionDenied;
   const Proposal::State wanted = rejects ? Proposal::REJECTED : Proposal::WITHDRAWN;
   const bool repeats = proposed->state == wanted && proposed->closed_by == user;
-  if (!repeats && proposed->StateAt(command.time_ms()) != Proposal::OPEN)
+  if (!repeats && proposed->StateAt(proposed->has_begun ? 0 : command.time_ms()) != Proposal::OPEN)
     return Error::kProposalClosed;
   proposed->state = wanted;
   proposed->closed_by = user;
@@ -275,11 +431,18 @@ PolicyModel::Refusal PolicyModel::Apply(const Command& command, bool has_space) 
     }
     return std::nullopt;
   }
-  const int64_t id = wanted.approve().id() + wanted.reject().id() + wanted.withdraw().id();
+  if (wanted.has_judge()) {
+    Judge(wanted.judge());
+    return std::nullopt;
+  }
+  const int64_t id = wanted.steer().id() + wanted.step().id() + wanted.approve().id() +
+                     wanted.reject().id() + wanted.withdraw().id();
   if (id < 1 || proposals_[id - 1].is_forgotten ||
-      !allows_(command.header(), proposals_[id - 1].command.txn()))
+      (!command.by_server() && !allows_(command.header(), proposals_[id - 1].command.txn())))
     return Error::kProposalNotFound;
   Proposed* const proposed = &proposals_[id - 1];
+  if (wanted.has_steer()) return Steer(command, proposed);
+  if (wanted.has_step()) return Step(command, has_space, proposed);
   if (!wanted.has_withdraw() && MayBeOne(command.header(), proposed->command.header()))
     return Error::kOwnProposal;
   if (!wanted.has_withdraw() && LacksRole(command.header(), proposed->command.txn(), true))

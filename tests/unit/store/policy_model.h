@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// policy_model.h: a simple model of policies and proposals.
+// policy_model.h: a simple model of policies, proposals, rollouts of one stage, and waits.
 
 #pragma once
 
@@ -51,6 +51,11 @@ class PolicyModel {
     std::vector<Sender> approvers;
     std::string closed_by;
     bool is_forgotten = false;
+    bool has_stage = false;
+    bool has_begun = false;
+    bool is_promoted = false;
+    bool is_paused = false;
+    int64_t edition = 0;
 
     const std::string& author() const { return command.header().username(); }
     datum::policy::Proposal::State StateAt(uint64_t time_ms) const;
@@ -58,7 +63,12 @@ class PolicyModel {
 
   Command NextPolicy(RandomRequests* requests);
   Command NextProposal(RandomRequests* requests);
+  Command NextMove(const Sender& sender, int64_t id);
   int ApprovalsOf(const std::string& key) const;
+  bool NeedsStage(const std::string& key) const;
+  bool NeedsStage(const etcdserverpb::TxnRequest& plan) const;
+  bool MayTake(const Sender& sender, const etcdserverpb::TxnRequest& plan, bool approves) const;
+  bool HasApprovals(const Proposed& proposed, const std::vector<Sender>& approvers) const;
   // Only outside users have the role "unknown".
   bool LacksRole(const Sender& sender, const etcdserverpb::TxnRequest& plan, bool approves) const;
   Refusal CheckPuts(const Command& write, int64_t checked_edition) const;
@@ -67,6 +77,10 @@ class PolicyModel {
   Refusal Propose(const Command& command);
   Refusal Approve(const Command& command, bool has_space, Proposed* proposed);
   Refusal Close(const Command& command, Proposed* proposed);
+  Refusal Steer(const Command& command, Proposed* proposed);
+  Refusal Step(const Command& command, bool has_space, Proposed* proposed);
+  void Write(int64_t id, Proposed* proposed);
+  void Judge(const datum::policy::WaitStep& step);
 
   VersionModel& model_;
   base::Random& random_;
@@ -76,6 +90,8 @@ class PolicyModel {
   int64_t edition_ = 0;
   // Proposal 1 comes first. Only a full store forgets one, because they are few and young.
   std::vector<Proposed> proposals_;
+  // By the revision that waits for a verdict.
+  std::map<int64_t, Command> undos_;
 };
 
 }  // namespace store

@@ -20,6 +20,7 @@
 #include "server/api/range_stream.h"
 #include "server/api/watch_service.h"
 #include "server/applications/applications_report.h"
+#include "server/applications/rollout_reads.h"
 #include "server/archive/archive_service.h"
 #include "server/archive/writer/fence.h"
 #include "server/auth/authenticator.h"
@@ -91,8 +92,8 @@ class GuardedMember {
       return std::make_unique<EmptySnapshot>();
     });
     // The real ones ask other members. Only the guard in front of them is tested here.
-    for (const Method& method :
-         {kWatchersMethod, kClusterMethod, kHealthMethod, kApplicationsMethod}) {
+    for (const Method& method : {kWatchersMethod, kClusterMethod, kHealthMethod,
+                                 kApplicationsMethod, kProgressMethod, kOutcomeMethod}) {
       registry.AddUnary(method, [](const rpc::Call&, const std::string&,
                                    const rpc::UnaryDone& done) { done(absl::OkStatus(), ""); });
     }

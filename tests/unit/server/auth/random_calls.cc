@@ -116,6 +116,10 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.policy.Proposals/Approve", "", user},
       {"/datum.policy.Proposals/Reject", "", user},
       {"/datum.policy.Proposals/Withdraw", "", user},
+      {"/datum.policy.Rollouts/Start", "", user},
+      {"/datum.policy.Rollouts/Progress", "", user},
+      {"/datum.policy.Rollouts/Steer", "", user},
+      {"/datum.policy.Rollouts/Outcome", "", user},
       // docs/api/console.md
       {"/datum.console.Console/Session", "", Answer::kAllowed},
       {"/datum.console.Console/Folder", "separator: '/'", user},

@@ -75,6 +75,9 @@ TEST(EveryWriteTest, NoneGetsPastAPolicyEvenIfItRacesWithIt) {
                 "CHANGED");
       EXPECT_THAT(Try(attempt, "prefix: '/p/' approvals: 2", races),
                   HasSubstr(attempt.request.empty() ? "approvals_needed: 2" : "review"));
+      EXPECT_THAT(Try(attempt, "prefix: '/p/' rollout { stages: '1' }", races),
+                  testing::AnyOf(HasSubstr("needs a rollout"), HasSubstr("have a lease"),
+                                 HasSubstr("has_begun: true")));
       EXPECT_THAT(Try(attempt, "prefix: '/p/' language: JSON schema: 'type: object'", races),
                   HasSubstr(attempt.has_bad_value ? "breaks its policy: \"/p/" : "CHANGED"));
     }
@@ -82,7 +85,7 @@ TEST(EveryWriteTest, NoneGetsPastAPolicyEvenIfItRacesWithIt) {
 }
 
 TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
-  // LeaseRevoke has the next test.
+  // LeaseRevoke has the next test. Only the leader writes a rollout.
   std::vector<std::string> known = {".Auth/",
                                     ".Cluster/",
                                     ".Maintenance/",
@@ -108,6 +111,7 @@ TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
                                     "Configuration/PlanRollback",
                                     "Configuration/Read",
                                     "Configuration/Search",
+                                    ".Rollouts/",
                                     "Proposals/Propose",
                                     "Proposals/List",
                                     "Proposals/Show",

@@ -36,6 +36,10 @@ constexpr const char* kCommands[] = {
     R"(policy { propose { ttl_seconds: 9 } } checked_edition: 1
        txn { success { request_put { key: 'r2' value: '3' } } })",
     "policy { withdraw { id: 1 } }",
+    R"(policy { propose { ttl_seconds: 9 begins: true strategy { stages: '1' } } }
+       txn { success { request_put { key: 's' value: '4' } } })",
+    "policy { step { id: 2 choose { all { id: 7 name: 'web' } } } }",
+    "wait { rollback_on_refusal: true } txn { success { request_put { key: 'r1' value: '5' } } }",
     "compaction { revision: 4 }",
     "retention { purge { key: 'r' } }",
     "retention { tick { sample { revision: 4 } step_from { position: 4 time_ms: 1 } } }",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// verdicts.h: what the applications have made of one change, from a series of listings.
+// verdicts.h: what the applications have made of one change, from a series of listings. The
+// leader judges with it, and so does datumctl if the cluster has no wait for its change.
 //
 // Threads: one.
 
@@ -14,13 +15,9 @@
 #include <vector>
 
 #include "base/time.h"
-#include "proto/applications.pb.h"
+#include "proto/rollout.pb.h"
 
-namespace client {
-
-// Its name, user and address, and the text of its refusal. Both are safe for a terminal.
-std::string Who(const datum::applications::Application& application);
-std::string RefusalOf(const datum::applications::Application& application);
+namespace server {
 
 class Verdicts {
  public:
@@ -28,8 +25,6 @@ class Verdicts {
   static constexpr base::Duration kTimeToMove = std::chrono::seconds(7);
   // After the first refusal, the others get this time for their reasons.
   static constexpr base::Duration kTimeForReasons = std::chrono::seconds(5);
-
-  enum State { kAccepted, kRefused, kPending, kGone };
 
   // `keys` has the revision that an application must accept if it follows that key. `revision` is
   // that of the store with the change.
@@ -39,16 +34,14 @@ class Verdicts {
   // `revision`.
   bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
 
-  // One line for each application in this state. Those of kAccepted are empty, unless the
-  // application needs a restart.
-  std::vector<std::string> Lines(State state) const;
-  // The members whose applications the last listing lacks.
-  const std::vector<std::string>& silent_members() const { return silent_members_; }
+  datum::policy::Verdict Result() const;
 
  private:
+  enum State { kAccepted, kRestarts, kRefused, kPending, kGone };
   struct Verdict {
     State state = kPending;
-    std::string line;
+    // Empty for kAccepted.
+    datum::applications::Application application;
   };
 
   // 0 if the change does not concern the application.
@@ -67,4 +60,4 @@ class Verdicts {
   base::TimePoint refused_at_ = base::kForever;
 };
 
-}  // namespace client
+}  // namespace server

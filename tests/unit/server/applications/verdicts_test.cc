@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "client/ctl/applications/verdicts.h"
+#include "server/applications/verdicts.h"
 
 #include <string>
 
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
 
-namespace client {
+namespace server {
 namespace {
 
 // Revision 10 has changed /a/x.
@@ -21,7 +21,6 @@ class VerdictsTest : public testing::Test {
     EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(members, &listing));
     return verdicts_.Take(listing, base::TimePoint(std::chrono::seconds(second)));
   }
-  size_t Count(Verdicts::State state) const { return verdicts_.Lines(state).size(); }
 
   Verdicts verdicts_{{{"/a/x", 10}}, 10};
 };
@@ -30,15 +29,15 @@ TEST_F(VerdictsTest, RefusalsOfOtherChangesDoNotCount) {
   const std::string elsewhere = Listed("id: 2 refused_revision: 10", "/a/b/");
   EXPECT_FALSE(EndsAt(1, Listed("id: 1 refused_revision: 9") + elsewhere));
   EXPECT_TRUE(EndsAt(2, Listed("id: 1 accepted_revision: 10 refused_revision: 11") + elsewhere));
-  EXPECT_EQ(Count(Verdicts::kRefused), 0U);
-  EXPECT_EQ(Count(Verdicts::kAccepted), 1U);
+  EXPECT_EQ(verdicts_.Result().refused().count(), 0);
+  EXPECT_EQ(verdicts_.Result().accepted(), 1);
 }
 
 TEST_F(VerdictsTest, AnApplicationThatMovesIsStillHeard) {
   EXPECT_FALSE(EndsAt(1, Listed("id: 1")));
   EXPECT_FALSE(EndsAt(2, ""));
   EXPECT_TRUE(EndsAt(7, Listed("id: 1 refused_revision: 10") + Listed("id: 1")));
-  EXPECT_EQ(Count(Verdicts::kRefused), 1U);
+  EXPECT_EQ(verdicts_.Result().refused().count(), 1);
 }
 
 TEST_F(VerdictsTest, WhatIsLostIsAwaitedForALimitedTime) {
@@ -47,7 +46,7 @@ TEST_F(VerdictsTest, WhatIsLostIsAwaitedForALimitedTime) {
   EXPECT_FALSE(EndsAt(9, dead + Listed("id: 1")));
   EXPECT_FALSE(EndsAt(10, dead));
   EXPECT_TRUE(EndsAt(17, dead));
-  EXPECT_EQ(Count(Verdicts::kGone), 1U);
+  EXPECT_EQ(verdicts_.Result().gone().count(), 1);
 }
 
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
@@ -63,4 +62,4 @@ TEST_F(VerdictsTest, ACutListIsNoSuccessAndASilentApplicationDelaysNoRefusalForL
 }
 
 }  // namespace
-}  // namespace client
+}  // namespace server

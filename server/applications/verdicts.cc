@@ -1,28 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "client/ctl/applications/verdicts.h"
+#include "server/applications/verdicts.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "base/utf8.h"
-
-namespace client {
+namespace server {
 
 using datum::applications::Application;
 using datum::applications::MemberApplications;
-
-std::string Who(const Application& application) {
-  const std::string& user = application.user();
-  return base::Printable(absl::StrCat(application.report().name(), " (", user,
-                                      user.empty() ? "" : " at ", application.client(), ")"));
-}
-
-std::string RefusalOf(const Application& application) {
-  return application.is_partial() ? "you may not read all of its keys, so its reason is hidden"
-                                  : base::Printable(application.report().refusal());
-}
 
 Verdicts::Verdicts(std::map<std::string, int64_t> keys, int64_t revision)
     : keys_(std::move(keys)), revision_(revision) {}
@@ -31,6 +18,13 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   const auto lose = [&](uint64_t id) {
     if (lost_.insert(id).second) settled_at_ = now + kTimeToMove;
   };
+  for (const MemberApplications& member : listing.members()) {
+    for (const Application& application : member.departed()) {
+      if (!by_id_.contains(application.report().id()) ||
+          by_id_[application.report().id()].state >= kPending)
+        Judge(application);
+    }
+  }
   for (auto& [id, verdict] : by_id_) {
     if (verdict.state == kPending) verdict.state = kGone;
   }
@@ -42,8 +36,8 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) Judge(application);
-    for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted, ""};
-    for (const uint64_t id : member.restart_ids()) by_id_[id].line = "unlisted application";
+    for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted};
+    for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   for (const auto& [id, verdict] : by_id_) {
     if (verdict.state == kGone) lose(id);
@@ -66,14 +60,12 @@ void Verdicts::Judge(const Application& application) {
   // A refusal that follows both the acceptance and our revision is about another change.
   if (report.refused_revision() >= needed &&
       (!has_accepted || report.refused_revision() <= revision_)) {
-    verdict = {kRefused, absl::StrCat(Who(application), ": ", RefusalOf(application))};
+    verdict = {kRefused, application};
   } else if (has_accepted) {
-    verdict = {kAccepted, ""};
-    if (!report.needs_restart().empty())
-      verdict.line = absl::StrCat(Who(application), ": ", base::Printable(report.needs_restart()));
+    verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
   } else if (verdict.state == kPending || verdict.state == kGone) {
     // The member that an application has left may still list its older report.
-    verdict = {kPending, Who(application)};
+    verdict = {kPending, application};
   }
 }
 
@@ -94,13 +86,29 @@ bool Verdicts::Has(State state) const {
   return std::ranges::any_of(by_id_, [&](const auto& each) { return each.second.state == state; });
 }
 
-std::vector<std::string> Verdicts::Lines(State state) const {
-  std::vector<std::string> lines;
-  for (const auto& [id, verdict] : by_id_) {
-    if (verdict.state == state) lines.push_back(verdict.line);
+datum::policy::Verdict Verdicts::Result() const {
+  constexpr int kNamedMax = 20;
+  constexpr size_t kNamedBytesMax = 48 << 10;
+  datum::policy::Verdict result;
+  result.set_revision(revision_);
+  result.mutable_silent_members()->Assign(silent_members_.begin(), silent_members_.end());
+  std::map<State, std::vector<const Application*>> all;
+  for (const auto& [id, verdict] : by_id_) all[verdict.state].push_back(&verdict.application);
+  result.set_accepted(static_cast<int>(all[kAccepted].size() + all[kRestarts].size()));
+  for (const auto& [state, group] : {std::pair(kRefused, result.mutable_refused()),
+                                     {kGone, result.mutable_gone()},
+                                     {kPending, result.mutable_pending()},
+                                     {kRestarts, result.mutable_restarts()}}) {
+    std::ranges::sort(all[state], {}, [](const Application* one) {
+      return std::tie(one->report().name(), one->user(), one->client());
+    });
+    group->set_count(static_cast<int>(all[state].size()));
+    for (const Application* one : all[state]) {
+      if (group->first_size() == kNamedMax || result.ByteSizeLong() > kNamedBytesMax) break;
+      *group->add_first() = *one;
+    }
   }
-  std::ranges::sort(lines);
-  return lines;
+  return result;
 }
 
-}  // namespace client
+}  // namespace server

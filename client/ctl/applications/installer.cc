@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/installer.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/random.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "client/ctl/files/child.h"
+#include "client/ctl/text.h"
+
+namespace client {
+namespace {
+
+using datum::applications::ReportRequest;
+
+// A check or a reload may fail for a cause that passes, such as a program that is still starting.
+constexpr base::Duration kFirstRetry = std::chrono::seconds(2);
+constexpr base::Duration kLongestRetry = std::chrono::minutes(5);
+// With the words before it, this fits into a report.
+constexpr size_t kCommandOutputBytes = 900;
+constexpr base::Duration kHealthPause = std::chrono::seconds(1);
+
+}  // namespace
+
+Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
+                     const SyncedFolder* folder)
+    : wanted_(wanted), prefix_(prefix), folder_(*folder) {
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  report_.set_id(base::EntropySeed());
+  report_.set_name(
+      base::AsUtf8(wanted.name.empty() ? absl::StrCat("sync@", host.data()) : wanted.name));
+  report_.add_prefixes(prefix);
+  report_.mutable_labels()->Assign(wanted.labels.begin(), wanted.labels.end());
+}
+
+void Installer::Take(KeysAtMoment keys) {
+  if (trial_.has_value() && Try(keys)) return;
+  ForgetTrial();
+  Files files = FilesOf(&keys);
+  // A check may refuse the stored keys, and the trial must end nevertheless.
+  if (folder_.HasTrial() && !folder_.Has(files)) LeaveTrial();
+  // Files that were refused must not come back with each new connection.
+  const bool is_repeated = !refusal_.ok() && files == refused_files_;
+  if (!is_repeated || WantsRetry()) {
+    refusal_ = Install(files, keys.revision);
+    refused_files_ = refusal_.ok() ? Files() : std::move(files);
+    retry_pause_ = is_repeated ? std::min(2 * retry_pause_, kLongestRetry) : kFirstRetry;
+    const bool is_final = refusal_.ok() || absl::IsAborted(refusal_);
+    retry_at_ = is_final ? base::kForever : clock_.Now() + retry_pause_;
+    report_.set_refusal(
+        base::AsUtf8(std::string(refusal_.message()), ReportRequest::REFUSAL_BYTES_MAX));
+    if (!refusal_.ok()) {
+      std::cerr << "Refused revision " << keys.revision << ": "
+                << base::Printable(report_.refusal()) << "\n";
+    }
+  }
+  report_.set_refused_revision(refusal_.ok() ? 0 : keys.revision);
+  if (refusal_.ok()) report_.set_accepted_revision(keys.revision);
+  // Without good files, a trial has no way back.
+  report_.set_tries(!folder_.Good().empty());
+}
+
+void Installer::ForgetRevisions() {
+  report_.clear_accepted_revision();
+  report_.clear_refused_revision();
+}
+
+void Installer::SetTrial(datum::applications::Trial trial) {
+  if (trial.rollout() != report_.rollout()) {
+    ForgetTrial();
+    report_.set_rollout(trial.rollout());
+    report_.clear_trial_failure();
+  }
+  if (trial.rollout() != 0 && report_.trial_failure().empty()) trial_ = std::move(trial);
+}
+
+bool Installer::Try(KeysAtMoment keys) {
+  for (const auto& change : trial_->changes()) {
+    datum::config::Change& datum = keys.datums[change.key()];
+    if (datum.mod_revision() != change.mod_revision()) return false;
+    datum.set_value(change.value());
+    if (change.deleted()) keys.datums.erase(change.key());
+  }
+  if (const absl::Status installed = Install(FilesOf(&keys), keys.revision); !installed.ok()) {
+    FailTrial(installed);
+    return false;
+  }
+  refusal_ = absl::OkStatus();
+  retry_at_ = base::kForever;
+  report_.clear_refused_revision();
+  report_.clear_refusal();
+  report_.set_accepted_revision(keys.revision);
+  if (report_.tried_ms() > 0) return true;
+  report_.set_tried_ms(1);
+  tried_from_ = clock_.Now();
+  checks_at_ = tried_from_ + kHealthPause;
+  return true;
+}
+
+bool Installer::CheckHealth() {
+  const base::TimePoint began = clock_.Now();
+  if (report_.tried_ms() == 0 || began < checks_at_) return false;
+  const absl::Status checked = RunHook("--health", wanted_.health, folder_.Current());
+  checks_at_ = clock_.Now() + kHealthPause;
+  report_.set_tried_ms((began - tried_from_) / std::chrono::milliseconds(1));
+  if (!checked.ok()) FailTrial(checked);
+  return true;
+}
+
+void Installer::FailTrial(const absl::Status& why) {
+  report_.set_trial_failure(
+      base::AsUtf8(std::string(why.message()), ReportRequest::REFUSAL_BYTES_MAX));
+  std::cerr << "Refused rollout " << report_.rollout() << ": "
+            << base::Printable(report_.trial_failure()) << "\n";
+  ForgetTrial();
+}
+
+void Installer::ForgetTrial() {
+  trial_.reset();
+  report_.clear_tried_ms();
+}
+
+void Installer::LeaveTrial() {
+  ForgetTrial();
+  if (!folder_.HasTrial()) return;
+  absl::Status left = folder_.SetOwesReload(true);
+  left.Update(folder_.SwitchTo(folder_.Good()));
+  if (left.ok())
+    std::cout << "Returned to revision " << SyncedFolder::RevisionOf(folder_.Good()) << "\n"
+              << std::flush;
+  left.Update(Reload(folder_.Current()));
+  left.Update(folder_.ResetSpares().status());
+  if (!left.ok()) std::cerr << "Warning: " << base::Printable(std::string(left.message())) << "\n";
+}
+
+Files Installer::FilesOf(KeysAtMoment* keys) {
+  Files files;
+  std::vector<std::string> unfit;
+  for (auto& [key, datum] : keys->datums) {
+    if (WhyNoFileName(std::string_view(key).substr(prefix_.size())).empty()) {
+      files[key.substr(prefix_.size())] = std::move(*datum.mutable_value());
+    } else {
+      unfit.push_back(key);
+    }
+  }
+  if (!unfit.empty() && unfit != unfit_) {
+    std::cerr << "Warning: no file can have the name of " << Examples(unfit) << "\n";
+  }
+  unfit_ = std::move(unfit);
+  return files;
+}
+
+absl::Status Installer::Install(const Files& files, int64_t revision) const {
+  if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
+  if (folder_.HasTrial() && folder_.Has(files)) {
+    if (trial_) return absl::OkStatus();
+    RETURN_IF_ERROR(folder_.RenameCurrent(revision));
+    return Keep(folder_.Current(), revision);
+  }
+  const SyncedFolder::Path good = folder_.Good();
+  if (good == folder_.Current() && folder_.Has(files)) {
+    return folder_.OwesReload() ? Reload(good) : absl::OkStatus();
+  }
+  if (wanted_.reload.empty() && !folder_.Current().empty() && folder_.WasRefused(files)) {
+    return absl::AbortedError("a reload has refused these files. A run with --reload tries again");
+  }
+  const auto check = [&](const auto& version) {
+    return RunHook("--check", wanted_.check, version);
+  };
+  if (!wanted_.check.empty()) RETURN_IF_ERROR(folder_.TryDeletes(files, revision, check));
+  ASSIGN_OR_RETURN(const SyncedFolder::Path version,
+                   folder_.Prepare(files, revision, trial_.has_value()));
+  if (absl::Status checked = check(version); !checked.ok()) {
+    checked.Update(folder_.ResetSpares().status());
+    return checked;
+  }
+  if (!folder_.Current().empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
+  RETURN_IF_ERROR(folder_.SwitchTo(version));
+  absl::Status reloaded = Reload(version);
+  if (reloaded.ok()) return Keep(version, revision);
+  // The program may need the first files before it can start.
+  if (good.empty()) return reloaded;
+  RETURN_IF_ERROR(folder_.SwitchTo(good));
+  if (!Reload(good).ok() || trial_) return reloaded;
+  RETURN_IF_ERROR(folder_.MarkRefused(files));
+  return absl::AbortedError(reloaded.message());
+}
+
+absl::Status Installer::Keep(const SyncedFolder::Path& version, int64_t revision) const {
+  if (trial_) {
+    std::cout << "Trying rollout " << trial_->rollout() << "\n" << std::flush;
+  } else {
+    RETURN_IF_ERROR(folder_.MarkGood(version));
+    std::cout << "Switched to revision " << revision << "\n" << std::flush;
+  }
+  return absl::OkStatus();
+}
+
+// A run without the flag leaves the reload to the next run that has it.
+absl::Status Installer::Reload(const SyncedFolder::Path& version) const {
+  if (wanted_.reload.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(RunHook("--reload", wanted_.reload, version));
+  return folder_.SetOwesReload(false);
+}
+
+// The command gets a path and a number that this process has made, and nothing of the keys.
+absl::Status Installer::RunHook(const char* flag, const std::string& command,
+                                const SyncedFolder::Path& version) const {
+  if (command.empty()) return absl::OkStatus();
+  const auto ran = RunChild({.words = {"/bin/sh", "-c", command},
+                             .variables = {"DATUM_DIR=" + SyncedFolder::FolderOf(version).string(),
+                                           "DATUM_REVISION=" + SyncedFolder::RevisionOf(version)},
+                             .timeout = wanted_.timeout,
+                             .output_bytes_max = kCommandOutputBytes});
+  if (ran.ok()) return absl::OkStatus();
+  return absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
+}
+
+}  // namespace client

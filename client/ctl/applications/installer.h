@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// installer.h: puts revisions and trials into the folder of `sync`, and keeps the report about
+// them.
+//
+// Threads: one.
+
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "client/ctl/applications/synced_folder.h"
+#include "client/ctl/configuration/past.h"
+#include "proto/applications.pb.h"
+
+namespace client {
+
+struct SyncArguments {
+  std::string check;
+  std::string reload;
+  std::string health;
+  absl::Duration timeout = absl::Seconds(30);
+  std::string name;
+  std::vector<std::string> labels;
+  bool once = false;
+};
+
+class Installer {
+ public:
+  // `wanted` and `folder` must outlive this.
+  Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder);
+
+  const datum::applications::ReportRequest& report() const { return report_; }
+  bool WantsRetry() const { return clock_.Now() >= retry_at_; }
+
+  void Take(KeysAtMoment keys);
+  // The next member may have been restored, so that the same numbers mean other revisions.
+  void ForgetRevisions();
+
+  // It counts from the next Take on, whose keys must be read after the trial has come.
+  void SetTrial(datum::applications::Trial trial);
+  // Returns true if a check was due, and has changed the report.
+  bool CheckHealth();
+  // Returns to the good files, also from the trial of an earlier run.
+  void LeaveTrial();
+
+ private:
+  // Returns false if the stored keys count.
+  bool Try(KeysAtMoment keys);
+  void FailTrial(const absl::Status& why);
+  void ForgetTrial();
+  Files FilesOf(KeysAtMoment* keys);
+  // Errors: Aborted if the files are the cause for certain.
+  absl::Status Install(const Files& files, int64_t revision) const;
+  // The program has loaded this version.
+  absl::Status Keep(const SyncedFolder::Path& version, int64_t revision) const;
+  absl::Status Reload(const SyncedFolder::Path& version) const;
+  absl::Status RunHook(const char* flag, const std::string& command,
+                       const SyncedFolder::Path& version) const;
+
+  const SyncArguments& wanted_;
+  const std::string prefix_;
+  const SyncedFolder& folder_;
+  const base::SystemClock clock_;
+  datum::applications::ReportRequest report_;
+  std::vector<std::string> unfit_;
+  absl::Status refusal_;
+  Files refused_files_;
+  base::Duration retry_pause_{};
+  base::TimePoint retry_at_ = base::kForever;
+  std::optional<datum::applications::Trial> trial_;
+  base::TimePoint tried_from_;
+  base::TimePoint checks_at_;
+};
+
+}  // namespace client

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// stages.h: shows a rollout while it runs. The command `rollout` is here too.
+//
+// Threads: the main thread.
+
+#pragma once
+
+#include <ostream>
+#include <string>
+
+#include "client/ctl/command.h"
+
+namespace client {
+
+// Prints each change of an open proposal, and returns it when it is written. It outlasts outages.
+// Errors: Aborted with the reason, if it has ended otherwise.
+absl::StatusOr<datum::policy::Proposal> FollowProposal(const Command& command,
+                                                       const datum::policy::Proposal& proposal);
+
+// An older server would drop the fields for stages and waits without a word.
+absl::Status CheckServerHasRollouts(const Client& client);
+
+// Empty without stages.
+std::string StagesOf(const datum::policy::Strategy& strategy);
+
+// With JSON, stdout has only the result.
+std::ostream& ProgressOutput(const Command& command);
+
+}  // namespace client

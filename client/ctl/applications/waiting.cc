@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/applications/waiting.h"
+
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/status.h"
+#include "base/time.h"
+#include "base/utf8.h"
+#include "client/ctl/applications/applications.h"
+#include "client/ctl/applications/stages.h"
+#include "client/ctl/text.h"
+#include "server/applications/verdicts.h"
+#include "store/policy/refusal.h"
+
+namespace client {
+namespace {
+
+using datum::applications::Application;
+using datum::applications::ListResponse;
+using datum::applications::MemberApplications;
+using datum::policy::Outcome;
+using datum::policy::Verdict;
+using server::Verdicts;
+
+// A new leader begins a wait anew.
+constexpr absl::Duration kTimeForElection = absl::Seconds(15);
+
+void PrintGroup(const char* title, const Verdict::Group& group,
+                std::string (*line_of)(const Application&)) {
+  for (const Application& application : group.first())
+    std::cerr << title << line_of(application) << "\n";
+  if (group.count() > group.first_size())
+    std::cerr << title << group.count() - group.first_size() << " more\n";
+}
+
+std::string NotKnownAfter(const Command& command, int64_t revision) {
+  return absl::StrCat("not all applications are known to have revision ", revision, " after ",
+                      absl::FormatDuration(command.arguments.keys.wait_timeout));
+}
+
+// `polled` is the last error of a verdict that is late. Errors: Aborted for a refusal.
+absl::Status Announce(const Command& command, const Verdict& verdict,
+                      const absl::Status& polled = {}) {
+  ProgressOutput(command) << "Revision " << verdict.revision() << " is accepted by "
+                          << CountOfApplications(verdict.accepted()) << "\n";
+  PrintGroup("Needs a restart: ", verdict.restarts(), [](const Application& one) {
+    return one.has_report() ? Who(one) + ": " + base::Printable(one.report().needs_restart())
+                            : "unlisted application";
+  });
+  PrintGroup("Refused by ", verdict.refused(), [](const Application& one) {
+    return Who(one) + ": " + ReasonIn(one, one.report().refusal());
+  });
+  PrintGroup("No answer from ", verdict.pending(), Who);
+  PrintGroup("Gone without an answer: ", verdict.gone(), Who);
+  if (const auto& silent = verdict.silent_members(); !silent.empty())
+    std::cerr << "No list from " << Examples({silent.begin(), silent.end()}, "member") << "\n";
+  if (verdict.refused().count() > 0) {
+    return absl::AbortedError(absl::StrCat("revision ", verdict.revision(), " is refused by ",
+                                           CountOfApplications(verdict.refused().count())));
+  }
+  if (!MayPass(polled)) return polled;
+  if (verdict.is_late())
+    return absl::DeadlineExceededError(absl::StrCat(NotKnownAfter(command, verdict.revision()),
+                                                    polled.ok() ? "" : ": ", polled.message()));
+  if (verdict.gone().count() == 0) return absl::OkStatus();
+  const std::string text = CountOfApplications(verdict.gone().count()) + " left without an answer";
+  return store::IsRefusal(verdict) ? absl::AbortedError(text) : absl::UnavailableError(text);
+}
+
+// Returns false if `is_done` has not been true within `timeout`.
+bool PollUntil(absl::Duration timeout, absl::FunctionRef<bool()> is_done) {
+  const base::SystemClock clock;
+  for (const base::TimePoint began = clock.Now(); !is_done();) {
+    const absl::Duration waited = absl::FromChrono(clock.Now() - began);
+    if (waited >= timeout) return false;
+    absl::SleepFor(std::clamp(waited / 8, absl::Milliseconds(10), absl::Milliseconds(500)));
+  }
+  return true;
+}
+
+// Errors: NotFound or Unimplemented if the cluster has no wait for this revision.
+absl::StatusOr<Outcome> AwaitOutcome(const Command& command, int64_t revision,
+                                     bool (Outcome::*is_ready)() const) {
+  datum::policy::OutcomeRequest request;
+  request.set_revision(revision);
+  absl::StatusOr<datum::policy::OutcomeResponse> answer;
+  const bool is_done = PollUntil(command.arguments.keys.wait_timeout + kTimeForElection, [&] {
+    answer = command.client->RolloutOutcome(request);
+    return answer.ok() ? (answer->outcome().*is_ready)() : !MayPass(answer.status());
+  });
+  if (!is_done) {
+    return absl::AbortedError(absl::StrCat(NotKnownAfter(command, revision),
+                                           answer.ok() ? "" : ": ", answer.status().message(),
+                                           ". The cluster goes on waiting"));
+  }
+  RETURN_IF_ERROR(answer.status());
+  return answer->outcome();
+}
+
+// Returns what has become of the change.
+std::string AnnounceUndo(const Command& command, int64_t undone_as,
+                         absl::FunctionRef<absl::Status()> await) {
+  ProgressOutput(command) << "Rolled back as revision " << undone_as << "\n" << std::flush;
+  const absl::Status judged = await();
+  return absl::StrCat("It was rolled back", judged.ok() ? "" : ", but ", judged.message());
+}
+
+// The same for a change that the cluster has judged.
+std::string FateOf(const Command& command, const Outcome& outcome) {
+  if (!outcome.undo_failure().empty()) return "The rollback has failed: " + outcome.undo_failure();
+  if (outcome.undone_as() == 0) return "The change stays";
+  return AnnounceUndo(command, outcome.undone_as(), [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const Outcome last,
+                     AwaitOutcome(command, outcome.revision(), &Outcome::is_over));
+    return Announce(command, last.undo_verdict());
+  });
+}
+
+// The polls may have used up a limit of requests.
+template <typename Call>
+auto AfterPolls(Call call) {
+  for (int left = 5;; --left) {
+    auto result = call();
+    if (left == 0 || !absl::IsResourceExhausted(result.status())) return result;
+    absl::SleepFor(absl::Seconds(1));
+  }
+}
+
+// The cluster judges and undoes a change. This class does so where the cluster cannot: before
+// format 7, beyond its bounds, and if there is nothing to write.
+class Waiter {
+ public:
+  Waiter(const Command& command, Plan* plan)
+      : command_(command), wanted_(command.arguments.keys), plan_(*plan) {}
+
+  absl::Status Run(const std::string& message, Asks asks) {
+    // The rights of `put` and `del` need not cover a prefix.
+    if (wanted_.waits() || (wanted_.rolls_out() && !plan_.prefix().empty()))
+      RETURN_IF_ERROR(MeetApplications());
+    ASSIGN_OR_RETURN(const int64_t written, plan_.Run(command_, message, asks));
+    std::cout.flush();
+    if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
+    if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
+    ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
+    absl::Status judged =
+        outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
+    if (judged.ok()) return written == 0 ? judged : CheckNotReplaced(written);
+    if (written == 0) {
+      return absl::AbortedError(absl::StrCat(judged.message(),
+                                             ". An earlier run has written these keys. "
+                                             "`datumctl rollback --undo` takes a revision back"));
+    }
+    const bool undoes =
+        absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
+    return absl::AbortedError(
+        absl::StrCat(judged.message(), ". ", undoes ? Undo(written) : FateOf(command_, outcome)));
+  }
+
+ private:
+  // One that the change kills is then missed, and does not just drop out of the list.
+  absl::Status MeetApplications() {
+    ASSIGN_OR_RETURN(listing_, ListApplications(*command_.client, plan_.prefix()));
+    bool is_followed = !listing_.removed_ids().empty();
+    for (const MemberApplications& member : listing_.members()) {
+      is_followed = is_followed || !member.applications().empty() ||
+                    member.outcome() == MemberApplications::UNREACHABLE;
+      if (member.outcome() != MemberApplications::TOO_OLD) continue;
+      plan_.Warn("the member " + GoQuoted(member.name()) + " is too old to list its applications");
+    }
+    if (!is_followed) plan_.Warn("no application reports on " + GoQuoted(plan_.prefix()));
+    return absl::OkStatus();
+  }
+
+  // Without a write, the applications must have the keys as they are. So a second run of a refused
+  // change fails too.
+  Verdicts VerdictsOn(int64_t written) const {
+    std::map<std::string, int64_t> keys;
+    for (const std::string& key : plan_.Keys(written == 0 ? Plan::kAll : Plan::kChanged)) {
+      keys[key] = written == 0 ? plan_.present().Find(key)->mod_revision() : written;
+    }
+    Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
+    verdicts.Take(listing_, clock_.Now());
+    return verdicts;
+  }
+
+  // Empty if the cluster has no verdict that counts.
+  absl::StatusOr<Outcome> AskCluster(int64_t written) const {
+    if (written == 0) return Outcome();
+    absl::StatusOr<Outcome> outcome = AwaitOutcome(command_, written, &Outcome::has_verdict);
+    if (!outcome.ok()) return absl::IsAborted(outcome.status()) ? outcome : Outcome();
+    const Verdict& verdict = outcome->verdict();
+    // A member that has died has taken the knowledge of its applications with it.
+    const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
+                             verdict.accepted() + verdict.gone().count() <
+                                 VerdictsOn(written).Result().pending().count();
+    return misses_some ? Outcome() : outcome;
+  }
+
+  absl::Status Await(int64_t written) const {
+    Verdicts verdicts = VerdictsOn(written);
+    const int64_t revision = verdicts.Result().revision();
+    absl::Status polled;
+    const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
+      const auto listing = ListApplications(*command_.client, plan_.prefix(), revision);
+      polled = listing.status();
+      return listing.ok() ? verdicts.Take(*listing, clock_.Now()) : !MayPass(polled);
+    });
+    Verdict verdict = verdicts.Result();
+    verdict.set_is_late(!is_done);
+    return Announce(command_, verdict, polled);
+  }
+
+  // An application may skip a revision. That it has accepted a later one says nothing about values
+  // which that one has replaced.
+  absl::Status CheckNotReplaced(int64_t written) const {
+    std::vector<std::string> keys = plan_.Keys(Plan::kChanged);
+    const std::set<std::string> changed(keys.begin(), keys.end());
+    const auto read = [&] {
+      return ReadPrefix(*command_.client, plan_.prefix(), std::nullopt,
+                        [&](const auto& datum) { return changed.contains(datum.key()); });
+    };
+    ASSIGN_OR_RETURN(const KeysAtMoment now, AfterPolls(read));
+    std::vector<std::string> deleted = plan_.Keys(Plan::kDeleted);
+    std::ranges::sort(deleted);
+    std::erase_if(keys, [&](const std::string& key) {
+      const datum::config::Change* const datum = now.Find(key);
+      return datum == nullptr ? std::ranges::binary_search(deleted, key)
+                              : datum->mod_revision() == written;
+    });
+    if (keys.empty()) return absl::OkStatus();
+    return absl::AbortedError("somebody has changed " + Examples(keys) +
+                              " again, so the applications may have accepted only that");
+  }
+
+  std::string Undo(int64_t written) {
+    const std::string message = absl::StrCat("Undo revision ", written, ", which was refused");
+    const auto undone = AfterPolls([&] { return plan_.Undo(*command_.client, written, message); });
+    if (!undone.ok()) return absl::StrCat("The rollback has failed: ", undone.status().message());
+    return AnnounceUndo(command_, *undone, [&] { return Await(*undone); });
+  }
+
+  const Command& command_;
+  const PrefixArguments& wanted_;
+  Plan& plan_;
+  const base::SystemClock clock_;
+  // From before the change.
+  ListResponse listing_;
+};
+
+}  // namespace
+
+int WriteAndWait(const Command& command, Plan* plan, const std::string& message, Asks asks) {
+  const absl::Status done = Waiter(command, plan).Run(message, asks);
+  return done.ok() ? kDone : Fail(done, kFailed);
+}
+
+absl::Status AwaitProposal(const Command& command, datum::policy::Proposal proposal) {
+  const PrefixArguments& wanted = command.arguments.keys;
+  // A review can take days, and the cluster rolls back without us.
+  if (proposal.revision() == 0 ? !wanted.wait : !wanted.waits()) return absl::OkStatus();
+  if (proposal.revision() == 0) {
+    ASSIGN_OR_RETURN(proposal, FollowProposal(command, proposal));
+    ProgressOutput(command) << "Written as revision " << proposal.revision() << "\n" << std::flush;
+  }
+  ASSIGN_OR_RETURN(const Outcome outcome,
+                   AwaitOutcome(command, proposal.revision(), &Outcome::has_verdict));
+  const absl::Status judged = Announce(command, outcome.verdict());
+  if (!judged.ok())
+    return absl::AbortedError(absl::StrCat(judged.message(), ". ", FateOf(command, outcome)));
+  if (!outcome.is_replaced()) return absl::OkStatus();
+  return absl::AbortedError(
+      "somebody has changed one of its keys again, so the applications may have accepted only "
+      "that");
+}
+
+}  // namespace client

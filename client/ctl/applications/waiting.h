@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// waiting.h: writes a plan, and with --wait follows it until the applications have judged it.
+//
+// Threads: the main thread.
+
+#pragma once
+
+#include <string>
+
+#include "client/ctl/command.h"
+#include "client/ctl/configuration/plan.h"
+
+namespace client {
+
+// Returns the exit code.
+int WriteAndWait(const Command& command, Plan* plan, const std::string& message, Asks asks);
+
+// With --wait, follows a proposal through its review and its stages, and then does the same.
+absl::Status AwaitProposal(const Command& command, datum::policy::Proposal proposal);
+
+}  // namespace client

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/applications/audience.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/crc32c.h"
+
+namespace server {
+
+std::string_view ProgramOf(std::string_view name) { return name.substr(0, name.find('@')); }
+
+Audience::Audience(std::vector<std::string> keys) : keys_(std::move(keys)) {
+  std::ranges::sort(keys_);
+  for (size_t i = 0; i < keys_.size(); ++i) by_checksum_.emplace(base::Crc32c(keys_[i]), i);
+}
+
+Audience::Spans Audience::KeysOf(const Report& report) const {
+  Spans spans;
+  for (const std::string& prefix : report.prefixes()) {
+    const auto has_prefix = [&](const std::string& key) { return key.starts_with(prefix); };
+    const auto first = std::ranges::lower_bound(keys_, prefix);
+    const auto end = std::partition_point(first, keys_.end(), has_prefix);
+    if (first == end) continue;
+    if (report.read_keys().empty()) spans.emplace_back(first - keys_.begin(), end - keys_.begin());
+    for (const uint32_t checksum : report.read_keys()) {
+      for (auto [each, last] = by_checksum_.equal_range(checksum); each != last; ++each) {
+        if (has_prefix(keys_[each->second])) spans.emplace_back(each->second, each->second + 1);
+      }
+    }
+  }
+  return spans;
+}
+
+bool Audience::TakeOut(const Report& report, std::set<size_t>* untried) const {
+  const size_t before = untried->size();
+  if (before == 0) return false;
+  for (const auto& [first, end] : KeysOf(report))
+    untried->erase(untried->lower_bound(first), untried->lower_bound(end));
+  return untried->size() < before;
+}
+
+std::set<size_t> Audience::Untried(const Reports& canaries) const {
+  std::set<size_t> untried;
+  for (size_t i = 0; i < keys_.size(); ++i) untried.insert(untried.end(), i);
+  for (const Report* canary : canaries) TakeOut(*canary, &untried);
+  return untried;
+}
+
+std::string Audience::UntriedKey(const Reports& all, const Reports& canaries) const {
+  const std::set<size_t> untried = Untried(canaries);
+  if (untried.empty()) return "";
+  for (const Report* report : all) {
+    for (const auto& [first, end] : KeysOf(*report)) {
+      const auto found = untried.lower_bound(first);
+      if (found != untried.end() && *found < end) return keys_[*found];
+    }
+  }
+  return "";
+}
+
+Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
+  // Those in trouble would fail or hold up a good change.
+  const auto has_trouble = [](const Report* one) {
+    return one->accepted_revision() == 0 || one->refused_revision() != 0 ||
+           !one->needs_restart().empty();
+  };
+  std::ranges::sort(others, {},
+                    [&](const Report* one) { return std::pair(has_trouble(one), one->id()); });
+  std::map<std::string_view, int> of_program;
+  for (const Report* canary : canaries) ++of_program[ProgramOf(canary->name())];
+  std::set<size_t> untried = Untried(canaries);
+  std::map<const Report*, std::tuple<bool, bool, int>> ranks;
+  for (const Report* one : others)
+    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), of_program[ProgramOf(one->name())]++};
+  std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
+  return others;
+}
+
+}  // namespace server

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// audience.h: which applications read the keys of a change, and which of them a stage takes.
+//
+// Threads: any. It does not change.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "proto/applications.pb.h"
+
+namespace server {
+
+// "shop" for the application "shop@host".
+std::string_view ProgramOf(std::string_view name);
+
+class Audience {
+ public:
+  using Report = datum::applications::ReportRequest;
+  using Reports = std::vector<const Report*>;
+
+  explicit Audience(std::vector<std::string> keys);
+
+  bool Has(const Report& report) const { return !KeysOf(report).empty(); }
+  // A key that one of `all` reads, and none of `canaries`. Empty if there is none.
+  std::string UntriedKey(const Reports& all, const Reports& canaries) const;
+  // The order in which stages take further applications. It reaches all keys and all programs
+  // early, and is otherwise that of the ids.
+  Reports Order(Reports others, const Reports& canaries) const;
+
+ private:
+  // Places in `keys_`: the first, and the one behind the last.
+  using Spans = std::vector<std::pair<size_t, size_t>>;
+
+  Spans KeysOf(const Report& report) const;
+  std::set<size_t> Untried(const Reports& canaries) const;
+  // Returns true if the application reads any of them.
+  bool TakeOut(const Report& report, std::set<size_t>* untried) const;
+
+  // Sorted.
+  std::vector<std::string> keys_;
+  std::multimap<uint32_t, size_t> by_checksum_;
+};
+
+}  // namespace server

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// refusal.h: when a verdict counts against its change.
+
+#pragma once
+
+#include "proto/rollout.pb.h"
+
+namespace store {
+
+// The change may have killed those who are gone. If others live on, a deployment is as likely.
+inline bool IsRefusal(const datum::policy::Verdict& verdict) {
+  return verdict.refused().count() > 0 ||
+         (verdict.gone().count() > 0 && verdict.accepted() == 0 && !verdict.is_late());
+}
+
+}  // namespace store

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/policy/rollout_moves.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace store {
+namespace {
+
+using datum::policy::Canary;
+using datum::policy::Rollout;
+using datum::policy::SteerRequest;
+
+Rollout& NextEdition(ProposalRecord* record) {
+  record->set_edition(record->edition() + 1);
+  return *record->mutable_proposal()->mutable_rollout();
+}
+
+void EndStage(ProposalRecord* record) {
+  Rollout& rollout = *record->mutable_proposal()->mutable_rollout();
+  if (!HasChosen(rollout)) rollout.add_sizes(record->canaries_size());
+  rollout.set_stage(rollout.stage() + 1);
+  record->clear_baked_ms();
+}
+
+}  // namespace
+
+Canaries CanariesOf(const PolicyState& state) {
+  Canaries all;
+  for (const auto& [id, record] : state.proposals) {
+    for (const Canary& canary : record->canaries()) all[canary.id()] = id;
+  }
+  return all;
+}
+
+bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
+              ProposalRecord* record) {
+  if (step.edition() != record->edition()) return false;
+  Rollout& rollout = NextEdition(record);
+  std::set<uint64_t> stopped;
+  for (const Canary& canary : step.stopped().all()) stopped.insert(canary.id());
+  for (Canary& canary : *record->mutable_canaries()) {
+    if (stopped.contains(canary.id())) canary.set_state(Canary::STOPPED);
+  }
+  if (rollout.is_paused()) return false;
+  if (HasPassedAll(rollout)) return step.write();
+  if (HasChosen(rollout)) {
+    if (step.has_baked_ms()) record->set_baked_ms(step.baked_ms());
+    if (step.pass()) EndStage(record);
+    return false;
+  }
+  const auto& chosen = step.choose().all();
+  // Two rollouts may have chosen at the same time.
+  const auto is_taken = [&](const Canary& canary) { return taken.contains(canary.id()); };
+  if (step.has_choose() && taken.size() + chosen.size() <= kCanariesMax &&
+      std::none_of(chosen.begin(), chosen.end(), is_taken)) {
+    record->mutable_canaries()->MergeFrom(chosen);
+    rollout.add_sizes(record->canaries_size());
+  }
+  return false;
+}
+
+void TakeSteer(const SteerRequest& request, ProposalRecord* record) {
+  Rollout& rollout = NextEdition(record);
+  const bool promotes = request.action() == SteerRequest::PROMOTE;
+  if (promotes && request.stage() != rollout.stage()) return;
+  rollout.set_is_paused(request.action() == SteerRequest::PAUSE);
+  if (rollout.is_paused()) return;
+  rollout.clear_was_restored();
+  auto& canaries = *record->mutable_canaries();
+  const auto stopped = std::remove_if(canaries.begin(), canaries.end(), [](const Canary& canary) {
+    return canary.state() == Canary::STOPPED;
+  });
+  const bool has_gaps = stopped != canaries.end();
+  canaries.erase(stopped, canaries.end());
+  if (HasPassedAll(rollout)) return;
+  if (promotes) {
+    rollout.add_promoted(rollout.stage());
+    EndStage(record);
+  } else if (has_gaps) {
+    rollout.mutable_sizes()->Truncate(rollout.stage());
+    record->clear_baked_ms();
+  }
+}
+
+void HaltIfRestored(uint64_t parent, ProposalRecord* record) {
+  if (record->parent() == parent) return;
+  record->set_parent(parent);
+  record->clear_canaries();
+  record->clear_baked_ms();
+  Rollout& rollout = NextEdition(record);
+  rollout.clear_stage();
+  rollout.clear_sizes();
+  rollout.clear_promoted();
+  rollout.set_is_paused(true);
+  rollout.set_was_restored(true);
+}
+
+}  // namespace store

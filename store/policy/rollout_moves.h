@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// rollout_moves.h: how the record of a rollout changes while it runs (docs/design/rollouts.md).
+// These are pure functions. review.h decides who may make a move, and ends a rollout.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "proto/policy_records.pb.h"
+#include "store/policy/policy_state.h"
+
+namespace store {
+
+// Of all rollouts together.
+inline constexpr size_t kCanariesMax = 20'000;
+
+// The rollout of each application that is in one.
+using Canaries = std::map<uint64_t, int64_t>;
+Canaries CanariesOf(const PolicyState& state);
+
+inline bool HasPassedAll(const datum::policy::Rollout& rollout) {
+  return rollout.stage() >= rollout.strategy().stages_size();
+}
+inline bool HasChosen(const datum::policy::Rollout& rollout) {
+  return rollout.sizes_size() > rollout.stage();
+}
+
+// A step that does not fit the record changes nothing. Returns true if the plan is to be written.
+bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
+              ProposalRecord* record);
+// For PAUSE, RESUME and PROMOTE.
+void TakeSteer(const datum::policy::SteerRequest& request, ProposalRecord* record);
+// In another history, a rollout begins anew, and only when a person resumes it.
+void HaltIfRestored(uint64_t parent, ProposalRecord* record);
+
+}  // namespace store

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "store/policy/stages.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "store/format/errors.h"
+#include "store/policy/plans.h"
+
+namespace store {
+namespace {
+
+// With more, a revision's message would have no room for them.
+constexpr int kStagesMax = 16;
+constexpr size_t kStageBytesMax = 80;
+
+template <typename... Parts>
+absl::Status InvalidRollout(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat("datum: the rollout is not valid: ", parts...));
+}
+
+// The first stages of all policies come first, with the most careful one ahead.
+std::vector<std::string> MergedStages(const std::set<const Policy*>& policies) {
+  std::set<std::tuple<int, Stage::Kind, int, std::string>> all;
+  for (const Policy* policy : policies) {
+    for (int place = 0; const std::string& text : policy->rollout().stages())
+      all.emplace(place++, Stage::Of(text).kind, Stage::Of(text).number, text);
+  }
+  std::vector<std::string> merged;
+  for (const auto& [place, kind, number, text] : all) {
+    if (merged.size() < kStagesMax && std::ranges::count(merged, text) == 0) merged.push_back(text);
+  }
+  return merged;
+}
+
+}  // namespace
+
+Stage Stage::Of(const std::string& text) {
+  const auto is_odd = [](unsigned char byte) { return byte <= ' ' || byte == ',' || byte == 127; };
+  if (text.size() > kStageBytesMax || std::ranges::any_of(text, is_odd)) return {};
+  if (const size_t mark = text.find('='); mark != text.npos)
+    return {mark > 0 && mark + 1 < text.size() ? kLabel : kInvalid};
+  Stage stage = {text.ends_with('%') ? kShare : kCount};
+  const std::string digits = text.substr(0, text.size() - (stage.kind == kShare ? 1 : 0));
+  const bool is_number =
+      std::ranges::all_of(digits, absl::ascii_isdigit) && absl::SimpleAtoi(digits, &stage.number);
+  return is_number && stage.number > 0 && (stage.kind == kCount || stage.number <= 100) ? stage
+                                                                                        : Stage();
+}
+
+absl::Status CheckStrategy(const Strategy& strategy) {
+  if (strategy.stages_size() > kStagesMax)
+    return InvalidRollout("it can have ", kStagesMax, " stages");
+  std::map<Stage::Kind, int> largest;
+  for (const std::string& text : strategy.stages()) {
+    const Stage stage = Stage::Of(text);
+    if (stage.kind == Stage::kInvalid) {
+      return InvalidRollout(
+          "the stage ", KeyInError(text),
+          " is no count like 2, no share from 1% to 100%, and no label like zone=a of up to ",
+          kStageBytesMax, " bytes");
+    }
+    if (stage.kind != Stage::kLabel && stage.number <= largest[stage.kind])
+      return InvalidRollout("the stage ", text, " includes the earlier ones, so it must be larger");
+    largest[stage.kind] = stage.number;
+  }
+  for (const int64_t time_ms : {strategy.bake_ms(), strategy.timeout_ms()}) {
+    if (time_ms < 0 || time_ms > kRolloutTimeMaxMs)
+      return InvalidRollout("its bake time and its timeout can be up to a day");
+  }
+  return absl::OkStatus();
+}
+
+Strategy StrategyFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
+                     Strategy wanted) {
+  std::set<const Policy*> asking;
+  for (const etcdserverpb::RequestOp& edit : plan.success()) {
+    policies.Find(KeyOfEdit(edit), [&](const Policy& policy) {
+      if (policy.has_rollout()) asking.insert(&policy);
+      return false;
+    });
+  }
+  for (const Policy* policy : asking) {
+    wanted.set_bake_ms(std::max(wanted.bake_ms(), OrOneMinute(policy->rollout().bake_ms())));
+    wanted.set_timeout_ms(std::max(wanted.timeout_ms(), policy->rollout().timeout_ms()));
+  }
+  wanted.set_bake_ms(OrOneMinute(wanted.bake_ms()));
+  const std::vector<std::string> first = MergedStages(asking);
+  if (std::ssize(first) > wanted.stages_size() ||
+      !std::equal(first.begin(), first.end(), wanted.stages().begin()))
+    wanted.mutable_stages()->Assign(first.begin(), first.end());
+  return wanted;
+}
+
+absl::Status StagesNeeded(const Strategy& strategy) {
+  return ErrorStatus(Error::kStagesNeeded,
+                     "a policy asks for stages. Use the console, or datumctl with --rollout " +
+                         absl::StrJoin(strategy.stages(), ","));
+}
+
+}  // namespace store

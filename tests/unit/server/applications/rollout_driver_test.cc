@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A driver and the real apply, under a virtual time. Steps are lost, late and repeated, leaders
+// change, a person pauses, and a supervisor restarts each application that ends.
+
+#include "server/applications/rollout_driver.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "tests/unit/store/text_commands.h"
+
+namespace server {
+namespace {
+
+using datum::applications::ReportRequest;
+using store::Proposal;
+
+constexpr int64_t kTickMs = 500;
+constexpr int64_t kBakeMs = 4'000;
+
+// What the value does to an application, within the bake time.
+enum Effect { kNone, kKills, kStops, kFreezes, kSickens, kNeedsRestart, kEffects };
+
+class World {
+ public:
+  explicit World(uint64_t seed)
+      : random_(seed), effect_(static_cast<Effect>(seed % 2 == 0 ? kNone : seed / 2 % kEffects)) {
+    for (uint64_t i = 0, count = random_.Between(2, 12); i < count; ++i)
+      fleet_.push_back(Start(i % 3));
+    std::string strategy;
+    for (uint64_t count = random_.Between(1, 3); stages_.size() < count;) {
+      stages_.push_back(
+          std::vector<std::string>{"1", "2", "25%", "60%", "zone=1"}[random_.Below(5)]);
+      absl::StrAppend(&strategy, " stages: '", stages_.back(), "'");
+    }
+    store::ApplyText(
+        *machine_,
+        absl::StrCat(
+            "txn { compare { key: '/p/a' target: MOD } success { request_put { key: '/p/a' } } }",
+            "policy { propose { ttl_seconds: 9 begins: true strategy { timeout_ms: 9000 bake_ms: ",
+            kBakeMs, strategy, "} } }"));
+  }
+
+  void Run() {
+    for (int tick = 0; tick < 240 && Record().proposal().state() == Proposal::OPEN; ++tick) {
+      if (tick < 80) MakeFaults();
+      if (tick == 80) Steer("RESUME");
+      Tick(/*loses=*/tick < 80);
+    }
+    for (const auto& step : steps_) Apply(step);
+    const bool waits = effect_ == kStops || effect_ == kNeedsRestart;
+    EXPECT_EQ(Record().proposal().state(), effect_ == kNone ? Proposal::WRITTEN
+                                           : waits          ? Proposal::OPEN
+                                                            : Proposal::FAILED);
+    EXPECT_EQ(machine_->revision(), effect_ == kNone ? 2 : 1);
+    EXPECT_TRUE(effect_ == kNone || Record().proposal().rollout().stage() == 0);
+    EXPECT_TRUE(!waits || !driver_->progress().waiting().empty());
+  }
+
+ private:
+  struct Process {
+    uint64_t zone = 0;
+    ReportRequest report;
+    int away_ticks = 0;
+    bool is_frozen = false;
+  };
+
+  // Those of zone 2 have an older library.
+  Process Start(uint64_t zone) {
+    Process process = {zone};
+    process.report.set_id(random_.Below(UINT64_MAX));
+    process.report.add_prefixes("/p/");
+    process.report.add_labels(absl::StrCat("zone=", zone));
+    process.report.set_tries(zone != 2);
+    return process;
+  }
+
+  std::shared_ptr<const store::PolicyState> Policies() const {
+    std::shared_ptr<const store::PolicyState> state;
+    const auto take = [&](const auto& view) {
+      state = view->policy;
+      return absl::OkStatus();
+    };
+    EXPECT_TRUE(machine_->WithView(take).ok());
+    return state;
+  }
+  const store::ProposalRecord& Record() const { return *Policies()->FindProposal(1); }
+
+  void Steer(const char* action) {
+    // With RESUME, a person would hand such a value to further applications.
+    if (effect_ != kStops)
+      store::ApplyText(*machine_, absl::StrCat("policy { steer { id: 1 action: ", action, "} }"));
+  }
+
+  void MakeFaults() {
+    if (random_.Chance(0.1)) Steer(random_.Chance(0.3) ? "PAUSE" : "RESUME");
+    if (random_.Chance(0.05)) gap_ms_ = 3'600'000;
+    if (random_.Chance(0.03)) {
+      driver_ = NewDriver();
+      driver_->NoteFault();
+      for (Process& each : fleet_) each.away_ticks = static_cast<int>(random_.Below(10));
+    }
+    if (!steps_.empty() && random_.Chance(0.3)) Apply(steps_[random_.Below(steps_.size())]);
+  }
+
+  void Apply(const RolloutDriver::Step& step) {
+    const store::ProposalRecord before = Record();
+    etcdserverpb::InternalRaftRequest command;
+    command.set_by_server(true);
+    *command.mutable_policy()->mutable_step() = step;
+    store::ApplyEntries(*machine_, {command.SerializeAsString()}).IgnoreError();
+    const auto& was = before.proposal().rollout();
+    const auto& is = Record().proposal().rollout();
+    if (was.is_paused()) {
+      EXPECT_EQ(is.DebugString(), was.DebugString());
+      EXPECT_EQ(machine_->revision(), 1);
+    }
+    if (is.stage() > was.stage()) {
+      EXPECT_GE(std::exchange(healthy_ms_, 0), kBakeMs);
+    }
+    if (is.sizes_size() > was.sizes_size()) Admit(stages_.at(static_cast<size_t>(is.stage())));
+  }
+
+  // The oracle for the applications of a stage.
+  void Admit(const std::string& stage) {
+    std::set<uint64_t> able;
+    for (const Process& each : fleet_) {
+      if (stage == "zone=1" && each.zone == 1) admitted_.insert(each.report.id());
+      if (each.report.tries()) able.insert(each.report.id());
+    }
+    if (stage == "zone=1") return;
+    const size_t number = std::stoul(stage);
+    for (const uint64_t id : able) {
+      if (stage.ends_with('%') ? 100 * admitted_.size() < number * able.size()
+                               : admitted_.size() < number)
+        admitted_.insert(id);
+    }
+  }
+
+  void Try(Process* process) {
+    ReportRequest& report = process->report;
+    if (process->is_frozen) return;
+    report.set_rollout(1);
+    report.set_tried_ms(report.tried_ms() + kTickMs);
+    if (effect_ == kNeedsRestart) report.set_needs_restart("port");
+    if (report.tried_ms() < effect_ms_) return;
+    process->is_frozen = effect_ == kFreezes;
+    if (effect_ == kSickens) report.set_trial_failure("DOWN");
+    report.set_stops(effect_ == kStops);
+    if (report.stops()) *departed_.add_departed()->mutable_report() = report;
+    if (report.stops() || effect_ == kKills) *process = Start(process->zone);
+  }
+
+  void Tick(bool loses) {
+    if (Record().proposal().state() != Proposal::OPEN) return;
+    const store::Canaries canaries = store::CanariesOf(*Policies());
+    EXPECT_EQ(canaries.size(), admitted_.size());
+    bool is_healthy = store::HasChosen(Record().proposal().rollout()) &&
+                      !Record().proposal().rollout().is_paused();
+    datum::applications::ListResponse listing;
+    auto& member = *listing.add_members();
+    for (Process& each : fleet_) {
+      const bool is_canary = canaries.contains(each.report.id());
+      EXPECT_EQ(is_canary, admitted_.contains(each.report.id()));
+      if (each.away_ticks-- > 0) {
+        is_healthy &= !is_canary;
+        continue;
+      }
+      if (is_canary) Try(&each);
+      *member.add_applications()->mutable_report() = each.report;
+    }
+    member.MergeFrom(departed_);
+    if (is_healthy) healthy_ms_ += std::min<int64_t>(gap_ms_, 1000);
+    const auto step = driver_->Look(Record(), canaries, listing,
+                                    std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)));
+    if (!step.has_value()) return;
+    steps_.push_back(*step);
+    if (!loses || random_.Chance(0.6)) Apply(*step);
+  }
+
+  static std::unique_ptr<RolloutDriver> NewDriver() {
+    return std::make_unique<RolloutDriver>(std::vector<std::string>{"/p/a"});
+  }
+
+  base::Random random_;
+  const Effect effect_;
+  const int64_t effect_ms_ = static_cast<int64_t>(random_.Below(kBakeMs));
+  const std::unique_ptr<store::KvMachine> machine_ = store::OpenRaised();
+  std::unique_ptr<RolloutDriver> driver_ = NewDriver();
+  std::vector<Process> fleet_;
+  datum::applications::MemberApplications departed_;
+  std::vector<std::string> stages_;
+  std::vector<RolloutDriver::Step> steps_;
+  std::set<uint64_t> admitted_;
+  int64_t healthy_ms_ = 0;
+  int64_t gap_ms_ = kTickMs;
+};
+
+TEST(RolloutDriverTest, OnlyAStageGetsTheValueAndOnlyAGoodOneIsWrittenOnce) {
+  for (uint64_t seed = 0; seed < 600 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(absl::StrCat("seed ", seed));
+    World(seed).Run();
+  }
+}
+
+TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
+  const Audience audience({"/eu/a", "/unread", "/us/a"});
+  std::vector<ReportRequest> fleet(4);
+  Audience::Reports all;
+  for (size_t i = 0; i < fleet.size(); ++i) {
+    fleet[i].set_id(i);
+    fleet[i].set_name(absl::StrCat(i == 2 ? "mail@" : "web@", i));
+    fleet[i].add_prefixes(i == 3 ? "/us/" : "/eu/");
+    all.push_back(&fleet[i]);
+  }
+  EXPECT_EQ(audience.Order(all, {}), (Audience::Reports{all[0], all[3], all[2], all[1]}));
+  EXPECT_EQ(audience.UntriedKey(all, {all[0]}), "/us/a");
+  EXPECT_EQ(audience.UntriedKey(all, {all[0], all[3]}), "");
+}
+
+}  // namespace
+}  // namespace server
