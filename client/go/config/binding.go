@@ -32,22 +32,37 @@ func (b *Binding[T]) Get() (value T) {
 // fails too, Bind returns the error of the present view. The binding works nevertheless.
 func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Binding[T], error) {
 	binding := &Binding[T]{}
+	set := func(value *T) {
+		before := binding.value.Swap(value)
+		if onChange != nil && (before == nil || !reflect.DeepEqual(*before, *value)) {
+			onChange(*value)
+		}
+	}
+	// The last good value without a trial.
+	var good *T
 	update := func(view *View) error {
 		value, err := recovering(read, view)
-		if err != nil {
-			return err
+		if err == nil && view.rollout == 0 {
+			good = &value
 		}
-		before := binding.value.Swap(&value)
-		if onChange != nil && (before == nil || !reflect.DeepEqual(*before, value)) {
-			onChange(value)
+		if err == nil {
+			set(&value)
+		} else if good == nil {
+			binding.value.Store(nil)
+		} else if good != binding.value.Load() {
+			set(good)
 		}
-		return nil
+		return err
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	// After the verdict of this binding is noted.
 	defer c.reporter.noteBinding()
 	last := update(c.View())
+	if last != nil && c.View().rollout != 0 {
+		c.failTrial(last)
+		last = update(c.View())
+	}
 	c.bindings = append(c.bindings, func(view *View) error {
 		err := update(view)
 		// A change of another key must not report the same value again.

@@ -27,6 +27,11 @@ type Options struct {
 	// Names the application in `datumctl applications` and in the console. The default is the name
 	// of the program and its host.
 	Name string
+	// A stage of a rollout can name one of these, such as "zone=a".
+	Labels map[string]string
+	// Health runs each second while the application tries a rollout, and fails the rollout with an
+	// error. It runs beside the other callbacks. Its context ends with the trial, and with Close.
+	Health func(context.Context) error
 	// Makes View.Decode refuse unknown and missing fields. A pointer may be missing, and so may a
 	// field whose tag has omitempty. It also refuses the flaws of which it otherwise warns in the log.
 	Strict bool
@@ -59,12 +64,13 @@ type Options struct {
 
 // Config follows one prefix. All its methods are safe for concurrent use.
 type Config struct {
-	options  Options
-	view     atomic.Pointer[View]
-	stop     context.CancelFunc
-	running  sync.WaitGroup
-	cache    cache
-	reporter *reporter
+	options Options
+	// They differ during a trial.
+	view, stored atomic.Pointer[View]
+	stop         context.CancelFunc
+	running      sync.WaitGroup
+	cache        cache
+	reporter     *reporter
 
 	// Held while callbacks run. It guards the fields below.
 	mutex sync.Mutex
@@ -74,6 +80,7 @@ type Config struct {
 	refusal error
 	// The view that belongs in the cache file, if it is not there yet.
 	unsaved *View
+	trial   *trial
 }
 
 // Open returns when it has loaded the prefix. If no member answers, it returns the stale view of
@@ -144,6 +151,7 @@ func (c *Config) useCacheFile() {
 		return
 	}
 	view, err := c.cache.newest()
+	c.stored.Store(view)
 	c.view.Store(view)
 	if err != nil {
 		c.options.OnError(err)
@@ -172,10 +180,15 @@ func (c *Config) NeedsRestart(settings ...string) {
 	c.reporter.needsRestart(strings.Join(settings, ", "))
 }
 
-// Close ends the connection. No callback runs afterwards.
+// Close ends the connection. No callback runs afterwards. A rollout takes an application that ends
+// without Close for dead.
 func (c *Config) Close() {
+	c.reporter.sayStop()
 	c.stop()
 	c.running.Wait()
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.dropTrial()
 }
 
 func (c *Config) report(err error) {
@@ -184,22 +197,42 @@ func (c *Config) report(err error) {
 	c.options.OnError(err)
 }
 
-func (c *Config) publish(view *View, names []string) {
+func (c *Config) publish(stored *View, names []string) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	c.stored.Store(stored)
+	if c.trial != nil && c.trial.endsWith(stored, names) {
+		c.dropTrial()
+	}
+	c.show(names)
+}
+
+// show needs the mutex. names are those of the stored keys that have changed.
+func (c *Config) show(names []string) {
+	view := c.trial.over(c.stored.Load())
 	before := c.view.Swap(view)
+	if before != nil && before.rollout != view.rollout {
+		names = differences(before.values, view.values)
+	}
 	c.refusal = nil
 	for _, update := range c.bindings {
 		c.refusal = errors.Join(c.refusal, update(view))
 	}
-	if c.refusal == nil {
+	if c.refusal == nil && view.rollout == 0 {
 		c.unsaved = view
 	}
 	differs := before != nil && (len(names) > 0 || before.stale != view.stale)
 	if differs && c.options.OnChange != nil {
 		c.options.OnChange(view, names)
 	}
+	if view.rollout != 0 && c.refusal != nil {
+		c.failTrial(c.refusal)
+		return
+	}
 	c.reporter.judge(view, c.refusal)
+	if view.rollout != 0 {
+		c.beginChecks(c.trial)
+	}
 }
 
 // keepSaving pauses first, so that the application's bindings can refuse the first view.

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"datum.dev/client/go/applicationspb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
@@ -85,7 +86,7 @@ func (f *follower) fail(endpoint string, err error) {
 		// It counts only after all were asked: a standby or a fenced cluster may have outdated users.
 		f.round.refusal = err
 	}
-	if view := f.config.View(); f.failures > members && view != nil && !view.stale {
+	if view := f.config.stored.Load(); f.failures > members && view != nil && !view.stale {
 		stale := *view
 		stale.stale = true
 		f.config.publish(&stale, nil)
@@ -108,7 +109,7 @@ func (f *follower) mayFallBack() bool {
 	if f.round.standby == "" || f.round.asked < len(f.config.options.Endpoints) {
 		return false
 	}
-	if view := f.config.View(); view != nil {
+	if view := f.config.stored.Load(); view != nil {
 		return view.stale
 	}
 	// A password that only the standby still takes must not start the application.
@@ -189,9 +190,11 @@ func (f *follower) followStandby(s *session) error {
 // The application gets its changes also if the member takes no reports.
 func (f *follower) keepReporting(s *session) {
 	for told := (causes{}); ; {
-		err := f.config.reporter.send(s.ctx, s.client.ActiveConnection())
+		err := f.config.reporter.send(s.ctx, s.client.ActiveConnection(), f.config.takeTrial)
 		// If the session fails too, its own error is enough.
 		pause(s.ctx, s.interval)
+		// Without the call, no abort would arrive.
+		f.config.takeTrial(s.ctx, &applicationspb.Trial{})
 		if s.ctx.Err() != nil || status.Code(err) == codes.Unimplemented {
 			return
 		}
@@ -224,10 +227,11 @@ func (f *follower) load(s *session, revision int64) error {
 		keys, more = max(1, min(4*keys, pageKeysMax, int(int64(keys)*pageBytes/int64(bytes)))), page.More
 	}
 	var before map[string]string
-	if view := f.config.View(); view != nil {
+	if view := f.config.stored.Load(); view != nil {
 		before = view.values
 	}
-	view := &View{values: values, revision: revision, stale: s.stale, strict: f.config.options.Strict}
+	view := &View{values: values, revision: revision, stale: s.stale, strict: f.config.options.Strict,
+		reads: &f.config.reporter.reads}
 	s.unwatched(func() { f.config.publish(view, differences(before, values)) })
 	f.tell(nil)
 	return nil
@@ -235,7 +239,7 @@ func (f *follower) load(s *session, revision int64) error {
 
 func (f *follower) watch(s *session) error {
 	// A watch that begins after the newest revision gets no progress. So this one repeats a revision.
-	for response := range s.watch(f.config.options.Prefix, f.config.View().revision) {
+	for response := range s.watch(f.config.options.Prefix, f.config.stored.Load().revision) {
 		if err := response.Err(); err != nil {
 			return err
 		}
@@ -251,7 +255,7 @@ func (f *follower) watch(s *session) error {
 
 // A response has whole revisions.
 func (f *follower) take(response *clientv3.WatchResponse) {
-	before := f.config.View()
+	before := f.config.stored.Load()
 	after := *before
 	var names []string
 	for _, event := range response.Events {

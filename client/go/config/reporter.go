@@ -5,6 +5,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -28,11 +29,16 @@ const reportDelay = 100 * time.Millisecond
 // A reporter tells the member which revision the application has accepted or refused.
 type reporter struct {
 	changed chan struct{}
+	reads   reads
 
 	mutex  sync.Mutex
 	report *applicationspb.ReportRequest
 	// Until then, no acceptance is sent.
 	acceptsFrom time.Time
+	// An application without any callback may have read its settings only at its start.
+	hasCallback bool
+	// Closed at the end of the last call.
+	ended <-chan struct{}
 }
 
 func newReporter(options *Options) *reporter {
@@ -40,9 +46,14 @@ func newReporter(options *Options) *reporter {
 	program, _ := os.Executable()
 	host, _ := os.Hostname()
 	name := cmp.Or(options.Name, filepath.Base(program)+"@"+host)
-	return &reporter{changed: make(chan struct{}, 1), acceptsFrom: time.Now().Add(bindingWait), report: &applicationspb.ReportRequest{
-		Id: rand.Uint64(), Prefixes: [][]byte{[]byte(options.Prefix)},
-		Name: cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX)}}
+	var labels []string
+	for label, value := range options.Labels {
+		labels = append(labels, strings.ToValidUTF8(label+"="+value, "?"))
+	}
+	return &reporter{changed: make(chan struct{}, 1), acceptsFrom: time.Now().Add(bindingWait),
+		hasCallback: options.OnChange != nil || options.Health != nil, report: &applicationspb.ReportRequest{
+			Id: rand.Uint64(), Labels: labels, Prefixes: [][]byte{[]byte(options.Prefix)},
+			Name: cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX)}}
 }
 
 func cut(text string, limit applicationspb.ReportRequest_Limit) string {
@@ -58,6 +69,7 @@ func (r *reporter) judge(view *View, refusal error) {
 	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
+	r.report.Tries = true
 	if refusal == nil {
 		r.report.AcceptedRevision, r.report.RefusedRevision, r.report.Refusal = view.revision, 0, ""
 	} else {
@@ -81,7 +93,7 @@ func (r *reporter) wake() {
 func (r *reporter) noteBinding() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.acceptsFrom = time.Time{}
+	r.acceptsFrom, r.hasCallback = time.Time{}, true
 	r.wake()
 }
 
@@ -92,6 +104,44 @@ func (r *reporter) needsRestart(settings string) {
 	r.wake()
 }
 
+// noteRollout returns true if the application has failed its trial already.
+func (r *reporter) noteRollout(id int64) bool {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.report.Rollout != id {
+		r.report.Rollout, r.report.TriedMs, r.report.TrialFailure = id, 0, ""
+		r.wake()
+	}
+	return r.report.TrialFailure != ""
+}
+
+func (r *reporter) noteTrial(tried time.Duration, failure error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.report.TriedMs = tried.Milliseconds()
+	if failure != nil {
+		r.report.TrialFailure = cut(cmp.Or(failure.Error(), "refused"), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
+	}
+	r.wake()
+}
+
+// sayStop waits a moment until the member has the last report.
+func (r *reporter) sayStop() {
+	r.mutex.Lock()
+	ended := r.ended
+	r.report.Stops = r.hasCallback && ended != nil
+	stops := r.report.Stops
+	r.mutex.Unlock()
+	if !stops {
+		return
+	}
+	r.wake()
+	select {
+	case <-ended:
+	case <-time.After(time.Second):
+	}
+}
+
 // forget is for a new connection. After a restore, the same numbers mean other revisions.
 func (r *reporter) forget() {
 	r.mutex.Lock()
@@ -100,30 +150,41 @@ func (r *reporter) forget() {
 }
 
 // send returns why the call has ended.
-func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn) error {
+func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take func(context.Context, *applicationspb.Trial)) error {
+	var listener sync.WaitGroup
+	defer listener.Wait()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	call, err := applicationspb.NewApplicationsClient(connection).Report(ctx)
+	call, err := applicationspb.NewApplicationsClient(connection).Report(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return err
 	}
-	go func() {
+	listener.Go(func() {
 		for ctx.Err() == nil {
-			if _, err := call.Recv(); err != nil {
+			if response, err := call.Recv(); err != nil {
 				end(err)
+			} else if response.Trial != nil {
+				take(ctx, response.Trial)
 			}
 		}
-	}()
+	})
 	for ctx.Err() == nil {
 		r.mutex.Lock()
 		report, held := proto.CloneOf(r.report), time.Until(r.acceptsFrom)
+		report.Tries = report.Tries && r.hasCallback && held <= 0
+		r.ended = ctx.Done()
 		r.mutex.Unlock()
+		report.ReadKeys = r.reads.checksums(string(report.Prefixes[0]))
 		repeat := reportInterval
 		if held > 0 {
 			report.AcceptedRevision, repeat = 0, min(held, repeat)
 		}
 		// Recv has the cause of a failure.
 		_ = call.Send(report)
+		if report.Stops {
+			_ = call.CloseSend()
+			<-ctx.Done()
+		}
 		select {
 		case <-r.changed:
 			pause(ctx, reportDelay)

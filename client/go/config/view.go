@@ -19,20 +19,29 @@ type View struct {
 	revision int64
 	stale    bool
 	strict   bool
+	rollout  int64
+	reads    *reads
 }
 
-// Revision is a revision of the store at which the keys had these values.
+// Revision is a revision of the store at which the keys had these values, apart from a trial.
 func (v *View) Revision() int64 { return v.revision }
+
+// Rollout is the id of the rollout whose values lie over the stored keys, or 0. Do not save them.
+func (v *View) Rollout() int64 { return v.rollout }
 
 // Stale is true while no cluster in charge answers, also if the view is from a standby. There may be
 // newer values then.
 func (v *View) Stale() bool { return v.stale }
 
 // Names returns the keys without the prefix, sorted.
-func (v *View) Names() []string { return slices.Sorted(maps.Keys(v.values)) }
+func (v *View) Names() []string {
+	v.reads.noteAll()
+	return slices.Sorted(maps.Keys(v.values))
+}
 
 // Get returns the bytes of a value, and whether its key exists.
 func (v *View) Get(name string) (string, bool) {
+	v.reads.note(name)
 	value, exists := v.values[name]
 	return value, exists
 }
@@ -84,7 +93,7 @@ func DecodeAll[T any](view *View, name string) ([]T, error) {
 
 func (v *View) read(name string, use func(value string) error) error {
 	err := ErrMissing
-	if value, exists := v.values[name]; exists {
+	if value, exists := v.Get(name); exists {
 		err = use(value)
 	}
 	if err != nil {

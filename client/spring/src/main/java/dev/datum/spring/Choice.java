@@ -29,7 +29,8 @@ final class Choice {
   }
 
   void noteVerdict(Snapshot snapshot, boolean isRefused) {
-    if (isRefused || wasRefused(snapshot)) {
+    // No start ever gets a trial.
+    if (!snapshot.isTrial() && (isRefused || wasRefused(snapshot))) {
       refused.set(isRefused ? snapshot : null);
     }
   }

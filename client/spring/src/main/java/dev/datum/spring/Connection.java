@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /** The properties "datum.*", which README.md explains. */
@@ -19,6 +20,7 @@ record Connection(
     String certFile,
     String keyFile,
     String cacheFile,
+    @DefaultValue Map<String, String> labels,
     @DefaultValue("5s") Duration timeout,
     @DefaultValue("30s") Duration openTimeout) {
 
@@ -30,6 +32,7 @@ record Connection(
             .login(username, password)
             .timeout(timeout)
             .openTimeout(openTimeout);
+    labels.forEach(options::label);
     if (pathOf(tokenFile) != null) {
       options.tokenFile(pathOf(tokenFile));
     }

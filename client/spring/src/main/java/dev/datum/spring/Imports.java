@@ -3,6 +3,7 @@
 package dev.datum.spring;
 
 import dev.datum.client.config.Config;
+import dev.datum.client.config.HealthCheck;
 import dev.datum.client.config.View;
 import java.io.IOException;
 import java.util.Comparator;
@@ -118,10 +119,15 @@ final class Imports {
     return choice;
   }
 
-  Config open() throws IOException, InterruptedException {
+  /** `health` may be null. */
+  Config open(HealthCheck health) throws IOException, InterruptedException {
     List<String> prefixes = locations.stream().map(Location::prefix).distinct().toList();
     return Config.open(
-        connection.options(prefixes).name(application).onError(e -> log.warn(e.getMessage())));
+        connection
+            .options(prefixes)
+            .name(application)
+            .health(health)
+            .onError(e -> log.warn(e.getMessage())));
   }
 
   Source load(Location wanted) throws IOException {
@@ -135,7 +141,7 @@ final class Imports {
   private void readFirst() throws IOException {
     first = null;
     choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot());
-    try (Config config = open()) {
+    try (Config config = open(null)) {
       first = config;
     } catch (IOException error) {
       if (!locations.stream().allMatch(Location::optional)) {

@@ -109,6 +109,7 @@ final class Refresher
   // Null if the application imports nothing, as in its own tests.
   private final Imports imports;
   private final Reads reads;
+  private final Vitals vitals;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
@@ -117,11 +118,14 @@ final class Refresher
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
   private volatile Binding<Snapshot> binding;
+  // The last view without a trial that was in use.
+  private volatile View stored;
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
     imports = Imports.attachTo(context.getEnvironment());
     reads = imports == null ? new Reads() : imports.reads;
+    vitals = new Vitals(context);
     connector.setDaemon(true);
   }
 
@@ -147,6 +151,7 @@ final class Refresher
     if (imports == null) {
       return;
     }
+    vitals.note(event);
     // Spring Cloud's own refresh may take these up, and no rollback would undo that.
     if (changer != null
         && event.getSource() == context
@@ -221,6 +226,9 @@ final class Refresher
     if (binding != null) {
       binding.refusal().map(Throwable::getMessage).ifPresent(why -> details.put("refusal", why));
     }
+    if (config != null && config.view().rollout() != 0) {
+      details.put("rollout", config.view().rollout());
+    }
     if (!needsRestart.isEmpty()) {
       details.put("needsRestart", needsRestart);
     }
@@ -255,7 +263,7 @@ final class Refresher
 
   private boolean connect() throws InterruptedException {
     try {
-      config = imports.open();
+      config = imports.open(vitals);
     } catch (IOException error) {
       LOG.warn(error.getMessage());
       return false;
@@ -277,7 +285,15 @@ final class Refresher
 
   private Snapshot read(View view) throws IOException {
     Snapshot live = reads.live();
-    Snapshot next = new Snapshot(imports, view, live.view == null ? imports.cached() : live.view);
+    if (!live.isTrial()) {
+      stored = live.view == null ? imports.cached() : live.view;
+    }
+    Snapshot next = new Snapshot(imports, view, stored);
+    if (live.isTrial() && !next.isTrial() && next.changesSince(live).isEmpty()) {
+      // The rollout was written.
+      stored = view;
+      settings = new Settings(view.revision(), settings.instances);
+    }
     // The first snapshot came over another connection. A standby may not have it yet.
     boolean isOlder = view.stale() && view.revision() < live.revision();
     return isOlder || next.changesSince(live).isEmpty() ? live : next;
@@ -292,7 +308,8 @@ final class Refresher
         imports.choice().noteVerdict(next, true);
         throw new IllegalArgumentException(changer.reasonOf(refusal, next));
       }
-      LOG.info("The properties are those of revision " + next.revision());
+      String trial = next.isTrial() ? ", with rollout " + next.view.rollout() : "";
+      LOG.info("The properties are those of revision " + next.revision() + trial);
       tell(changed, () -> Cloud.announce(context, this, changed));
       changer.restoreLogGroups();
       tell(changed, () -> context.publishEvent(settings));

@@ -77,6 +77,10 @@ final class Snapshot {
     return view == null ? 0 : view.revision();
   }
 
+  boolean isTrial() {
+    return view != null && view.rollout() != 0;
+  }
+
   /** The properties that were added, changed or removed, and the maps that have another order. */
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();

@@ -30,6 +30,8 @@ public final class Binding<T> implements Supplier<T> {
   private volatile Throwable error;
   // An onChange that has failed may have done half of its work, so the next value is always given.
   private boolean hasChangeFailed;
+  // The last good value without a trial.
+  private T good;
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
     this.reader = reader;
@@ -44,11 +46,11 @@ public final class Binding<T> implements Supplier<T> {
   @Override
   public T get() {
     Throwable cause = error;
-    T good = value;
-    if (good == null) {
+    T last = value;
+    if (last == null) {
       throw new IllegalStateException("no good value yet: " + cause.getMessage(), cause);
     }
-    return good;
+    return last;
   }
 
   /** Returns what the reader or onChange has thrown for the newest view, if anything. */
@@ -58,15 +60,19 @@ public final class Binding<T> implements Supplier<T> {
 
   /** Takes the value of an older view. The refusal of the newest one stays. */
   boolean beginWith(View saved) {
-    return refusalOf(saved) == null;
+    return refusalOf(saved, reader) == null;
   }
 
   /** Returns false if the reader or onChange refuses the view. */
   boolean update(View view, Consumer<Throwable> onError) {
-    Throwable refusal = refusalOf(view);
+    Throwable refusal = refusalOf(view, reader);
     // A change of another key must not report the same value again.
     boolean isNew = refusal != null && !refusal.toString().equals(String.valueOf(error));
     error = refusal;
+    if (refusal != null && view.rollout() == 0 && value != good) {
+      refusalOf(view, any -> good);
+      value = good;
+    }
     if (isNew) {
       onError.accept(refusal);
     }
@@ -82,10 +88,10 @@ public final class Binding<T> implements Supplier<T> {
         && Arrays.equals(was.chars().sorted().toArray(), is.chars().sorted().toArray());
   }
 
-  private Throwable refusalOf(View view) {
+  private Throwable refusalOf(View view, Reader<T> source) {
     T before = value;
     try {
-      T next = Objects.requireNonNull(reader.read(view), "the reader has returned null");
+      T next = Objects.requireNonNull(source.read(view), "the reader has returned null");
       // onChange may wake another thread, which then calls get().
       value = next;
       if (hasChangeFailed || !next.equals(before) || isReordered(before, next)) {
@@ -93,6 +99,7 @@ public final class Binding<T> implements Supplier<T> {
         onChange.accept(next);
         hasChangeFailed = false;
       }
+      good = view.rollout() == 0 ? next : good;
       return null;
     } catch (Throwable refusal) {
       value = before;

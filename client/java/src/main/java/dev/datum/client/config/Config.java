@@ -2,6 +2,7 @@
 
 package dev.datum.client.config;
 
+import dev.datum.client.applicationspb.Trial;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.util.Collection;
@@ -27,10 +28,14 @@ public final class Config implements AutoCloseable {
   private final BlockingQueue<Follower.News> news = new LinkedBlockingQueue<>(1);
   private final Thread follower;
   private final Thread saver;
+  private final Thread stopper = new Thread(this::onShutdown, "datum-config-stop");
   private volatile View view;
+  // Without the values of a trial.
+  private volatile View stored;
   // Held while callbacks run. It guards the changes of `view`, and the fields below.
   private final Object lock = new Object();
   private final List<Binding<?>> bindings = new CopyOnWriteArrayList<>();
+  private final Trials trials;
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
   private boolean isFromServer;
@@ -39,6 +44,7 @@ public final class Config implements AutoCloseable {
   private Config(Options options) {
     this.options = options;
     reporter = new Reporter(options);
+    trials = new Trials(options, reporter, lock, this::onUnhealthy);
     cache = new Cache(options);
     follower = new Thread(new Follower(this, options, news), "datum-config");
     saver = new Thread(this::keepSaving, "datum-config-file");
@@ -65,6 +71,7 @@ public final class Config implements AutoCloseable {
     if (options.cacheFile != null) {
       config.saver.start();
     }
+    changeHooks(runtime -> runtime.addShutdownHook(config.stopper));
     return config;
   }
 
@@ -127,8 +134,11 @@ public final class Config implements AutoCloseable {
     if (Thread.getAllStackTraces().values().stream().anyMatch(Config::exitsInCallback)) {
       return;
     }
+    sayStop();
+    changeHooks(runtime -> runtime.removeShutdownHook(stopper));
     synchronized (lock) {
       closed = true;
+      trials.drop();
       lock.notifyAll();
     }
     follower.interrupt();
@@ -144,6 +154,10 @@ public final class Config implements AutoCloseable {
 
   boolean closed() {
     return closed;
+  }
+
+  View stored() {
+    return stored;
   }
 
   /** That of the view, or before the first view that of the cache file, or 0. */
@@ -173,35 +187,96 @@ public final class Config implements AutoCloseable {
       if (closed) {
         return;
       }
-      final View before = view;
-      view = next;
+      stored = next;
       isFromServer = true;
-      bindings.forEach(binding -> binding.update(next, this::report));
-      try {
-        if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
-          options.onChange.accept(next, names);
-        }
-      } catch (Throwable failure) {
-        report(failure);
-      }
-      judge();
-      // A callback may have set the flag. It would end the session, and so the report.
-      if (!closed) {
-        Thread.interrupted();
+      trials.noteStored(next, names);
+      show(names);
+    }
+  }
+
+  /** Does nothing after the end of the session, because a later one knows better. */
+  void takeTrial(Session session, Trial sent) {
+    synchronized (lock) {
+      if (!closed && !session.isClosed() && stored != null && trials.take(sent, stored)) {
+        show(List.of());
       }
     }
   }
 
+  private void show(List<String> written) {
+    final View before = view;
+    View next = trials.over(stored);
+    view = next;
+    boolean isOfOtherTrial = before != null && before.rollout() != next.rollout();
+    List<String> names = isOfOtherTrial ? next.changesSince(before) : written;
+    bindings.forEach(binding -> binding.update(next, this::report));
+    try {
+      if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
+        options.onChange.accept(next, names);
+      }
+    } catch (Throwable failure) {
+      report(failure);
+      if (next.rollout() != 0) {
+        failTrial(Causes.messageOf(failure));
+      }
+    }
+    judge();
+    // A callback may have set the flag. It would end the session, and so the report.
+    if (!closed) {
+      Thread.interrupted();
+    }
+  }
+
+  private void onUnhealthy(Throwable failure) {
+    String why = "unhealthy: " + Causes.messageOf(failure);
+    report(new IOException("rollout " + view.rollout() + " makes the application " + why, failure));
+    failTrial(why);
+  }
+
+  private void failTrial(String why) {
+    reporter.noteFailure(why);
+    trials.drop();
+    if (!closed) {
+      show(List.of());
+    }
+  }
+
   private static boolean exitsInCallback(StackTraceElement[] stack) {
-    return Stream.of(stack)
-        .dropWhile(at -> !at.toString().contains("java.lang.Runtime.exit("))
-        .anyMatch(at -> at.getClassName().equals(Config.class.getName()));
+    return callersOfExit(stack).anyMatch(at -> at.getClassName().equals(Config.class.getName()));
+  }
+
+  private static Stream<StackTraceElement> callersOfExit(StackTraceElement[] stack) {
+    return Stream.of(stack).dropWhile(at -> !at.toString().contains("java.lang.Runtime.exit("));
+  }
+
+  /** An application that calls System.exit may have given up because of a trial. */
+  private void sayStop() {
+    var stacks = Thread.getAllStackTraces().values();
+    if (stacks.stream().flatMap(Config::callersOfExit).findAny().isEmpty()) {
+      reporter.sayStop();
+    }
+  }
+
+  /** Without close, only a signal is an orderly stop. The main thread may have failed. */
+  private void onShutdown() {
+    var frames = Thread.getAllStackTraces().values().stream().flatMap(Stream::of);
+    if (frames.anyMatch(at -> at.getClassName().startsWith("java.lang.Terminator"))) {
+      sayStop();
+    }
+  }
+
+  private static void changeHooks(Consumer<Runtime> change) {
+    try {
+      change.accept(Runtime.getRuntime());
+    } catch (IllegalStateException | SecurityException stopsOrForbids) {
+      return;
+    }
   }
 
   private <T> Binding<T> begin(Binding.Reader<T> reader, Consumer<T> onChange) {
     Binding<T> binding = new Binding<>(reader, onChange);
     try {
-      if (!binding.update(view, this::report)) {
+      if (!binding.update(view, this::report) && view.rollout() == 0) {
         cache.fallBack(binding::beginWith);
       }
     } catch (IOException error) {
@@ -216,7 +291,13 @@ public final class Config implements AutoCloseable {
     }
     List<String> refusals =
         bindings.stream().flatMap(one -> one.refusal().stream()).map(Causes::messageOf).toList();
-    if (refusals.isEmpty() && isFromServer) {
+    if (view.rollout() != 0 && !refusals.isEmpty()) {
+      failTrial(String.join("\n", refusals));
+      return;
+    }
+    if (view.rollout() != 0) {
+      trials.noteAccepted();
+    } else if (refusals.isEmpty() && isFromServer) {
       unsaved = view;
     }
     reporter.judge(view, String.join("\n", refusals));
@@ -243,7 +324,8 @@ public final class Config implements AutoCloseable {
     synchronized (lock) {
       try {
         if (view == null) {
-          view = cache.newest();
+          stored = cache.newest();
+          view = stored;
         }
       } catch (IOException error) {
         report(error);

@@ -22,7 +22,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.stream.Stream;
 
 /** Makes the views of a Config. It uses one member at a time, and takes them in turn. */
 final class Follower implements Runnable {
@@ -125,7 +124,7 @@ final class Follower implements Runnable {
       round.refusal = failure;
     }
     int members = options.endpoints.size();
-    View view = config.view();
+    View view = config.stored();
     if (failures > members && view != null && !view.stale()) {
       config.publish(new View(view.values, view.revision(), true, options.strict), List.of());
     }
@@ -145,7 +144,7 @@ final class Follower implements Runnable {
     if (round.standby == null || round.asked < options.endpoints.size()) {
       return false;
     }
-    View view = config.view();
+    View view = config.stored();
     // A password that only the standby still takes must not start the application.
     return view == null ? round.refusal == null : view.stale();
   }
@@ -201,7 +200,7 @@ final class Follower implements Runnable {
    */
   private void follow(Session session) throws InterruptedException {
     long revision = newestRevision(session);
-    Thread reports = config.reporter.start(session, config::report);
+    Thread reports = config.reporter.start(session, config);
     try {
       while (!config.closed()) {
         followUntilCompacted(session, revision);
@@ -261,16 +260,8 @@ final class Follower implements Runnable {
   private void load(Session session, long at) {
     Map<ByteString, ByteString> values = new HashMap<>();
     ranges.forEach(range -> read(session, range, at, values));
-    View view = config.view();
-    Map<ByteString, ByteString> before = view == null ? Map.of() : view.values;
-    List<String> names =
-        Stream.concat(before.keySet().stream(), values.keySet().stream())
-            .filter(name -> !Objects.equals(before.get(name), values.get(name)))
-            .map(ByteString::toStringUtf8)
-            .distinct()
-            .sorted()
-            .toList();
-    config.publish(new View(values, at, session.stale(), options.strict), names);
+    View view = new View(values, at, session.stale(), options.strict);
+    config.publish(view, view.changesSince(config.stored()));
     news.offer(new News("loaded", false));
   }
 
@@ -281,7 +272,7 @@ final class Follower implements Runnable {
       round = new Round();
       told.clear();
     }
-    View before = config.view();
+    View before = config.stored();
     List<Event> events =
         response.getEventsList().stream()
             .filter(event -> event.getKv().getModRevision() > before.revision())

@@ -9,6 +9,8 @@ import java.lang.System.Logger.Level;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
@@ -24,6 +26,9 @@ public final class Options {
   PemFiles pemFiles;
   OwnGrpc ownGrpc;
   String name = "";
+  final Map<String, String> labels = new TreeMap<>();
+  HealthCheck health;
+  boolean hasOnChange;
   boolean strict;
   boolean awaitsBinding;
   String username = "";
@@ -72,6 +77,18 @@ public final class Options {
   /** Names the application in "datumctl applications". The default has its main class and host. */
   public Options name(String name) {
     this.name = name;
+    return this;
+  }
+
+  /** A stage of a rollout can name a label, such as "zone=a". */
+  public Options label(String name, String value) {
+    labels.put(name, value);
+    return this;
+  }
+
+  /** The check runs each second while the application tries a rollout. */
+  public Options health(HealthCheck check) {
+    health = check;
     return this;
   }
 
@@ -154,6 +171,7 @@ public final class Options {
    */
   public Options onChange(BiConsumer<View, List<String>> callback) {
     onChange = callback;
+    hasOnChange = true;
     return this;
   }
 

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.datum.client.applicationspb.ReportRequest;
 import dev.datum.client.applicationspb.ReportRequest.Limit;
 import dev.datum.client.applicationspb.ReportResponse;
+import dev.datum.client.applicationspb.Trial;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -15,27 +16,66 @@ import java.net.InetAddress;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /** Tells the member which revision the application has accepted or refused. */
 final class Reporter {
   // A binding may still come and refuse the view. An application without one just reads the views.
   private static final long BINDING_WAIT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+  final ReadKeys readKeys = new ReadKeys();
   private final Options options;
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
+  // That of the last call.
+  private CompletableFuture<Status> end = CompletableFuture.completedFuture(Status.OK);
   private long acceptsFrom = System.nanoTime() + BINDING_WAIT_NANOS;
 
   Reporter(Options options) {
     this.options = options;
     report.setId(UUID.randomUUID().getLeastSignificantBits());
     options.followed.forEach(prefix -> report.addPrefixes(ByteString.copyFromUtf8(prefix)));
+    options.labels.forEach((name, value) -> report.addLabels(name + "=" + value));
+    // An application without any callback may have read its settings only at its start.
+    report.setTries(options.hasOnChange || options.health != null);
   }
 
   synchronized void noteBinding() {
     acceptsFrom = System.nanoTime();
+    report.setTries(true);
     notifyAll();
+  }
+
+  /** Returns true if the application has failed its trial already. */
+  synchronized boolean noteRollout(long id) {
+    if (report.getRollout() != id) {
+      report.setRollout(id).clearTriedMs().clearTrialFailure();
+      notifyAll();
+    }
+    return !report.getTrialFailure().isEmpty();
+  }
+
+  synchronized void noteTried(long milliseconds) {
+    report.setTriedMs(milliseconds);
+    notifyAll();
+  }
+
+  synchronized void noteFailure(String why) {
+    report.setTrialFailure(cut(why.isEmpty() ? "refused" : why, Limit.REFUSAL_BYTES_MAX));
+    notifyAll();
+  }
+
+  /** Waits a moment until the member has the last report. */
+  void sayStop() {
+    CompletableFuture<Status> last;
+    synchronized (this) {
+      if (!hasJudged || !report.getTries()) {
+        return;
+      }
+      report.setStops(true);
+      last = end.copy();
+      notifyAll();
+    }
+    last.completeOnTimeout(Status.OK, 1, TimeUnit.SECONDS).join();
   }
 
   synchronized void needsRestart(String settings) {
@@ -64,28 +104,30 @@ final class Reporter {
    * Reports until the returned thread is interrupted. So the application stays listed during a long
    * callback, and gets its changes also if the member takes no reports.
    */
-  synchronized Thread start(Session session, Consumer<Throwable> onError) {
+  synchronized Thread start(Session session, Config config) {
     // After a restore, the same numbers mean other revisions.
     report.clearAcceptedRevision().clearRefusedRevision().clearRefusal();
-    Thread thread = new Thread(() -> keepReporting(session, onError), "datum-config-report");
+    Thread thread = new Thread(() -> keepReporting(session, config), "datum-config-report");
     thread.setDaemon(true);
     thread.start();
     return thread;
   }
 
-  private void keepReporting(Session session, Consumer<Throwable> onError) {
+  private void keepReporting(Session session, Config config) {
     String name = cut(options.name.isEmpty() ? defaultName() : options.name, Limit.NAME_BYTES_MAX);
     try {
       for (Causes told = new Causes(); !session.isClosed(); ) {
-        Status ended = send(session, name);
-        if (ended.getCode() == Status.Code.UNIMPLEMENTED) {
-          return;
-        }
+        Status ended = send(session, name, config);
         // If the session fails too, its own error is enough.
         Thread.sleep(options.timeout.toMillis() / 3);
+        // Without the call, no abort would arrive.
+        config.takeTrial(session, Trial.getDefaultInstance());
+        if (ended.isOk() || ended.getCode() == Status.Code.UNIMPLEMENTED) {
+          return;
+        }
         String text = Causes.textOf(ended.asException());
         if (told.isNew("", text)) {
-          onError.accept(new IOException("the member takes no report: " + text));
+          config.report(new IOException("the member takes no report: " + text));
         }
         session.forgetToken();
       }
@@ -94,13 +136,21 @@ final class Reporter {
     }
   }
 
-  private Status send(Session session, String name) throws InterruptedException {
+  private Status send(Session session, String name, Config config) throws InterruptedException {
     CompletableFuture<Status> ended = new CompletableFuture<>();
+    ClassLoader loader = Thread.currentThread().getContextClassLoader();
     ClientCall<ReportRequest, ReportResponse> call;
     try {
       call =
           session.report(
               new ClientCall.Listener<>() {
+                @Override
+                public void onMessage(ReportResponse response) {
+                  if (response.hasTrial()) {
+                    runWith(loader, () -> config.takeTrial(session, response.getTrial()));
+                  }
+                }
+
                 @Override
                 public void onClose(Status status, Metadata trailers) {
                   ended.complete(status);
@@ -113,17 +163,34 @@ final class Reporter {
       return error.getStatus();
     }
     synchronized (this) {
+      end = ended;
       while (!ended.isDone()) {
         long held = acceptsFrom - System.nanoTime();
         if (hasJudged) {
           ReportRequest.Builder sent = report.clone().setName(name);
-          call.sendMessage((held > 0 ? sent.clearAcceptedRevision() : sent).build());
+          sent.addAllReadKeys(readKeys.checksums(options.prefix));
+          call.sendMessage((held > 0 ? sent.clearAcceptedRevision().clearTries() : sent).build());
+          if (sent.getStops()) {
+            call.halfClose();
+            break;
+          }
         }
         long repeat = TimeUnit.SECONDS.toNanos(Limit.REPEAT_SECONDS_VALUE);
         TimeUnit.NANOSECONDS.timedWait(this, held > 0 ? Math.min(held, repeat) : repeat);
       }
     }
     return ended.join();
+  }
+
+  /** The threads of gRPC are shared, and may lack the class loader that callbacks need. */
+  private static void runWith(ClassLoader loader, Runnable callbacks) {
+    ClassLoader before = Thread.currentThread().getContextClassLoader();
+    Thread.currentThread().setContextClassLoader(loader);
+    try {
+      callbacks.run();
+    } finally {
+      Thread.currentThread().setContextClassLoader(before);
+    }
   }
 
   /** The arguments are left out, because they may have secrets. */

@@ -6,7 +6,9 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** The keys of the prefix at one revision. A view never changes. */
 public final class View {
@@ -14,15 +16,50 @@ public final class View {
   private final long revision;
   private final boolean stale;
   private final boolean strict;
+  private final long rollout;
+  private final ReadKeys readKeys;
 
   View(Map<ByteString, ByteString> values, long revision, boolean stale, boolean strict) {
+    this(values, revision, stale, strict, 0, new ReadKeys());
+  }
+
+  private View(
+      Map<ByteString, ByteString> values,
+      long revision,
+      boolean stale,
+      boolean strict,
+      long rollout,
+      ReadKeys readKeys) {
     this.values = values;
     this.revision = revision;
     this.stale = stale;
     this.strict = strict;
+    this.rollout = rollout;
+    this.readKeys = readKeys;
   }
 
-  /** A revision of the store at which the keys had these values. */
+  /** This view as the application gets it. */
+  View shown(Map<ByteString, ByteString> values, long rollout, ReadKeys readKeys) {
+    return new View(values, revision, stale, strict, rollout, readKeys);
+  }
+
+  /** The names whose values differ, sorted. `earlier` may be null. */
+  List<String> changesSince(View earlier) {
+    Map<ByteString, ByteString> before = earlier == null ? Map.of() : earlier.values;
+    return Stream.concat(before.keySet().stream(), values.keySet().stream())
+        .filter(name -> !Objects.equals(before.get(name), values.get(name)))
+        .map(ByteString::toStringUtf8)
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  /** The id of the rollout whose values lie over the stored keys, or 0. Do not save them. */
+  public long rollout() {
+    return rollout;
+  }
+
+  /** A revision of the store at which the keys had these values, apart from a trial. */
   public long revision() {
     return revision;
   }
@@ -34,6 +71,7 @@ public final class View {
 
   /** The keys without the prefix, sorted. */
   public List<String> names() {
+    readKeys.noteAll();
     return values.keySet().stream().map(ByteString::toStringUtf8).sorted().toList();
   }
 
@@ -74,6 +112,7 @@ public final class View {
   }
 
   private Optional<ByteString> find(String name) {
+    readKeys.note(name);
     return Optional.ofNullable(values.get(ByteString.copyFromUtf8(name)));
   }
 

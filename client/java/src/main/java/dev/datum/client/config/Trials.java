@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.client.config;
+
+import com.google.protobuf.ByteString;
+import dev.datum.client.applicationspb.Trial;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Lays the values of a rollout over the stored keys, and checks the health meanwhile. All methods
+ * need the lock of the Config.
+ */
+final class Trials {
+  private static final long HEALTH_PAUSE_MS = 1_000;
+
+  private final Options options;
+  private final Reporter reporter;
+  private final Object lock;
+  private final Consumer<Throwable> onUnhealthy;
+  // By name.
+  private final Map<ByteString, Trial.Change> changes = new HashMap<>();
+  // Null without a trial.
+  private Trial trial;
+  // Null until the application has accepted the trial.
+  private volatile Thread checker;
+
+  Trials(Options options, Reporter reporter, Object lock, Consumer<Throwable> onUnhealthy) {
+    this.options = options;
+    this.reporter = reporter;
+    this.lock = lock;
+    this.onUnhealthy = onUnhealthy;
+  }
+
+  /** Returns true if the application needs another view. */
+  boolean take(Trial sent, View stored) {
+    final boolean hadOne = trial != null;
+    if (hadOne && trial.getRollout() == sent.getRollout()) {
+      return false;
+    }
+    boolean hasFailed = reporter.noteRollout(sent.getRollout());
+    if (hadOne && sent.getWrittenAs() > stored.revision()) {
+      trial = trial.toBuilder().setWrittenAs(sent.getWrittenAs()).build();
+      return false;
+    }
+    drop();
+    if (sent.getRollout() == 0 || hasFailed) {
+      return hadOne;
+    }
+    trial = sent;
+    int prefix = ByteString.copyFromUtf8(options.prefix).size();
+    sent.getChangesList().forEach(one -> changes.put(one.getKey().substring(prefix), one));
+    return true;
+  }
+
+  /** A stale view ends the trial, because nobody could tell the application of an abort. */
+  void noteStored(View stored, List<String> names) {
+    if (trial == null) {
+      return;
+    }
+    boolean isTouched = names.stream().map(ByteString::copyFromUtf8).anyMatch(changes::containsKey);
+    if (stored.stale()
+        || trial.getWrittenAs() != 0 && stored.revision() >= trial.getWrittenAs()
+        || isTouched && stored.revision() > trial.getBasedOn()) {
+      drop();
+    }
+  }
+
+  View over(View stored) {
+    if (trial == null || stored.stale()) {
+      return stored.shown(stored.values, 0, reporter.readKeys);
+    }
+    Map<ByteString, ByteString> values = new HashMap<>(stored.values);
+    changes.forEach(
+        (name, one) -> values.compute(name, (k, v) -> one.getDeleted() ? null : one.getValue()));
+    return stored.shown(values, trial.getRollout(), reporter.readKeys);
+  }
+
+  void drop() {
+    if (checker != null) {
+      reporter.noteTried(0);
+    }
+    trial = null;
+    checker = null;
+    changes.clear();
+  }
+
+  void noteAccepted() {
+    if (trial != null && checker == null) {
+      reporter.noteTried(1);
+      checker = new Thread(this::keepChecking, "datum-config-health");
+      checker.setDaemon(true);
+      checker.start();
+    }
+  }
+
+  private void keepChecking() {
+    for (long began = System.nanoTime(); checker == Thread.currentThread(); ) {
+      try {
+        Thread.sleep(HEALTH_PAUSE_MS);
+        long tried = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
+        if (options.health != null && checker == Thread.currentThread()) {
+          options.health.check();
+        }
+        unlessDropped(() -> reporter.noteTried(tried));
+      } catch (Throwable failure) {
+        unlessDropped(() -> onUnhealthy.accept(failure));
+      }
+    }
+  }
+
+  private void unlessDropped(Runnable note) {
+    synchronized (lock) {
+      if (checker == Thread.currentThread()) {
+        note.run();
+      }
+    }
+  }
+}
