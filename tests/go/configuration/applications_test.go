@@ -31,6 +31,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
 		"token file": made.runWithATokenFile, "beside": made.runBesideOtherLibraries, "callbacks": made.runCallbacksInJava,
 		"slow callback":      made.outlastATokenInJava,
+		"twenty":             made.rollOutToTwenty,
 		"schemas":            made.compareSchemaWithBinder,
 		"effects":            made.compareEffectsWithRuns,
 		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },

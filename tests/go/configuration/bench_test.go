@@ -113,13 +113,7 @@ func BenchmarkChangeReachesApplications(b *testing.B) {
 
 // The time is that of the whole command, from its start to its end.
 func BenchmarkApplyWaitsForApplications(b *testing.B) {
-	project := newGoProject(b)
-	build(b, project, "fleet.go")
-	r := newRig(b, 3)
-	r.ctl("apply", folder(b, manyFiles(20, 500)), "--prefix=/shop")
-	r.write("/shop/limits.yaml", "orders: 0")
-	run(b, project, "./fleet", []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "GOGC=off"}).await("ready\n")
-	r.awaitApplications("/shop/", 1000)
+	r, _ := startFleet(b)
 	var all []time.Duration
 	for i := range 50 {
 		source := folder(b, map[string]string{"limits.yaml": fmt.Sprint("orders: ", i+1)})
@@ -130,4 +124,45 @@ func BenchmarkApplyWaitsForApplications(b *testing.B) {
 	}
 	b.ReportMetric(percentile(all, 50), "p50-ms")
 	b.ReportMetric(percentile(all, 100), "slowest-ms")
+}
+
+func startFleet(b *testing.B) (*rig, *program) {
+	project := newGoProject(b)
+	build(b, project, "fleet.go")
+	r := newRig(b, 3)
+	r.ctl("apply", folder(b, manyFiles(20, 500)), "--prefix=/shop")
+	r.write("/shop/limits.yaml", "orders: 0")
+	fleet := run(b, project, "./fleet", []string{"ETCDCTL_ENDPOINTS=" + strings.Join(r.Endpoints(), ","), "GOGC=off"})
+	fleet.await("ready\n")
+	r.awaitTriers("/shop/", 1000)
+	return r, fleet
+}
+
+// Each time lasts from the start of datumctl until the last of 1,000 applications has the value.
+func BenchmarkRolloutToApplications(b *testing.B) {
+	r, fleet := startFleet(b)
+	times := map[string][]time.Duration{}
+	reach := func(name string, orders int, arguments ...string) *program {
+		began := time.Now()
+		running := start(b, r.command(arguments...))
+		fleet.await(fmt.Sprint("all have ", orders, " at "))
+		var at int64
+		must.Return[int](b)(fmt.Sscan(fleet.output()[fleet.passed:], &at))
+		times[name] = append(times[name], time.Unix(0, at).Sub(began))
+		return running
+	}
+	var entries uint64
+	for i := 1; i <= 20; i++ {
+		reach("begin", i, "put", "/shop/limits.yaml", fmt.Sprint("orders: ", i), "--rollout=100%").await("on 1000 of 1000")
+		before := r.logIndex()
+		time.Sleep(2*time.Second + time.Duration(i)*50*time.Millisecond)
+		entries += r.logIndex() - before
+		reach("abort", 0, "rollout", "abort", fmt.Sprint(i))
+		time.Sleep(500 * time.Millisecond)
+	}
+	for name, all := range times {
+		b.ReportMetric(percentile(all, 50), name+"-p50-ms")
+		b.ReportMetric(percentile(all, 100), name+"-slowest-ms")
+	}
+	b.ReportMetric(float64(entries), "entries-while-baking")
 }

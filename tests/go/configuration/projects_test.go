@@ -88,7 +88,7 @@ func build(t testing.TB, project string, names ...string) {
 		source, err := probes.ReadFile("testdata/" + name + ".txt")
 		must.Succeed(t, err)
 		must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
-		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*:jasypt/*' -d . " + name
+		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*:jasypt/*:classes' -d . " + name
 		if stem, isGo := strings.CutSuffix(name, ".go"); isGo {
 			script = fmt.Sprintf("mkdir -p cmd/%[1]s; mv %[1]s.go cmd/%[1]s; go mod tidy; go build -o . ./cmd/%[1]s", stem)
 		}
@@ -99,13 +99,13 @@ func build(t testing.TB, project string, names ...string) {
 // The two probes were written for the libraries of release 0.2. They must work without a change.
 func newGoProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer(), "client/go/README.md", "client/go/koanfprovider/README.md")
-	build(t, project, "probe.go", "app.go")
+	build(t, project, "probe.go", "app.go", "mortal.go")
 	return project
 }
 
 func newJavaProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer("</dependencies>", jetcd, "datum-config", "datum-client"), "client/java/README.md")
-	build(t, project, "Probe.java", "App.java", "Beside.java", "Callbacks.java")
+	build(t, project, "Probe.java", "App.java", "Beside.java", "Callbacks.java", "Mortal.java")
 	getsTheSameJars(t, project, "datum-client", "0.1.0")
 	getsTheSameJars(t, project, "datum-client", "0.3.0")
 	return project
@@ -139,7 +139,7 @@ item jasypt org.jasypt jasypt 1.9.3; for part in "" -starter; do item jasypt com
 </artifactItems></configuration></plugin></plugins></build></project>
 END
 		mvn -q -f more.xml `+dependencyPlugin+"copy")
-	build(t, project, "Pool.java", "Kinds.java")
+	build(t, project, "Pool.java", "Kinds.java", "MortalBean.java")
 	shell(t, project, "mv shop/* classes/shop")
 	return project
 }

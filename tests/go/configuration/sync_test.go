@@ -325,12 +325,7 @@ func TestReportsAreBoundedAndStayOutOfTheLog(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
 	r.ctl("apply", folder(t, files{"a": "1"}), "--prefix=/p")
-	index := func() uint64 {
-		status, err := r.client.Status(t.Context(), r.Member(0).Endpoint())
-		must.Succeed(t, err)
-		return status.RaftIndex
-	}
-	before := index()
+	before := r.logIndex()
 	report := func(prefixes ...[]byte) string {
 		open, sender := io.Pipe()
 		t.Cleanup(func() { sender.Close() })
@@ -345,8 +340,8 @@ func TestReportsAreBoundedAndStayOutOfTheLog(t *testing.T) {
 	r.has(report(make([]byte, 4097)), "up to 4096 bytes")
 	r.has(report(slices.Repeat([][]byte{{'a'}}, 17)...), "1 to 16 prefixes")
 	r.has(report([]byte("/p/")), "result")
-	if listed := r.ctl("applications"); strings.Count(listed, "é") != 128 || strings.Count(listed, "ü") != 512 || index() != before {
-		t.Fatalf("the index was %d, and is %d: %s", before, index(), listed)
+	if listed := r.ctl("applications"); strings.Count(listed, "é") != 128 || strings.Count(listed, "ü") != 512 || r.logIndex() != before {
+		t.Fatalf("the index was %d, and is %d: %s", before, r.logIndex(), listed)
 	}
 }
 

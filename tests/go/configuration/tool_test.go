@@ -147,6 +147,10 @@ func (r *rig) revision() int64 {
 	return revision
 }
 
+func (r *rig) logIndex() uint64 {
+	return must.Return[*clientv3.StatusResponse](r)(r.client.Status(r.Context(), r.Member(0).Endpoint())).RaftIndex
+}
+
 func (r *rig) compact() { r.ctl("compaction", "--physical", fmt.Sprint(r.revision())) }
 
 func (r *rig) killAll() {

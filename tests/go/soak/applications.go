@@ -20,19 +20,25 @@ func applications() workload {
 	return workload{name: "applications", clients: []step{reportOnce}, pause: 200 * time.Millisecond}
 }
 
+// beginReports opens a call that ends with ctx.
+func beginReports(ctx context.Context, gateway launcher.Gateway, first object) (io.WriteCloser, *http.Response, error) {
+	reports, sender := io.Pipe()
+	context.AfterFunc(ctx, func() { sender.CloseWithError(ctx.Err()) })
+	go json.NewEncoder(sender).Encode(first)
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, gateway.URL+"/datum/v1/applications/report", reports)
+	if err != nil {
+		return nil, nil, err
+	}
+	post.Header.Set("Authorization", gateway.Token)
+	response, err := gateway.Client.Do(post)
+	return sender, response, err
+}
+
 func reportOnce(ctx context.Context, via *session) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	prefix := fmt.Appendf(nil, "/application/%d/", rand.Uint64())
-	reports, sender := io.Pipe()
-	context.AfterFunc(ctx, func() { sender.CloseWithError(ctx.Err()) })
-	go json.NewEncoder(sender).Encode(object{"prefixes": [][]byte{prefix}, "refusal": "by the soak"})
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, via.gateway.URL+"/datum/v1/applications/report", reports)
-	if err != nil {
-		return err
-	}
-	post.Header.Set("Authorization", via.gateway.Token)
-	response, err := via.gateway.Client.Do(post)
+	sender, response, err := beginReports(ctx, via.gateway, object{"prefixes": [][]byte{prefix}, "refusal": "by the soak"})
 	if err != nil {
 		return err
 	}

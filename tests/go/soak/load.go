@@ -39,7 +39,7 @@ func allWorkloads() []workload {
 	return []workload{
 		historyLimit(), keyLimit(), rights(), registers(), ledger(), releases(retainedFolder),
 		releases(largeFolder), configurations(), compactions(), watchers(), backups(), applications(),
-		reviews(), signOn(),
+		reviews(), rollouts(), signOn(),
 		providers(), instances(), leases(), // last, because nobody renews between their beginning and the load
 	}
 }

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+// A synced fleet follows /p/, and each of its programs notes the values of "a" that it loads.
+type synced struct {
+	*rig
+	programs []*program
+	homes    []string
+}
+
+func newSynced(r *rig, count int) *synced {
+	f := &synced{rig: r}
+	r.ctl("put", "/p/a", "old")
+	for i := range count {
+		f.homes = append(f.homes, r.TempDir())
+		f.programs = append(f.programs, f.begin(i))
+	}
+	r.awaitTriers("/p/", count)
+	return f
+}
+
+func (f *synced) begin(i int) *program {
+	command := f.command("sync", "live", "--prefix=/p", fmt.Sprint("--name=web@", i), fmt.Sprint("--label=zone=", i%2),
+		"--check", `! grep refused "$DATUM_DIR/a"`, "--reload", `echo $(head -c 20 live/a) >>loaded`,
+		"--health", `case $(head -c 20 live/a) in sick) echo no pool; exit 1;; deadly) kill -9 $PPID;; leaves) kill $PPID;; freezes) kill -STOP $PPID;; esac`)
+	command.Dir = f.homes[i]
+	return start(f, command)
+}
+
+func (r *rig) awaitTriers(prefix string, count int) {
+	r.Helper()
+	must.Happen(r, "the applications can try", func() bool {
+		return strings.Count(r.ctl("applications", prefix, "--write-out=json"), `"tries":true`) == count
+	})
+}
+
+func (f *synced) loaded(i int) []string {
+	return strings.Fields(string(must.Return[[]byte](f)(os.ReadFile(f.homes[i] + "/loaded"))))
+}
+
+// reached returns those who have ever loaded the value.
+func (f *synced) reached(value string) (all []int) {
+	for i := range f.homes {
+		if slices.Contains(f.loaded(i), value) {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func (f *synced) allHave(value string) {
+	f.Helper()
+	for i := range f.homes {
+		must.Happen(f, fmt.Sprint("program ", i, " has ", value), func() bool { all := f.loaded(i); return all[len(all)-1] == value })
+	}
+}
+
+func (r *rig) rollOut(value, stages string, flags ...string) *program {
+	return start(r, r.command(append([]string{"apply", folder(r, files{"a": value}), "--prefix=/p", "--rollout=" + stages}, flags...)...))
+}
+
+func (p *program) ends(code int, text string) {
+	p.Helper()
+	p.await(text)
+	if _ = p.command.Wait(); p.command.ProcessState.ExitCode() != code {
+		p.Fatalf("%v, want code %d:\n%s", p.command.ProcessState, code, p.output())
+	}
+}
+
+func TestEachKindOfBadValueReachesOneApplication(t *testing.T) {
+	t.Parallel()
+	for value, text := range map[string]string{"refused": "--check has failed", "sick": "no pool", "deadly": "has died",
+		"freezes": "no sign of health for 5 s", "leaves": "has stopped"} {
+		t.Run(value, func(t *testing.T) {
+			t.Parallel()
+			f := newSynced(newRig(t, 1), 3)
+			flags := []string{"--bake=1500ms"}
+			if value == "freezes" {
+				flags = append(flags, "--health-timeout=5s")
+			}
+			apply := f.rollOut(value, "1,100%", flags...)
+			apply.await(text)
+			for _, i := range f.reached(value) {
+				f.programs[i].kill()
+				f.begin(i)
+			}
+			f.allHave("old")
+			f.awaitTriers("/p/", 3)
+			if value == "leaves" {
+				f.has(f.ctl("rollout", "show", "1"), "is running", text)
+				f.ctl("rollout", "abort", "1")
+			}
+			apply.ends(1, "")
+			if len(f.reached(value)) > 1 || f.revision() != 2 {
+				t.Fatalf("it has reached %v, and the revision is %d", f.reached(value), f.revision())
+			}
+		})
+	}
+}
+
+func TestAPersonSteersARollout(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 4)
+	f.refused("must be larger", "put", "/p/a", "new", "--rollout=50%,25%")
+	apply := f.rollOut("new", "zone=2,zone=1,75%", "--bake=1h")
+	apply.await("no application with the label zone=2")
+	f.ctl("rollout", "promote", "1")
+	apply.await("on 2 of 4")
+	apply.kill()
+	if got := f.reached("new"); !slices.Equal(got, []int{1, 3}) {
+		t.Fatal(got)
+	}
+	other := start(t, f.command("put", "/p/b", strings.Repeat("b", 100_000), "--rollout=1", "--bake=1h"))
+	other.await("take part in rollout 1")
+	f.has(f.ctl("apply", folder(t, files{"c": ""}), "--prefix=/p", "--wait"), "accepted by 4")
+	f.ctl("rollout", "pause", "1")
+	f.has(f.ctl("rollout", "list"), "1, paused, stage 2 of 3")
+
+	again := f.rollOut("new", "zone=2,zone=1,75%", "--bake=1h")
+	f.ctl("rollout", "promote", "1")
+	again.await("on 3 of 4")
+	f.ctl("rollout", "promote", "1")
+	again.ends(0, "Written as revision 4")
+	f.allHave("new")
+	if got := slices.Compact(f.loaded(1)); !slices.Equal(got, []string{"old", "new"}) {
+		t.Fatal(got)
+	}
+	f.has(f.ctl("history", "/p/a"), "stages zone=2 then zone=1 then 75%; bake time 1h; tried by 3; 3 promoted early")
+
+	other.await("on 1 of 4")
+	f.write("/p/b", "direct")
+	other.ends(1, "somebody has written one of its keys")
+	for _, home := range f.homes {
+		must.Happen(t, "the direct write wins", func() bool { got, _ := os.ReadFile(home + "/live/b"); return string(got) == "direct" })
+	}
+}
+
+func TestARestoredRolloutWaitsForAPerson(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{"backup", "archive"} {
+		t.Run(source, func(t *testing.T) {
+			t.Parallel()
+			home := t.TempDir()
+			f := newSynced(newRig(t, 1, "--archive-url=file://"+home+"/archive"), 2)
+			apply := f.rollOut("new", "1", "--bake=1h")
+			apply.await("on 1 of 2")
+			if source == "archive" {
+				standby := newRig(t, 1, "--standby-of=file://"+home+"/archive")
+				f.ctl("archive", "hand-over")
+				f.allHave("old")
+				standby.ctl("standby", "promote")
+				f.rig = standby
+				for i := range f.programs {
+					f.programs[i].kill()
+					f.begin(i)
+				}
+				apply = start(t, f.command("rollout", "show", "1", "--wait"))
+			} else {
+				f.ctl("snapshot", "save", home+"/backup")
+				f.killAll()
+				f.allHave("old")
+				m := f.Member(0)
+				must.Succeed(t, m.Wipe())
+				f.ctl("snapshot", "restore", home+"/backup", "--name="+m.Name, "--data-dir="+m.DataDir(),
+					"--initial-cluster="+f.InitialCluster(), "--initial-advertise-peer-urls="+m.PeerURL)
+				must.Succeed(t, m.Restart("--archive-url="))
+			}
+			apply.await("the cluster was restored")
+			f.awaitTriers("/p/", 2)
+			if got := slices.Concat(f.loaded(0), f.loaded(1)); len(got) != 4 {
+				t.Fatal(got)
+			}
+			f.ctl("rollout", "resume", "1")
+			apply.await("on 1 of 2")
+			f.ctl("rollout", "promote", "1")
+			apply.ends(0, " as revision ")
+			f.allHave("new")
+		})
+	}
+}
+
+func TestTimeWithoutAQuorumIsNoBakeTime(t *testing.T) {
+	t.Parallel()
+	const bake = 8 * time.Second
+	f := newSynced(newRig(t, 3), 1)
+	apply := f.rollOut("new", "1", fmt.Sprint("--bake=", bake))
+	apply.await("on 1 of 1")
+	leader := must.Return[*launcher.Member](t)(f.Leader(t.Context()))
+	for _, member := range f.Members {
+		if member != leader {
+			must.Succeed(t, member.Kill9())
+		}
+	}
+	time.Sleep(bake)
+	back := time.Now()
+	must.Succeed(t, f.RestartAll())
+	apply.ends(0, "Written as revision 3")
+	if time.Since(back) < bake {
+		t.Fatalf("it was written %v after the outage", time.Since(back))
+	}
+}
+
+func TestPoliciesAskForStagesAndLetTheUndoPass(t *testing.T) {
+	t.Parallel()
+	audit := t.TempDir() + "/audit"
+	r := newRig(t, 1, "--audit-log="+audit)
+	for _, line := range []string{"user add root:root", "user grant-role root root", "user add ann:ann", "role add ann", "user grant-role ann ann",
+		"role grant-permission ann readwrite /p/ --prefix", "auth enable"} {
+		r.ctl(strings.Fields(line)...)
+	}
+	ann := *r
+	r.flags, ann.flags = []string{"--user=root:root"}, []string{"--user=ann:ann"}
+	f := newSynced(r, 2)
+
+	r.ctl("policy", "set", "/p/", "--approvals=1", "--schema", folder(t, files{"s": "not: {const: old}"})+"/s")
+	ann.ctl("apply", folder(t, files{"a": "refused"}), "--prefix=/p", "--propose", "--rollback-on-refusal")
+	signalAll(f.programs, syscall.SIGSTOP)
+	approval := start(t, r.command("proposal", "approve", "1", "--wait"))
+	approval.await("written as revision 3")
+	r.ctl("compaction", "3", "--physical")
+	signalAll(f.programs, syscall.SIGCONT)
+	approval.ends(1, "refused by 2 applications. It was rolled back\n")
+	r.has(r.ctl("get", "/p/a")+r.ctl("history", "/p/a"), "old", "ann (bypassed the review: an automatic undo)")
+
+	r.ctl("policy", "set", "/p/", "--rollout=1", "--bake=1h")
+	for _, line := range []string{"put /p/a new", "del /p/ --prefix", "put /p/a new --rollout=100%"} {
+		ann.refused("with --rollout 1", strings.Fields(line)...)
+	}
+	r.ctl("policy", "set", "/p/", "--approvals=1", "--rollout=1", "--bake=1h")
+	ann.refused("needs a review", "put", "/p/a", "new", "--rollout=1")
+	author := ann.rollOut("new", "1", "--bake=1ms", "--propose", "--wait")
+	author.await("Proposal 2 is open")
+	r.has(r.ctl("proposal", "approve", "2"), "Its rollout has begun")
+	author.await("bakes for 1h on 1 of 2")
+	ann.refused("only root", "rollout", "promote", "2")
+	r.ctl("rollout", "promote", "2")
+	author.ends(0, "Revision 5 is accepted by 2")
+	must.Happen(t, "the audit log has both writes", func() bool {
+		lines, _ := os.ReadFile(audit)
+		return strings.Contains(string(lines), `"rollout 2"`) && strings.Contains(string(lines), `"undo of revision 3"`)
+	})
+}

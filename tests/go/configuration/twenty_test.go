@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configuration
+
+import (
+	"encoding/base64"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// Two run Spring Boot, two Java, eight Go, and eight `sync`. Each has the label id=NUMBER.
+type twenty struct {
+	*rig
+	projects
+	home     string
+	programs [20]*program
+}
+
+// Spring Boot 4 and 3, Java, Go and sync.
+var oneOfEachKind = []int{0, 1, 2, 4, 12}
+
+func (f *twenty) begin(i int) {
+	cache := fmt.Sprint(f.home, "/", i)
+	environment := []string{"ETCDCTL_ENDPOINTS=" + strings.Join(f.Endpoints(), ","), "CACHE=" + cache, fmt.Sprint("ID=", i)}
+	switch {
+	case i < 2:
+		f.programs[i] = f.startSpring(f.rig, []string{"lib", "lib3"}[i], freeAddress(f),
+			fmt.Sprint("--spring.profiles.active=mortal --management.endpoint.health.probes.enabled=true --datum.cache-file=", cache, " --datum.labels.id=", i))
+	case i < 4:
+		f.programs[i] = run(f, f.java, "java -XX:+UseSerialGC -cp 'lib/*:.' Mortal", environment)
+	case i < 12:
+		f.programs[i] = run(f, f.golang, "./mortal", environment)
+	default:
+		const file = ` "$DATUM_DIR/application.yml"`
+		f.programs[i] = start(f, f.command("sync", cache, "--prefix=/shop", fmt.Sprint("--label=id=", i), "--health", "! grep sick"+file,
+			"--reload", "grep greeting"+file+" >>"+cache+".loaded; if grep fatal"+file+"; then (sleep 3; kill -9 $PPID) & fi"))
+	}
+}
+
+// greetings returns what the application has used, in order.
+func (f *twenty) greetings(i int) (all []string) {
+	loaded, _ := os.ReadFile(fmt.Sprint(f.home, "/", i, ".loaded"))
+	for line := range strings.Lines(f.programs[i].output() + string(loaded)) {
+		if greeting, found := strings.CutPrefix(strings.TrimSpace(line), "greeting: "); found {
+			all = append(all, greeting)
+		}
+	}
+	return all
+}
+
+func (f *twenty) reached(greeting string) (all []int) {
+	for i := range f.programs {
+		if slices.Contains(f.greetings(i), greeting) {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func (f *twenty) uses(i int, greeting string) {
+	f.Helper()
+	must.Happen(f, fmt.Sprint(i, " uses ", greeting), func() bool { all := f.greetings(i); return len(all) > 0 && all[len(all)-1] == greeting })
+}
+
+func shopWith(greeting string) string { return "shop:\n  orders: 1\n  greeting: " + greeting + "\n" }
+
+func (f *twenty) rollOut(content, stages, bake string) *program {
+	return start(f, f.command("apply", folder(f, files{"application.yml": content}), "--prefix=/shop", "--rollout="+stages, "--bake="+bake))
+}
+
+func (p projects) rollOutToTwenty(t *testing.T) {
+	f := &twenty{rig: newRig(t, 3), projects: p, home: t.TempDir()}
+	f.write("/shop/application.yml", shopWith("hello"))
+	changes := f.client.Watch(t.Context(), "/shop/", clientv3.WithPrefix(), clientv3.WithRev(3))
+	for i := range f.programs {
+		f.begin(i)
+	}
+	f.awaitTriers("/shop/", 20)
+
+	f.rollOut(shopWith("fatal"), "1,25%", "1m").ends(1, "has died")
+	dead := f.reached("fatal")
+	if len(dead) != 1 {
+		t.Fatalf("the fatal value has reached %v", dead)
+	}
+	f.begin(dead[0])
+	f.awaitTriers("/shop/", 20)
+	for _, i := range oneOfEachKind {
+		f.rollOut(shopWith("sick"), fmt.Sprint("id=", i), "1m").ends(1, "is unhealthy")
+		f.uses(i, "hello")
+	}
+	if got := f.reached("sick"); !slices.Equal(got, oneOfEachKind) {
+		t.Fatalf("the sick value has reached %v", got)
+	}
+	// Only sync reads this key.
+	unread := start(t, f.command("put", "/shop/other", "1", "--rollout=100%"))
+	unread.await("on 8 of 8")
+	f.ctl("rollout", "abort", "7")
+	f.rollOut(shopWith("hello")+"server.tomcat.threads.max: 9", "id=0", "1ms").await("needs a restart")
+	f.ctl("rollout", "abort", "8")
+
+	good := f.rollOut(shopWith("welcome"), "1,25%", "10s")
+	for _, size := range []int{1, 5} {
+		good.await(fmt.Sprint("on ", size, " of 20"))
+		must.Succeed(t, must.Return[*launcher.Member](t)(f.Leader(t.Context())).Kill9())
+		if got := f.reached("welcome"); len(got) != size {
+			t.Fatalf("a stage of %d has reached %v", size, got)
+		}
+		must.Succeed(t, f.RestartAll())
+	}
+	good.ends(0, "Written as revision 3")
+	for i := range f.programs {
+		f.uses(i, "welcome")
+	}
+	if events := (<-changes).Events; len(events) != 1 || string(events[0].Kv.Value) != shopWith("welcome") || f.revision() != 3 {
+		t.Fatalf("the watcher has seen %v", events)
+	}
+
+	// An orderly stop saves the cache file, and is no failure.
+	f.awaitTriers("/shop/", 20)
+	f.rollOut(shopWith("trial"), "100%", "1h").await("on 20 of 20")
+	for _, i := range oneOfEachKind {
+		signalAll(f.programs[i:i+1], syscall.SIGTERM)
+		_ = f.programs[i].command.Wait()
+		cache, _ := os.ReadFile(fmt.Sprint(f.home, "/", i))
+		if strings.Contains(string(cache), base64.StdEncoding.EncodeToString([]byte(shopWith("trial")))) {
+			t.Errorf("%d has saved the trial", i)
+		}
+	}
+	f.uses(12, "welcome")
+	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "10"), ", stopped\n") == 5 })
+}
