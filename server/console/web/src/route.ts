@@ -24,6 +24,7 @@ export interface Place {
   other?: Bytes;
   tab?: string;
   proposal?: string;
+  revision?: string;
 }
 
 export interface Route extends Place {
@@ -54,6 +55,7 @@ function routeOf(hash: string): Route {
     other: field("other"),
     tab: field("tab"),
     proposal: field("proposal"),
+    revision: field("revision"),
   };
 }
 

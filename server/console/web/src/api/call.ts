@@ -12,6 +12,7 @@ export const Code = {
   foreignAnswer: -2,
   noAnswer: -1,
   invalidArgument: 3,
+  notFound: 5,
   permissionDenied: 7,
   aborted: 10,
   outOfRange: 11,

@@ -7,6 +7,7 @@ import { type KeyRange, oneKey } from "../data/range";
 import { size } from "../language/format";
 import { t } from "../language/translate";
 import { call, toWire } from "./call";
+import { type Wait } from "./rollouts";
 
 /** What the page reads for one import, export or rollback. One revision has no more keys. */
 export const KEYS_MAX = 50_000;
@@ -20,6 +21,10 @@ export interface Review {
   proposal?: string;
   approvers?: string[];
   bypass_reason?: string;
+  stages?: string[];
+  bake_ms?: string;
+  canaries?: number;
+  promoted_stages?: number;
 }
 
 /** A put or a deletion of a key. */
@@ -271,8 +276,18 @@ export function wireOfWrite({ edits, guard }: Write): object {
 }
 
 /** Returns the new revision. Fails with Code.aborted if a key has changed. */
-export async function apply(write: Write, message: string, bypassReason: string): Promise<string> {
-  const request = { ...wireOfWrite(write), message, bypass_reason: bypassReason || undefined };
+export async function apply(
+  write: Write,
+  message: string,
+  bypassReason: string,
+  wait?: Wait,
+): Promise<string> {
+  const request = {
+    ...wireOfWrite(write),
+    message,
+    bypass_reason: bypassReason || undefined,
+    wait,
+  };
   const answer = await call<{ header: { revision: string } }>("/datum/v1/apply", request);
   return answer.header.revision;
 }

@@ -5,6 +5,7 @@
 import { type Bytes, fromBase64, toBase64 } from "../data/bytes";
 import { call } from "./call";
 import { type Write, wireOfWrite } from "./keys";
+import { type Strategy } from "./rollouts";
 
 const VIOLATIONS_MAX = 100;
 
@@ -19,6 +20,7 @@ export interface Policy {
   spring?: boolean;
   proposer_roles?: string[];
   approver_roles?: string[];
+  rollout?: Strategy;
 }
 
 export interface Violation {
@@ -96,8 +98,10 @@ export async function checkSyntax(name: Bytes, value: Bytes): Promise<Violation 
 
 export interface Verdict {
   violations: Violation[];
-  /** 0: it may be written directly. */
+  /** 0: it needs no review. */
   approvals: number;
+  /** The stages that it must begin with. */
+  rollout?: Strategy;
   mayBypass: boolean;
 }
 
@@ -105,11 +109,13 @@ export async function checkWrite(write: Write): Promise<Verdict> {
   const answer = await call<{
     violations?: WireViolation[];
     approvals_needed?: number;
+    rollout?: Strategy;
     may_bypass?: boolean;
   }>("/datum/v1/policy/check", { plan: wireOfWrite(write) });
   return {
     violations: violationsOf(answer.violations),
     approvals: answer.approvals_needed ?? 0,
+    rollout: answer.rollout,
     mayBypass: answer.may_bypass ?? false,
   };
 }

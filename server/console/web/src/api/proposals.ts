@@ -1,21 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Changes that wait for approval (proto/policy.proto).
+// Changes that wait for approval, or that applications try first (proto/policy.proto).
 
 import { fromBase64 } from "../data/bytes";
 import { type Step } from "../data/plan";
 import { call } from "./call";
+import { sessionNumber } from "./credentials";
 import { type Write, wireOfWrite } from "./keys";
 import { mayPass } from "./queries";
+import { type Application } from "./reports";
+import { type Delivery, type Progress, type Rollout, type Wait } from "./rollouts";
 
 // Long enough for an election.
 const PERSISTENCE_MS = 30_000;
 const PAUSE_MS = 500;
+const REMEMBERED_MAX = 8;
 
 /** A proposal is no key, so no watch tells of it. */
 export const POLLED = { refetchInterval: 3000 } as const;
+export const LIVE_MS = 1000;
 
-export type Outcome = "WRITTEN" | "REJECTED" | "WITHDRAWN" | "EXPIRED" | "OUTDATED";
+export type Outcome =
+  "WRITTEN" | "REJECTED" | "WITHDRAWN" | "EXPIRED" | "OUTDATED" | "FAILED" | "ABORTED";
 
 export interface Proposal {
   id: string;
@@ -38,14 +44,34 @@ export interface Proposal {
   may_reject?: boolean;
   may_withdraw?: boolean;
   is_mine?: boolean;
+  may_steer?: boolean;
+  may_promote?: boolean;
+  rollout?: Rollout;
+  wait?: Wait;
+}
+
+export function isRolling({ state, rollout }: Proposal): boolean {
+  return !state && Boolean(rollout?.has_begun);
+}
+
+const remembered = new Map<string, Step[]>();
+sessionNumber.subscribe(() => remembered.clear());
+
+/** The server drops the values of a closed proposal, but its author needs them to mend it. */
+export function rememberSteps({ digest }: Proposal, steps: Step[]): void {
+  remembered.set(
+    digest,
+    steps.filter(({ kind }) => ["add", "change", "delete"].includes(kind)),
+  );
+  for (const old of [...remembered.keys()].slice(0, -REMEMBERED_MAX)) remembered.delete(old);
 }
 
 /** The server lets each of these calls be repeated, so a lost answer need not worry a person. */
-async function act(verb: string, request: object): Promise<Proposal> {
+async function act(route: string, request: object): Promise<Proposal> {
   const deadline = Date.now() + PERSISTENCE_MS;
   for (;;) {
     try {
-      return (await call<{ proposal: Proposal }>(`/datum/v1/proposal/${verb}`, request)).proposal;
+      return (await call<{ proposal: Proposal }>(`/datum/v1/${route}`, request)).proposal;
     } catch (error) {
       if (!mayPass(error) || Date.now() > deadline) throw error;
     }
@@ -54,24 +80,52 @@ async function act(verb: string, request: object): Promise<Proposal> {
 }
 
 /** Drops leases, because the end of one would delete a key without a review. */
-export function propose({ edits }: Write, message: string): Promise<Proposal> {
+export function propose(
+  { edits }: Write,
+  message: string,
+  { strategy, wait }: Delivery,
+  needsReview: boolean,
+): Promise<Proposal> {
   // A review takes time, in which the other keys of the folder may change.
   const lasting = edits
     .filter(({ action }) => action !== "CHECK")
     .map((edit) => ({ ...edit, lease: undefined }));
-  return act("propose", { plan: { ...wireOfWrite({ edits: lasting }), message } });
+  const proposal = { plan: { ...wireOfWrite({ edits: lasting }), message, wait } };
+  return strategy
+    ? act("rollout/start", { proposal, strategy, needs_review: needsReview })
+    : act("proposal/propose", proposal);
 }
 
-export function approve({ id, digest }: Proposal): Promise<Proposal> {
-  return act("approve", { id, digest });
+export function approve({ id, digest }: Proposal, wait?: Wait): Promise<Proposal> {
+  return act("proposal/approve", { id, digest, wait });
+}
+
+export async function steer(
+  id: string,
+  action: "PAUSE" | "RESUME" | "PROMOTE" | "ABORT",
+  details?: { stage: number } | { reason: string },
+): Promise<void> {
+  await act("rollout/steer", { id, action, ...details });
+}
+
+export interface RolloutReport {
+  proposal: Proposal;
+  progress?: Progress;
+  culprit?: Application;
+}
+
+export function readProgress(id: string): Promise<RolloutReport> {
+  return call("/datum/v1/rollout/progress", { id });
 }
 
 export async function closeProposal(
-  verb: "reject" | "withdraw",
+  verb: "reject" | "withdraw" | "abort",
   id: string,
   reason: string,
 ): Promise<void> {
-  await act(verb, { id, reason });
+  await (verb === "abort"
+    ? steer(id, "ABORT", { reason })
+    : act(`proposal/${verb}`, { id, reason }));
 }
 
 export async function listProposals(): Promise<Proposal[]> {
@@ -83,8 +137,8 @@ export async function listProposals(): Promise<Proposal[]> {
 
 export interface ProposalContent {
   proposal: Proposal;
-  /** Those of a closed proposal have no values. */
   steps: Step[];
+  hasValues: boolean;
   /** Why it cannot be written any more. */
   conflict?: string;
 }
@@ -114,5 +168,14 @@ export async function showProposal(id: string): Promise<ProposalContent> {
     "/datum/v1/proposal/show",
     { id },
   );
-  return { proposal, steps: changes.map(stepOf), conflict };
+  const steps = changes.map(stepOf);
+  // After a conflict, the present values are not those that the author has changed.
+  if (!proposal.state && !conflict) rememberSteps(proposal, steps);
+  const known = proposal.state && !proposal.revision ? remembered.get(proposal.digest) : undefined;
+  return {
+    proposal,
+    steps: known ?? steps,
+    hasValues: !proposal.state || Boolean(known),
+    conflict,
+  };
 }

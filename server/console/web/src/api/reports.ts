@@ -45,6 +45,9 @@ export interface Application {
     refused_revision?: string;
     refusal?: string;
     needs_restart?: string;
+    rollout?: string;
+    tried_ms?: string;
+    trial_failure?: string;
   };
   client?: string;
   user?: string;

@@ -108,6 +108,7 @@ export function PlanDialog(props: {
       disabled={!write || query.isFetching}
       verdict={verdict}
       writeOf={() => write ?? { edits: [] }}
+      steps={write?.steps}
       hasLeases={write && hasLeases(write)}
       onClose={props.onClose}
       remedy={(_, reset) => (

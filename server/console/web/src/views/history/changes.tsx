@@ -5,9 +5,10 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { GitCompareArrows, History, Trash2, Undo2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { type Datum, PAGES, readHistory, rowsOf } from "../../api/keys";
+import { type Datum, PAGES, type Review, readHistory, rowsOf } from "../../api/keys";
 import { mayEdit, useSession } from "../../api/session";
 import { Badge, Button, Checkbox, Empty, KeyLink, Table } from "../../components/basics";
+import { shownStrategy } from "../../components/delivery";
 import { Loaded } from "../../components/failure";
 import { type Bytes, visible } from "../../data/bytes";
 import { type KeyRange, oneKey, prefixOf } from "../../data/range";
@@ -50,6 +51,16 @@ function WithHistory(props: {
   );
 }
 
+function RolledOut({ stages, bake_ms, canaries = 0, promoted_stages }: Review): ReactNode {
+  if (!stages) return null;
+  const facts = [
+    t("Rolled out: {stages}", { stages: shownStrategy({ stages, bake_ms }) }),
+    t("Canaries: {count}", { count: canaries }),
+    promoted_stages && t("Stages promoted early: {count}", { count: promoted_stages }),
+  ];
+  return <small>{facts.filter(Boolean).join(" · ")}</small>;
+}
+
 function WhoAndWhy({ change }: { change: Datum }): ReactNode {
   const { proposal, approvers, bypass_reason } = change.review ?? {};
   return (
@@ -64,6 +75,7 @@ function WhoAndWhy({ change }: { change: Datum }): ReactNode {
       <td className="message">
         {visible(change.message)}
         {proposal && <small>{t("Proposal {id}", { id: proposal })}</small>}
+        <RolledOut {...change.review} />
         {bypass_reason && (
           <small>
             <Badge tone="warn">{t("Review bypassed")}</Badge>

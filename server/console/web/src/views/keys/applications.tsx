@@ -9,9 +9,40 @@ import { Badge, Notice, Table } from "../../components/basics";
 import { nameOf } from "../../components/members";
 import { type Bytes, visible } from "../../data/bytes";
 import { t } from "../../language/translate";
+import { linkTo } from "../../route";
 
 const ROWS_MAX = 1000;
 export const POLL_MS = 2000;
+
+type Reason = "refusal" | "trial_failure" | "needs_restart";
+
+function reasonOf({ report, is_partial }: Partial<Application>, field: Reason): string {
+  return is_partial
+    ? t("The reason may quote keys that you may not read.")
+    : visible((report?.[field] ?? "").replace(/\s+/g, " "));
+}
+
+/** Names an application, with its own words. */
+export function Quote(props: { application: Partial<Application>; field?: Reason }): ReactNode {
+  const { report, client, user } = props.application;
+  return (
+    <p className="quote">
+      {visible([report?.name, client, user].filter(Boolean).join(" · "))}
+      {props.field && <code className="cause">{reasonOf(props.application, props.field)}</code>}
+    </p>
+  );
+}
+
+function Trial({ report: { rollout, tried_ms } }: Application): ReactNode {
+  if (!rollout || !tried_ms) return null;
+  return (
+    <small>
+      <a href={linkTo("review", { proposal: rollout })}>
+        {t("Tries proposal {id}", { id: rollout })}
+      </a>
+    </small>
+  );
+}
 
 function Verdict({
   application,
@@ -20,21 +51,12 @@ function Verdict({
   application: Application;
   revision?: string;
 }): ReactNode {
-  const {
-    accepted_revision = "0",
-    refused_revision,
-    refusal = "",
-    needs_restart,
-  } = application.report;
+  const { accepted_revision = "0", refused_revision, needs_restart } = application.report;
   if (refused_revision) {
     return (
       <>
         <Badge tone="bad">{t("Refused revision {revision}", { revision: refused_revision })}</Badge>
-        <small>
-          {application.is_partial
-            ? t("The reason may quote keys that you may not read.")
-            : visible(refusal.replace(/\s+/g, " "))}
-        </small>
+        <small>{reasonOf(application, "refusal")}</small>
       </>
     );
   }
@@ -113,6 +135,7 @@ export function Applications(props: {
             </td>
             <td className="message">
               <Verdict application={application} revision={props.revision} />
+              <Trial {...application} />
             </td>
           </tr>
         ))}

@@ -4,16 +4,20 @@
 // they stay in memory, and the browser asks before it leaves the page.
 
 import { type Datum } from "../../api/keys";
+import { type Delivery } from "../../api/rollouts";
 import { type Bytes } from "../../data/bytes";
 import { createStore, useStore } from "../../data/store";
 
+type Base = Pick<Datum, "value" | "lease">;
+
 export interface Draft {
   /** What the edit began with. Null for a new key. */
-  base: Datum | null;
+  base: Base | null;
   text: string;
   /** The key before it was deleted during the edit. Its line ends still count. */
-  former?: Datum;
+  former?: Base;
   message?: string;
+  delivery?: Delivery;
 }
 
 const drafts = createStore<ReadonlyMap<Bytes, Draft>>(new Map());

@@ -67,6 +67,8 @@ function SaveDialog(
       verb={t("Save")}
       verdict={verdict}
       writeOf={() => write}
+      steps={[{ key: name, kind: datum ? "change" : "add", before: datum?.value, after: value }]}
+      delivery={draft.delivery}
       hasLeases={hasLeases(write)}
       onDone={dropDraft}
       onClose={() => props.onClose(verdict.violations.length > 0)}

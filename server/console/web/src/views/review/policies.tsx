@@ -8,6 +8,7 @@ import { type ReactNode, useState } from "react";
 import { type Policy, listPolicies, removePolicy, scanKeys, setPolicy } from "../../api/policies";
 import { FIXED } from "../../api/queries";
 import { Button, Checkbox, Choice, Empty, Field, Notice, Table } from "../../components/basics";
+import { StrategyFields, shownStrategy, strategyOf } from "../../components/delivery";
 import { Change, Dialog, type Fields, FormDialog, Remove } from "../../components/dialog";
 import { Loaded } from "../../components/failure";
 import { typedKey } from "../../components/prefix_field";
@@ -117,6 +118,7 @@ function PolicyDialog(props: {
       spring: fields("spring") !== "",
       proposer_roles: rolesIn(fields("proposers")),
       approver_roles: rolesIn(fields("approvers")),
+      rollout: strategyOf(fields, old?.rollout),
     };
     // The server would replace it without a word.
     const isSame = ({ prefix, match = "" }: Policy): boolean =>
@@ -174,6 +176,7 @@ function PolicyDialog(props: {
           defaultValue={old?.approver_roles?.join(", ")}
         />
       </div>
+      <StrategyFields initial={old?.rollout} />
       <Checkbox
         label={t("Refuse values with broken syntax")}
         name="syntax"
@@ -204,6 +207,9 @@ function Row({ policy, onScan }: { policy: Policy; onScan: (policy: Policy) => v
       <td data-label={t("Approvals")}>
         {[policy.approvals ?? "–", ...(policy.approver_roles ?? []).map(visible)].join(" · ")}
       </td>
+      <td className="message" data-label={t("Stages")}>
+        {policy.rollout ? shownStrategy(policy.rollout) : "–"}
+      </td>
       <td className="actions">
         <Button
           kind="quiet"
@@ -216,7 +222,7 @@ function Row({ policy, onScan }: { policy: Policy; onScan: (policy: Policy) => v
         </Change>
         <Remove
           title={t("Remove the policy for {name}", { name })}
-          consequence={t("Its checks and its review end at once.")}
+          consequence={t("Its checks, its review and its stages end at once.")}
           onConfirm={() => removePolicy(policy)}
         />
       </td>
@@ -243,10 +249,13 @@ export function Policies(): ReactNode {
             <Empty
               icon={ShieldCheck}
               title={t("No policies")}
-              text={t("A policy checks values, or asks for approvals.")}
+              text={t("A policy checks values, or asks for approvals or stages.")}
             />
           ) : (
-            <Table label={t("Policies")} columns={[t("Keys"), t("Checks"), t("Approvals"), ""]}>
+            <Table
+              label={t("Policies")}
+              columns={[t("Keys"), t("Checks"), t("Approvals"), t("Stages"), ""]}
+            >
               {all.map((policy) => (
                 <Row key={nameOf(policy)} policy={policy} onScan={setScanned} />
               ))}

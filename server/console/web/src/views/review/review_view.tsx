@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The view Review: lists of proposals, and the policies.
+// The view Review: lists of proposals and rollouts, and the policies.
 
 import { useQuery } from "@tanstack/react-query";
 import { Inbox } from "lucide-react";
@@ -16,6 +16,7 @@ import { t } from "../../language/translate";
 import { goTo, linkTo, useRoute } from "../../route";
 import { Policies } from "./policies";
 import { ProposalPage, ProposalState } from "./proposal_page";
+import { WaitPage } from "./wait";
 
 const ROWS = 100;
 
@@ -52,7 +53,7 @@ function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode 
       <Empty
         icon={Inbox}
         title={none}
-        text={t("Where a policy asks for approvals, saving makes a proposal.")}
+        text={t("Saving makes a proposal if the change needs approvals, or has stages.")}
       />
     );
   return (
@@ -71,9 +72,10 @@ function Proposals({ all, none }: { all: Proposal[]; none: string }): ReactNode 
 }
 
 export function ReviewView(): ReactNode {
-  const { isAdmin } = useSession();
-  const { tab, proposal } = useRoute();
+  const { isAdmin, authEnabled } = useSession();
+  const { tab = authEnabled ? "waiting" : "rollouts", proposal, revision } = useRoute();
   const query = useQuery({ ...POLLED, queryKey: ["proposals"], queryFn: listProposals });
+  if (revision) return <WaitPage revision={revision} />;
   if (proposal)
     return (
       <ProposalPage
@@ -92,13 +94,14 @@ export function ReviewView(): ReactNode {
       content: list((one) => one.waits_for_me, t("Nothing waits for you")),
     },
     { id: "mine", name: t("Mine"), content: list((one) => one.is_mine) },
+    { id: "rollouts", name: t("Rollouts"), content: list((one) => one.rollout, t("No rollouts")) },
     { id: "all", name: t("All"), content: list(() => true) },
     ...(isAdmin ? [{ id: "policies", name: t("Policies"), content: <Policies /> }] : []),
   ];
   return (
     <Page
       title={t("Review")}
-      about={t("Changes that another person must approve before they are written.")}
+      about={t("Changes that people approve, or applications try, before they are written.")}
     >
       <Tabs tabs={tabs} current={tab} onChange={(id) => goTo("review", { tab: id })} />
     </Page>
