@@ -57,6 +57,8 @@ class Call {
   // The transport counts the responses, and the request of a unary call. A service that keeps more
   // for its client claims it on this account (client_memory.h). May be null.
   virtual std::shared_ptr<MemoryAccount> account() const { return nullptr; }
+  // See server/replica/quota.h. Only a call that the server makes for a client can say so.
+  virtual bool may_use_margin() const { return false; }
 
   // The verified sender of a unary call, if the server has noted it here (server/auth/guard.h). The
   // sender of a stream is verified again for each message.

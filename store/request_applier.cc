@@ -91,6 +91,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (access_->token_is_stale()) return ErrorStatus(Error::kTokenInvalid);
   time_ms_ = static_cast<int64_t>(request.time_ms());
   unlimited_ = caller_.is_server || request.unlimited();
+  uses_margin_ = request.uses_margin();
   checked_edition_ = request.checked_edition();
   absl::Status result = Dispatch(request);
   if (!result.ok() && response != nullptr && ErrorOf(result) == Error::kValuesNotChecked) {
@@ -335,7 +336,8 @@ CheckScope RequestApplier::Scope() const {
 
 absl::Status RequestApplier::CheckAlarms(bool takes_space) const {
   if (cluster_->Raised(AlarmKind::kCorrupt)) return ErrorStatus(Error::kCorrupt);
-  if (takes_space && cluster_->Raised(AlarmKind::kNoSpace)) return ErrorStatus(Error::kNoSpace);
+  if (takes_space && !uses_margin_ && cluster_->Raised(AlarmKind::kNoSpace))
+    return ErrorStatus(Error::kNoSpace);
   return absl::OkStatus();
 }
 

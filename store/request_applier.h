@@ -127,6 +127,7 @@ class RequestApplier {
   int64_t checked_edition_ = 0;
   // Limits of keys and bytes do not refuse the request.
   bool unlimited_ = false;
+  bool uses_margin_ = false;
   std::string* response_ = nullptr;
 };
 

@@ -27,6 +27,7 @@ void NoSpaceAlarm::Update(base::TimePoint now) {
     transfer_due_ = now + kTransferPause;
     replica_->TransferLeadership(raft::kNobody);
   }
+  quota_->ForgetEndedAlarm();
   // The disk of a learner must not stop the voters.
   const bool needs_alarm = space_.low() && !replica_->status().is_learner;
   if (space_.low() && !needs_alarm) {

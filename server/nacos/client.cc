@@ -55,6 +55,7 @@ class Client::InnerCall final : public rpc::Call {
     return client_->certificate_;
   }
   std::shared_ptr<rpc::MemoryAccount> account() const override { return client_->account_; }
+  bool may_use_margin() const override { return method_.room == Room::kWithMargin; }
 
  private:
   const std::shared_ptr<const Client> client_;

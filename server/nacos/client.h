@@ -77,6 +77,9 @@ struct Backend {
   std::function<void(std::function<void()> write)> await_room;
 };
 
+// What a write may take. See Quota::MarginAdmits.
+enum class Room { kQuota, kWithMargin };
+
 class Client : public std::enable_shared_from_this<Client> {
  public:
   template <typename Response>
@@ -87,9 +90,9 @@ class Client : public std::enable_shared_from_this<Client> {
 
   // `method` is a literal such as kRangeMethod. `done` runs on any thread, and must not block.
   template <typename Response>
-  void Call(const char* method, const google::protobuf::MessageLite& request,
-            Done<Response> done) const {
-    Send({method}, request.SerializeAsString(),
+  void Call(const char* method, const google::protobuf::MessageLite& request, Done<Response> done,
+            Room room = Room::kQuota) const {
+    Send({.path = method, .room = room}, request.SerializeAsString(),
          [done = std::move(done)](const absl::Status& status, rpc::Answer answer) {
            if (!status.ok()) return done(status);
            done(rpc::Decode<Response>(std::move(answer)));
@@ -98,12 +101,13 @@ class Client : public std::enable_shared_from_this<Client> {
 
   // Call, but it waits. Only for jobs of Backend::run_blocking.
   template <typename Response>
-  absl::StatusOr<Response> Ask(const char* method,
-                               const google::protobuf::MessageLite& request) const {
+  absl::StatusOr<Response> Ask(const char* method, const google::protobuf::MessageLite& request,
+                               Room room = Room::kQuota) const {
     const auto answered = std::make_shared<std::promise<absl::StatusOr<Response>>>();
-    Call<Response>(method, request, [answered](absl::StatusOr<Response> response) {
-      answered->set_value(std::move(response));
-    });
+    Call<Response>(
+        method, request,
+        [answered](absl::StatusOr<Response> response) { answered->set_value(std::move(response)); },
+        room);
     return answered->get_future().get();
   }
 
@@ -129,6 +133,7 @@ class Client : public std::enable_shared_from_this<Client> {
   struct Method {
     const char* path = nullptr;
     bool only_permits = false;
+    Room room = Room::kQuota;
   };
 
   void Send(Method method, std::string request, rpc::UnaryDone done) const;

@@ -75,6 +75,7 @@ std::span<const NewField> NewFields() {
       {"etcdserverpb.InternalRaftRequest.bypass_reason", store::kFormatOfPolicies},
       {"etcdserverpb.InternalRaftRequest.ancestry", store::kFormatOfAncestry},
       {"etcdserverpb.InternalRaftRequest.wait", store::kFormatOfRollouts},
+      {"etcdserverpb.InternalRaftRequest.uses_margin", store::kFormatOfWiderRegistry},
   };
   return kFields;
 }

@@ -34,6 +34,19 @@ class Quota {
     return false;
   }
 
+  // During an alarm, the store may still grow by a margin, so that the registry lists the living.
+  bool MarginAdmits(uint64_t bytes) const {
+    // If the quota is not the cause, a disk is nearly full.
+    const uint64_t margin = std::min(bytes_max_ / 8, HasSpaceAgain() ? 8 << 20 : UINT64_MAX);
+    uint64_t unset = 0;
+    margin_end_.compare_exchange_strong(unset, Size() + margin);
+    return Size() + bytes <= margin_end_;
+  }
+  // Must be called now and then, so that the next alarm has a margin of its own.
+  void ForgetEndedAlarm() const {
+    if (!state_->no_space()) margin_end_ = 0;
+  }
+
   // True if the size is so far below the quota that the next write will not raise the alarm again.
   bool HasSpaceAgain() const { return Size() <= SpareEnd(); }
   // True if this member has refused a write because of the quota. This never becomes false again,
@@ -49,6 +62,7 @@ class Quota {
   const State* const state_;
   const uint64_t bytes_max_;
   std::atomic<bool> alarm_is_ours_{false};
+  mutable std::atomic<uint64_t> margin_end_{0};
 };
 
 }  // namespace server

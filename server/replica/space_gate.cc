@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "server/replica/errors.h"
 #include "store/auth/rights.h"
+#include "store/format/state_format.h"
 #include "store/kv/write_cost.h"
 
 namespace server {
@@ -63,8 +64,19 @@ uint64_t SpaceGate::CostOf(const rpc::Call& call,
   return cost;
 }
 
+void SpaceGate::PublishInMargin(const rpc::Call& call, etcdserverpb::InternalRaftRequest request,
+                                rpc::UnaryDone done) const {
+  if (gate_->options().format() < store::kFormatOfWiderRegistry ||
+      !quota_->MarginAdmits(request.ByteSizeLong()))
+    return done(ErrorStatus(WireError::kNoSpace), "");
+  request.set_uses_margin(true);
+  gate_->Publish(call, request, std::move(done));
+}
+
 void SpaceGate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                         rpc::UnaryDone done) const {
+  if (call.may_use_margin() && state_->no_space())
+    return PublishInMargin(call, request, std::move(done));
   // The write would be refused when it is applied, but would take space in the log until then.
   if (state_->no_space()) return done(ErrorStatus(WireError::kNoSpace), "");
   const uint64_t bytes = request.ByteSizeLong();
@@ -87,9 +99,12 @@ void SpaceGate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftR
   alarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   alarm.mutable_alarm()->set_memberid(gate_->options().member_id);
   alarm.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
-  gate_->Publish(call, alarm, [done = std::move(done)](const absl::Status& status, std::string) {
-    done(status.ok() ? ErrorStatus(WireError::kNoSpace) : status, "");
-  });
+  gate_->Publish(
+      call, alarm,
+      [this, &call, request, done = std::move(done)](const absl::Status& status, std::string) {
+        if (status.ok() && call.may_use_margin()) return PublishInMargin(call, request, done);
+        done(status.ok() ? ErrorStatus(WireError::kNoSpace) : status, "");
+      });
 }
 
 }  // namespace server

@@ -38,6 +38,8 @@ class SpaceGate {
                rpc::UnaryDone done) const;
 
  private:
+  void PublishInMargin(const rpc::Call& call, etcdserverpb::InternalRaftRequest request,
+                       rpc::UnaryDone done) const;
   uint64_t CostOf(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request) const;
   absl::Status CheckRoomFor(const etcdserverpb::TxnRequest& txn) const;
   absl::Status CheckRights(const store::Caller& caller,

@@ -76,6 +76,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
                                  })
                             .status());
       }
+      if (kind_ == BeatKind::kFull && keys_[0].lease == 0) {
+        ASSIGN_OR_RETURN(is_persistent_, view->keys().Get(instance_.Key(service_), store::kNewest,
+                                                          [](const store::Datum&) {}));
+      }
       return absl::OkStatus();
     }));
   }
@@ -85,7 +89,9 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     auto& [beat, healthy] = keys_;
     const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
     const bool is_known = beat.lease != 0 && stored.ok();
-    if (kind_ == BeatKind::kLight && !is_known) return absl::NotFoundError("no matched ip found");
+    // An ephemeral twin would hide the persistent instance.
+    if ((kind_ == BeatKind::kLight || is_persistent_) && !is_known)
+      return absl::NotFoundError("no matched ip found");
     const Instance& wanted = is_known && kind_ != BeatKind::kRegister ? *stored : instance_;
     ASSIGN_OR_RETURN(times_, BeatTimes::Of(wanted.metadata));
     ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
@@ -129,12 +135,14 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     if (kind_ != BeatKind::kRegister || !keys_[0].is_new)
       RequireRevision(keys_[0].key, keys_[0].revision, &txn);
     client_->Call<etcdserverpb::TxnResponse>(
-        kTxnMethod, txn, [self = shared_from_this()](const auto& written) {
+        kTxnMethod, txn,
+        [self = shared_from_this()](const auto& written) {
           if (IsLeaseGone(written.status()) || (written.ok() && !written->succeeded()))
             return self->Begin();
           if (!written.ok()) return self->done_(written.status());
           self->done_(self->times_);
-        });
+        },
+        Room::kWithMargin);
   }
 
   const NamingParts& parts_;
@@ -144,6 +152,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   const BeatKind kind_;
   const Client::Done<BeatTimes> done_;
   int attempts_ = 0;
+  bool is_persistent_ = false;
   BeatTimes times_;
   // Those with kBeatSuffix and with kHealthySuffix.
   std::array<Leased, 2> keys_;

@@ -26,24 +26,15 @@ constexpr int kBeatTaken = 10'200;
 constexpr int kBeatUnknown = 20'404;
 constexpr int kInstanceUnknown = 21'003;
 
-// Nacos finds an instance by its address alone, so scripts leave the cluster out.
 void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, const Instance& named,
                  const std::function<void(const Instance&)>& go_on) {
   if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on(named);
-  const auto find = [request, named, go_on](const absl::StatusOr<ServiceRef>& service) {
-    // The user may have only the right to write.
-    if (!service.ok() && !IsRefusal(service.status())) return request->Answer(service.status());
-    Instance found = named;
-    if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
-      const std::string ending = named.Address().substr(named.cluster.size());
-      for (const auto& place : (*service)->places) {
-        if (place->address.ends_with(ending)) found.cluster = place->hosts.front().cluster;
-      }
-    }
-    go_on(found);
-  };
-  naming->cache.Read(request->client(), id, find,
-                     /*is_beat=*/request->exchange().request().method != "DELETE");
+  naming->cache.FindCluster(
+      request->client(), id, named,
+      [request, go_on](const absl::StatusOr<Instance>& found) {
+        found.ok() ? go_on(*found) : request->Answer(found.status());
+      },
+      /*is_beat=*/request->exchange().request().method != "DELETE");
 }
 
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {
@@ -55,7 +46,7 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     if (!status.ok()) return request->Answer(status);
     request->Answer(OkFor(*request));
   };
-  if (!instance.ephemeral) {
+  if (registers && !instance.ephemeral) {
     ChangePersistent(request->client(), service, instance, registers, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
@@ -68,7 +59,8 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
   } else {
     WithCluster(naming, request, service, instance,
                 [request, service, done](const Instance& found) {
-                  EndBeats(request->client(), service, found, done);
+                  if (found.ephemeral) return EndBeats(request->client(), service, found, done);
+                  ChangePersistent(request->client(), service, found, /*registers=*/false, done);
                 });
   }
   return absl::OkStatus();

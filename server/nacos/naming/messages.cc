@@ -69,8 +69,17 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
   } else if (is_persistent || !FlagOf(one["ephemeral"].text, true)) {
     ASSIGN_OR_RETURN(Instance instance, Instance::Of(one));
     instance.ephemeral = false;
-    ChangePersistent(request->client(), service, instance, type == "registerInstance",
-                     AnswerWithType(request));
+    const bool registers = type == "registerInstance";
+    const auto change = [=](const absl::StatusOr<Instance>& found) {
+      if (!found.ok()) return request->Answer(found.status());
+      ChangePersistent(request->client(), service, *found, registers, AnswerWithType(request));
+    };
+    // Java's and Python's clients fill in the default.
+    if (registers || instance.cluster != kDefaultCluster) {
+      change(instance);
+    } else {
+      naming->cache.FindCluster(request->client(), service, instance, change);
+    }
     return absl::OkStatus();
   } else if (type == "registerInstance") {
     ASSIGN_OR_RETURN(registration, RegistrationOf(service, {&one, 1}));

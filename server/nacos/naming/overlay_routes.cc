@@ -58,7 +58,8 @@ absl::Status Edit(const Client& client, const std::string& key,
         *txn.add_success() = PutOp(name, edited.*field);
     }
     if (txn.success().empty()) txn = CheckOfWriteRights({key});
-    ASSIGN_OR_RETURN(const auto response, client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn));
+    ASSIGN_OR_RETURN(const auto response,
+                     client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn, Room::kWithMargin));
     if (response.succeeded()) return absl::OkStatus();
   }
   return absl::AbortedError("datum: others keep changing this instance");

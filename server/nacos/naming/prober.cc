@@ -127,7 +127,8 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   }
   // Instances that come and go must not grow a full store without end.
   const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
-  if (healthy && is_wider && !MayPassQuota(parts_)) return;
+  const int64_t quota = parts_.quota_bytes;
+  if (healthy && is_wider && quota > 0 && parts_.state->size_bytes() - quota > quota / 8) return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;

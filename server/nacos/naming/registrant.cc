@@ -126,7 +126,6 @@ void Registrant::EnqueueLost() {
     again.makes_spares |= is_taken;
   }
   Enqueue(std::move(again));
-  waiting_.back().was_held = true;
   // Ahead of the writes that keep failing.
   waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
 }
@@ -136,7 +135,7 @@ void Registrant::SetLease(int64_t lease) {
   if (lease != 0) owners_->by_lease[lease] = this;
 }
 
-// With a full quota a client cannot take its instances over, but it shows that they live.
+// Without a margin a client cannot take its instances over, but it shows that they live.
 void Registrant::RenewEarlierLeases(Waiting* waiting) {
   if (parts_.gate->Now() < waiting->renews_at) return;
   waiting->renews_at = parts_.gate->Now() + kRenewPause;
@@ -185,14 +184,12 @@ void Registrant::Advance() {
 void Registrant::Write(const etcdserverpb::TxnRequest& txn) {
   const auto done = OnLoop(&Registrant::OnWritten);
   if (!waiting_.front().is_by_server)
-    return waiting_.front().registration.client->Call<etcdserverpb::TxnResponse>(kTxnMethod, txn,
-                                                                                 done);
+    return waiting_.front().registration.client->Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, txn, done, Room::kWithMargin);
   etcdserverpb::InternalRaftRequest command;
   *command.mutable_txn() = txn;
-  if (parts_.state->no_space() && MayPassQuota(parts_)) {
-    command.set_in_term(parts_.gate->Term());
-    command.set_unlimited(true);
-  }
+  // The margin has admitted the takeover that this spare key answers.
+  command.set_uses_margin(true);
   PublishAsServer(*parts_.gate, std::move(command), [done](const absl::Status& written) {
     written.ok() ? done(etcdserverpb::TxnResponse()) : done(written);
   });
@@ -277,10 +274,6 @@ void Registrant::OnFailure(const absl::Status& failure) {
   Waiting& first = waiting_.front();
   if (first.registration.makes_spares && IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
       !std::exchange(first.is_by_server, true))
-    return;
-  // A full quota must not keep a living instance out.
-  if (first.was_held && lease_ != 0 && absl::IsResourceExhausted(failure) &&
-      parts_.state->no_space() && MayPassQuota(parts_) && !std::exchange(first.is_by_server, true))
     return;
   if (IsRefusal(failure) || absl::IsInvalidArgument(failure) || first.is_by_server) {
     // The token may have ended. On its next connection the client registers all with a new one.

@@ -86,8 +86,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // The client's token has ended, which must not end what the client has registered.
     bool is_by_server = false;
-    // It writes again what somebody has deleted or taken over.
-    bool was_held = false;
     base::TimePoint renews_at{};
   };
 

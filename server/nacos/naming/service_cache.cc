@@ -98,6 +98,23 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
   PermitRead(client, prefix, get, is_beat);
 }
 
+void ServiceCache::FindCluster(const Client& client, const ServiceId& id, const Instance& named,
+                               const Client::Done<Instance>& done, bool is_beat) {
+  const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
+    // The user may have only the right to write.
+    if (!service.ok() && !IsRefusal(service.status())) return done(service.status());
+    Instance found = named;
+    if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
+      const std::string ending = named.Address().substr(named.cluster.size());
+      for (const auto& place : (*service)->places) {
+        if (place->address.ends_with(ending)) found.cluster = place->hosts.front().cluster;
+      }
+    }
+    done(found);
+  };
+  Read(client, id, find, is_beat);
+}
+
 absl::StatusOr<ServiceRef> ServiceCache::Ask(const Client& client, const ServiceId& id) {
   const auto read = std::make_shared<std::promise<absl::StatusOr<ServiceRef>>>();
   Read(client, id, [read](const absl::StatusOr<ServiceRef>& service) { read->set_value(service); });

@@ -38,6 +38,9 @@ class ServiceCache {
   // PermitRead, and then Get.
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
             bool is_beat = false);
+  // Nacos finds an instance by its address alone, so clients leave the cluster out.
+  void FindCluster(const Client& client, const ServiceId& id, const Instance& named,
+                   const Client::Done<Instance>& done, bool is_beat = false);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 

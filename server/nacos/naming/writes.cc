@@ -26,21 +26,17 @@ absl::Status CheckEphemeralFormat(const Gate& gate) {
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done) {
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(ttl.count());
-  client.Call<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", request,
-                                                [done](const auto& granted) {
-                                                  if (!granted.ok()) return done(granted.status());
-                                                  done(granted->id());
-                                                });
+  client.Call<etcdserverpb::LeaseGrantResponse>(
+      "/etcdserverpb.Lease/LeaseGrant", request,
+      [done](const auto& granted) {
+        if (!granted.ok()) return done(granted.status());
+        done(granted->id());
+      },
+      Room::kWithMargin);
 }
 
 bool IsLeaseGone(const absl::Status& status) {
   return status == ErrorStatus(WireError::kLeaseNotFound);
-}
-
-bool MayPassQuota(const NamingParts& parts) {
-  return parts.gate->options().format() >= store::kFormatOfWiderRegistry &&
-         (parts.quota_bytes <= 0 ||
-          parts.state->size_bytes() - parts.quota_bytes <= parts.quota_bytes / 8);
 }
 
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys) {

@@ -42,8 +42,6 @@ absl::Status CheckEphemeralFormat(const Gate& gate);
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
 bool IsLeaseGone(const absl::Status& status);
 
-// True while the server's own writes may pass a full quota, which they exceed by up to an eighth.
-bool MayPassQuota(const NamingParts& parts);
 // Writes nothing, and needs no space.
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys);
 

@@ -3,16 +3,20 @@
 package nacos
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"datum.dev/tests/fault"
+	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
@@ -75,6 +79,36 @@ func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 			}
 			t.Error("the watch of all has no answer")
 		})
+	}
+}
+
+// The soak compacts, and so never comes near its quota.
+func TestMembersAgreeAfterKillsDuringTrims(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 3, fmt.Sprint("--quota-backend-bytes=", churnQuota), "--log-reserve-bytes=1")
+	client := must.Return[*clientv3.Client](t)(cluster.Connect(cluster.Endpoints()...))
+	defer client.Close()
+	good := must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), "/app/pool", "good")).Header.Revision
+	must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), "/app/pool", "bad"))
+	for range must.Repetitions(2, 10) {
+		victim := must.Return[*launcher.Member](t)(cluster.Leader(patient(t)))
+		web := HTTP{Address: must.Return[*launcher.Member](t)(cluster.Follower(patient(t))).NacosAddress}
+		publish := func(context.Context) error { return web.Publish(Named("busy"), randomText(churnQuota/100), nil) }
+		for i := range 200 {
+			if i == 100 {
+				must.Succeed(t, victim.Kill9())
+				must.Recover(t, "a new leader", publish)
+			}
+			must.Succeed(t, publish(t.Context()))
+		}
+		must.Succeed(t, victim.Restart())
+		must.Return[int64](t)(fault.CheckEqual(patient(t), cluster, func(_, _, _ string) {}))
+		own := must.Return[*clientv3.Client](t)(victim.Connect())
+		past := must.Return[*clientv3.GetResponse](t)(own.Get(patient(t), "/app/pool", clientv3.WithRev(good)))
+		own.Close()
+		if string(past.Kvs[0].Value) != "good" || strings.Contains(victim.Log(), "state lost") {
+			t.Fatalf("%v\n%s", past.Kvs, victim.LogTail(20))
+		}
 	}
 }
 

@@ -227,19 +227,33 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 	awaitInstances(t, web, "a:80")
 }
 
-func TestInstancesOutlastARestartWithAFullQuota(t *testing.T) {
+func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 	t.Parallel()
+	const quota = 50_000
 	member := Start(t, 1).Member(0)
-	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)))
-	must.Succeed(t, HTTP{Address: member.NacosAddress}.Publish(Named("large"), randomText(60000), nil))
-	must.Succeed(t, member.Restart("--quota-backend-bytes=50000"))
-	wantCode(t, "the takeover", Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil)), 500)
+	web := HTTP{Address: member.NacosAddress}
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
+	must.Succeed(t, web.Publish(Named("large"), randomText(2*quota), nil))
+	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
+	must.Succeed(t, changeByHTTP(web, "POST", "b", ""))
+	connection := Connect(t, web.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("c", nil)))
+	must.Succeed(t, changeByHTTP(web, "PUT", "c", "enabled=false"))
+	awaitInstances(t, web, "a:80 b:80")
+	if web.Publish(Named("small"), "1", nil) == nil {
+		t.Error("a configuration has used the margin")
+	}
+	large := At("a", Fields{"large": randomText(quota / 8)})
+	wantCode(t, "beyond the margin", connection.Register("other", large), 500)
+
+	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
+	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large), 500)
 	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
 		t.Error("nobody renews the lease of the old connection")
 	}
 }
 
-func TestAFullQuotaNeitherLosesAnInstanceNorLetsAStrangerKeepIt(t *testing.T) {
+func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
 	t.Parallel()
 	cluster, _ := startWithRights(t, 1)
 	member := cluster.Member(0)
@@ -250,17 +264,35 @@ func TestAFullQuotaNeitherLosesAnInstanceNorLetsAStrangerKeepIt(t *testing.T) {
 		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
 		return connection
 	}
+	stored := func() *clientv3.GetResponse {
+		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+	}
 	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
 	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(patient(t),
 		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
-	must.Return[*clientv3.DeleteResponse](t)(root.Delete(patient(t), "/nacos/service/", clientv3.WithPrefix()))
-	must.Happen(t, "the instance comes back", func() bool {
-		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 1
-	})
-	must.Succeed(t, member.Restart())
+	must.Return[*clientv3.LeaseRevokeResponse](t)(root.Revoke(patient(t), clientv3.LeaseID(stored().Kvs[0].Lease)))
+	must.Happen(t, "the instance comes back", func() bool { return stored().Count == 1 })
+	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
+	// This quota leaves no margin.
+	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 500)
 	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
 		t.Error("a user without the right renews the lease")
+	}
+}
+
+func TestAPersistentInstanceIsFoundByItsAddressAndGetsNoTwin(t *testing.T) {
+	web, _ := startOne(t)
+	for ip, more := range map[string]string{"a": "", "b": "", "c": "&enabled=false"} {
+		must.Succeed(t, changeByHTTP(web, "POST", ip, "ephemeral=false&clusterName=far"+more))
+	}
+	must.Succeed(t, changeByHTTP(web, "DELETE", "a", "ephemeral=false"))
+	err := Connect(t, web.Address, clientIP).Call("InstanceRequest", orders(Fields{"type": "deregisterInstance", "instance": Fields{"ip": "b", "port": 80, "ephemeral": false}}), nil)
+	must.Succeed(t, err)
+	_, err = web.Call("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "beat": {`{"ip":"c","port":80}`}}, nil)
+	must.Succeed(t, err)
+	if got := listed(t, web).addresses(); got != "" {
+		t.Fatal(got)
 	}
 }
 

@@ -127,6 +127,7 @@ Command GuardModel::FromClient(Command request, bool has_messages) {
                                                                 : users_[random_.Below(3)]);
   // The model does not add up a Txn in advance. Its keys count all the same.
   request.set_unlimited(request.has_txn());
+  request.set_uses_margin(alarms_.contains(etcdserverpb::NOSPACE) && random_.Chance(0.2));
   if (has_messages && request.has_txn() && random_.Chance(0.4)) {
     request.set_apply_message(random_.Chance(0.5) ? Bytes() : Text(kMessageBytesMax));
   }
@@ -229,7 +230,8 @@ std::string GuardModel::Check(const Command& command) {
   }
   const bool takes_space =
       HasPut(txn) || command.has_lease_grant() || !command.retention().step().adds().empty();
-  if (takes_space && alarms_.contains(etcdserverpb::NOSPACE)) return TextOf(Error::kNoSpace);
+  if (takes_space && !command.uses_margin() && alarms_.contains(etcdserverpb::NOSPACE))
+    return TextOf(Error::kNoSpace);
   if (HasCount(command.limit_set().limit()) &&
       command.limit_set().counted_at() < model_.compact_revision()) {
     return TextOf(Error::kCountOutdated);
