@@ -72,29 +72,32 @@ class Writer {
         return GoJsonString(text);
       }
       default:
-        return Number(message, field);
+        return Number(message, field, place);
     }
   }
 
-  // The API has no repeated numbers.
-  std::string Number(const Message& message, const FieldDescriptor& field) const {
-    const google::protobuf::Reflection* reflection = message.GetReflection();
+  std::string Number(const Message& message, const FieldDescriptor& field, int place) const {
+    using Fields = google::protobuf::Reflection;
+    const auto get = [&, reflection = message.GetReflection()](auto single, auto repeated) {
+      return place < 0 ? (reflection->*single)(message, &field)
+                       : (reflection->*repeated)(message, &field, place);
+    };
     switch (field.cpp_type()) {
       case FieldDescriptor::CPPTYPE_BOOL:
-        return reflection->GetBool(message, &field) ? "true" : "false";
+        return get(&Fields::GetBool, &Fields::GetRepeatedBool) ? "true" : "false";
       case FieldDescriptor::CPPTYPE_INT64:
-        return absl::StrCat(reflection->GetInt64(message, &field));
+        return absl::StrCat(get(&Fields::GetInt64, &Fields::GetRepeatedInt64));
       case FieldDescriptor::CPPTYPE_UINT64: {
-        const uint64_t number = reflection->GetUInt64(message, &field);
+        const uint64_t number = get(&Fields::GetUInt64, &Fields::GetRepeatedUInt64);
         if (hex_ids_ && IsIdentity(field)) return absl::StrFormat("\"%x\"", number);
         return absl::StrCat(number);
       }
       case FieldDescriptor::CPPTYPE_INT32:
-        return absl::StrCat(reflection->GetInt32(message, &field));
+        return absl::StrCat(get(&Fields::GetInt32, &Fields::GetRepeatedInt32));
       case FieldDescriptor::CPPTYPE_UINT32:
-        return absl::StrCat(reflection->GetUInt32(message, &field));
+        return absl::StrCat(get(&Fields::GetUInt32, &Fields::GetRepeatedUInt32));
       case FieldDescriptor::CPPTYPE_ENUM:
-        return absl::StrCat(reflection->GetEnumValue(message, &field));
+        return absl::StrCat(get(&Fields::GetEnumValue, &Fields::GetRepeatedEnumValue));
       default:
         return "null";
     }

@@ -129,6 +129,7 @@ func TestAPersonSteersARollout(t *testing.T) {
 	f.has(f.ctl("apply", folder(t, files{"c": ""}), "--prefix=/p", "--wait"), "accepted by 4")
 	f.ctl("rollout", "pause", "1")
 	f.has(f.ctl("rollout", "list"), "1, paused, stage 2 of 3")
+	f.has(f.ctl("rollout", "show", "1", "--write-out=json"), `"sizes":[0,2]`)
 
 	again := f.rollOut("new", "zone=2,zone=1,75%", "--bake=1h")
 	f.ctl("rollout", "promote", "1")
