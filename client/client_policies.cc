@@ -73,8 +73,9 @@ absl::StatusOr<policy::ProposalResponse> Client::ProposalWithdraw(
 
 absl::StatusOr<policy::ProposalResponse> Client::RolloutStart(
     const policy::StartRequest& request) const {
-  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Start,
-                           request);
+  // A repeat would begin anew if the first rollout has failed meanwhile.
+  return connections_->Ask(request.needs_review() ? Repeat::kFreely : Repeat::kOnlyUnsent,
+                           &Endpoint::rollouts, &policy::Rollouts::Stub::Start, request);
 }
 
 absl::StatusOr<policy::ProgressResponse> Client::RolloutProgress(
@@ -85,8 +86,10 @@ absl::StatusOr<policy::ProgressResponse> Client::RolloutProgress(
 
 absl::StatusOr<policy::ProposalResponse> Client::RolloutSteer(
     const policy::SteerRequest& request) const {
-  return connections_->Ask(Repeat::kFreely, &Endpoint::rollouts, &policy::Rollouts::Stub::Steer,
-                           request);
+  // Each resume may hand the values to further applications.
+  const bool resumes = request.action() == policy::SteerRequest::RESUME;
+  return connections_->Ask(resumes ? Repeat::kOnlyUnsent : Repeat::kFreely, &Endpoint::rollouts,
+                           &policy::Rollouts::Stub::Steer, request);
 }
 
 absl::StatusOr<policy::OutcomeResponse> Client::RolloutOutcome(

@@ -25,6 +25,10 @@ using datum::config::Edit;
 
 constexpr int kTries = 3;
 
+bool IsInDoubt(const absl::Status& write) {
+  return absl::IsUnavailable(write) || absl::IsDeadlineExceeded(write);
+}
+
 // After "leader changed", the request has certainly not been applied.
 absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
                                                   const ApplyRequest& request) {
@@ -33,9 +37,7 @@ absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
        ++tries) {
     response = client.Apply(request);
   }
-  if (!absl::IsUnavailable(response.status()) && !absl::IsDeadlineExceeded(response.status())) {
-    return response;
-  }
+  if (!IsInDoubt(response.status())) return response;
   return absl::UnavailableError(absl::StrCat(
       response.status().message(), ". Either all or nothing was written; run the command again"));
 }
@@ -173,10 +175,14 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   start.set_needs_review(wanted.propose);
   if (wanted.rolls_out() || wanted.waits())
     RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
-  ASSIGN_OR_RETURN(const auto response, wanted.rolls_out()
-                                            ? command.client->RolloutStart(start)
-                                            : command.client->Propose(start.proposal()));
-  proposal_ = response.proposal();
+  const auto response = wanted.rolls_out() ? command.client->RolloutStart(start)
+                                           : command.client->Propose(start.proposal());
+  if (!wanted.propose && IsInDoubt(response.status()))
+    return absl::UnavailableError(
+        absl::StrCat(response.status().message(),
+                     ". The rollout may have begun; see `datumctl rollout list --all`"));
+  RETURN_IF_ERROR(response.status());
+  proposal_ = response->proposal();
   if (wanted.propose) return 0;
   ASSIGN_OR_RETURN(proposal_, FollowProposal(command, proposal_));
   return proposal_.revision();

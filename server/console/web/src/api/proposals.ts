@@ -66,14 +66,14 @@ export function rememberSteps({ digest }: Proposal, steps: Step[]): void {
   for (const old of [...remembered.keys()].slice(0, -REMEMBERED_MAX)) remembered.delete(old);
 }
 
-/** The server lets each of these calls be repeated, so a lost answer need not worry a person. */
-async function act(route: string, request: object): Promise<Proposal> {
+/** Repeats a call whose answer is lost, unless that could hand values to further applications. */
+async function act(route: string, request: object, repeats = true): Promise<Proposal> {
   const deadline = Date.now() + PERSISTENCE_MS;
   for (;;) {
     try {
       return (await call<{ proposal: Proposal }>(`/datum/v1/${route}`, request)).proposal;
     } catch (error) {
-      if (!mayPass(error) || Date.now() > deadline) throw error;
+      if (!repeats || !mayPass(error) || Date.now() > deadline) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
@@ -92,7 +92,7 @@ export function propose(
     .map((edit) => ({ ...edit, lease: undefined }));
   const proposal = { plan: { ...wireOfWrite({ edits: lasting }), message, wait } };
   return strategy
-    ? act("rollout/start", { proposal, strategy, needs_review: needsReview })
+    ? act("rollout/start", { proposal, strategy, needs_review: needsReview }, needsReview)
     : act("proposal/propose", proposal);
 }
 
@@ -105,7 +105,7 @@ export async function steer(
   action: "PAUSE" | "RESUME" | "PROMOTE" | "ABORT",
   details?: { stage: number } | { reason: string },
 ): Promise<void> {
-  await act("rollout/steer", { id, action, ...details });
+  await act("rollout/steer", { id, action, ...details }, action !== "RESUME");
 }
 
 export interface RolloutReport {
