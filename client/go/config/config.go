@@ -5,11 +5,13 @@
 package config
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -181,9 +183,11 @@ func (c *Config) NeedsRestart(settings ...string) {
 }
 
 // Close ends the connection. No callback runs afterwards. A rollout takes an application that ends
-// without Close for dead.
+// without Close, or with a panic, for dead.
 func (c *Config) Close() {
-	c.reporter.sayStop()
+	if !bytes.Contains(debug.Stack(), []byte("\npanic(")) {
+		c.reporter.sayStop()
+	}
 	c.stop()
 	c.running.Wait()
 	c.mutex.Lock()

@@ -43,5 +43,9 @@ func (r *reads) checksums(prefix string) (all []uint32) {
 	for name := range r.names.Range {
 		all = append(all, crc32.Checksum([]byte(prefix+name.(string)), crc32.MakeTable(crc32.Castagnoli)))
 	}
+	if all == nil {
+		// An empty list would mean all keys.
+		return []uint32{0}
+	}
 	return all
 }

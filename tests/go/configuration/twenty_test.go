@@ -33,7 +33,8 @@ func (f *twenty) begin(i int) {
 	switch {
 	case i < 2:
 		f.programs[i] = f.startSpring(f.rig, []string{"lib", "lib3"}[i], freeAddress(f),
-			fmt.Sprint("--spring.profiles.active=mortal --management.endpoint.health.probes.enabled=true --datum.cache-file=", cache, " --datum.labels.id=", i))
+			fmt.Sprint("--spring.profiles.active=mortal --management.endpoint.health.probes.enabled=true --datum.cache-file=", cache, " --datum.labels.id=", i,
+				" --management.endpoints.web.exposure.include=", []string{"health", "info"}[i]))
 	case i < 4:
 		f.programs[i] = run(f, f.java, "java -XX:+UseSerialGC -cp 'lib/*:.' Mortal", environment)
 	case i < 12:
@@ -123,10 +124,15 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 		t.Fatalf("the watcher has seen %v", events)
 	}
 
-	// An orderly stop saves the cache file, and is no failure.
+	// A bean that only the trial can create must not refuse the return.
 	f.awaitTriers("/shop/", 20)
-	f.rollOut(shopWith("trial"), "100%", "1h").await("on 20 of 20")
+	f.rollOut(shopWith("lazy")+"feature.url: a", "id=1", "1m").ends(1, "a listener has thrown")
+	f.uses(1, "welcome")
+
+	// An orderly stop saves the cache file, and is no failure.
+	f.rollOut(shopWith("trial"), "100%", "1h")
 	for _, i := range oneOfEachKind {
+		f.uses(i, "trial")
 		signalAll(f.programs[i:i+1], syscall.SIGTERM)
 		_ = f.programs[i].command.Wait()
 		cache, _ := os.ReadFile(fmt.Sprint(f.home, "/", i))
@@ -135,5 +141,5 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 		}
 	}
 	f.uses(12, "welcome")
-	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "10"), ", stopped\n") == 5 })
+	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "11"), ", stopped\n") == 5 })
 }

@@ -83,8 +83,11 @@ final class Changer {
     return refusal.reason(secrets::mask);
   }
 
-  /** Throws a {@link Refusal}. `show` gets the settings whenever the live snapshot changes. */
-  void change(Settings settings, Snapshot next, Consumer<Settings> show) {
+  /**
+   * Throws a {@link Refusal}. `show` gets the settings whenever the live snapshot changes. No bean
+   * can refuse the return from a rollout, although a lazy one may depend on its values by then.
+   */
+  void change(Settings settings, Snapshot next, boolean returns, Consumer<Settings> show) {
     Snapshot before = reads.live();
     Set<String> lost = conditions.lostWith(next);
     Set<String> changed = next.changesSince(before);
@@ -94,28 +97,34 @@ final class Changer {
     Function<String, Snapshot> from = name -> leftAt.getOrDefault(name, before);
     Map<String, Trial> trials = new LinkedHashMap<>();
     final Map<String, LogLevel> levelsBefore = levelsOf(before);
+    Consumer<Runnable> check = returns ? work -> orRestart(changed, work) : Runnable::run;
     Map<String, LogLevel> levels;
     try {
       var environment = context.getEnvironment();
       next.plain.putAll(reads.tryOut(next, null, () -> Ciphers.decrypt(environment, next)));
       levels = levelsOf(next);
-      injections.checkApplication(next, before, changed);
-      allExcept(lost).forEach(bean -> injections.check(bean, next, from.apply(bean), true));
-      concerned.forEach(name -> trials.put(name, beans.tryOut(name, from.apply(name), next)));
-      concerned.stream()
+      check.accept(() -> injections.checkApplication(next, before, changed));
+      for (String bean : allExcept(lost).toList()) {
+        check.accept(() -> injections.check(bean, next, from.apply(bean), true));
+      }
+      for (String name : concerned) {
+        check.accept(() -> trials.put(name, beans.tryOut(name, from.apply(name), next)));
+      }
+      trials.keySet().stream()
           .filter(name -> !trials.get(name).isBound())
-          .forEach(name -> injections.checkTypes(name, next, from.apply(name)));
+          .forEach(name -> check.accept(() -> injections.checkTypes(name, next, from.apply(name))));
       Map<String, Object> instances = new LinkedHashMap<>(settings.instances);
       trials.forEach((name, trial) -> instances.put(name, trial.instance()));
       Settings changedSettings = new Settings(next.revision(), instances);
-      install(next, changed, trials, lost, it -> show.accept(it ? changedSettings : settings));
+      Consumer<Boolean> showNew = it -> show.accept(it ? changedSettings : settings);
+      install(next, changed, trials, lost, check, showNew);
       bindSharedDefaults(concerned, changed, changedSettings, show);
     } catch (RuntimeException error) {
       // A setter may have given a refused value to any other class. This gives it the old one.
       concerned.forEach(name -> quietly(() -> beans.bind(name, from.apply(name))));
       throw Refusal.of("the change", error);
     } finally {
-      concerned.forEach(name -> search(changed, () -> restarts.noteTrial(name, changed)));
+      concerned.forEach(name -> orRestart(changed, () -> restarts.noteTrial(name, changed)));
     }
     trials.forEach(
         (name, trial) -> {
@@ -183,6 +192,7 @@ final class Changer {
       Set<String> changed,
       Map<String, Trial> trials,
       Set<String> lost,
+      Consumer<Runnable> check,
       Consumer<Boolean> showNew) {
     final Snapshot before = reads.live();
     List<Probe> probes = probesExcept(lost);
@@ -202,7 +212,7 @@ final class Changer {
       old = renewal.drop(changes, true, forward);
       for (Probe probe : probes) {
         bean = probe.bean;
-        probe.work.run();
+        check.accept(probe.work);
       }
       // Its listeners may act on the values, so they come after all beans that can refuse.
       bean = "the refresh";
@@ -220,7 +230,7 @@ final class Changer {
       throw Refusal.of(bean, error);
     } finally {
       held.close();
-      search(changed, () -> restarts.noteCaches(before, next, changed));
+      orRestart(changed, () -> restarts.noteCaches(before, next, changed));
     }
   }
 
@@ -249,12 +259,12 @@ final class Changer {
     restarts.noteRefusal(changes);
   }
 
-  /** A search that fails proves nothing, and must not change the verdict. */
-  private void search(Set<String> changed, Runnable work) {
+  /** For work that must not change the verdict. A search that fails proves nothing. */
+  private void orRestart(Set<String> changed, Runnable work) {
     try {
       work.run();
     } catch (RuntimeException | LinkageError error) {
-      Refresher.LOG.debug("The search for copies has failed", error);
+      Refresher.LOG.debug("A search for copies or a return from a rollout has failed", error);
       restarts.keepForGood(changed);
     }
   }

@@ -2,11 +2,8 @@
 
 package dev.datum.spring;
 
-import java.util.function.Function;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
-import org.springframework.boot.health.actuate.endpoint.HealthEndpoint;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -36,12 +33,6 @@ public class DatumAutoConfiguration {
               .withDetails(datum.details())
               .build();
     }
-
-    @Bean
-    Vitals.Actuator datumVitals(
-        ObjectProvider<org.springframework.boot.actuate.health.HealthEndpoint> endpoint) {
-      return vitalsOf(endpoint, found -> found.health().getStatus().getCode());
-    }
   }
 
   @Configuration(proxyBeanMethods = false)
@@ -51,14 +42,5 @@ public class DatumAutoConfiguration {
     HealthIndicator datumHealthIndicator(Refresher datum) {
       return () -> Health.status(datum.status()).withDetails(datum.details()).build();
     }
-
-    @Bean
-    Vitals.Actuator datumVitals(ObjectProvider<HealthEndpoint> endpoint) {
-      return vitalsOf(endpoint, found -> found.health().getStatus().getCode());
-    }
-  }
-
-  private static <E> Vitals.Actuator vitalsOf(ObjectProvider<E> all, Function<E, String> status) {
-    return new Vitals.Actuator(() -> all.stream().map(status).findFirst().orElse("UNKNOWN"));
   }
 }

@@ -118,8 +118,8 @@ final class Refresher
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
   private volatile Binding<Snapshot> binding;
-  // The last view without a trial that was in use.
-  private volatile View stored;
+  // The last snapshot without a trial that was in use.
+  private volatile Snapshot good;
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
@@ -207,6 +207,7 @@ final class Refresher
     if (config != null) {
       config.close();
     }
+    vitals.noteDisconnect();
   }
 
   /** Spring ignores STALE and REFUSED in the health of the application, which still serves. */
@@ -286,12 +287,12 @@ final class Refresher
   private Snapshot read(View view) throws IOException {
     Snapshot live = reads.live();
     if (!live.isTrial()) {
-      stored = live.view == null ? imports.cached() : live.view;
+      good = live;
     }
-    Snapshot next = new Snapshot(imports, view, stored);
+    Snapshot next = new Snapshot(imports, view, good.view == null ? imports.cached() : good.view);
     if (live.isTrial() && !next.isTrial() && next.changesSince(live).isEmpty()) {
       // The rollout was written.
-      stored = view;
+      good = next;
       settings = new Settings(view.revision(), settings.instances);
     }
     // The first snapshot came over another connection. A standby may not have it yet.
@@ -303,7 +304,7 @@ final class Refresher
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
       try {
-        changer.change(settings, next, shown -> settings = shown);
+        changer.change(settings, next, next.changesSince(good).isEmpty(), shown -> settings = shown);
       } catch (Refusal refusal) {
         imports.choice().noteVerdict(next, true);
         throw new IllegalArgumentException(changer.reasonOf(refusal, next));
@@ -331,9 +332,13 @@ final class Refresher
     try {
       publish.run();
     } catch (RuntimeException error) {
+      LOG.error("A listener has failed at revision " + settings.revision(), error);
+      if (config.view().rollout() != 0) {
+        // Its message may quote a secret.
+        throw new IllegalArgumentException("a listener has thrown " + error.getClass().getName());
+      }
       // The settings are in use, so this is no refusal. But the later listeners have missed them.
       changer.restarts.keepForGood(changed);
-      LOG.error("A listener has failed at revision " + settings.revision(), error);
     }
   }
 }

@@ -3,7 +3,9 @@
 package dev.datum.spring;
 
 import dev.datum.client.config.HealthCheck;
-import java.util.function.Supplier;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CountDownLatch;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.availability.ReadinessState;
@@ -13,12 +15,10 @@ import org.springframework.context.event.ContextClosedEvent;
 
 /** Tells a rollout of the application's health. A start and an orderly stop are not unhealthy. */
 final class Vitals implements HealthCheck {
-  /** The status of the actuator's endpoint, such as "UP". */
-  record Actuator(Supplier<String> status) {}
-
   private static final long CLOSING_MS = 500;
 
   private final ApplicationContext context;
+  private final CountDownLatch disconnect = new CountDownLatch(1);
   private volatile boolean wasLive;
   private volatile boolean wasReady;
   private volatile boolean isBroken;
@@ -41,19 +41,29 @@ final class Vitals implements HealthCheck {
     }
   }
 
+  void noteDisconnect() {
+    disconnect.countDown();
+  }
+
   @Override
   public void check() throws InterruptedException {
-    if (isClosing) {
-      return;
+    Map<String, String> troubles = new TreeMap<>();
+    if (wasLive && !isClosing) {
+      troubles.putAll(new Actuator(context).troubles());
     }
-    Actuator actuator = context.getBeanProvider(Actuator.class).getIfAvailable();
-    String status = actuator == null || !wasLive ? "UP" : actuator.status().get();
-    if (isBroken || status.equals("DOWN") || wasReady && status.equals("OUT_OF_SERVICE")) {
+    troubles.keySet().removeIf(name -> !wasReady && name.startsWith("readinessState"));
+    if (isBroken) {
+      troubles.put("livenessState", "BROKEN");
+    }
+    if (!troubles.isEmpty()) {
       // A web application refuses traffic just before it closes.
       Thread.sleep(CLOSING_MS);
-      if (!isClosing) {
-        throw new IllegalStateException("Spring's health is " + (isBroken ? "BROKEN" : status));
-      }
+    }
+    if (isClosing) {
+      // A return would be a sign of health.
+      disconnect.await();
+    } else if (!troubles.isEmpty()) {
+      throw new IllegalStateException("Spring's health is " + troubles);
     }
   }
 }

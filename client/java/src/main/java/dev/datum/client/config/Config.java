@@ -259,6 +259,7 @@ public final class Config implements AutoCloseable {
 
   /** Without close, only a signal is an orderly stop. The main thread may have failed. */
   private void onShutdown() {
+    reporter.noteShutdown();
     var frames = Thread.getAllStackTraces().values().stream().flatMap(Stream::of);
     if (frames.anyMatch(at -> at.getClassName().startsWith("java.lang.Terminator"))) {
       sayStop();

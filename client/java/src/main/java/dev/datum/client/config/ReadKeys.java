@@ -27,6 +27,10 @@ final class ReadKeys {
   }
 
   List<Integer> checksums(String prefix) {
+    if (!hasAll && names.isEmpty()) {
+      // An empty list would mean all keys.
+      return List.of(0);
+    }
     return hasAll ? List.of() : names.stream().map(name -> checksumOf(prefix + name)).toList();
   }
 

@@ -26,6 +26,7 @@ final class Reporter {
   private final Options options;
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
+  private boolean shutsDown;
   // That of the last call.
   private CompletableFuture<Status> end = CompletableFuture.completedFuture(Status.OK);
   private long acceptsFrom = System.nanoTime() + BINDING_WAIT_NANOS;
@@ -54,8 +55,13 @@ final class Reporter {
     return !report.getTrialFailure().isEmpty();
   }
 
+  /** A slow exit must not count as bake time. */
+  synchronized void noteShutdown() {
+    shutsDown = true;
+  }
+
   synchronized void noteTried(long milliseconds) {
-    report.setTriedMs(milliseconds);
+    report.setTriedMs(shutsDown ? 0 : milliseconds);
     notifyAll();
   }
 
