@@ -154,7 +154,7 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
     }
     const bool has_accepted =
         request.revision() > 0 && report.accepted_revision() >= request.revision();
-    if (!has_accepted || !report.needs_restart().empty()) {
+    if (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0) {
       bytes += entry->application.ByteSizeLong();
       if (bytes <= kListedBytesMax) {
         auto* const listed = list.add_applications();

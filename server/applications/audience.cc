@@ -3,6 +3,7 @@
 #include "server/applications/audience.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 
 #include "base/crc32c.h"
@@ -13,7 +14,8 @@ std::string_view ProgramOf(std::string_view name) { return name.substr(0, name.f
 
 Audience::Audience(std::vector<std::string> keys) : keys_(std::move(keys)) {
   std::ranges::sort(keys_);
-  for (size_t i = 0; i < keys_.size(); ++i) by_checksum_.emplace(base::Crc32c(keys_[i]), i);
+  for (size_t i = 0; i < keys_.size(); ++i) by_checksum_.emplace_back(base::Crc32c(keys_[i]), i);
+  std::ranges::sort(by_checksum_);
 }
 
 Audience::Spans Audience::KeysOf(const Report& report) const {
@@ -25,7 +27,8 @@ Audience::Spans Audience::KeysOf(const Report& report) const {
     if (first == end) continue;
     if (report.read_keys().empty()) spans.emplace_back(first - keys_.begin(), end - keys_.begin());
     for (const uint32_t checksum : report.read_keys()) {
-      for (auto [each, last] = by_checksum_.equal_range(checksum); each != last; ++each) {
+      for (auto each = std::ranges::lower_bound(by_checksum_, std::pair(checksum, 0U));
+           each != by_checksum_.end() && each->first == checksum; ++each) {
         if (has_prefix(keys_[each->second])) spans.emplace_back(each->second, each->second + 1);
       }
     }

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -44,9 +43,9 @@ class Audience {
   // Returns true if the application reads any of them.
   bool TakeOut(const Report& report, std::set<size_t>* untried) const;
 
-  // Sorted.
+  // Both are sorted.
   std::vector<std::string> keys_;
-  std::multimap<uint32_t, size_t> by_checksum_;
+  std::vector<std::pair<uint32_t, uint32_t>> by_checksum_;
 };
 
 }  // namespace server

@@ -16,6 +16,7 @@
 #include "server/applications/verdicts.h"
 #include "server/configuration/edits.h"
 #include "server/replica/ancestry_change.h"
+#include "store/policy/refusal.h"
 #include "store/policy/review.h"
 
 namespace server {
@@ -32,6 +33,7 @@ absl::StatusOr<std::vector<std::string>> KeysOfJob(const store::View& view, int6
   ASSIGN_OR_RETURN(auto outline, store::ReadOutline(*view.reader, id));
   const datum::config::ApplyRequest plan = RequestOfPlan(std::move(outline));
   std::vector<std::string> keys;
+  keys.reserve(plan.edits().size());
   for (const datum::config::Edit& edit : plan.edits()) {
     if (ChangesKey(edit)) keys.push_back(edit.key());
   }
@@ -57,8 +59,9 @@ struct Conductor::Job {
       return;
     }
     question.set_connected_at(store::PlanOfWait(plan));
-    std::map<std::string, int64_t> needed;
-    for (std::string& key : keys) needed.emplace(std::move(key), revision);
+    Verdicts::Keys needed;
+    needed.reserve(keys.size());
+    for (std::string& key : keys) needed.emplace_back(std::move(key), revision);
     verdicts = std::make_unique<Verdicts>(std::move(needed), revision);
   }
 
@@ -246,13 +249,23 @@ void Conductor::Judge(const store::View& view, const ListResponse& listing, Job*
   const store::WaitRecord* const wait = view.policy->FindWait(job->question.connected_at());
   if (wait == nullptr) return;
   const base::Duration waited = gate_.Now() - job->began;
-  const bool is_done = job->verdicts->Take(listing, gate_.Now()) &&
-                       (!job->is_inherited || waited >= Verdicts::kTimeToMove);
-  if (!is_done && waited < std::chrono::milliseconds(wait->outcome().wait().timeout_ms())) return;
+  const bool is_done = job->verdicts->Take(listing, gate_.Now());
+  if (job->is_inherited && waited < Verdicts::kTimeToMove) return;
+  const bool is_of_undo = wait->outcome().has_verdict();
+  const int seen = job->verdicts->size();
+  const bool goes_on =
+      !is_done && waited < std::chrono::milliseconds(wait->outcome().wait().timeout_ms());
+  if (goes_on && (is_of_undo || wait->expected() > 0 || seen == 0)) return;
   datum::policy::WaitStep& step = *command->mutable_policy()->mutable_judge();
   step.set_revision(wait->outcome().revision());
-  *step.mutable_verdict() = job->verdicts->Result();
-  step.mutable_verdict()->set_is_late(!is_done);
+  if (goes_on) return step.set_expected(seen);
+  datum::policy::Verdict& verdict = *step.mutable_verdict() = job->verdicts->Result();
+  if (!is_of_undo && seen < wait->expected())
+    verdict.mutable_gone()->set_count(verdict.gone().count() + wait->expected() - seen);
+  // A member may have died with its applications before any leader has seen them.
+  const bool is_blind = seen == 0 && wait->expected() == 0 &&
+                        (job->is_inherited || !verdict.silent_members().empty());
+  verdict.set_is_late(!is_done || is_blind);
 }
 
 void Conductor::Publish(const JobRef& job, Command command) {
@@ -280,12 +293,17 @@ void Conductor::Record(const Job& job, const std::string& response) const {
       LOG(INFO) << "change written cause=" << base::Quoted(cause) << " revision=" << revision;
     if (revision == 0) LOG(WARNING) << "change not written cause=" << base::Quoted(cause);
     const auto audit = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
+      const store::ProposalRecord* const rollout = view->policy->FindProposal(job.id);
+      const store::WaitRecord* const wait = view->policy->FindWait(job.question.connected_at());
       // A missing outline would count as damage.
-      if (view->policy->FindProposal(job.id) == nullptr &&
-          view->policy->FindWait(job.question.connected_at()) == nullptr)
-        return absl::OkStatus();
+      if (rollout == nullptr && wait == nullptr) return absl::OkStatus();
       ASSIGN_OR_RETURN(auto outline, store::ReadOutline(*view->reader, job.id));
-      audit_(cause, RequestOfPlan(std::move(outline)),
+      datum::config::ApplyRequest plan = RequestOfPlan(std::move(outline));
+      plan.set_message(wait == nullptr ? rollout->proposal().message()
+                                       : store::MessageOfUndo(wait->outcome().revision()));
+      if (wait != nullptr) plan.set_bypass_reason(wait->bypass_reason());
+      audit_(cause, store::SignerOf(wait == nullptr ? rollout->author() : wait->author()).user,
+             plan,
              revision != 0 ? absl::StatusOr<int64_t>(revision)
                            : absl::AbortedError("datum: nothing was written"));
       return absl::OkStatus();

@@ -26,9 +26,9 @@ namespace server {
 class Conductor {
  public:
   // No call of a client causes these writes, or ends these rollouts.
-  using Audit =
-      std::function<void(const std::string& cause, const datum::config::ApplyRequest& plan,
-                         const absl::StatusOr<int64_t>& revision)>;
+  using Audit = std::function<void(const std::string& cause, const std::string& author,
+                                   const datum::config::ApplyRequest& plan,
+                                   const absl::StatusOr<int64_t>& revision)>;
 
   // All must outlive this.
   Conductor(const Survey::Parts& parts, const Gate* gate, const ApplicationsReport* applications,

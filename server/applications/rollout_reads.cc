@@ -35,8 +35,9 @@ absl::Status ReadRollout(const Gate* gate, const store::View& view, const store:
 }
 
 void HideInVerdict(const store::Access& access, datum::policy::Verdict* verdict) {
-  for (auto* group : {verdict->mutable_restarts(), verdict->mutable_refused(),
-                      verdict->mutable_pending(), verdict->mutable_gone()}) {
+  for (auto* group :
+       {verdict->mutable_restarts(), verdict->mutable_refused(), verdict->mutable_pending(),
+        verdict->mutable_gone(), verdict->mutable_canaries()}) {
     for (auto& application : *group->mutable_first()) {
       if (application.has_report()) HideUnreadable({}, access, &application);
     }

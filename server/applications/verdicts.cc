@@ -11,8 +11,9 @@ namespace server {
 using datum::applications::Application;
 using datum::applications::MemberApplications;
 
-Verdicts::Verdicts(std::map<std::string, int64_t> keys, int64_t revision)
-    : keys_(std::move(keys)), revision_(revision) {}
+Verdicts::Verdicts(Keys keys, int64_t revision) : keys_(std::move(keys)), revision_(revision) {
+  std::ranges::sort(keys_);
+}
 
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
   const auto lose = [&](uint64_t id) {
@@ -48,7 +49,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     return !is_open || now - refused_at_ >= kTimeForReasons;
   }
   const bool is_whole = silent_members_.empty() && listing.removed_ids().empty() && !Has(kGone);
-  return !is_open && (now >= settled_at_ || is_whole);
+  return !is_open && !HasOnlyCanaries() && (now >= settled_at_ || is_whole);
 }
 
 void Verdicts::Judge(const Application& application) {
@@ -59,8 +60,11 @@ void Verdicts::Judge(const Application& application) {
   const bool has_accepted = report.accepted_revision() >= needed;
   // A refusal that follows both the acceptance and our revision is about another change.
   if (report.refused_revision() >= needed &&
-      (!has_accepted || report.refused_revision() <= revision_)) {
+      (!has_accepted || verdict.state == kCanary || verdict.state == kRefused ||
+       report.refused_revision() <= revision_)) {
     verdict = {kRefused, application};
+  } else if (has_accepted && report.tried_ms() > 0) {
+    verdict = {kCanary, application};
   } else if (has_accepted) {
     verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
   } else if (verdict.state == kPending || verdict.state == kGone) {
@@ -73,7 +77,7 @@ int64_t Verdicts::NeededBy(const datum::applications::ReportRequest& report) {
   int64_t needed = 0;
   for (const std::string& prefix : report.prefixes()) {
     const auto [known, is_new] = needed_by_prefix_.emplace(prefix, 0);
-    for (auto key = keys_.lower_bound(prefix);
+    for (auto key = std::ranges::lower_bound(keys_, prefix, {}, &Keys::value_type::first);
          is_new && key != keys_.end() && key->first.starts_with(prefix); ++key) {
       known->second = std::max(known->second, key->second);
     }
@@ -94,11 +98,13 @@ datum::policy::Verdict Verdicts::Result() const {
   result.mutable_silent_members()->Assign(silent_members_.begin(), silent_members_.end());
   std::map<State, std::vector<const Application*>> all;
   for (const auto& [id, verdict] : by_id_) all[verdict.state].push_back(&verdict.application);
-  result.set_accepted(static_cast<int>(all[kAccepted].size() + all[kRestarts].size()));
+  result.set_accepted(
+      static_cast<int>(all[kAccepted].size() + all[kRestarts].size() + all[kCanary].size()));
   for (const auto& [state, group] : {std::pair(kRefused, result.mutable_refused()),
                                      {kGone, result.mutable_gone()},
                                      {kPending, result.mutable_pending()},
-                                     {kRestarts, result.mutable_restarts()}}) {
+                                     {kRestarts, result.mutable_restarts()},
+                                     {kCanary, result.mutable_canaries()}}) {
     std::ranges::sort(all[state], {}, [](const Application* one) {
       return std::tie(one->report().name(), one->user(), one->client());
     });

@@ -12,6 +12,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -26,18 +27,22 @@ class Verdicts {
   // After the first refusal, the others get this time for their reasons.
   static constexpr base::Duration kTimeForReasons = std::chrono::seconds(5);
 
+  using Keys = std::vector<std::pair<std::string, int64_t>>;
+
   // `keys` has the revision that an application must accept if it follows that key. `revision` is
   // that of the store with the change.
-  Verdicts(std::map<std::string, int64_t> keys, int64_t revision);
+  Verdicts(Keys keys, int64_t revision);
 
   // Returns true if a later listing is not worth waiting for. Requires: `accepted_ids` are those of
   // `revision`.
   bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
 
   datum::policy::Verdict Result() const;
+  // The number of applications that it has seen.
+  int size() const { return static_cast<int>(by_id_.size()); }
 
  private:
-  enum State { kAccepted, kRestarts, kRefused, kPending, kGone };
+  enum State { kAccepted, kRestarts, kCanary, kRefused, kPending, kGone };
   struct Verdict {
     State state = kPending;
     // Empty for kAccepted.
@@ -48,8 +53,11 @@ class Verdicts {
   int64_t NeededBy(const datum::applications::ReportRequest& report);
   void Judge(const datum::applications::Application& application);
   bool Has(State state) const;
+  // Then nobody has judged the stored keys.
+  bool HasOnlyCanaries() const { return Has(kCanary) && !Has(kAccepted) && !Has(kRestarts); }
 
-  const std::map<std::string, int64_t> keys_;
+  // Sorted.
+  Keys keys_;
   const int64_t revision_;
   std::map<std::string, int64_t> needed_by_prefix_;
   std::map<uint64_t, Verdict> by_id_;

@@ -103,10 +103,11 @@ void AuditTrail::Write(const rpc::Call& call, AuditLine line,
 
 void AuditTrail::ReportOwn(const DeclaredMethod& method, const std::string& cause,
                            const google::protobuf::Message& request, const absl::Status& status,
-                           int64_t revision) const {
+                           int64_t revision, const std::string& user) const {
   if (!IsWanted(method)) return;
   if (!options_.prefixes.empty() && !IsWanted(RequestKeys(*method.keys, request))) return;
   const AuditLine line = {.at = absl::Now(),
+                          .user = user,
                           .client = cause,
                           .method = std::string(method.path),
                           .request = SummaryOf(request, method.audited_names),

@@ -53,7 +53,7 @@ class AuditTrail {
   // Reports a request that the server has made itself. `cause` stands for the client.
   void ReportOwn(const DeclaredMethod& method, const std::string& cause,
                  const google::protobuf::Message& request, const absl::Status& status,
-                 int64_t revision = 0) const;
+                 int64_t revision = 0, const std::string& user = "") const;
 
  private:
   class Waiting;

@@ -15,6 +15,7 @@
 #include "store/format/keys.h"
 #include "store/history/reads.h"
 #include "store/kv/txn.h"
+#include "store/policy/waits.h"
 
 namespace server {
 namespace {
@@ -147,6 +148,9 @@ void ConfigurationService::Apply(const rpc::Call& call, config::ApplyRequest req
                                  rpc::UnaryDone done) const {
   // A member of an older release ignores it too.
   if (request.has_wait() && gate_->options().format() < store::kFormatOfRollouts)
+    request.clear_wait();
+  // The copy of the old values must not stop other writers.
+  if (request.wait().rollback_on_refusal() && !space_->quota().HasRoomForCopy(store::kUndoBytesMax))
     request.clear_wait();
   const auto command = CommandOf(&request, gate_->options().max_request_bytes);
   if (!command.ok()) return done(command.status(), "");

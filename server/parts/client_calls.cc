@@ -83,11 +83,12 @@ void ClientCalls::Audit(const RootChange& change, const absl::Status& status) co
   audit_.ReportOwn(method, "--root-password-file", change.request(), status);
 }
 
-void ClientCalls::AuditApply(const std::string& cause, const datum::config::ApplyRequest& plan,
+void ClientCalls::AuditApply(const std::string& cause, const std::string& author,
+                             const datum::config::ApplyRequest& plan,
                              const absl::StatusOr<int64_t>& revision) const {
   if (audit_log_ == nullptr) return;
   audit_.ReportOwn(registry.methods().at("/datum.config.Configuration/Apply"), cause, plan,
-                   revision.status(), revision.value_or(0));
+                   revision.status(), revision.value_or(0), author);
 }
 
 void ClientCalls::Seal() {

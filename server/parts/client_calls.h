@@ -56,7 +56,8 @@ class ClientCalls {
   void FinishStop();
   void DrainAuditLog(base::Duration within);
   // For a plan that the leader has written, or given up. Threads: any.
-  void AuditApply(const std::string& cause, const datum::config::ApplyRequest& plan,
+  void AuditApply(const std::string& cause, const std::string& author,
+                  const datum::config::ApplyRequest& plan,
                   const absl::StatusOr<int64_t>& revision) const;
 
   MethodRegistry registry;

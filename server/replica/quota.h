@@ -27,6 +27,10 @@ class Quota {
   // What the server may still take for itself. The last tenth of the quota is for clients.
   uint64_t SpareBytes() const { return SpareEnd() - std::min(Size(), SpareEnd()); }
 
+  bool HasRoomForCopy(uint64_t bytes_max) const {
+    return std::min(bytes_max, Size()) <= SpareBytes();
+  }
+
   // Returns true if `bytes` more may be written. If not, the caller must raise the alarm.
   bool Admits(size_t bytes) {
     if (Fits(bytes)) return true;

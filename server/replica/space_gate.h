@@ -31,6 +31,8 @@ class SpaceGate {
   absl::Status CheckDeletes(const rpc::Call& call,
                             const etcdserverpb::InternalRaftRequest& request) const;
 
+  const Quota& quota() const { return *quota_; }
+
   // Like Gate::Publish, for a command that needs space. Errors: also kNoSpace. If the quota is the
   // reason, the alarm is raised before `done` is called. But one costly request does not stop the
   // other clients while a tenth of the quota is free.

@@ -4,6 +4,9 @@
 
 #pragma once
 
+#include <cstdint>
+#include <string>
+
 #include "proto/rollout.pb.h"
 
 namespace store {
@@ -12,6 +15,10 @@ namespace store {
 inline bool IsRefusal(const datum::policy::Verdict& verdict) {
   return verdict.refused().count() > 0 ||
          (verdict.gone().count() > 0 && verdict.accepted() == 0 && !verdict.is_late());
+}
+
+inline std::string MessageOfUndo(int64_t revision) {
+  return "Undo revision " + std::to_string(revision) + ", which was refused";
 }
 
 }  // namespace store

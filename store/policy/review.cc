@@ -155,8 +155,13 @@ absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverp
                           const AuthView& auth, const PolicySet& policies,
                           const ProposalRecord& record) {
   if (auth.CheckAdmin(caller).ok()) return absl::OkStatus();
-  if (promotes && record.proposal().rollout().stage() < StrategyFor(plan, policies).stages_size())
-    return ErrorStatus(Error::kRoleNeeded, "only root can skip a stage that a policy asks for");
+  const datum::policy::Rollout& rollout = record.proposal().rollout();
+  const int required = StrategyFor(plan, policies).stages_size();
+  // The last stage checks that each key was tried.
+  const bool is_last = rollout.stage() + 1 == rollout.strategy().stages_size();
+  if (promotes && required > 0 && (rollout.stage() < required || is_last))
+    return ErrorStatus(Error::kRoleNeeded,
+                       "under a policy, only root can skip its stages or the last one");
   const Access access(auth, caller);
   if (IsAuthor(caller, record) || CheckMayTake(ReviewPart::kApprove, plan, policies, access).ok())
     return absl::OkStatus();

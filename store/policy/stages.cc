@@ -35,6 +35,13 @@ std::vector<std::string> MergedStages(const std::set<const Policy*>& policies) {
       all.emplace(place++, Stage::Of(text).kind, Stage::Of(text).number, text);
   }
   std::vector<std::string> merged;
+  // Nobody knows whether a count is below another policy's share or label.
+  const auto begins_with_count = [](const Policy* one) {
+    return Stage::Of(one->rollout().stages(0)).kind == Stage::kCount;
+  };
+  if (std::ranges::any_of(policies, begins_with_count) &&
+      !std::ranges::all_of(policies, begins_with_count))
+    merged.emplace_back("1");
   for (const auto& [place, kind, number, text] : all) {
     if (merged.size() < kStagesMax && std::ranges::count(merged, text) == 0) merged.push_back(text);
   }

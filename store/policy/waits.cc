@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "store/format/errors.h"
 #include "store/format/review_note.h"
@@ -17,8 +16,6 @@
 
 namespace store {
 namespace {
-
-constexpr size_t kUndoBytesMax = 8 << 20;
 
 // Returns why it cannot be written, or nothing after the write.
 absl::StatusOr<std::string> Undo(const Review::Parts& parts, const LeaseTable& leases,
@@ -47,7 +44,7 @@ absl::StatusOr<std::string> Undo(const Review::Parts& parts, const LeaseTable& l
   check.Add(undo, {true});
   if (!check.CheckPuts().ok()) return ReasonOf(check.CheckPuts());
   ASSIGN_OR_RETURN(const Policy* const guard, check.FindReview(*parts.keys));
-  std::string message = absl::StrCat("Undo revision ", revision, ", which was refused");
+  std::string message = MessageOfUndo(revision);
   if (guard != nullptr) {
     datum::config::Review note;
     note.set_bypass_reason(record->bypass_reason().empty() ? "an automatic undo"
@@ -112,6 +109,11 @@ absl::StatusOr<datum::policy::Outcome> JudgeWait(const Review::Parts& parts,
   if (found == nullptr) return ErrorStatus(Error::kWaitNotFound);
   WaitRecord record = *found;
   datum::policy::Outcome& outcome = *record.mutable_outcome();
+  if (!step.has_verdict()) {
+    record.set_expected(step.expected());
+    RETURN_IF_ERROR(parts.table->UpdateWait(std::move(record)));
+    return datum::policy::Outcome();
+  }
   if (outcome.is_over() ||
       step.verdict().revision() != std::max(outcome.revision(), outcome.undone_as()))
     return ErrorStatus(Error::kStepOutdated);

@@ -18,6 +18,8 @@
 
 namespace store {
 
+inline constexpr size_t kUndoBytesMax = 8 << 20;
+
 // Requires: `plan` has passed all checks, and is written next. Errors: kTooManyWaits.
 absl::Status BeginWait(const Review::Parts& parts, const etcdserverpb::TxnRequest& plan,
                        const datum::config::Wait& wait, const Caller& author,

@@ -43,11 +43,15 @@ Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
 }
 
 void Installer::Take(KeysAtMoment keys) {
-  if (trial_.has_value() && Try(keys)) return;
+  if (trial_.has_value() && Try(keys)) {
+    stored_ = std::move(keys);
+    return;
+  }
   ForgetTrial();
+  stored_.reset();
   Files files = FilesOf(&keys);
-  // A check may refuse the stored keys, and the trial must end nevertheless.
-  if (folder_.HasTrial() && !folder_.Has(files)) LeaveTrial();
+  if (folder_.HasTrial() && !folder_.Has(files) && SyncedFolder::Has(files, folder_.Good()))
+    ReturnToGood();
   // Files that were refused must not come back with each new connection.
   const bool is_repeated = !refusal_.ok() && files == refused_files_;
   if (!is_repeated || WantsRetry()) {
@@ -63,6 +67,8 @@ void Installer::Take(KeysAtMoment keys) {
                 << base::Printable(report_.refusal()) << "\n";
     }
   }
+  // A check may refuse the stored keys, and the trial must end nevertheless.
+  ReturnToGood();
   report_.set_refused_revision(refusal_.ok() ? 0 : keys.revision);
   if (refusal_.ok()) report_.set_accepted_revision(keys.revision);
   // Without good files, a trial has no way back.
@@ -131,6 +137,15 @@ void Installer::ForgetTrial() {
 
 void Installer::LeaveTrial() {
   ForgetTrial();
+  if (stored_.has_value()) return Take(*std::move(stored_));
+  ReturnToGood();
+  // After a failed reload, the program may still run with the trial.
+  if (!WantsRetry() || !folder_.OwesReload()) return;
+  Reload(folder_.Current()).IgnoreError();
+  retry_at_ = clock_.Now() + retry_pause_;
+}
+
+void Installer::ReturnToGood() const {
   if (!folder_.HasTrial()) return;
   absl::Status left = folder_.SetOwesReload(true);
   left.Update(folder_.SwitchTo(folder_.Good()));

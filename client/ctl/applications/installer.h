@@ -53,6 +53,7 @@ class Installer {
   bool Try(KeysAtMoment keys);
   void FailTrial(const absl::Status& why);
   void ForgetTrial();
+  void ReturnToGood() const;
   Files FilesOf(KeysAtMoment* keys);
   // Errors: Aborted if the files are the cause for certain.
   absl::Status Install(const Files& files, int64_t revision) const;
@@ -73,6 +74,8 @@ class Installer {
   base::Duration retry_pause_{};
   base::TimePoint retry_at_ = base::kForever;
   std::optional<datum::applications::Trial> trial_;
+  // The keys under the trial. They may be newer than the good files.
+  std::optional<KeysAtMoment> stored_;
   base::TimePoint tried_from_;
   base::TimePoint checks_at_;
 };

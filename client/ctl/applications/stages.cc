@@ -2,6 +2,7 @@
 
 #include "client/ctl/applications/stages.h"
 
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <utility>
@@ -54,9 +55,10 @@ std::string NewsOf(const ProgressResponse& shown) {
   const datum::policy::Progress& progress = shown.progress();
   if (!progress.waiting().empty()) return "waits: " + progress.waiting();
   if (progress.canaries().empty() || rollout.stage() >= rollout.sizes_size()) return "";
-  return absl::StrCat("bakes for ", TimeOfMs(rollout.strategy().bake_ms()), " on ",
-                      rollout.sizes(rollout.stage()), " of ",
-                      CountOfApplications(progress.applications()));
+  return absl::StrCat(
+      "bakes for ", TimeOfMs(rollout.strategy().bake_ms()), " on ", rollout.sizes(rollout.stage()),
+      " of ",
+      CountOfApplications(std::max(progress.applications(), rollout.sizes(rollout.stage()))));
 }
 
 std::string EndOfRollout(const ProgressResponse& shown) {

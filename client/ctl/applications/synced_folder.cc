@@ -226,8 +226,7 @@ fs::path SyncedFolder::VersionBehind(const Path& link) const {
   return !name.empty() && fs::is_directory(link, error) ? versions_ / name : Path();
 }
 
-bool SyncedFolder::Has(const Files& files) const {
-  const Path version = Current();
+bool SyncedFolder::Has(const Files& files, const Path& version) {
   const auto paths = PathsIn<fs::recursive_directory_iterator>(version);
   const auto is_file = [](const Path& path) {
     std::error_code error;

@@ -43,7 +43,8 @@ class SyncedFolder {
   // True if the current version is that of a rollout, and there is a good one to return to.
   bool HasTrial() const;
   // True if the current version has exactly these files.
-  bool Has(const Files& files) const;
+  bool Has(const Files& files) const { return Has(files, Current()); }
+  static bool Has(const Files& files, const Path& version);
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
   // old files has time until the next change.

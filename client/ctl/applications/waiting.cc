@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <iostream>
-#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -55,6 +54,7 @@ absl::Status Announce(const Command& command, const Verdict& verdict,
     return one.has_report() ? Who(one) + ": " + base::Printable(one.report().needs_restart())
                             : "unlisted application";
   });
+  PrintGroup("Accepted only with the values of a rollout: ", verdict.canaries(), Who);
   PrintGroup("Refused by ", verdict.refused(), [](const Application& one) {
     return Who(one) + ": " + ReasonIn(one, one.report().refusal());
   });
@@ -92,11 +92,12 @@ absl::StatusOr<Outcome> AwaitOutcome(const Command& command, int64_t revision,
   datum::policy::OutcomeRequest request;
   request.set_revision(revision);
   absl::StatusOr<datum::policy::OutcomeResponse> answer;
-  const bool is_done = PollUntil(command.arguments.keys.wait_timeout + kTimeForElection, [&] {
+  const auto ask = [&] {
     answer = command.client->RolloutOutcome(request);
     return answer.ok() ? (answer->outcome().*is_ready)() : !MayPass(answer.status());
-  });
-  if (!is_done) {
+  };
+  if (!PollUntil(command.arguments.keys.wait_timeout, ask) &&
+      (IsInDoubt(answer.status()) || !PollUntil(kTimeForElection, ask))) {
     return absl::AbortedError(absl::StrCat(NotKnownAfter(command, revision),
                                            answer.ok() ? "" : ": ", answer.status().message(),
                                            ". The cluster goes on waiting"));
@@ -182,9 +183,9 @@ class Waiter {
   // Without a write, the applications must have the keys as they are. So a second run of a refused
   // change fails too.
   Verdicts VerdictsOn(int64_t written) const {
-    std::map<std::string, int64_t> keys;
+    Verdicts::Keys keys;
     for (const std::string& key : plan_.Keys(written == 0 ? Plan::kAll : Plan::kChanged)) {
-      keys[key] = written == 0 ? plan_.present().Find(key)->mod_revision() : written;
+      keys.emplace_back(key, written == 0 ? plan_.present().Find(key)->mod_revision() : written);
     }
     Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
     verdicts.Take(listing_, clock_.Now());
@@ -195,13 +196,22 @@ class Waiter {
   absl::StatusOr<Outcome> AskCluster(int64_t written) const {
     if (written == 0) return Outcome();
     absl::StatusOr<Outcome> outcome = AwaitOutcome(command_, written, &Outcome::has_verdict);
-    if (!outcome.ok()) return absl::IsAborted(outcome.status()) ? outcome : Outcome();
+    if (absl::IsAborted(outcome.status())) {
+      // It prints the lines that scripts know.
+      Announce(command_, VerdictsOn(written).Result()).IgnoreError();
+      return outcome;
+    }
+    if (!outcome.ok()) return Outcome();
     const Verdict& verdict = outcome->verdict();
     // A member that has died has taken the knowledge of its applications with it.
     const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
                              verdict.accepted() + verdict.gone().count() <
                                  VerdictsOn(written).Result().pending().count();
-    return misses_some ? Outcome() : outcome;
+    const bool is_blind = verdict.is_late() && verdict.accepted() + verdict.gone().count() +
+                                                       verdict.pending().count() +
+                                                       verdict.refused().count() ==
+                                                   0;
+    return misses_some || is_blind ? Outcome() : outcome;
   }
 
   absl::Status Await(int64_t written) const {
@@ -241,7 +251,7 @@ class Waiter {
   }
 
   std::string Undo(int64_t written) {
-    const std::string message = absl::StrCat("Undo revision ", written, ", which was refused");
+    const std::string message = store::MessageOfUndo(written);
     const auto undone = AfterPolls([&] { return plan_.Undo(*command_.client, written, message); });
     if (!undone.ok()) return absl::StrCat("The rollback has failed: ", undone.status().message());
     return AnnounceUndo(command_, *undone, [&] { return Await(*undone); });

@@ -25,10 +25,6 @@ using datum::config::Edit;
 
 constexpr int kTries = 3;
 
-bool IsInDoubt(const absl::Status& write) {
-  return absl::IsUnavailable(write) || absl::IsDeadlineExceeded(write);
-}
-
 // After "leader changed", the request has certainly not been applied.
 absl::StatusOr<datum::config::ApplyResponse> Send(const Client& client,
                                                   const ApplyRequest& request) {
@@ -194,7 +190,7 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   request_.set_bypass_reason(wanted.bypass_reason);
   RETURN_IF_ERROR(CheckLimits(wanted.makes_proposal()));
   // With a longer timeout, datumctl waits by itself.
-  if (wanted.waits() && (wanted.propose || wanted.wait_timeout <= absl::Hours(24)))
+  if (wanted.waits() && (wanted.makes_proposal() || wanted.wait_timeout <= absl::Hours(24)))
     *request_.mutable_wait() = WaitOf(wanted);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;
@@ -278,6 +274,10 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   }
   RETURN_IF_ERROR(response.status());
   return response->header().revision();
+}
+
+bool IsInDoubt(const absl::Status& call) {
+  return absl::IsUnavailable(call) || absl::IsDeadlineExceeded(call);
 }
 
 datum::config::Wait WaitOf(const PrefixArguments& wanted) {

@@ -77,4 +77,7 @@ datum::config::Wait WaitOf(const PrefixArguments& wanted);
 
 absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease);
 
+// True if the cluster has not answered.
+bool IsInDoubt(const absl::Status& call);
+
 }  // namespace client

@@ -169,7 +169,7 @@ type ReportRequest struct {
 	// How long it had used the trial when its last good health check began. It is at least 1 from the
 	// acceptance on, and 0 while the application uses the stored keys.
 	TriedMs int64 `protobuf:"varint,12,opt,name=tried_ms,json=triedMs,proto3" json:"tried_ms,omitempty"`
-	// Why it has refused the trial, or was unhealthy. It stays until the next Trial of another rollout.
+	// Why it has refused the trial, or was unhealthy. It stays until a Trial of another rollout.
 	TrialFailure string `protobuf:"bytes,13,opt,name=trial_failure,json=trialFailure,proto3" json:"trial_failure,omitempty"`
 	// Its last report before an orderly stop.
 	Stops         bool `protobuf:"varint,14,opt,name=stops,proto3" json:"stops,omitempty"`

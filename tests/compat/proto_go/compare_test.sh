@@ -11,7 +11,8 @@ trap 'rm -rf "$work"' EXIT
 source tests/go/run_go.sh
 protos=(proto/etcd/{auth,kv,membership,rpc,raft_internal,v3lock,v3election}.proto)
 # The others import them.
-protos+=(proto/{applications,clock,configuration,limits,policy,policy_records,retention,rollout}.proto)
+own=(proto/{applications,clock,configuration,limits,policy,policy_records,retention,rollout}.proto)
+protos+=("${own[@]}")
 
 copy_module tests/compat/proto_go
 go_in_turn -C "$go_module" build -o "$work/compare" .
@@ -21,7 +22,7 @@ protoc -I. --descriptor_set_out="$work/ours" "${protos[@]}"
 
 mkdir -p "$work/changed/proto/etcd"
 cp -L proto/etcd/*.proto "$work/changed/proto/etcd"
-cp -L proto/{applications,clock,configuration,limits,policy,policy_records,retention,rollout}.proto "$work/changed/proto"
+cp -L "${own[@]}" "$work/changed/proto"
 chmod u+w "$work"/changed/proto/etcd/*
 sed -i 's/bool keys_only = 8;/bool keys_only = 88;/' "$work/changed/proto/etcd/rpc.proto"
 (cd "$work/changed" && protoc -I. --descriptor_set_out=../changed.set "${protos[@]}")

@@ -243,15 +243,43 @@ func TestPoliciesAskForStagesAndLetTheUndoPass(t *testing.T) {
 	}
 	r.ctl("policy", "set", "/p/", "--approvals=1", "--rollout=1", "--bake=1h")
 	ann.refused("needs a review", "put", "/p/a", "new", "--rollout=1")
-	author := ann.rollOut("new", "1", "--bake=1ms", "--propose", "--wait")
+	author := ann.rollOut("new", "1,2", "--bake=1ms", "--propose", "--wait")
 	author.await("Proposal 2 is open")
 	r.has(r.ctl("proposal", "approve", "2"), "Its rollout has begun")
 	author.await("bakes for 1h on 1 of 2")
-	ann.refused("only root", "rollout", "promote", "2")
-	r.ctl("rollout", "promote", "2")
+	for range 2 {
+		ann.refused("only root", "rollout", "promote", "2")
+		r.ctl("rollout", "promote", "2")
+	}
 	author.ends(0, "Revision 5 is accepted by 2")
 	must.Happen(t, "the audit log has both writes", func() bool {
 		lines, _ := os.ReadFile(audit)
 		return strings.Contains(string(lines), `"rollout 2"`) && strings.Contains(string(lines), `"undo of revision 3"`)
 	})
+}
+
+func TestTheEndOfATrialBringsNoReplacedValueBack(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	start(t, f.command("put", "/p/b", "tried", "--rollout=1")).await("on 1 of 1")
+	f.refused("only with the values of a rollout", "apply", folder(t, files{"a": "new"}), "--prefix=/p", "--wait", "--wait-timeout=5s")
+	signalAll(f.programs, syscall.SIGTERM)
+	f.programs[0].ends(0, "")
+	if _, err := os.Stat(f.homes[0] + "/live/b"); err == nil || !slices.Equal(slices.Compact(f.loaded(0)), []string{"old", "new"}) {
+		t.Fatal(err, f.loaded(0))
+	}
+}
+
+func TestTheNextLeaderMissesAnApplicationThatHasDiedWithItsMember(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	signalAll(f.programs, syscall.SIGSTOP)
+	before := f.logIndex()
+	apply := start(t, f.command("apply", folder(t, files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal"))
+	must.Happen(t, "the leader has counted", func() bool { return f.logIndex() >= before+2 })
+	apply.kill()
+	f.programs[0].kill()
+	f.killAll()
+	must.Succeed(t, f.RestartAll())
+	must.Happen(t, "the change is undone", func() bool { return strings.Contains(f.ctl("get", "/p/a"), "old") })
 }

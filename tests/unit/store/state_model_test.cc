@@ -82,6 +82,8 @@ INSTANTIATE_TEST_SUITE_P(State, PlantedTest, testing::ValuesIn(Bugs()));
 std::vector<std::string> Missing(const Happened& happened) {
   std::vector<std::string> missing;
   for (const char* what : {"approved write",
+                           "write of a rollout",
+                           "undo",
                            "refusal for a review",
                            "refusal by a newer policy",
                            "backup",

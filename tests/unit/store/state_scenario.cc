@@ -281,7 +281,11 @@ absl::Status StateScenario::Review() {
   for (int i = 0; i < 10; ++i) {
     const int64_t before = model_.revision();
     Append(guards_.NextPolicyCommand(&requests_));
-    if (model_.revision() > before) ++happened_["approved write"];
+    const datum::policy::Command& command = log_.back().request.policy();
+    const char* const write = command.has_step()    ? "write of a rollout"
+                              : command.has_judge() ? "undo"
+                                                    : "approved write";
+    if (model_.revision() > before) ++happened_[write];
     if (random_.Chance(0.3)) Append(guards_.FromClient(requests_.Next(), retains_));
     if (random_.Chance(0.3)) Append(guards_.FromOutside(requests_.Next(), retains_));
   }

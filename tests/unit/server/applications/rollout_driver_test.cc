@@ -30,7 +30,7 @@ enum Effect { kNone, kKills, kStops, kFreezes, kSickens, kNeedsRestart, kEffects
 class World {
  public:
   explicit World(uint64_t seed)
-      : random_(seed), effect_(static_cast<Effect>(seed % 2 == 0 ? kNone : seed / 2 % kEffects)) {
+      : random_(seed), effect_(seed % 2 == 0 ? kNone : static_cast<Effect>(seed / 2 % kEffects)) {
     for (uint64_t i = 0, count = random_.Between(2, 12); i < count; ++i)
       fleet_.push_back(Start(i % 3));
     std::string strategy;

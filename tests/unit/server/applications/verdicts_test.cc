@@ -33,6 +33,13 @@ TEST_F(VerdictsTest, RefusalsOfOtherChangesDoNotCount) {
   EXPECT_EQ(verdicts_.Result().accepted(), 1);
 }
 
+TEST_F(VerdictsTest, ACanaryAloneHasNotJudgedTheStoredKeys) {
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1 accepted_revision: 10 tried_ms: 5")));
+  EXPECT_EQ(verdicts_.Result().canaries().count(), 1);
+  EXPECT_TRUE(EndsAt(2, Listed("id: 1 accepted_revision: 10 refused_revision: 11")));
+  EXPECT_EQ(verdicts_.Result().refused().count(), 1);
+}
+
 TEST_F(VerdictsTest, AnApplicationThatMovesIsStillHeard) {
   EXPECT_FALSE(EndsAt(1, Listed("id: 1")));
   EXPECT_FALSE(EndsAt(2, ""));

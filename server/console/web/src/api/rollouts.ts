@@ -45,7 +45,7 @@ export interface Progress {
   canaries?: Canary[];
 }
 
-export type Group = "refused" | "gone" | "pending" | "restarts";
+export type Group = "refused" | "gone" | "pending" | "restarts" | "canaries";
 
 /** What the applications have made of one revision. */
 export type Answers = Partial<Record<Group, { count?: number; first?: Partial<Application>[] }>> & {

@@ -64,6 +64,8 @@ export const CHINESE = {
     "接受修订版本 {revision} 的应用：{count}",
   "Applications that have left without an answer: {count}": "未应答就断开的应用：{count}",
   "Applications that have not answered: {count}": "未应答的应用：{count}",
+  "Applications that accept it only with the values of a rollout: {count}":
+    "仅在叠加灰度值时接受的应用：{count}",
   "Applications that need a restart: {count}": "需要重启的应用：{count}",
   "Applications that refuse revision {revision}: {count}":
     "拒绝修订版本 {revision} 的应用：{count}",

@@ -18,6 +18,7 @@ const GROUPS: [Group, Phrase, Tone, ("refusal" | "needs_restart")?][] = [
   ["gone", "Applications that have left without an answer: {count}", "bad"],
   ["pending", "Applications that have not answered: {count}", "warn"],
   ["restarts", "Applications that need a restart: {count}", "warn", "needs_restart"],
+  ["canaries", "Applications that accept it only with the values of a rollout: {count}", "warn"],
 ];
 
 function AnswerList({ answers }: { answers: Answers }): ReactNode {
