@@ -23,6 +23,7 @@ namespace server::nacos {
 namespace {
 
 constexpr base::Duration kTrimmerPause = std::chrono::milliseconds(250);
+constexpr base::Duration kFullStorePause = std::chrono::seconds(15);
 // Each read of the past is compared with each range.
 constexpr size_t kTrimsOfKindMax = 32;
 constexpr int64_t kUsualVersions = 10;
@@ -114,7 +115,12 @@ absl::StatusOr<bool> Trimmer::TrimIfDue(const store::View& view) {
   const bool is_raised = std::exchange(format_, view.format) != view.format;
   looked_at_bytes_ = is_raised ? 0 : std::min(looked_at_bytes_, size);
   // A look reads the whole history, so it waits until the result can be different.
-  if (quota <= 0 || size < due_from || size - looked_at_bytes_ < room / 4) return false;
+  // A full store hardly grows, but its deletes make history.
+  const bool has_deletes =
+      state_.no_space() && size != looked_at_bytes_ && gate_.Now() >= looks_again_at_;
+  if (quota <= 0 || size < due_from || (size - looked_at_bytes_ < room / 4 && !has_deletes))
+    return false;
+  looks_again_at_ = gate_.Now() + kFullStorePause;
   RETURN_IF_ERROR(backend_.check_serving());
   RETURN_IF_ERROR(gate_.CheckInCharge());
 

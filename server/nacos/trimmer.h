@@ -63,6 +63,7 @@ class Trimmer {
   int64_t bytes_since_wake_ = 0;
   // The lowest size since the last look that has found too little.
   int64_t looked_at_bytes_ = 0;
+  base::TimePoint looks_again_at_{};
   base::Format format_ = 0;
   // Writes that wait, and empty ones that only wake the thread.
   base::BatchQueue<std::function<void()>> wakes_;

@@ -37,7 +37,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         service_(std::move(service)),
         instance_(std::move(instance)),
         kind_(kind),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        says_ephemeral_(std::exchange(instance_.ephemeral, true)) {}
 
   void Begin() {
     if (++attempts_ > kAttemptsMax)
@@ -76,11 +77,12 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
                                  })
                             .status());
       }
-      if (kind_ == BeatKind::kFull && keys_[0].lease == 0) {
-        ASSIGN_OR_RETURN(is_persistent_, view->keys().Get(instance_.Key(service_), store::kNewest,
-                                                          [](const store::Datum&) {}));
-      }
-      return absl::OkStatus();
+      if (kind_ != BeatKind::kFull || keys_[0].lease != 0) return absl::OkStatus();
+      const auto note = [&](const store::Datum& persistent) {
+        const Json json = Json::Parse(persistent.value).value_or(Json());
+        is_persistent_ = !says_ephemeral_ || json["enabled"].text == "false";
+      };
+      return view->keys().Get(instance_.Key(service_), store::kNewest, note).status();
     }));
   }
 
@@ -148,9 +150,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   const NamingParts& parts_;
   const std::shared_ptr<const Client> client_;
   const ServiceId service_;
-  const Instance instance_;
+  Instance instance_;
   const BeatKind kind_;
   const Client::Done<BeatTimes> done_;
+  const bool says_ephemeral_;
   int attempts_ = 0;
   bool is_persistent_ = false;
   BeatTimes times_;
@@ -181,17 +184,8 @@ void Beat(const NamingParts& parts, const Client& client, const ServiceId& servi
           Instance instance, BeatKind kind, Client::Done<BeatTimes> done) {
   if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
     return done(format);
-  instance.ephemeral = true;
   std::make_shared<BeatCall>(parts, client, service, std::move(instance), kind, std::move(done))
       ->Begin();
-}
-
-void EndBeats(const Client& client, const ServiceId& service, const Instance& instance,
-              const StatusDone& done) {
-  const std::string key = instance.Key(service);
-  client.Call<etcdserverpb::TxnResponse>(
-      kTxnMethod, TxnOf({DeleteOp(key + kBeatSuffix), DeleteOp(key + kHealthySuffix)}),
-      [done](const auto& deleted) { done(deleted.status()); });
 }
 
 }  // namespace server::nacos

@@ -39,7 +39,4 @@ enum class BeatKind {
 void Beat(const NamingParts& parts, const Client& client, const ServiceId& service,
           Instance instance, BeatKind kind, Client::Done<BeatTimes> done);
 
-void EndBeats(const Client& client, const ServiceId& service, const Instance& instance,
-              const StatusDone& done);
-
 }  // namespace server::nacos

@@ -96,7 +96,7 @@ absl::StatusOr<Instance> Instance::Of(const Json& json) {
                        .enabled = FlagOf(json["enabled"].text, true),
                        .ephemeral = FlagOf(json["ephemeral"].text, true)};
   if (instance.ephemeral) instance.id = json["instanceId"].text;
-  if (instance.cluster.empty()) instance.cluster = kDefaultCluster;
+  if (instance.cluster.empty()) instance.cluster = "DEFAULT";
   // An IPv6 address may come in brackets.
   const absl::string_view host = absl::StripSuffix(absl::StripPrefix(instance.ip, "["), "]");
   RETURN_IF_ERROR(CheckName("ip", {host.data(), host.size()}, kIpBytesMax));

@@ -34,8 +34,6 @@ inline constexpr char kDeleteTimeoutName[] = "preserved.ip.delete.timeout";
 // A parameter of Datum's own for an update: the instance's own `enabled` counts again.
 inline constexpr char kEndsSwitchName[] = "endsSwitch";
 
-inline constexpr char kDefaultCluster[] = "DEFAULT";
-
 inline constexpr char kSessionSuffix[] = "+session";
 inline constexpr char kBeatSuffix[] = "+beat";
 inline constexpr char kHealthySuffix[] = "+healthy";

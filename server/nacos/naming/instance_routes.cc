@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,17 +22,18 @@ namespace server::nacos {
 namespace {
 
 using Asked = std::shared_ptr<HttpRequest>;
+using Instances = std::vector<Instance>;
 
 constexpr int kBeatTaken = 10'200;
 constexpr int kBeatUnknown = 20'404;
 constexpr int kInstanceUnknown = 21'003;
 
 void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, const Instance& named,
-                 const std::function<void(const Instance&)>& go_on) {
-  if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on(named);
-  naming->cache.FindCluster(
+                 const std::function<void(const Instances&)>& go_on) {
+  if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on({named});
+  naming->cache.FindInClusters(
       request->client(), id, named,
-      [request, go_on](const absl::StatusOr<Instance>& found) {
+      [request, go_on](const absl::StatusOr<Instances>& found) {
         found.ok() ? go_on(*found) : request->Answer(found.status());
       },
       /*is_beat=*/request->exchange().request().method != "DELETE");
@@ -47,21 +49,19 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     request->Answer(OkFor(*request));
   };
   if (registers && !instance.ephemeral) {
-    ChangePersistent(request->client(), service, instance, registers, done);
+    RegisterPersistent(request->client(), service, instance, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
-    const auto send = [=](const Instance& found) {
-      Beat(naming->parts, request->client(), service, found,
+    const auto send = [=](const Instances& found) {
+      Beat(naming->parts, request->client(), service, found.front(),
            is_beat ? BeatKind::kLight : BeatKind::kRegister,
            [done](const auto& times) { done(times.status()); });
     };
-    is_beat ? WithCluster(naming, request, service, instance, send) : send(instance);
+    is_beat ? WithCluster(naming, request, service, instance, send) : send({instance});
   } else {
-    WithCluster(naming, request, service, instance,
-                [request, service, done](const Instance& found) {
-                  if (found.ephemeral) return EndBeats(request->client(), service, found, done);
-                  ChangePersistent(request->client(), service, found, /*registers=*/false, done);
-                });
+    WithCluster(naming, request, service, instance, [=](const Instances& found) {
+      Deregister(request->client(), service, found, done);
+    });
   }
   return absl::OkStatus();
 }
@@ -83,11 +83,11 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
     request->Answer(HttpAnswer::OfJson(json.Finish()));
   };
-  const auto send = [=](const Instance& found) {
-    Beat(naming->parts, request->client(), service, found,
+  const auto send = [=](const Instances& found) {
+    Beat(naming->parts, request->client(), service, found.front(),
          is_full ? BeatKind::kFull : BeatKind::kLight, done);
   };
-  names_cluster ? send(instance) : WithCluster(naming, request, service, instance, send);
+  names_cluster ? send({instance}) : WithCluster(naming, request, service, instance, send);
   return absl::OkStatus();
 }
 

@@ -69,16 +69,16 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
   } else if (is_persistent || !FlagOf(one["ephemeral"].text, true)) {
     ASSIGN_OR_RETURN(Instance instance, Instance::Of(one));
     instance.ephemeral = false;
-    const bool registers = type == "registerInstance";
-    const auto change = [=](const absl::StatusOr<Instance>& found) {
+    const auto deregister = [=](const absl::StatusOr<std::vector<Instance>>& found) {
       if (!found.ok()) return request->Answer(found.status());
-      ChangePersistent(request->client(), service, *found, registers, AnswerWithType(request));
+      Deregister(request->client(), service, *found, AnswerWithType(request));
     };
-    // Java's and Python's clients fill in the default.
-    if (registers || instance.cluster != kDefaultCluster) {
-      change(instance);
+    if (type == "registerInstance") {
+      RegisterPersistent(request->client(), service, instance, AnswerWithType(request));
+    } else if (one["clusterName"].text.empty()) {
+      naming->cache.FindInClusters(request->client(), service, instance, deregister);
     } else {
-      naming->cache.FindCluster(request->client(), service, instance, change);
+      deregister(std::vector{instance});
     }
     return absl::OkStatus();
   } else if (type == "registerInstance") {

@@ -8,16 +8,28 @@
 
 namespace server::nacos {
 
-void ChangePersistent(const Client& client, const ServiceId& service, const Instance& instance,
-                      bool registers, const StatusDone& done) {
-  const auto finish = [done](const auto& response) { done(response.status()); };
-  const std::string key = instance.Key(service);
-  if (!registers)
-    return client.Call<etcdserverpb::DeleteRangeResponse>(
-        kDeleteMethod, DeleteOp(key).request_delete_range(), finish);
+void RegisterPersistent(const Client& client, const ServiceId& service, const Instance& instance,
+                        const StatusDone& done) {
   const absl::StatusOr<std::string> value = WithinLimit(instance.Encode(service));
   if (!value.ok()) return done(value.status());
-  client.Call<etcdserverpb::PutResponse>(kPutMethod, PutOp(key, *value).request_put(), finish);
+  client.Call<etcdserverpb::PutResponse>(kPutMethod,
+                                         PutOp(instance.Key(service), *value).request_put(),
+                                         [done](const auto& response) { done(response.status()); });
+}
+
+void Deregister(const Client& client, const ServiceId& service,
+                const std::vector<Instance>& instances, const StatusDone& done) {
+  std::vector<etcdserverpb::RequestOp> deletes;
+  for (const Instance& one : instances) {
+    deletes.push_back(DeleteOp(one.Key(service) + (one.ephemeral ? kBeatSuffix : "")));
+    if (one.ephemeral) deletes.push_back(DeleteOp(one.Key(service) + kHealthySuffix));
+  }
+  const auto finish = [done](const auto& response) { done(response.status()); };
+  // The audit log shows the method.
+  if (deletes.size() == 1)
+    return client.Call<etcdserverpb::DeleteRangeResponse>(
+        kDeleteMethod, deletes[0].request_delete_range(), finish);
+  client.Call<etcdserverpb::TxnResponse>(kTxnMethod, TxnOf(std::move(deletes)), finish);
 }
 
 }  // namespace server::nacos

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// persistent.h: writes persistent instances.
+// persistent.h: writes persistent instances, and removes those that no connection holds.
 
 #pragma once
+
+#include <vector>
 
 #include "server/nacos/naming/instance.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
-void ChangePersistent(const Client& client, const ServiceId& service, const Instance& instance,
-                      bool registers, const StatusDone& done);
+void RegisterPersistent(const Client& client, const ServiceId& service, const Instance& instance,
+                        const StatusDone& done);
+// For persistent instances, and for those that beat.
+void Deregister(const Client& client, const ServiceId& service,
+                const std::vector<Instance>& instances, const StatusDone& done);
 
 }  // namespace server::nacos

@@ -10,6 +10,7 @@
 #include "glog/logging.h"
 #include "proto/nacos.pb.h"
 #include "server/nacos/listening.h"
+#include "server/nacos/naming/writes.h"
 #include "server/replica/errors.h"
 #include "store/ancestry/ancestry.h"
 #include "store/kv/view.h"
@@ -98,19 +99,20 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
   PermitRead(client, prefix, get, is_beat);
 }
 
-void ServiceCache::FindCluster(const Client& client, const ServiceId& id, const Instance& named,
-                               const Client::Done<Instance>& done, bool is_beat) {
+void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
+                                  const Client::Done<std::vector<Instance>>& done, bool is_beat) {
   const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
+    std::vector<Instance> found = {named};
     // The user may have only the right to write.
-    if (!service.ok() && !IsRefusal(service.status())) return done(service.status());
-    Instance found = named;
-    if (service.ok() && (*service)->Find(named.Address()) == nullptr) {
-      const std::string ending = named.Address().substr(named.cluster.size());
-      for (const auto& place : (*service)->places) {
-        if (place->address.ends_with(ending)) found.cluster = place->hosts.front().cluster;
-      }
+    if (!service.ok()) return IsRefusal(service.status()) ? done(found) : done(service.status());
+    const std::string address = named.Address();
+    const std::string ending = address.substr(named.cluster.size());
+    for (const auto& place : (*service)->places) {
+      if (place->address != address && place->address.ends_with(ending) && found.size() < kBatchMax)
+        found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
-    done(found);
+    if (found.size() > 1 && (*service)->Find(address) == nullptr) found.erase(found.begin());
+    done(std::move(found));
   };
   Read(client, id, find, is_beat);
 }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
@@ -38,9 +39,10 @@ class ServiceCache {
   // PermitRead, and then Get.
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
             bool is_beat = false);
-  // Nacos finds an instance by its address alone, so clients leave the cluster out.
-  void FindCluster(const Client& client, const ServiceId& id, const Instance& named,
-                   const Client::Done<Instance>& done, bool is_beat = false);
+  // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
+  // in each cluster that has its address, with its own cluster first. The list is never empty.
+  void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
+                      const Client::Done<std::vector<Instance>>& done, bool is_beat = false);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 

@@ -285,6 +285,7 @@ func TestAPersistentInstanceIsFoundByItsAddressAndGetsNoTwin(t *testing.T) {
 	web, _ := startOne(t)
 	for ip, more := range map[string]string{"a": "", "b": "", "c": "&enabled=false"} {
 		must.Succeed(t, changeByHTTP(web, "POST", ip, "ephemeral=false&clusterName=far"+more))
+		must.Succeed(t, changeByHTTP(web, "POST", ip, "ephemeral=false&clusterName=near"+more))
 	}
 	must.Succeed(t, changeByHTTP(web, "DELETE", "a", "ephemeral=false"))
 	err := Connect(t, web.Address, clientIP).Call("InstanceRequest", orders(Fields{"type": "deregisterInstance", "instance": Fields{"ip": "b", "port": 80, "ephemeral": false}}), nil)
@@ -293,6 +294,13 @@ func TestAPersistentInstanceIsFoundByItsAddressAndGetsNoTwin(t *testing.T) {
 	must.Succeed(t, err)
 	if got := listed(t, web).addresses(); got != "" {
 		t.Fatal(got)
+	}
+	// This provider has become ephemeral, and has left its old record.
+	must.Succeed(t, changeByHTTP(web, "POST", "d", "ephemeral=false&healthy=false"))
+	var beat struct{ Code int }
+	must.Succeed(t, web.JSON("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "beat": {`{"ip":"d","port":80}`}}, &beat))
+	if beat.Code != 10200 {
+		t.Fatal(beat)
 	}
 }
 
