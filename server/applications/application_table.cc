@@ -154,7 +154,8 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
     }
     const bool has_accepted =
         request.revision() > 0 && report.accepted_revision() >= request.revision();
-    if (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0) {
+    if (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0 ||
+        report.refused_revision() >= request.revision()) {
       bytes += entry->application.ByteSizeLong();
       if (bytes <= kListedBytesMax) {
         auto* const listed = list.add_applications();

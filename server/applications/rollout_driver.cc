@@ -24,6 +24,11 @@ constexpr size_t kCanariesShown = 200;
 constexpr int64_t kTimeoutMinMs = 5'000;
 // The value may be what makes a program stop. So many canaries of that program must show otherwise.
 constexpr int kLivingForEachStop = 3;
+constexpr char kHasStopped[] = " has stopped. If the change is not the cause, resume the rollout";
+
+bool IsLabel(const std::string& stage) {
+  return store::Stage::Of(stage).kind == store::Stage::kLabel;
+}
 
 // Empty if no canary has this state.
 std::string NameWith(Canary::State state, const std::vector<Canary>& canaries, const char* text) {
@@ -32,13 +37,18 @@ std::string NameWith(Canary::State state, const std::vector<Canary>& canaries, c
 }
 
 // Nobody else may get the values while they may have ended a canary.
-std::string DoubtAbout(const std::vector<Canary>& canaries) {
-  std::map<std::string_view, int> balance;
+std::string DoubtAbout(const std::vector<Canary>& canaries, const store::Strategy& strategy) {
+  // One zone cannot speak for another.
+  const auto group_of = [&](const Canary& one) {
+    return std::pair(ProgramOf(one.name()),
+                     IsLabel(strategy.stages(one.stage())) ? one.stage() : -1);
+  };
+  std::map<std::pair<std::string_view, int>, int> balance;
   for (const Canary& one : canaries)
-    balance[ProgramOf(one.name())] += one.state() == Canary::STOPPED ? -kLivingForEachStop : 1;
+    balance[group_of(one)] += one.state() == Canary::STOPPED ? -kLivingForEachStop : 1;
   for (const Canary& one : canaries) {
-    if (one.state() == Canary::STOPPED && balance[ProgramOf(one.name())] < 0)
-      return one.name() + " has stopped. If the change is not the cause, resume the rollout";
+    if (one.state() == Canary::STOPPED && balance[group_of(one)] < 0)
+      return one.name() + kHasStopped;
   }
   return NameWith(Canary::MISSING, canaries, " is not connected");
 }
@@ -143,7 +153,8 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
   for (const Audience::Report* one : scene.audience) {
     const auto rollout = taken.find(one->id());
     if (rollout != taken.end() && rollout->second != scene.record.proposal().id()) {
-      lack = absl::StrCat("its applications take part in rollout ", rollout->second);
+      lack = absl::StrCat("its applications take part in rollout ", rollout->second,
+                          ". To replace that one, abort it");
       // One that has begun goes on with the others, so that two never wait for each other.
       if (scene.living.empty()) return lack;
     } else if (is_label && std::ranges::count(one->labels(), text) == 0) {
@@ -182,6 +193,12 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
       " needs a restart for some settings, so it cannot try them. Promote or abort the rollout");
   if (lack.empty()) lack = NameWith(Canary::PENDING, scene.canaries, " has not accepted it yet");
   if (!lack.empty()) return lack;
+  const std::string& stage = strategy.stages(scene.rollout().stage());
+  const auto has_label = [&](const auto* one) {
+    return std::ranges::count(one->labels(), stage) > 0;
+  };
+  if (IsLabel(stage) && std::ranges::none_of(scene.living, has_label))
+    return "each canary with this label" + std::string(kHasStopped);
   // Only the time between two good looks counts.
   if (std::exchange(baked_at_, now_) == now_ - elapsed) {
     baked_ += elapsed;
@@ -233,7 +250,7 @@ std::optional<RolloutDriver::Step> RolloutDriver::Look(
   SortOut(listing, &scene);
   CallRoll(&scene, &step);
 
-  std::string waiting = DoubtAbout(scene.canaries);
+  std::string waiting = DoubtAbout(scene.canaries, rollout.strategy());
   if (rollout.is_paused())
     waiting = rollout.was_restored() ? "the cluster was restored. Resume or abort the rollout"
                                      : "it is paused";

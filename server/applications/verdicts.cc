@@ -49,7 +49,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     return !is_open || now - refused_at_ >= kTimeForReasons;
   }
   const bool is_whole = silent_members_.empty() && listing.removed_ids().empty() && !Has(kGone);
-  return !is_open && !HasOnlyCanaries() && (now >= settled_at_ || is_whole);
+  return !is_open && (!HasOnlyCanaries() || Has(kGone)) && (now >= settled_at_ || is_whole);
 }
 
 void Verdicts::Judge(const Application& application) {

@@ -14,7 +14,8 @@ namespace store {
 // The change may have killed those who are gone. If others live on, a deployment is as likely.
 inline bool IsRefusal(const datum::policy::Verdict& verdict) {
   return verdict.refused().count() > 0 ||
-         (verdict.gone().count() > 0 && verdict.accepted() == 0 && !verdict.is_late());
+         (verdict.gone().count() > 0 && verdict.accepted() == verdict.canaries().count() &&
+          !verdict.is_late());
 }
 
 inline std::string MessageOfUndo(int64_t revision) {

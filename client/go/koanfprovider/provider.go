@@ -176,12 +176,18 @@ func FollowParsed(c *config.Config, name string, parser Parser) (*Live, error) {
 
 func follow(c *config.Config, names []string, read func(Keys) (any, error)) (*Live, error) {
 	live := &Live{}
-	live.good.Store(&Keys{c.View(), names})
+	// The last good keys without a trial.
+	var stored *Keys
 	_, err := config.Bind(c, func(view *config.View) (any, error) {
 		keys := Of(view, names...)
 		values, err := read(keys)
-		if err == nil {
+		if view.Rollout() == 0 && (err == nil || stored == nil) {
+			stored = &keys
+		}
+		if err == nil || stored == nil {
 			live.good.Store(&keys)
+		} else {
+			live.good.Store(stored)
 		}
 		return values, err
 	}, func(any) {

@@ -283,3 +283,28 @@ func TestTheNextLeaderMissesAnApplicationThatHasDiedWithItsMember(t *testing.T) 
 	must.Succeed(t, f.RestartAll())
 	must.Happen(t, "the change is undone", func() bool { return strings.Contains(f.ctl("get", "/p/a"), "old") })
 }
+
+func TestAWaitHearsWhatACanarySaysAfterItsTrial(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old")
+	start(t, r.command("sync", t.TempDir()+"/live", "--prefix=/p", "--check", `cd "$DATUM_DIR"; grep old a || test -e b`))
+	start(t, r.command("put", "/p/b", "tried", "--rollout=1", "--bake=1h")).await("on 1 of 1")
+	apply := start(t, r.command("apply", folder(t, files{"a": "needs b"}), "--prefix=/p", "--rollback-on-refusal"))
+	must.Happen(t, "the canary accepts", func() bool {
+		return strings.Contains(r.ctl("applications", "--write-out=json"), `"accepted_revision":3`)
+	})
+	r.ctl("rollout", "abort", "1")
+	apply.ends(1, "It was rolled back")
+}
+
+func TestOneZoneCannotSpeakForAnother(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 5)
+	apply := f.rollOut("new", "zone=0,zone=1", "--bake=1h")
+	apply.await("on 3 of 5")
+	f.ctl("rollout", "promote", "1")
+	apply.await("on 5 of 5")
+	signalAll(f.programs[1:2], syscall.SIGTERM)
+	apply.await("web@1 has stopped")
+}

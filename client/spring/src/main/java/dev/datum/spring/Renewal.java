@@ -110,6 +110,8 @@ final class Renewal {
   }
 
   private Object takeOut(String bean) {
+    // The actuator says DOWN while the scope remembers a failure.
+    ((Map<?, ?>) call(scope(), "getErrors")).remove(bean);
     return call(cache(), "remove", bean);
   }
 
