@@ -78,9 +78,11 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
                             .status());
       }
       if (kind_ != BeatKind::kFull || keys_[0].lease != 0) return absl::OkStatus();
+      // Only an unhealthy record may be one that an ephemeral provider has left behind.
       const auto note = [&](const store::Datum& persistent) {
         const Json json = Json::Parse(persistent.value).value_or(Json());
-        is_persistent_ = !says_ephemeral_ || json["enabled"].text == "false";
+        is_persistent_ =
+            !says_ephemeral_ || json["enabled"].text == "false" || json["healthy"].text != "false";
       };
       return view->keys().Get(instance_.Key(service_), store::kNewest, note).status();
     }));

@@ -101,7 +101,7 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
                                   const Client::Done<std::vector<Instance>>& done, bool is_beat) {
-  const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
+  const auto find = [this, id, named, done](const absl::StatusOr<ServiceRef>& service) {
     std::vector<Instance> found = {named};
     // The user may have only the right to write.
     if (!service.ok()) return IsRefusal(service.status()) ? done(found) : done(service.status());
@@ -112,6 +112,12 @@ void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, con
         found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
     if (found.size() > 1 && (*service)->Find(address) == nullptr) found.erase(found.begin());
+    if (found.size() > 1) {
+      const auto registered_at = [&](const Instance& one) {
+        return ReadKey(*state_, one.Key(id) + kBeatSuffix).revision;
+      };
+      std::iter_swap(found.begin(), std::ranges::max_element(found, {}, registered_at));
+    }
     done(std::move(found));
   };
   Read(client, id, find, is_beat);

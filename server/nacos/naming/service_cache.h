@@ -40,7 +40,7 @@ class ServiceCache {
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
             bool is_beat = false);
   // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
-  // in each cluster that has its address, with its own cluster first. The list is never empty.
+  // in each cluster that has its address, or else as it is. The newest one that beats comes first.
   void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
                       const Client::Done<std::vector<Instance>>& done, bool is_beat = false);
   // Only for jobs of Backend::run_blocking.

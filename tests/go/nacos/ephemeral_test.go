@@ -304,6 +304,24 @@ func TestAPersistentInstanceIsFoundByItsAddressAndGetsNoTwin(t *testing.T) {
 	}
 }
 
+func TestABeatWithoutAClusterCountsForTheNewestRegistration(t *testing.T) {
+	web, _ := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false"))
+	beat := func() (answer struct{ Code, ClientBeatInterval int }) {
+		must.Succeed(t, web.JSON("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "beat": {`{"ip":"a","port":80}`}}, &answer))
+		return answer
+	}
+	if got := beat(); got.Code != 20404 {
+		t.Errorf("a beat has replaced the persistent instance: %v", got)
+	}
+	for i, cluster := range []string{"DEFAULT", "None", "BJ"} {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprint("clusterName=", cluster, "&metadata=preserved.heart.beat.interval=", 1000+i)))
+		if got := beat(); got.ClientBeatInterval != 1000+i {
+			t.Errorf("%s: %v", cluster, got)
+		}
+	}
+}
+
 // Workers of one server share its address. Their tokens have ended by the time that others come.
 func TestAnAddressStaysWhileAnyConnectionHoldsIt(t *testing.T) {
 	t.Parallel()

@@ -49,7 +49,7 @@ constexpr const char* kCommands[] = {
 // Fields that add no record, or only one of the membership.
 const std::set<std::string> kWithoutRecords = {
     "ID", "in_term", "by_server", "unlimited", "range", "lease_revoke", "lease_checkpoint",
-    "limit_remove",
+    "limit_remove", "uses_margin",
     // Users and roles.
     "auth_disable", "auth_status", "auth_user_delete", "auth_user_get", "auth_user_revoke_role",
     "auth_user_list", "auth_role_list", "auth_role_delete", "auth_role_get",
