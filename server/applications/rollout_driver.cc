@@ -164,7 +164,9 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
     } else if (one->tries()) {
       others.push_back(one);
     } else {
-      lack = who + " can try a change. They have older libraries, or are still starting";
+      lack = who +
+             " can try a change. They have older libraries or no good values yet, or are still "
+             "starting";
     }
   }
   const int64_t all = own + std::ssize(others);

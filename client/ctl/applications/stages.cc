@@ -185,6 +185,24 @@ absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& 
   }
 }
 
+std::optional<std::pair<int64_t, std::string>> FindRollout(
+    const Client& client, const std::string& prefix,
+    absl::FunctionRef<bool(const std::string&)> concerns) {
+  const auto open = client.ProposalList({}).value_or(datum::policy::ProposalListResponse());
+  for (const Proposal& each : open.proposals()) {
+    const std::string& common = each.common_prefix();
+    if (!each.rollout().has_begun() || !(common.starts_with(prefix) || prefix.starts_with(common)))
+      continue;
+    datum::policy::ShowRequest request;
+    request.set_id(each.id());
+    const auto shown = client.ProposalShow(request).value_or(datum::policy::ShowResponse());
+    for (const auto& change : shown.changes()) {
+      if (concerns(change.edit().key())) return std::pair(each.id(), change.edit().key());
+    }
+  }
+  return std::nullopt;
+}
+
 absl::Status CheckServerHasRollouts(const Client& client) {
   if (!absl::IsUnimplemented(client.RolloutOutcome({}).status())) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -6,9 +6,12 @@
 
 #pragma once
 
+#include <optional>
 #include <ostream>
 #include <string>
+#include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "client/ctl/command.h"
 
 namespace client {
@@ -26,5 +29,11 @@ std::string StagesOf(const datum::policy::Strategy& strategy);
 
 // With JSON, stdout has only the result.
 std::ostream& ProgressOutput(const Command& command);
+
+// The id of a running rollout that changes a key for which `concerns` holds, with that key. Nothing
+// if there is none, or after an error.
+std::optional<std::pair<int64_t, std::string>> FindRollout(
+    const Client& client, const std::string& prefix,
+    absl::FunctionRef<bool(const std::string&)> concerns);
 
 }  // namespace client

@@ -112,6 +112,20 @@ void Plan::WarnOfDeletions() {
   if (!keys.empty()) Warn("this deletes " + Examples(keys) + " that a program holds by a lease");
 }
 
+// The revert of a commit finds the stored keys unchanged while that commit is being rolled out.
+void Plan::WarnOfRollouts(const Client& client) {
+  std::vector<std::string> all = Keys(kAll);
+  std::ranges::sort(all);
+  const auto stays = [&](const std::string& key) {
+    return !lines_.contains(key) &&
+           (std::ranges::binary_search(all, key) ||
+            (request_.unchanged_since() != 0 && key.starts_with(prefix())));
+  };
+  if (const auto found = FindRollout(client, prefix(), stays))
+    Warn(absl::StrCat("a rollout will change ", GoQuoted(found->second),
+                      " afterwards, unless you run `datumctl rollout abort ", found->first, "`"));
+}
+
 // The server checks this too, but a dry run must refuse what a real one would.
 absl::Status Plan::CheckLimits(bool proposes) const {
   constexpr size_t kProposedBytesMax = datum::policy::ProposeRequest::PLAN_BYTES_MAX;
@@ -195,6 +209,8 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;
   if (!writes) asks = Asks::kNever;
+  // A plain write may need all of a limit of requests.
+  if (writes_ == 0 || wanted.rolls_out()) WarnOfRollouts(*command.client);
   if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
     for (const auto& [key, line] : lines_) {

@@ -56,6 +56,7 @@ class Plan {
     std::string note;
   };
 
+  void WarnOfRollouts(const Client& client);
   absl::Status CheckLimits(bool proposes) const;
   // Returns the new revision. A proposal sets `proposal_`.
   absl::StatusOr<int64_t> Submit(const Command& command);

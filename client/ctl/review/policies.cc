@@ -25,6 +25,7 @@
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
 #include "server/policy/violation_text.h"
+#include "store/policy/stages.h"
 
 namespace client {
 namespace {
@@ -70,7 +71,9 @@ void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format)
     if (!policy.proposer_roles().empty())
       review += "; proposed by " + absl::StrJoin(policy.proposer_roles(), " or ");
     if (policy.has_rollout())
-      review += "; stages " + absl::StrJoin(policy.rollout().stages(), " then ");
+      review +=
+          "; stages " + absl::StrJoin(policy.rollout().stages(), " then ") + "; bake time " +
+          absl::FormatDuration(absl::Milliseconds(store::OrOneMinute(policy.rollout().bake_ms())));
     rows.push_back(
         {GoQuoted(policy.prefix()), policy.match().empty() ? "-" : policy.match(), checks, review});
   }
@@ -118,6 +121,9 @@ Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& 
     if (wanted.approver_roles().empty() && !old.approver_roles().empty())
       lost.emplace_back("--approvers");
     if (!wanted.has_rollout() && old.has_rollout()) lost.emplace_back("--rollout");
+    if (wanted.has_rollout() &&
+        store::OrOneMinute(wanted.rollout().bake_ms()) < old.rollout().bake_ms())
+      lost.emplace_back("some of its bake time");
     if (wanted.approvals() < old.approvals())
       lost.push_back(absl::StrCat("--approvals ", old.approvals()));
   }
@@ -306,7 +312,12 @@ absl::Status AskPolicies(const Command& command, const datum::config::ApplyReque
   // A pipeline often makes its dry runs as a user who may only read.
   if (!answer->may_write() && !(command.arguments.keys.propose && answer->may_propose()))
     std::cerr << "This user may not write all these keys\n";
-  const bool lacks_stages = answer->has_rollout() && !command.arguments.keys.rolls_out();
+  const datum::policy::Strategy& strategy = command.arguments.keys.strategy;
+  RETURN_IF_ERROR(store::CheckStrategy(strategy));
+  const auto& required = answer->rollout().stages();
+  const bool lacks_stages =
+      required.size() > strategy.stages_size() ||
+      !std::equal(required.begin(), required.end(), strategy.stages().begin());
   if ((answer->approvals_needed() == 0 && !lacks_stages) || command.arguments.keys.propose)
     return absl::OkStatus();
   if (plan.bypass_reason().empty() && answer->approvals_needed() == 0) {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -153,6 +154,9 @@ func (c *Config) useCacheFile() {
 		return
 	}
 	view, err := c.cache.newest()
+	if view != nil {
+		view.reads = &c.reporter.reads
+	}
 	c.stored.Store(view)
 	c.view.Store(view)
 	if err != nil {
@@ -216,7 +220,9 @@ func (c *Config) show(names []string) {
 	view := c.trial.over(c.stored.Load())
 	before := c.view.Swap(view)
 	if before != nil && before.rollout != view.rollout {
-		names = differences(before.values, view.values)
+		names = append(differences(before.values, view.values), names...)
+		slices.Sort(names)
+		names = slices.Compact(names)
 	}
 	c.refusal = nil
 	for _, update := range c.bindings {

@@ -17,27 +17,53 @@ const readKeysMax = int64(applicationspb.ReportRequest_LIST_BYTES_MAX) / crc32.S
 type reads struct {
 	names sync.Map
 	// Above readKeysMax, all keys count as read.
-	count atomic.Int64
+	count     atomic.Int64
+	hasListed atomic.Bool
+	// The names of a trial that were read only before it, perhaps only at the start.
+	untried sync.Map
 }
 
-func (r *reads) note(name string) {
-	if r == nil || r.count.Load() > readKeysMax {
+func (r *reads) note(name string, isTrial bool) {
+	if r == nil {
 		return
 	}
-	if _, isKnown := r.names.Load(name); !isKnown {
+	if isTrial {
+		r.untried.Delete(name)
+	}
+	if _, isKnown := r.names.Load(name); !isKnown && r.count.Load() <= readKeysMax {
 		r.names.Store(name, nil)
 		r.count.Add(1)
 	}
 }
 
-func (r *reads) noteAll() {
-	if r != nil {
-		r.count.Store(readKeysMax + 1)
+func (r *reads) noteAll(isTrial bool) {
+	if r == nil {
+		return
+	}
+	r.hasListed.Store(true)
+	if isTrial {
+		r.untried.Clear()
 	}
 }
 
+func (r *reads) beginTrial(t *trial) {
+	r.untried.Clear()
+	for name := range t.changes {
+		if _, wasRead := r.names.Load(name); wasRead {
+			r.untried.Store(name, nil)
+		}
+	}
+}
+
+func (r *reads) anyUntried() string {
+	for name := range r.untried.Range {
+		return name.(string)
+	}
+	return ""
+}
+
 func (r *reads) checksums(prefix string) (all []uint32) {
-	if r.count.Load() > readKeysMax {
+	if r.hasListed.Load() || r.count.Load() > readKeysMax {
 		return nil
 	}
 	for name := range r.names.Range {

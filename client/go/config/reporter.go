@@ -175,6 +175,9 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take f
 		r.ended = ctx.Done()
 		r.mutex.Unlock()
 		report.ReadKeys = r.reads.checksums(string(report.Prefixes[0]))
+		if report.TriedMs > 0 && report.NeedsRestart == "" {
+			report.NeedsRestart = cut(r.reads.anyUntried(), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
+		}
 		repeat := reportInterval
 		if held > 0 {
 			report.AcceptedRevision, repeat = 0, min(held, repeat)

@@ -64,6 +64,7 @@ func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 		for _, change := range sent.Changes {
 			c.trial.changes[strings.TrimPrefix(string(change.Key), c.options.Prefix)] = change
 		}
+		c.reporter.reads.beginTrial(c.trial)
 	}
 	if c.trial != nil || c.View().rollout != 0 {
 		c.show(nil)

@@ -35,13 +35,13 @@ func (v *View) Stale() bool { return v.stale }
 
 // Names returns the keys without the prefix, sorted.
 func (v *View) Names() []string {
-	v.reads.noteAll()
+	v.reads.noteAll(v.rollout != 0)
 	return slices.Sorted(maps.Keys(v.values))
 }
 
 // Get returns the bytes of a value, and whether its key exists.
 func (v *View) Get(name string) (string, bool) {
-	v.reads.note(name)
+	v.reads.note(name, v.rollout != 0)
 	value, exists := v.values[name]
 	return value, exists
 }

@@ -129,6 +129,12 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 	f.rollOut(shopWith("lazy")+"feature.url: a", "id=1", "1m").ends(1, "a listener has thrown")
 	f.uses(1, "welcome")
 
+	// Java and Go read this key only at their start.
+	for n, i := range []int{2, 4} {
+		start(t, f.command("put", "/shop/port", "1", fmt.Sprint("--rollout=id=", i), "--bake=1ms")).await("needs a restart")
+		f.ctl("rollout", "abort", fmt.Sprint(11+n))
+	}
+
 	// An orderly stop saves the cache file, and is no failure.
 	f.rollOut(shopWith("trial"), "100%", "1h")
 	for _, i := range oneOfEachKind {
@@ -141,5 +147,5 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 		}
 	}
 	f.uses(12, "welcome")
-	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "11"), ", stopped\n") == 5 })
+	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "13"), ", stopped\n") == 5 })
 }

@@ -17,7 +17,7 @@ namespace {
 static_assert(!std::is_default_constructible_v<decltype(Method::right)>);
 static_assert(!std::is_default_constructible_v<decltype(Method::keys)>);
 
-bool NamesKeys(const google::protobuf::Descriptor* type, int depth = 2) {
+bool NamesKeys(const google::protobuf::Descriptor* type, int depth = 3) {
   for (int i = 0; type != nullptr && depth > 0 && i < type->field_count(); ++i) {
     const auto* const field = type->field(i);
     const std::set<std::string> names = {"key", "keys", "prefix", "prefixes", "name"};

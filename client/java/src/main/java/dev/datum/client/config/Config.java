@@ -207,8 +207,11 @@ public final class Config implements AutoCloseable {
     final View before = view;
     View next = trials.over(stored);
     view = next;
-    boolean isOfOtherTrial = before != null && before.rollout() != next.rollout();
-    List<String> names = isOfOtherTrial ? next.changesSince(before) : written;
+    List<String> names = written;
+    if (before != null && before.rollout() != next.rollout()) {
+      Stream<String> tried = next.changesSince(before).stream();
+      names = Stream.concat(tried, written.stream()).distinct().sorted().toList();
+    }
     bindings.forEach(binding -> binding.update(next, this::report));
     try {
       if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
@@ -326,7 +329,7 @@ public final class Config implements AutoCloseable {
       try {
         if (view == null) {
           stored = cache.newest();
-          view = stored;
+          view = stored == null ? null : trials.over(stored);
         }
       } catch (IOException error) {
         report(error);

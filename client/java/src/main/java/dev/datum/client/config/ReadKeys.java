@@ -14,16 +14,33 @@ final class ReadKeys {
   private static final int KEYS_MAX = Limit.LIST_BYTES_MAX_VALUE / Integer.BYTES;
 
   private final Set<String> names = ConcurrentHashMap.newKeySet();
+  // The names of a trial that were read only before it, perhaps only at the start.
+  private final Set<String> untried = ConcurrentHashMap.newKeySet();
   private volatile boolean hasAll;
 
-  void note(String name) {
-    if (!hasAll && !names.contains(name) && names.add(name) && names.size() > KEYS_MAX) {
-      noteAll();
+  void note(String name, boolean isTrial) {
+    if (isTrial) {
+      untried.remove(name);
+    }
+    if (names.size() <= KEYS_MAX && names.add(name) && names.size() > KEYS_MAX) {
+      hasAll = true;
     }
   }
 
-  void noteAll() {
+  void noteAll(boolean isTrial) {
     hasAll = true;
+    if (isTrial) {
+      untried.clear();
+    }
+  }
+
+  void beginTrial(List<String> changed) {
+    untried.clear();
+    changed.stream().filter(names::contains).forEach(untried::add);
+  }
+
+  String anyUntried() {
+    return untried.stream().findAny().orElse("");
   }
 
   List<Integer> checksums(String prefix) {

@@ -175,6 +175,9 @@ final class Reporter {
         if (hasJudged) {
           ReportRequest.Builder sent = report.clone().setName(name);
           sent.addAllReadKeys(readKeys.checksums(options.prefix));
+          if (sent.getTriedMs() > 0 && sent.getNeedsRestart().isEmpty()) {
+            sent.setNeedsRestart(cut(readKeys.anyUntried(), Limit.REFUSAL_BYTES_MAX));
+          }
           call.sendMessage((held > 0 ? sent.clearAcceptedRevision().clearTries() : sent).build());
           if (sent.getStops()) {
             call.halfClose();

@@ -71,7 +71,7 @@ public final class View {
 
   /** The keys without the prefix, sorted. */
   public List<String> names() {
-    readKeys.noteAll();
+    readKeys.noteAll(rollout != 0);
     return values.keySet().stream().map(ByteString::toStringUtf8).sorted().toList();
   }
 
@@ -112,7 +112,7 @@ public final class View {
   }
 
   private Optional<ByteString> find(String name) {
-    readKeys.note(name);
+    readKeys.note(name, rollout != 0);
     return Optional.ofNullable(values.get(ByteString.copyFromUtf8(name)));
   }
 
