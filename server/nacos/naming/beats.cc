@@ -101,6 +101,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
     // Its times may have changed too.
     if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
+    // Beats without a cluster follow the newest key.
+    beat.is_new =
+        kind_ == BeatKind::kRegister && beat.lease != 0 &&
+        NewestCluster(*parts_.state, service_, instance_, kBeatSuffix) != instance_.cluster;
     beat.ttl = TtlOf(times_.delete_ms);
     healthy.ttl = TtlOf(times_.unhealthy_ms);
     healthy.is_wanted = wanted.healthy || kind_ != BeatKind::kRegister;

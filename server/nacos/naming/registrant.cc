@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/nacos/naming/instance.h"
+#include "store/kv/view.h"
 
 namespace server::nacos {
 namespace {
@@ -33,6 +34,25 @@ etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key) {
   compare->set_lease(lease);
   *operation.mutable_request_txn()->add_success() = DeleteOp(key);
   return operation;
+}
+
+struct StoredKey {
+  int64_t lease = 0;
+  int64_t version = 0;
+  std::string value;
+};
+
+// Empty if the key is missing. The state reports its own damage.
+StoredKey ReadKey(const State& state, const std::string& key) {
+  StoredKey stored;
+  const auto take = [&](const store::Datum& datum) {
+    stored = {datum.lease, datum.timestamp, std::string(datum.value)};
+  };
+  state
+      .WithView(
+          [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
+      .IgnoreError();
+  return stored;
 }
 
 }  // namespace

@@ -28,6 +28,25 @@ void PermitRead(const Client& client, const std::string& prefix,
   });
 }
 
+std::string NewestCluster(const State& state, const ServiceId& id, const Instance& named,
+                          const char* suffix) {
+  const std::string prefix = id.Prefix();
+  const std::string ending = named.Address().substr(named.cluster.size()) + suffix;
+  std::pair<int64_t, std::string> newest = {0, named.cluster};
+  const auto take = [&](std::string_view key, const store::Datum& datum) {
+    key.remove_prefix(prefix.size());
+    if (key.ends_with(ending) && datum.mod_revision.main > newest.first)
+      newest = {datum.mod_revision.main, std::string(key.substr(0, key.size() - ending.size()))};
+    return true;
+  };
+  const auto scan = [&](const std::shared_ptr<const store::View>& view) {
+    return view->keys().WithoutValues().Scan({prefix, EndOfTopic(prefix)}, store::kNewest, take);
+  };
+  // The state reports its own damage.
+  state.WithView(scan).IgnoreError();
+  return newest.second;
+}
+
 size_t ServiceCache::Entry::Bytes() const {
   constexpr size_t kOverhead = 256;
   size_t bytes = 2 * kOverhead + 3 * prefix.size();
@@ -101,7 +120,7 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
                                   const Client::Done<std::vector<Instance>>& done, bool is_beat) {
-  const auto find = [this, id, named, done](const absl::StatusOr<ServiceRef>& service) {
+  const auto find = [this, id, named, done, is_beat](const absl::StatusOr<ServiceRef>& service) {
     std::vector<Instance> found = {named};
     // The user may have only the right to write.
     if (!service.ok()) return IsRefusal(service.status()) ? done(found) : done(service.status());
@@ -111,13 +130,13 @@ void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, con
       if (place->address != address && place->address.ends_with(ending) && found.size() < kBatchMax)
         found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
-    if (found.size() > 1 && (*service)->Find(address) == nullptr) found.erase(found.begin());
-    if (found.size() > 1) {
-      const auto registered_at = [&](const Instance& one) {
-        return ReadKey(*state_, one.Key(id) + kBeatSuffix).revision;
-      };
-      std::iter_swap(found.begin(), std::ranges::max_element(found, {}, registered_at));
-    }
+    if ((*service)->Find(address) == nullptr) found.erase(found.begin());
+    // An instance that a beat brings back must meet its operator's switch again.
+    if (found.empty())
+      found.emplace_back(named).cluster =
+          is_beat ? NewestCluster(*state_, id, named, kOverlaySuffix) : named.cluster;
+    if (is_beat && found.size() > 1)
+      found.front().cluster = NewestCluster(*state_, id, found.front(), kBeatSuffix);
     done(std::move(found));
   };
   Read(client, id, find, is_beat);

@@ -29,6 +29,10 @@ using ServiceRef = std::shared_ptr<const Service>;
 void PermitRead(const Client& client, const std::string& prefix,
                 const Client::Done<store::Caller>& done, bool is_beat = false);
 
+// The cluster in which the address has its newest key with this suffix, or else that of `named`.
+std::string NewestCluster(const State& state, const ServiceId& id, const Instance& named,
+                          const char* suffix);
+
 class ServiceCache {
  public:
   // `state` must outlive this object.
@@ -40,7 +44,7 @@ class ServiceCache {
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
             bool is_beat = false);
   // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
-  // in each cluster that has its address, or else as it is. The newest one that beats comes first.
+  // in each cluster that has its address, or else as it is. For a beat, only the first counts.
   void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
                       const Client::Done<std::vector<Instance>>& done, bool is_beat = false);
   // Only for jobs of Backend::run_blocking.

@@ -7,21 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
-#include "store/kv/view.h"
 
 namespace server::nacos {
-
-StoredKey ReadKey(const State& state, const std::string& key) {
-  StoredKey stored;
-  const auto take = [&](const store::Datum& datum) {
-    stored = {datum.lease, datum.timestamp, datum.mod_revision.main, std::string(datum.value)};
-  };
-  state
-      .WithView(
-          [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
-      .IgnoreError();
-  return stored;
-}
 
 absl::Status CheckFormat(const Gate& gate, base::Format format, const char* what) {
   if (gate.options().format() >= format) return absl::OkStatus();

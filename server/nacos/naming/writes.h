@@ -32,16 +32,6 @@ struct NamingParts {
   int64_t quota_bytes = 0;
 };
 
-struct StoredKey {
-  int64_t lease = 0;
-  int64_t version = 0;
-  int64_t revision = 0;
-  std::string value;
-};
-
-// Empty if the key is missing. The state reports its own damage.
-StoredKey ReadKey(const State& state, const std::string& key);
-
 using StatusDone = std::function<void(const absl::Status&)>;
 
 // Errors: FailedPrecondition, which names `what`, if the cluster has an older format.

@@ -314,11 +314,16 @@ func TestABeatWithoutAClusterCountsForTheNewestRegistration(t *testing.T) {
 	if got := beat(); got.Code != 20404 {
 		t.Errorf("a beat has replaced the persistent instance: %v", got)
 	}
-	for i, cluster := range []string{"DEFAULT", "None", "BJ"} {
-		must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprint("clusterName=", cluster, "&metadata=preserved.heart.beat.interval=", 1000+i)))
-		if got := beat(); got.ClientBeatInterval != 1000+i {
+	for i, cluster := range []string{"DEFAULT", "None", "BJ", "DEFAULT"} {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprint("clusterName=", cluster, "&metadata=preserved.heart.beat.interval=", 1000+i%3)))
+		if got := beat(); got.ClientBeatInterval != 1000+i%3 {
 			t.Errorf("%s: %v", cluster, got)
 		}
+	}
+	must.Succeed(t, errors.Join(changeByHTTP(web, "PUT", "a", "clusterName=None&enabled=false"),
+		changeByHTTP(web, "DELETE", "a", ""), changeByHTTP(web, "DELETE", "a", "ephemeral=false")))
+	if got := beat(); got.Code != 10200 || listed(t, web).addresses() != "" {
+		t.Errorf("the beat has passed the switch: %v", got)
 	}
 }
 
