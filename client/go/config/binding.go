@@ -41,7 +41,9 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	// The last good value without a trial.
 	var good *T
 	update := func(view *View) error {
-		value, err := recovering(read, view)
+		bound := *view
+		bound.isBound = true
+		value, err := recovering(read, &bound)
 		if err == nil && view.rollout == 0 {
 			good = &value
 		}

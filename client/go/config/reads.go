@@ -15,42 +15,56 @@ const readKeysMax = int64(applicationspb.ReportRequest_LIST_BYTES_MAX) / crc32.S
 // reads has the names that the application has looked for. A rollout of other keys would learn
 // nothing from this application. A nil value notes nothing.
 type reads struct {
+	// True for a loose read: one outside the bindings, which may happen only at the start.
 	names sync.Map
 	// Above readKeysMax, all keys count as read.
-	count     atomic.Int64
-	hasListed atomic.Bool
-	// The names of a trial that were read only before it, perhaps only at the start.
+	count                       atomic.Int64
+	hasListed, hasListedLoosely atomic.Bool
+	// The names of a trial that were read loosely, and only before it. True if a list shows the change.
 	untried sync.Map
 }
 
-func (r *reads) note(name string, isTrial bool) {
+func (r *reads) note(name string, view *View) {
 	if r == nil {
 		return
 	}
-	if isTrial {
+	if view.rollout != 0 {
 		r.untried.Delete(name)
 	}
-	if _, isKnown := r.names.Load(name); !isKnown && r.count.Load() <= readKeysMax {
-		r.names.Store(name, nil)
-		r.count.Add(1)
+	wasLoose, isKnown := r.names.Load(name)
+	if !isKnown && r.count.Load() <= readKeysMax {
+		if wasLoose, isKnown = r.names.LoadOrStore(name, !view.isBound); !isKnown {
+			r.count.Add(1)
+		}
+	}
+	if wasLoose == false && !view.isBound {
+		r.names.Store(name, true)
 	}
 }
 
-func (r *reads) noteAll(isTrial bool) {
+func (r *reads) noteAll(view *View) {
 	if r == nil {
 		return
 	}
 	r.hasListed.Store(true)
-	if isTrial {
-		r.untried.Clear()
+	if view.isBound {
+		return
+	}
+	r.hasListedLoosely.Store(true)
+	if view.rollout != 0 {
+		for name := range r.untried.Range {
+			r.untried.CompareAndDelete(name, true)
+		}
 	}
 }
 
 func (r *reads) beginTrial(t *trial) {
 	r.untried.Clear()
-	for name := range t.changes {
-		if _, wasRead := r.names.Load(name); wasRead {
-			r.untried.Store(name, nil)
+	for name, change := range t.changes {
+		if isLoose, _ := r.names.Load(name); isLoose == true {
+			r.untried.Store(name, change.Deleted)
+		} else if change.ModRevision == 0 && r.hasListedLoosely.Load() {
+			r.untried.Store(name, true)
 		}
 	}
 }

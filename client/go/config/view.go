@@ -21,6 +21,8 @@ type View struct {
 	strict   bool
 	rollout  int64
 	reads    *reads
+	// A binding has got this view.
+	isBound bool
 }
 
 // Revision is a revision of the store at which the keys had these values, apart from a trial.
@@ -35,13 +37,13 @@ func (v *View) Stale() bool { return v.stale }
 
 // Names returns the keys without the prefix, sorted.
 func (v *View) Names() []string {
-	v.reads.noteAll(v.rollout != 0)
+	v.reads.noteAll(v)
 	return slices.Sorted(maps.Keys(v.values))
 }
 
 // Get returns the bytes of a value, and whether its key exists.
 func (v *View) Get(name string) (string, bool) {
-	v.reads.note(name, v.rollout != 0)
+	v.reads.note(name, v)
 	value, exists := v.values[name]
 	return value, exists
 }

@@ -91,7 +91,7 @@ public final class Config implements AutoCloseable {
    */
   public <T> Binding<T> bind(Binding.Reader<T> reader, Consumer<T> onChange) {
     synchronized (lock) {
-      Binding<T> binding = begin(reader, onChange);
+      Binding<T> binding = begin(reporter.readKeys.bound(reader), onChange);
       bindings.add(binding);
       if (binding.refusal().isPresent()) {
         unsaved = null;

@@ -2,9 +2,12 @@
 
 package dev.datum.client.config;
 
+import com.google.protobuf.ByteString;
 import dev.datum.client.applicationspb.ReportRequest.Limit;
+import dev.datum.client.applicationspb.Trial;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.zip.CRC32C;
@@ -14,33 +17,60 @@ final class ReadKeys {
   private static final int KEYS_MAX = Limit.LIST_BYTES_MAX_VALUE / Integer.BYTES;
 
   private final Set<String> names = ConcurrentHashMap.newKeySet();
-  // The names of a trial that were read only before it, perhaps only at the start.
-  private final Set<String> untried = ConcurrentHashMap.newKeySet();
+  // Those that were read outside the bindings, and so perhaps only at the start.
+  private final Set<String> loose = ConcurrentHashMap.newKeySet();
+  // Those of a trial that were read only before it. True if a list shows the change.
+  private final Map<String, Boolean> untried = new ConcurrentHashMap<>();
   private volatile boolean hasAll;
+  private volatile boolean hasListedLoosely;
+  private volatile Thread binder;
+
+  /** The reader of a binding runs again for each view. The Config runs one at a time. */
+  <T> Binding.Reader<T> bound(Binding.Reader<T> reader) {
+    return view -> {
+      binder = Thread.currentThread();
+      try {
+        return reader.read(view);
+      } finally {
+        binder = null;
+      }
+    };
+  }
 
   void note(String name, boolean isTrial) {
     if (isTrial) {
       untried.remove(name);
     }
-    if (names.size() <= KEYS_MAX && names.add(name) && names.size() > KEYS_MAX) {
+    if (!hasAll && names.add(name) && names.size() > KEYS_MAX) {
       hasAll = true;
+    }
+    if (binder != Thread.currentThread() && loose.size() < KEYS_MAX) {
+      loose.add(name);
     }
   }
 
   void noteAll(boolean isTrial) {
     hasAll = true;
-    if (isTrial) {
-      untried.clear();
+    if (binder != Thread.currentThread()) {
+      hasListedLoosely = true;
+      untried.values().removeIf(isListed -> isTrial && isListed);
     }
   }
 
-  void beginTrial(List<String> changed) {
+  void beginTrial(Map<ByteString, Trial.Change> changes) {
     untried.clear();
-    changed.stream().filter(names::contains).forEach(untried::add);
+    changes.forEach(
+        (name, change) -> {
+          if (loose.contains(name.toStringUtf8())) {
+            untried.put(name.toStringUtf8(), change.getDeleted());
+          } else if (change.getModRevision() == 0 && hasListedLoosely) {
+            untried.put(name.toStringUtf8(), true);
+          }
+        });
   }
 
   String anyUntried() {
-    return untried.stream().findAny().orElse("");
+    return untried.keySet().stream().findAny().orElse("");
   }
 
   List<Integer> checksums(String prefix) {

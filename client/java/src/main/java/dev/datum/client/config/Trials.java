@@ -53,7 +53,7 @@ final class Trials {
     trial = sent;
     int prefix = ByteString.copyFromUtf8(options.prefix).size();
     sent.getChangesList().forEach(one -> changes.put(one.getKey().substring(prefix), one));
-    reporter.readKeys.beginTrial(changes.keySet().stream().map(ByteString::toStringUtf8).toList());
+    reporter.readKeys.beginTrial(changes);
     return true;
   }
 
