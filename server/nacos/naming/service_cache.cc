@@ -17,6 +17,9 @@
 
 namespace server::nacos {
 
+// Python's client 1.0 registers there if the application names no cluster, and beats without one.
+constexpr char kClusterOfPython[] = "None";
+
 void PermitRead(const Client& client, const std::string& prefix,
                 const Client::Done<store::Caller>& done, bool is_beat) {
   datum::nacos::ListenRequest request;
@@ -131,10 +134,12 @@ void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, con
         found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
     if ((*service)->Find(address) == nullptr) found.erase(found.begin());
-    // An instance that a beat brings back must meet its operator's switch again.
-    if (found.empty())
-      found.emplace_back(named).cluster =
-          is_beat ? NewestCluster(*state_, id, named, kOverlaySuffix) : named.cluster;
+    if (found.empty()) {
+      found.push_back(named);
+      // An instance that a beat brings back must meet its operator's switch again.
+      if (is_beat && NewestCluster(*state_, id, named, kOverlaySuffix) == kClusterOfPython)
+        found.front().cluster = kClusterOfPython;
+    }
     if (is_beat && found.size() > 1)
       found.front().cluster = NewestCluster(*state_, id, found.front(), kBeatSuffix);
     done(std::move(found));
