@@ -106,6 +106,8 @@ var ourOwn = map[string]bool{
 	"field etcdserverpb.InternalRaftRequest.checked_edition": true,
 	"field etcdserverpb.InternalRaftRequest.bypass_reason":   true,
 	"field etcdserverpb.InternalRaftRequest.ancestry":        true,
+"field etcdserverpb.InternalRaftRequest.wait": true,
+"field etcdserverpb.InternalRaftRequest.uses_margin": true,
 	"field etcdserverpb.Member.isCatchingUp":                 true,
 	"field etcdserverpb.RangeRequest.with_writer":            true,
 	"field mvccpb.KeyValue.written_at_ms":                    true,

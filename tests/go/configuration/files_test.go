@@ -160,7 +160,7 @@ func TestTheShellCompletesCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	const script = `source <("$DATUMCTL" completion bash); COMP_WORDS=(datumctl "$@"); COMP_CWORD=$#
 		_datumctl "$DATUMCTL"; echo "${COMPREPLY[@]}"`
-	for line, want := range map[string]string{"ro": "role rollback", "retention p": "purge",
+	for line, want := range map[string]string{"ro": "role rollback rollout", "retention p": "purge",
 		"apply x --pr": "--prefix --propose --prune", "apply ./": ""} {
 		output, err := exec.Command("bash", append([]string{"-c", script, "-"}, strings.Fields(line)...)...).Output()
 		if err != nil || strings.TrimSpace(string(output)) != want {

@@ -103,10 +103,14 @@ func checkRandomMoment(ctx context.Context, c *cluster, random *rand.Rand) error
 	}
 	name := fmt.Sprint("the keys of revision ", revision)
 	want, wantErr := ask(ctx, c.root, map[string]question{name: keysAt(revision)})
-	got, gotErr := ask(ctx, root, map[string]question{name: keysAt(0)})
+	// A short lease may have ended in the restored cluster already, but nothing may be newer.
+	newer := keysAt(0)
+	newer.request["min_mod_revision"] = revision + 1
+	got, gotErr := ask(ctx, root, map[string]question{name: keysAt(revision), "newer keys": newer})
 	if err := errors.Join(wantErr, gotErr, stopAll(restored.Members), checkProcesses(restored.Members)); err != nil {
 		return err
 	}
+	want["newer keys"] = ""
 	return compare(want, got)
 }
 

@@ -304,7 +304,8 @@ final class Refresher
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
       try {
-        changer.change(settings, next, next.changesSince(good).isEmpty(), shown -> settings = shown);
+        boolean returns = next.changesSince(good).isEmpty();
+        changer.change(settings, next, returns, shown -> settings = shown);
       } catch (Refusal refusal) {
         imports.choice().noteVerdict(next, true);
         throw new IllegalArgumentException(changer.reasonOf(refusal, next));
