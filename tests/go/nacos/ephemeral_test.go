@@ -217,7 +217,8 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 	for err := error(nil); err == nil; {
 		_, err = client.Put(patient(t), "filler", randomText(3000))
 	}
-	body, _ := json.Marshal(orders(Fields{"type": "registerInstance", "instance": At("a", nil)}))
+	beyondMargin := At("a", Fields{"large": randomText(13_000)})
+	body, _ := json.Marshal(orders(Fields{"type": "registerInstance", "instance": beyondMargin}))
 	answer, err := Connect(t, web.Address, clientIP).Send("InstanceRequest", body)
 	if CodeOf(err) != 500 || answer.Type != "ErrorResponse" {
 		t.Fatal(answer.Type, err)
