@@ -65,8 +65,9 @@ struct RolloutDriver::Scene {
   std::map<uint64_t, const Application*> listed;
   std::map<uint64_t, const Application*> failed;
   std::set<uint64_t> stopped;
-  // Those who read a changed key, and the canaries that are connected.
+  // These applications read a changed key.
   Audience::Reports audience;
+  // These canaries are connected.
   Audience::Reports living;
   std::vector<Canary> canaries;
 };
