@@ -347,8 +347,10 @@ void PolicyModel::Write(int64_t id, Proposed* proposed) {
 
 void PolicyModel::Judge(const datum::policy::WaitStep& step) {
   Command undo = undos_.extract(step.revision()).mapped();
-  if (step.verdict().refused().count() == 0 || !IsCurrent(undo.txn()) ||
-      !allows_(undo.header(), undo.txn()))
+  // A key returns to its lease, whatever other keys that lease has.
+  etcdserverpb::TxnRequest keys;
+  *keys.mutable_compare() = undo.txn().compare();
+  if (step.verdict().refused().count() == 0 || !IsCurrent(keys) || !allows_(undo.header(), keys))
     return;
   for (const auto& edit : std::exchange(*undo.mutable_txn()->mutable_success(), {})) {
     const int64_t lease = edit.request_put().lease();

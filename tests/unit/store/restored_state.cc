@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/status.h"
+#include "store/engine/snapshot_files.h"
 
 namespace store {
 namespace {
@@ -101,6 +102,27 @@ absl::StatusOr<std::string> RecordsToRestore(const KvMachine& machine) {
   std::ostringstream out;
   RETURN_IF_ERROR(machine.WithView([&](const auto& view) { return Describe(*view, out); }));
   return out.str();
+}
+
+absl::Status Transfer(const std::string& from, const std::string& to, const std::string& old_state,
+                      absl::FunctionRef<bool()> is_cut) {
+  base::PosixFileSystem files;
+  ASSIGN_OR_RETURN(const std::vector<SnapshotFile> manifest, ListSnapshotFiles(&files, from));
+  ASSIGN_OR_RETURN(const auto staging, SnapshotStaging::Begin(&files, to, manifest));
+  staging->LinkFrom(old_state);
+  for (size_t i = 0; i < manifest.size(); ++i) {
+    ASSIGN_OR_RETURN(auto source, SnapshotSource::Open(&files, from, manifest[i]));
+    if (staging->begun().contains(i)) {
+      ASSIGN_OR_RETURN(const SnapshotFile received, staging->Resume(i));
+      RETURN_IF_ERROR(source.Skip(received));
+    }
+    for (uint64_t at = source.offset(); at < manifest[i].length; at = source.offset()) {
+      if (is_cut()) return Transfer(from, to, old_state, is_cut);
+      ASSIGN_OR_RETURN(const std::string bytes, source.Read(manifest[i].length / 2 + 1));
+      RETURN_IF_ERROR(staging->Write(i, at, bytes));
+    }
+  }
+  return staging->Finish();
 }
 
 }  // namespace store

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// restored_state.h: restores a machine's backup, and compares the states record by record.
+// restored_state.h: copies a state by a backup or snapshot, and compares states record by record.
 //
 // The comparison lists what a backup may leave out. So a new kind of record fails it, until backups
 // have that record or the list gives a reason.
@@ -9,6 +9,7 @@
 
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "store/backup/snapshot_import.h"
 #include "store/kv_machine.h"
@@ -21,5 +22,9 @@ absl::Status RestoreInto(const KvMachine& machine, const std::string& path, Impo
 
 // A line for each record that a restore must bring back.
 absl::StatusOr<std::string> RecordsToRestore(const KvMachine& machine);
+
+// As the sender and the receiver of a snapshot do it. The receiver has `old_state`.
+absl::Status Transfer(const std::string& from, const std::string& to, const std::string& old_state,
+                      absl::FunctionRef<bool()> is_cut);
 
 }  // namespace store

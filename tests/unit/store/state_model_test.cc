@@ -32,9 +32,10 @@ constexpr uint64_t kDefaultSeeds = 6;
 uint64_t first_seed = 1;
 uint64_t seeds = kDefaultSeeds;
 
+std::string Directory() { return absl::StrCat(testing::TempDir(), "/state-model-", getpid()); }
+
 absl::Status RunSeed(uint64_t seed, Happened* happened) {
-  const std::string directory = absl::StrCat(testing::TempDir(), "/state-model-", getpid());
-  return StateScenario(seed, directory, happened).Run(kSteps);
+  return StateScenario(seed, Directory(), happened).Run(kSteps);
 }
 
 #ifdef DATUM_CANARIES
@@ -125,6 +126,18 @@ TEST(StateModelTest, EachAnswerEqualsTheModelOrIsReportedDamage) {
     const absl::Status status = RunSeed(seed, &happened);
     ASSERT_TRUE(status.ok()) << "seed " << seed << ", " << status.message();
   }
+  std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
+}
+
+TEST(StateModelTest, EachReviewEqualsTheModel) {
+  constexpr uint64_t kRunsPerSeed = 10;
+  Happened happened;
+  for (uint64_t run = 0; run < seeds * kRunsPerSeed; ++run) {
+    const uint64_t seed = first_seed * kRunsPerSeed + run;
+    const absl::Status status = StateScenario(seed, Directory(), &happened).RunReviews(60);
+    EXPECT_TRUE(status.ok()) << "seed " << seed / kRunsPerSeed << ", " << status.message();
+  }
+  EXPECT_GT(happened["undo"], 0);
   std::puts(absl::StrJoin(happened, ", ", absl::PairFormatter(": ")).c_str());
 }
 

@@ -8,10 +8,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/file.h"
 #include "base/status.h"
 #include "store/engine/rocks_engine.h"
-#include "store/engine/snapshot_files.h"
 #include "store/format/errors.h"
 #include "store/format/state_format.h"
 #include "store/history/retention_pass.h"
@@ -34,28 +32,6 @@ RandomRequests::Sizes RandomSizes(base::Random* random) {
           .value_bytes = random->Chance(0.5) ? 9U : 200U,
           .compaction_lag = lag,
           .read_lag = lag / 2};
-}
-
-// As the sender and the receiver of a snapshot do it. The receiver has `old_state`.
-absl::Status Transfer(const std::string& from, const std::string& to, const std::string& old_state,
-                      absl::FunctionRef<bool()> is_cut) {
-  base::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const std::vector<SnapshotFile> manifest, ListSnapshotFiles(&files, from));
-  ASSIGN_OR_RETURN(const auto staging, SnapshotStaging::Begin(&files, to, manifest));
-  staging->LinkFrom(old_state);
-  for (size_t i = 0; i < manifest.size(); ++i) {
-    ASSIGN_OR_RETURN(auto source, SnapshotSource::Open(&files, from, manifest[i]));
-    if (staging->begun().contains(i)) {
-      ASSIGN_OR_RETURN(const SnapshotFile received, staging->Resume(i));
-      RETURN_IF_ERROR(source.Skip(received));
-    }
-    for (uint64_t at = source.offset(); at < manifest[i].length; at = source.offset()) {
-      if (is_cut()) return Transfer(from, to, old_state, is_cut);
-      ASSIGN_OR_RETURN(const std::string bytes, source.Read(manifest[i].length / 2 + 1));
-      RETURN_IF_ERROR(staging->Write(i, at, bytes));
-    }
-  }
-  return staging->Finish();
 }
 
 // Large values and retained history.
@@ -127,6 +103,14 @@ absl::Status StateScenario::Run(int steps) {
   return absl::OkStatus();
 }
 
+absl::Status StateScenario::RunReviews(int steps) {
+  AppendFormat(base::kNewestFormat);
+  RETURN_IF_ERROR(Restart());
+  for (int step = 0; step < steps; ++step)
+    RETURN_IF_ERROR(random_.Chance(0.6) ? Review() : Write());
+  return absl::OkStatus();
+}
+
 absl::Status StateScenario::Judge(const absl::Status& result) {
   for (const absl::Status& status : {std::exchange(interrupted_, absl::OkStatus()), result}) {
     if (status.ok()) continue;
@@ -155,7 +139,8 @@ absl::Status StateScenario::Step() {
   }
   if (what == 143 || what == 144) return MoveToBackup();
   if (what == 145 || what == 146) return CheckSpace();
-  if (has_policies_ && what >= 147 && what < 159) return Review();
+  if (has_policies_ && what >= 147 && what < 159)
+    return On(Thread::kApply, [&] { return Review(); });
   if (retains_ && what >= 190) return Retain();
   if (retains_ && what >= 175) {
     RETURN_IF_ERROR(retention_.CheckHistory(*machine_));
@@ -200,7 +185,9 @@ void StateScenario::Append(const InternalRaftRequest& request) {
   timed.set_by_server(!request.has_header());
   entry->command = timed.SerializeAsString();
   Logged& logged = log_.emplace_back(Logged{entry, request});
+  const int64_t before = model_.revision();
   logged.answer = guards_.Apply(timed, &logged.refusal);
+  if (request.policy().has_judge() && model_.revision() > before) logged.undone_as = before + 1;
   retention_.NoteTime(static_cast<int64_t>(timed.time_ms()));
   if (request.retention().has_purge()) ++happened_["purge"];
 }
@@ -289,7 +276,7 @@ absl::Status StateScenario::Review() {
     if (random_.Chance(0.3)) Append(guards_.FromClient(requests_.Next(), retains_));
     if (random_.Chance(0.3)) Append(guards_.FromOutside(requests_.Next(), retains_));
   }
-  RETURN_IF_ERROR(On(Thread::kApply, [&] { return CatchUp(); }));
+  RETURN_IF_ERROR(CatchUp());
   return guards_.policies().CheckState(*machine_);
 }
 
@@ -390,6 +377,11 @@ absl::Status StateScenario::CatchUp() {
           compared ? WithoutTerm(logged.request, result.response, kTerm) : RefusalOf(result.status);
       const std::string expected = logged.refusal + logged.answer.value_or("");
       if (got != expected) return SameAnswer(logged.request.ShortDebugString(), got, expected);
+      if (datum::policy::Outcome outcome;
+          logged.request.policy().has_judge() && outcome.ParseFromString(result.response))
+        RETURN_IF_ERROR(SameAnswer("the undo in " + outcome.ShortDebugString(),
+                                   absl::StrCat(outcome.undone_as()),
+                                   absl::StrCat(logged.undone_as)));
     }
     const uint64_t known = std::exchange(log_[end - 1].state_hash, machine_->state_hash());
     if (known != 0 && known != machine_->state_hash()) {

@@ -44,6 +44,9 @@ class StateScenario {
 
   // The error says what went wrong in which step.
   absl::Status Run(int steps);
+  // Only policies, writes and leases, which Run seldom brings together. A seed always takes the
+  // same course.
+  absl::Status RunReviews(int steps);
 
  private:
   // The thread of the server whose work is being done.
@@ -57,6 +60,8 @@ class StateScenario {
     std::string refusal;
     // The state hash after this entry. 0 until it was the last one of a batch.
     uint64_t state_hash = 0;
+    // That of the write that a verdict has caused, or 0.
+    int64_t undone_as = 0;
   };
 
   absl::Status Step();
