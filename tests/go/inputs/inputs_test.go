@@ -160,7 +160,7 @@ func sendPastTheLimit(ctx context.Context, t testing.TB, _ *rig, to target) {
 		}
 		limit := bodyMax
 		switch to.path {
-		case "/datum/v1/apply", "/datum/v1/policy/check", "/datum/v1/proposal/propose":
+		case "/datum/v1/apply", "/datum/v1/policy/check", "/datum/v1/proposal/propose", "/datum/v1/rollout/start":
 			limit = applyBodyMax
 		}
 		body = to.begun(length, limit+mib)
