@@ -41,9 +41,9 @@ type system struct {
 	command []string
 }
 
-func startSystem(t *testing.T, folder string) *system {
+func startSystem(t *testing.T, folder, version string) *system {
 	t.Parallel()
-	command := prepare(t, folder, "2.5.2")
+	command := prepare(t, folder, version)
 	cluster, network := nacos.StartInNetwork(t, 3)
 	return &system{t, cluster, registryOf(t, cluster), slices.Concat(network.Place(0).Prefix, command)}
 }
@@ -205,7 +205,8 @@ func (s *system) move(stopsGracefully bool) {
 	s.reaches(consumer, "8005")
 }
 
-func TestSpringCloud(t *testing.T)      { startSystem(t, "cloud").throughOutages() }
-func TestDubbo(t *testing.T)            { startSystem(t, "dubbo").throughOutages() }
-func TestSpringCloudMoves(t *testing.T) { startSystem(t, "cloud").move(false) }
-func TestDubboMoves(t *testing.T)       { startSystem(t, "dubbo").move(true) }
+// Spring Cloud Alibaba brings the client 2.4.2, which ignores its list in an outage right after a reconnect.
+func TestSpringCloud(t *testing.T)      { startSystem(t, "cloud", "2.5.2").throughOutages() }
+func TestDubbo(t *testing.T)            { startSystem(t, "dubbo", "2.5.2").throughOutages() }
+func TestSpringCloudMoves(t *testing.T) { startSystem(t, "cloud", "2.4.2").move(false) }
+func TestDubboMoves(t *testing.T)       { startSystem(t, "dubbo", "2.5.2").move(true) }

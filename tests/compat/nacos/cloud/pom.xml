@@ -27,5 +27,10 @@
       <artifactId>spring-cloud-starter-loadbalancer</artifactId>
       <version>4.1.4</version>
     </dependency>
+    <dependency>
+      <groupId>com.alibaba.nacos</groupId>
+      <artifactId>nacos-client</artifactId>
+      <version>${nacos.version}</version>
+    </dependency>
   </dependencies>
 </project>
