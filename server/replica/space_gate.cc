@@ -79,6 +79,13 @@ void SpaceGate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftR
     return PublishInMargin(call, request, std::move(done));
   // The write would be refused when it is applied, but would take space in the log until then.
   if (state_->no_space()) return done(ErrorStatus(WireError::kNoSpace), "");
+  // An alarm may be ahead of this write in the log.
+  if (call.may_use_margin() && !request.uses_margin() &&
+      gate_->options().format() >= store::kFormatOfWiderRegistry) {
+    etcdserverpb::InternalRaftRequest marked = request;
+    marked.set_uses_margin(true);
+    return Publish(call, marked, std::move(done));
+  }
   const uint64_t bytes = request.ByteSizeLong();
   // Far from the quota, no write needs a closer look.
   if (quota_->Fits(bytes + store::WriteCostAtMost(request, gate_->options().max_request_bytes))) {

@@ -8,13 +8,14 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "base/status.h"
 #include "server/nacos/configs.h"
-#include "server/nacos/naming/service_cache.h"
 #include "server/replica/errors.h"
 #include "store/kv/view.h"
 
@@ -22,6 +23,8 @@ namespace server::nacos {
 namespace {
 
 constexpr int64_t kBeatTimeMaxMs = int64_t{24} * 3600 * 1000;
+// Python's client 1.0 registers there if the application names no cluster, and beats without one.
+constexpr char kClusterOfPython[] = "None";
 
 std::chrono::seconds TtlOf(int64_t ms) {
   return std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(ms));
@@ -30,13 +33,15 @@ std::chrono::seconds TtlOf(int64_t ms) {
 // Reads both keys, gives each a living lease, and writes what has changed.
 class BeatCall : public std::enable_shared_from_this<BeatCall> {
  public:
-  BeatCall(const NamingParts& parts, const Client& client, ServiceId service, Instance instance,
-           BeatKind kind, Client::Done<BeatTimes> done)
+  BeatCall(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
+           Client::Done<BeatTimes> done)
       : parts_(parts),
+        cache_(*cache),
         client_(client.shared_from_this()),
-        service_(std::move(service)),
-        instance_(std::move(instance)),
-        kind_(kind),
+        service_(std::move(request.service)),
+        instance_(std::move(request.instance)),
+        kind_(request.kind),
+        has_cluster_(request.names_cluster),
         done_(std::move(done)),
         says_ephemeral_(std::exchange(instance_.ephemeral, true)) {}
 
@@ -64,6 +69,39 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     Lease(0);
   }
 
+  // Empty if the address is in none.
+  absl::StatusOr<std::string> NewestCluster() const {
+    ASSIGN_OR_RETURN(const ServiceRef service, cache_.Get(service_.Prefix()));
+    const std::vector<const Place*> places = service->FindInClusters(instance_);
+    return places.empty() ? "" : places.front()->hosts.front().cluster;
+  }
+
+  // An instance that a beat brings back must meet its overlay again, and above all its switch.
+  absl::Status FollowOverlay(const store::View& view) {
+    std::pair<bool, int64_t> best;
+    Instance candidate = instance_;
+    for (const std::string& cluster : {instance_.cluster, std::string(kClusterOfPython)}) {
+      candidate.cluster = cluster;
+      const auto take = [&](const store::Datum& datum) {
+        const std::pair rank(Overlay::Decode(datum.value).enabled == false,
+                             datum.mod_revision.main);
+        if (rank > best) std::tie(best, instance_.cluster) = std::tie(rank, cluster);
+      };
+      RETURN_IF_ERROR(
+          view.keys().Get(candidate.Key(service_) + kOverlaySuffix, store::kNewest, take).status());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ChooseCluster() {
+    ASSIGN_OR_RETURN(std::string newest, NewestCluster());
+    if (newest.empty())
+      return FromStore(
+          parts_.state->WithView([this](const auto& view) { return FollowOverlay(*view); }));
+    instance_.cluster = std::move(newest);
+    return absl::OkStatus();
+  }
+
   absl::Status Read(const store::Caller& caller) {
     keys_ = {{{instance_.Key(service_) + kBeatSuffix}, {instance_.Key(service_) + kHealthySuffix}}};
     return FromStore(parts_.state->WithView([&](const std::shared_ptr<const store::View>& view) {
@@ -89,6 +127,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   }
 
   absl::Status Plan(const store::Caller& caller) {
+    if (!std::exchange(has_cluster_, true)) RETURN_IF_ERROR(ChooseCluster());
     RETURN_IF_ERROR(Read(caller));
     auto& [beat, healthy] = keys_;
     const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
@@ -102,9 +141,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     // Its times may have changed too.
     if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
     // Beats without a cluster follow the newest key.
-    beat.is_new =
-        kind_ == BeatKind::kRegister && beat.lease != 0 &&
-        NewestCluster(*parts_.state, service_, instance_, kBeatSuffix) != instance_.cluster;
+    if (kind_ == BeatKind::kRegister && beat.lease != 0) {
+      ASSIGN_OR_RETURN(const std::string newest, NewestCluster());
+      beat.is_new = !newest.empty() && newest != instance_.cluster;
+    }
     beat.ttl = TtlOf(times_.delete_ms);
     healthy.ttl = TtlOf(times_.unhealthy_ms);
     healthy.is_wanted = wanted.healthy || kind_ != BeatKind::kRegister;
@@ -154,10 +194,12 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   }
 
   const NamingParts& parts_;
+  ServiceCache& cache_;
   const std::shared_ptr<const Client> client_;
   const ServiceId service_;
   Instance instance_;
   const BeatKind kind_;
+  bool has_cluster_;
   const Client::Done<BeatTimes> done_;
   const bool says_ephemeral_;
   int attempts_ = 0;
@@ -186,12 +228,11 @@ absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
       "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");
 }
 
-void Beat(const NamingParts& parts, const Client& client, const ServiceId& service,
-          Instance instance, BeatKind kind, Client::Done<BeatTimes> done) {
+void Beat(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
+          Client::Done<BeatTimes> done) {
   if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
     return done(format);
-  std::make_shared<BeatCall>(parts, client, service, std::move(instance), kind, std::move(done))
-      ->Begin();
+  std::make_shared<BeatCall>(parts, cache, client, std::move(request), std::move(done))->Begin();
 }
 
 }  // namespace server::nacos

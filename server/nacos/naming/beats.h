@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/nacos/naming/instance.h"
+#include "server/nacos/naming/service_cache.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
@@ -35,8 +36,16 @@ enum class BeatKind {
   kLight,
 };
 
+struct BeatRequest {
+  ServiceId service;
+  Instance instance;
+  BeatKind kind = BeatKind::kRegister;
+  // Otherwise a beat counts for the newest registration of its address.
+  bool names_cluster = true;
+};
+
 // Errors: NotFound for a light beat of an unknown instance; those of the calls.
-void Beat(const NamingParts& parts, const Client& client, const ServiceId& service,
-          Instance instance, BeatKind kind, Client::Done<BeatTimes> done);
+void Beat(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
+          Client::Done<BeatTimes> done);
 
 }  // namespace server::nacos

@@ -28,15 +28,8 @@ constexpr int kBeatTaken = 10'200;
 constexpr int kBeatUnknown = 20'404;
 constexpr int kInstanceUnknown = 21'003;
 
-void WithCluster(Naming* naming, const Asked& request, const ServiceId& id, const Instance& named,
-                 const std::function<void(const Instances&)>& go_on) {
-  if (!(*request)["clusterName"].empty() || !(*request)["cluster"].empty()) return go_on({named});
-  naming->cache.FindInClusters(
-      request->client(), id, named,
-      [request, go_on](const absl::StatusOr<Instances>& found) {
-        found.ok() ? go_on(*found) : request->Answer(found.status());
-      },
-      /*is_beat=*/request->exchange().request().method != "DELETE");
+bool NamesCluster(const HttpRequest& request) {
+  return !request["clusterName"].empty() || !request["cluster"].empty();
 }
 
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {
@@ -52,16 +45,18 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     RegisterPersistent(request->client(), service, instance, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
-    const auto send = [=](const Instances& found) {
-      Beat(naming->parts, request->client(), service, found.front(),
-           is_beat ? BeatKind::kLight : BeatKind::kRegister,
-           [done](const auto& times) { done(times.status()); });
-    };
-    is_beat ? WithCluster(naming, request, service, instance, send) : send({instance});
+    Beat(naming->parts, &naming->cache, request->client(),
+         {service, instance, is_beat ? BeatKind::kLight : BeatKind::kRegister,
+          !is_beat || NamesCluster(*request)},
+         [done](const auto& times) { done(times.status()); });
+  } else if (NamesCluster(*request)) {
+    Deregister(request->client(), service, Instances{instance}, done);
   } else {
-    WithCluster(naming, request, service, instance, [=](const Instances& found) {
-      Deregister(request->client(), service, found, done);
-    });
+    naming->cache.FindInClusters(request->client(), service, instance,
+                                 [=](const absl::StatusOr<Instances>& found) {
+                                   found.ok() ? Deregister(request->client(), service, *found, done)
+                                              : request->Answer(found.status());
+                                 });
   }
   return absl::OkStatus();
 }
@@ -74,7 +69,7 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     if (!beat["cluster"].text.empty())
       beat.children.push_back({"clusterName", beat["cluster"].text, {}});
   }
-  const bool names_cluster = !beat["clusterName"].text.empty();
+  const bool names_cluster = !beat["clusterName"].text.empty() || NamesCluster(*request);
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request, {}, std::move(beat)));
   const auto done = [request](const absl::StatusOr<BeatTimes>& times) {
     if (!times.ok() && !absl::IsNotFound(times.status())) return request->Answer(times.status());
@@ -83,11 +78,8 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
     request->Answer(HttpAnswer::OfJson(json.Finish()));
   };
-  const auto send = [=](const Instances& found) {
-    Beat(naming->parts, request->client(), service, found.front(),
-         is_full ? BeatKind::kFull : BeatKind::kLight, done);
-  };
-  names_cluster ? send({instance}) : WithCluster(naming, request, service, instance, send);
+  Beat(naming->parts, &naming->cache, request->client(),
+       {service, instance, is_full ? BeatKind::kFull : BeatKind::kLight, names_cluster}, done);
   return absl::OkStatus();
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/nacos/naming/earlier_leases.h"
 #include "server/nacos/naming/instance.h"
 #include "store/kv/view.h"
 
@@ -18,22 +19,13 @@ constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
 constexpr base::Duration kRetryPause = std::chrono::seconds(2);
 // The time in which a living connection answers a probe and writes its spare key.
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
+// A client that comes back asks for its next service within this time, even by Python's timer.
+constexpr base::Duration kComebackPause = std::chrono::seconds(30);
 
 size_t BytesOfValues(const std::map<std::string, std::string>& values) {
   size_t bytes = 0;
   for (const auto& [key, value] : values) bytes += 384 + 2 * key.size() + value.size();
   return bytes;
-}
-
-// Another connection may have taken the address over.
-etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key) {
-  etcdserverpb::RequestOp operation;
-  etcdserverpb::Compare* const compare = operation.mutable_request_txn()->add_compare();
-  compare->set_key(key);
-  compare->set_target(etcdserverpb::Compare::LEASE);
-  compare->set_lease(lease);
-  *operation.mutable_request_txn()->add_success() = DeleteOp(key);
-  return operation;
 }
 
 struct StoredKey {
@@ -135,26 +127,20 @@ void Registrant::SetLease(int64_t lease) {
   if (lease != 0) owners_->by_lease[lease] = this;
 }
 
-// Without a margin a client cannot take its instances over, but it shows that they live.
-void Registrant::RenewEarlierLeases(Waiting* waiting) {
-  if (parts_.gate->Now() < waiting->renews_at) return;
-  waiting->renews_at = parts_.gate->Now() + kRenewPause;
-  std::set<int64_t> leases;
-  for (const auto& [key, value] : waiting->registration.values)
-    leases.insert(ReadKey(*parts_.state, key).lease);
-  leases.erase(0);
-  leases.erase(lease_);
-  for (const int64_t lease : leases) {
-    const auto keys = parts_.state->KeysOfLease(lease);
-    if (!keys.ok() || keys->empty()) continue;
-    earlier_renewed_at_ = parts_.gate->Now();
-    const auto renew = [parts = &parts_, lease](const auto& allowed) {
-      if (allowed.ok())
-        parts->leases->KeepAlive(lease, parts->gate->Now() + kRenewPause, [](const auto&) {});
-    };
-    waiting->registration.client->Call<etcdserverpb::TxnResponse>(kTxnMethod,
-                                                                  CheckOfWriteRights(*keys), renew);
+void Registrant::KeepEarlierInstances() {
+  const base::TimePoint now = parts_.gate->Now();
+  if (now < keeps_earlier_at_) return;
+  keeps_earlier_at_ = now + kRenewPause;
+  Comeback comeback = {.own_lease = lease_};
+  for (const Waiting& one : waiting_) {
+    for (const auto& [key, value] : one.registration.values)
+      comeback.wanted.insert(SessionKeyOf(key));
   }
+  if (std::exchange(wanted_, comeback.wanted.size()) < comeback.wanted.size())
+    wanted_more_at_ = now;
+  comeback.is_complete = now >= wanted_more_at_ + kComebackPause;
+  if (KeepEarlierLeases(parts_, *waiting_.front().registration.client, comeback))
+    earlier_renewed_at_ = now;
 }
 
 void Registrant::Advance() {
@@ -199,8 +185,7 @@ bool Registrant::Ends(const Registration& registration) const {
   const auto held = held_.find(registration.prefix);
   return !registration.makes_spares && held != held_.end() &&
          std::ranges::any_of(held->second.values, [&](const auto& own) {
-           return !registration.values.contains(own.first.substr(0, own.first.rfind('+')) +
-                                                kSessionSuffix);
+           return !registration.values.contains(SessionKeyOf(own.first));
          });
 }
 
@@ -222,7 +207,10 @@ etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
   if (unwanted.empty() && !registration.left_key.empty() &&
       !left_.contains(std::hash<std::string>()(registration.prefix)) &&
       parts_.gate->Now() < std::max(session_->opened_at(), earlier_renewed_at_) + kTtl) {
-    operations.push_back(DeleteOp(registration.left_key));
+    // In a full store, another client with this address could not write the key again.
+    if (!parts_.state->no_space() ||
+        LeasesOfAddress(*parts_.state, registration.left_key).size() < 2)
+      operations.push_back(DeleteOp(registration.left_key));
   }
   for (const auto& [key, value] : registration.values) {
     unwanted.erase(key);
@@ -280,7 +268,7 @@ void Registrant::OnFailure(const absl::Status& failure) {
     if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
     return FinishFirst(failure);
   }
-  if (absl::IsResourceExhausted(failure)) RenewEarlierLeases(&first);
+  if (absl::IsResourceExhausted(failure)) KeepEarlierInstances();
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };

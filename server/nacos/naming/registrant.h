@@ -86,7 +86,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // The client's token has ended, which must not end what the client has registered.
     bool is_by_server = false;
-    base::TimePoint renews_at{};
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -97,7 +96,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   bool Awaits(std::string_view prefix) const;
   void SetLease(int64_t lease);
-  void RenewEarlierLeases(Waiting* waiting);
+  void KeepEarlierInstances();
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
   void Write(const etcdserverpb::TxnRequest& txn);
@@ -117,7 +116,11 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // That of the last write, with its token.
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
+  base::TimePoint keeps_earlier_at_{};
   base::TimePoint earlier_renewed_at_{};
+  // How many keys the client could not write, and when that number has last grown.
+  size_t wanted_ = 0;
+  base::TimePoint wanted_more_at_{};
   base::TimePoint renew_at_;
   // By prefix.
   std::map<std::string, Held> held_;

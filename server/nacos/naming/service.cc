@@ -35,6 +35,23 @@ std::shared_ptr<const Place> Service::Find(std::string_view address) const {
   return found != places.end() && (*found)->address == address ? *found : nullptr;
 }
 
+std::vector<const Place*> Service::FindInClusters(const Instance& named) const {
+  const std::string own = named.Address();
+  const std::string ending = own.substr(named.cluster.size());
+  std::vector<const Place*> found;
+  for (auto first = places.begin(); first != places.end();) {
+    const std::string cluster = (*first)->address.substr(0, (*first)->address.find('#'));
+    if (const auto place = Find(cluster + ending)) found.push_back(place.get());
+    first = std::partition_point(
+        first + 1, places.end(),
+        [start = cluster + '#'](const auto& place) { return place->address.starts_with(start); });
+  }
+  std::ranges::stable_sort(found, {}, [&](const Place* place) {
+    return std::pair(-place->beat_revision, place->address != own);
+  });
+  return found;
+}
+
 std::set<std::string> Service::Clusters() const {
   std::set<std::string> names;
   for (const auto& place : places) names.insert(place->hosts.front().cluster);
@@ -112,7 +129,8 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
   if (parts.is_of_session() && !value.empty() && open_.sessions_bytes < Service::kBytesMax &&
       open_.sessions.emplace(value).second)
     open_.sessions_bytes += value.size();
-  if (parts.suffix == kBeatSuffix) open_.beat = value;
+  if (parts.suffix == kBeatSuffix)
+    std::tie(open_.beat, open_.beat_revision) = std::pair(value, revision);
   if (parts.suffix == kHealthySuffix) open_.beats_in_time = true;
   return true;
 }
@@ -123,7 +141,7 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
   const bool by_session = !values.sessions.empty();
   const bool by_beats = !by_session && !values.beat.empty();
   const Overlay overlay = Overlay::Decode(values.overlay);
-  Place place = {values.address, values.stamp};
+  Place place = {values.address, values.stamp, {}, values.beat_revision};
   std::set<std::string> listed;
   size_t bytes = service_.json_bytes;
   const auto add = [&](const Json& one) {

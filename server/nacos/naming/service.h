@@ -38,6 +38,8 @@ struct Place {
   // Equal if none of its keys has changed.
   size_t stamp = 0;
   std::vector<Host> hosts;
+  // Of its key with kBeatSuffix, or 0.
+  int64_t beat_revision = 0;
 };
 
 struct InstanceFilter {
@@ -61,6 +63,9 @@ struct Service {
   bool exists() const { return settings || !places.empty(); }
   // Null if there is none.
   std::shared_ptr<const Place> Find(std::string_view address) const;
+  // The places with this ip and port in any cluster. That of the newest key with kBeatSuffix is the
+  // first, or else that of `named`.
+  std::vector<const Place*> FindInClusters(const Instance& named) const;
 
   std::set<std::string> Clusters() const;
   // Has disabled instances too.
@@ -103,6 +108,7 @@ class ServiceBuilder {
     size_t sessions_bytes = 0;
     std::string beat;
     std::string overlay;
+    int64_t beat_revision = 0;
     bool beats_in_time = false;
   };
 

@@ -17,9 +17,6 @@
 
 namespace server::nacos {
 
-// Python's client 1.0 registers there if the application names no cluster, and beats without one.
-constexpr char kClusterOfPython[] = "None";
-
 void PermitRead(const Client& client, const std::string& prefix,
                 const Client::Done<store::Caller>& done, bool is_beat) {
   datum::nacos::ListenRequest request;
@@ -29,25 +26,6 @@ void PermitRead(const Client& client, const std::string& prefix,
     if (!allowed.ok()) return done(allowed.status());
     done(store::Caller{.user = allowed->user(), .token_revision = allowed->token_revision()});
   });
-}
-
-std::string NewestCluster(const State& state, const ServiceId& id, const Instance& named,
-                          const char* suffix) {
-  const std::string prefix = id.Prefix();
-  const std::string ending = named.Address().substr(named.cluster.size()) + suffix;
-  std::pair<int64_t, std::string> newest = {0, named.cluster};
-  const auto take = [&](std::string_view key, const store::Datum& datum) {
-    key.remove_prefix(prefix.size());
-    if (key.ends_with(ending) && datum.mod_revision.main > newest.first)
-      newest = {datum.mod_revision.main, std::string(key.substr(0, key.size() - ending.size()))};
-    return true;
-  };
-  const auto scan = [&](const std::shared_ptr<const store::View>& view) {
-    return view->keys().WithoutValues().Scan({prefix, EndOfTopic(prefix)}, store::kNewest, take);
-  };
-  // The state reports its own damage.
-  state.WithView(scan).IgnoreError();
-  return newest.second;
 }
 
 size_t ServiceCache::Entry::Bytes() const {
@@ -113,38 +91,27 @@ absl::StatusOr<ServiceRef> ServiceCache::Get(const std::string& prefix) {
 }
 
 void ServiceCache::Read(const Client& client, const ServiceId& id,
-                        const Client::Done<ServiceRef>& done, bool is_beat) {
+                        const Client::Done<ServiceRef>& done) {
   const std::string prefix = id.Prefix();
   const auto get = [this, prefix, done](const auto& caller) {
     done(caller.ok() ? Get(prefix) : caller.status());
   };
-  PermitRead(client, prefix, get, is_beat);
+  PermitRead(client, prefix, get);
 }
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
-                                  const Client::Done<std::vector<Instance>>& done, bool is_beat) {
-  const auto find = [this, id, named, done, is_beat](const absl::StatusOr<ServiceRef>& service) {
-    std::vector<Instance> found = {named};
+                                  const Client::Done<std::vector<Instance>>& done) {
+  Read(client, id, [named, done](const absl::StatusOr<ServiceRef>& service) {
     // The user may have only the right to write.
-    if (!service.ok()) return IsRefusal(service.status()) ? done(found) : done(service.status());
-    const std::string address = named.Address();
-    const std::string ending = address.substr(named.cluster.size());
-    for (const auto& place : (*service)->places) {
-      if (place->address != address && place->address.ends_with(ending) && found.size() < kBatchMax)
+    if (!service.ok())
+      return IsRefusal(service.status()) ? done(std::vector{named}) : done(service.status());
+    std::vector<Instance> found;
+    for (const Place* place : (*service)->FindInClusters(named)) {
+      if (found.size() < kBatchMax)
         found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
-    if ((*service)->Find(address) == nullptr) found.erase(found.begin());
-    if (found.empty()) {
-      found.push_back(named);
-      // An instance that a beat brings back must meet its operator's switch again.
-      if (is_beat && NewestCluster(*state_, id, named, kOverlaySuffix) == kClusterOfPython)
-        found.front().cluster = kClusterOfPython;
-    }
-    if (is_beat && found.size() > 1)
-      found.front().cluster = NewestCluster(*state_, id, found.front(), kBeatSuffix);
-    done(std::move(found));
-  };
-  Read(client, id, find, is_beat);
+    done(found.empty() ? std::vector{named} : found);
+  });
 }
 
 absl::StatusOr<ServiceRef> ServiceCache::Ask(const Client& client, const ServiceId& id) {

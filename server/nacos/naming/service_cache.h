@@ -29,10 +29,6 @@ using ServiceRef = std::shared_ptr<const Service>;
 void PermitRead(const Client& client, const std::string& prefix,
                 const Client::Done<store::Caller>& done, bool is_beat = false);
 
-// The cluster in which the address has its newest key with this suffix, or else that of `named`.
-std::string NewestCluster(const State& state, const ServiceId& id, const Instance& named,
-                          const char* suffix);
-
 class ServiceCache {
  public:
   // `state` must outlive this object.
@@ -41,12 +37,11 @@ class ServiceCache {
   // Checks no right. A later call never gets an older revision. Errors: those of the state.
   absl::StatusOr<ServiceRef> Get(const std::string& prefix);
   // PermitRead, and then Get.
-  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
-            bool is_beat = false);
+  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done);
   // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
-  // in each cluster that has its address, or else as it is. For a beat, only the first counts.
+  // in each cluster that has its address, or else as it is.
   void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
-                      const Client::Done<std::vector<Instance>>& done, bool is_beat = false);
+                      const Client::Done<std::vector<Instance>>& done);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/nacos/naming/instance.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 
@@ -73,6 +74,20 @@ etcdserverpb::RequestOp DeleteOp(const std::string& key) {
   etcdserverpb::RequestOp operation;
   operation.mutable_request_delete_range()->set_key(key);
   return operation;
+}
+
+etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key) {
+  etcdserverpb::RequestOp operation;
+  etcdserverpb::Compare* const compare = operation.mutable_request_txn()->add_compare();
+  compare->set_key(key);
+  compare->set_target(etcdserverpb::Compare::LEASE);
+  compare->set_lease(lease);
+  *operation.mutable_request_txn()->add_success() = DeleteOp(key);
+  return operation;
+}
+
+std::string SessionKeyOf(const std::string& key) {
+  return key.substr(0, key.rfind('+')) + kSessionSuffix;
 }
 
 etcdserverpb::TxnRequest TxnOf(std::vector<etcdserverpb::RequestOp> operations) {

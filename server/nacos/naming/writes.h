@@ -51,6 +51,11 @@ void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command
 
 etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease = 0);
 etcdserverpb::RequestOp DeleteOp(const std::string& key);
+// Spares a key that another connection has taken over.
+etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key);
+
+// The key with kSessionSuffix, also for one of its spare keys.
+std::string SessionKeyOf(const std::string& key);
 
 inline constexpr size_t kBatchMax = 1000;
 

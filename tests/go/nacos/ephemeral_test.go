@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
@@ -228,60 +227,6 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 	awaitInstances(t, web, "a:80")
 }
 
-func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
-	t.Parallel()
-	const quota = 50_000
-	member := Start(t, 1).Member(0)
-	web := HTTP{Address: member.NacosAddress}
-	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
-	must.Succeed(t, web.Publish(Named("large"), randomText(2*quota), nil))
-	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
-	must.Succeed(t, changeByHTTP(web, "POST", "b", ""))
-	connection := Connect(t, web.Address, clientIP)
-	must.Succeed(t, connection.Register("orders", At("a", nil), At("c", nil)))
-	must.Succeed(t, changeByHTTP(web, "PUT", "c", "enabled=false"))
-	awaitInstances(t, web, "a:80 b:80")
-	if web.Publish(Named("small"), "1", nil) == nil {
-		t.Error("a configuration has used the margin")
-	}
-	large := At("a", Fields{"large": randomText(quota / 8)})
-	wantCode(t, "beyond the margin", connection.Register("other", large), 500)
-
-	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
-	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large), 500)
-	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
-		t.Error("nobody renews the lease of the old connection")
-	}
-}
-
-func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
-	t.Parallel()
-	cluster, _ := startWithRights(t, 1)
-	member := cluster.Member(0)
-	root := must.Return[*clientv3.Client](t)(cluster.ConnectAs("root", member.Endpoint()))
-	defer root.Close()
-	connect := func(user string) *GRPC {
-		connection := Connect(t, member.NacosAddress, clientIP)
-		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
-		return connection
-	}
-	stored := func() *clientv3.GetResponse {
-		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
-	}
-	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
-	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(patient(t),
-		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
-	must.Return[*clientv3.LeaseRevokeResponse](t)(root.Revoke(patient(t), clientv3.LeaseID(stored().Kvs[0].Lease)))
-	must.Happen(t, "the instance comes back", func() bool { return stored().Count == 1 })
-	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
-	// This quota leaves no margin.
-	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
-	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 500)
-	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
-		t.Error("a user without the right renews the lease")
-	}
-}
-
 func TestAPersistentInstanceIsFoundByItsAddressAndGetsNoTwin(t *testing.T) {
 	web, _ := startOne(t)
 	for ip, more := range map[string]string{"a": "", "b": "", "c": "&enabled=false"} {
@@ -321,7 +266,7 @@ func TestABeatWithoutAClusterCountsForTheNewestRegistration(t *testing.T) {
 			t.Errorf("%s: %v", cluster, got)
 		}
 	}
-	must.Succeed(t, errors.Join(changeByHTTP(web, "PUT", "a", "clusterName=None&enabled=false"),
+	must.Succeed(t, errors.Join(changeByHTTP(web, "PUT", "a", "clusterName=None&enabled=false"), changeByHTTP(web, "PUT", "a", "weight=2"),
 		changeByHTTP(web, "DELETE", "a", ""), changeByHTTP(web, "DELETE", "a", "ephemeral=false")))
 	if got := beat(); got.Code != 10200 || listed(t, web).addresses() != "" {
 		t.Errorf("the beat has passed the switch: %v", got)

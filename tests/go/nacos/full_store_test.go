@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"fmt"
+	"net/url"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
+	t.Parallel()
+	const quota = 50_000
+	member := Start(t, 1).Member(0)
+	web := HTTP{Address: member.NacosAddress}
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
+	must.Succeed(t, web.Publish(Named("large"), randomText(2*quota), nil))
+	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
+	must.Succeed(t, changeByHTTP(web, "POST", "b", ""))
+	connection := Connect(t, web.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("c", nil)))
+	must.Succeed(t, changeByHTTP(web, "PUT", "c", "enabled=false"))
+	awaitInstances(t, web, "a:80 b:80")
+	if web.Publish(Named("small"), "1", nil) == nil {
+		t.Error("a configuration has used the margin")
+	}
+	large := At("a", Fields{"large": randomText(quota / 8)})
+	wantCode(t, "beyond the margin", connection.Register("other", large), 500)
+
+	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
+	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large), 500)
+	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
+		t.Error("nobody renews the lease of the old connection")
+	}
+}
+
+func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
+	t.Parallel()
+	cluster, _ := startWithRights(t, 1)
+	member := cluster.Member(0)
+	root := must.Return[*clientv3.Client](t)(cluster.ConnectAs("root", member.Endpoint()))
+	defer root.Close()
+	connect := func(user string) *GRPC {
+		connection := Connect(t, member.NacosAddress, clientIP)
+		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
+		return connection
+	}
+	stored := func() *clientv3.GetResponse {
+		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+	}
+	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
+	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(patient(t),
+		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
+	must.Return[*clientv3.LeaseRevokeResponse](t)(root.Revoke(patient(t), clientv3.LeaseID(stored().Kvs[0].Lease)))
+	must.Happen(t, "the instance comes back", func() bool { return stored().Count == 1 })
+	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
+	// This quota leaves no margin.
+	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
+	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 500)
+	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
+		t.Error("a user without the right renews the lease")
+	}
+}
+
+func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	web := HTTP{Address: member.NacosAddress}
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	defer client.Close()
+	keys := func() int64 {
+		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count
+	}
+	for _, names := range [][]string{{"orders", "kept", "dropped"}, {"orders", "other"}} {
+		connection := Connect(t, web.Address, clientIP)
+		for _, name := range names {
+			must.Succeed(t, connection.Register(name, At("a", nil)))
+		}
+	}
+	must.Happen(t, "the shared address has its spare key", func() bool { return keys() == 5 })
+	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
+	first, second := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
+	for connection, name := range map[*GRPC]string{first: "kept", second: "other"} {
+		wantCode(t, "the takeover", connection.Register("orders", At("a", nil)), 500)
+		wantCode(t, "the takeover", connection.Register(name, At("a", nil)), 500)
+	}
+	must.Succeed(t, changeByGRPC(first, "InstanceRequest", "deregisterInstance", "a", true))
+	must.Happen(t, "two keys go", func() bool { return keys() <= 3 })
+	for name, want := range map[string]string{"orders": "a:80", "kept": "a:80", "other": "a:80", "dropped": ""} {
+		var list service
+		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
+		if got := list.addresses(); got != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
