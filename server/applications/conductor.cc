@@ -75,6 +75,7 @@ struct Conductor::Job {
   std::unique_ptr<Verdicts> verdicts;
   bool is_busy = false;
   int64_t edition = 0;
+  raft::Index current_at;
   base::TimePoint looked_at;
   base::TimePoint due_at{};
   // Why the last write of the rollout was refused.
@@ -213,9 +214,14 @@ absl::Status Conductor::Drive(const store::View& view, const ListResponse& listi
   // Apply learns of a forced history only with its id.
   if (record == nullptr || !store::IsRolling(record->proposal()) || history.id() == 0)
     return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, job->id));
-  ASSIGN_OR_RETURN(const std::string outdated, store::WhyOutdated(plan, view.keys(), *view.auth,
-                                                                  *view.policy->policies, *record));
+  std::string outdated;
+  // Only an entry can outdate a plan.
+  if (job->current_at != view.numbers.applied.index) {
+    ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, job->id));
+    ASSIGN_OR_RETURN(outdated, store::WhyOutdated(plan, view.keys(), *view.auth,
+                                                  *view.policy->policies, *record));
+    if (outdated.empty()) job->current_at = view.numbers.applied.index;
+  }
   if (!outdated.empty() || record->parent() != store::ParentOf(history)) {
     command->mutable_policy()->mutable_step()->set_id(job->id);
     return absl::OkStatus();

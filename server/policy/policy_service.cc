@@ -102,8 +102,7 @@ absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Poli
     if (store::HasWiderFields(old) && !store::HasWiderFields(wanted)) {
       return absl::FailedPreconditionError(
           "datum: the policy would lose its roles, stages or Spring's rules. Use a newer datumctl, "
-          "or name "
-          "the edition that you replace");
+          "or name the edition that you replace");
     }
   }
   return absl::OkStatus();

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
+#include "client/ctl/configuration/plan.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -69,8 +70,7 @@ std::string CountOfApplications(int count) {
 }
 
 bool MayPass(const absl::Status& status) {
-  return status.ok() || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         absl::IsResourceExhausted(status);
+  return status.ok() || IsInDoubt(status) || absl::IsResourceExhausted(status);
 }
 
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,

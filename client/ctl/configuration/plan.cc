@@ -15,6 +15,7 @@
 #include "client/ctl/review/policies.h"
 #include "client/ctl/text.h"
 #include "server/rollback/planner.h"
+#include "store/policy/stages.h"
 
 namespace client {
 namespace {
@@ -204,7 +205,8 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   request_.set_bypass_reason(wanted.bypass_reason);
   RETURN_IF_ERROR(CheckLimits(wanted.makes_proposal()));
   // With a longer timeout, datumctl waits by itself.
-  if (wanted.waits() && (wanted.makes_proposal() || wanted.wait_timeout <= absl::Hours(24)))
+  if (wanted.waits() && (wanted.makes_proposal() ||
+                         wanted.wait_timeout <= absl::Milliseconds(store::kRolloutTimeMaxMs)))
     *request_.mutable_wait() = WaitOf(wanted);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;

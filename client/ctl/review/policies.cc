@@ -318,6 +318,7 @@ absl::Status AskPolicies(const Command& command, const datum::config::ApplyReque
   const bool lacks_stages =
       required.size() > strategy.stages_size() ||
       !std::equal(required.begin(), required.end(), strategy.stages().begin());
+  if (lacks_stages && !strategy.stages().empty()) return store::StagesNeeded(answer->rollout());
   if ((answer->approvals_needed() == 0 && !lacks_stages) || command.arguments.keys.propose)
     return absl::OkStatus();
   if (plan.bypass_reason().empty() && answer->approvals_needed() == 0) {
