@@ -107,11 +107,31 @@ func checkRandomMoment(ctx context.Context, c *cluster, random *rand.Rand) error
 	newer := keysAt(0)
 	newer.request["min_mod_revision"] = revision + 1
 	got, gotErr := ask(ctx, root, map[string]question{name: keysAt(revision), "newer keys": newer})
-	if err := errors.Join(wantErr, gotErr, stopAll(restored.Members), checkProcesses(restored.Members)); err != nil {
+	if err := errors.Join(wantErr, gotErr, checkNoDeleteAfter(ctx, root, revision), stopAll(restored.Members), checkProcesses(restored.Members)); err != nil {
 		return err
 	}
 	want["newer keys"] = ""
 	return compare(want, got)
+}
+
+// checkNoDeleteAfter leaves out the keys with a lease.
+func checkNoDeleteAfter(ctx context.Context, root launcher.Gateway, revision int64) error {
+	var counts [2]int
+	for i, keys := range []question{keysAt(revision), keysAt(0)} {
+		var answer struct{ Kvs []struct{ Lease string } }
+		if err := root.Call(ctx, "/v3/kv/range", keys.request, &answer); err != nil {
+			return err
+		}
+		for _, datum := range answer.Kvs {
+			if datum.Lease == "" {
+				counts[i]++
+			}
+		}
+	}
+	if counts[0] != counts[1] {
+		return fmt.Errorf("revision %d has %d keys, but its restore has %d", revision, counts[0], counts[1])
+	}
+	return nil
 }
 
 // measureArchive returns the size of all objects, and the age of the oldest one.
