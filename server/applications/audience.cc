@@ -9,6 +9,16 @@
 #include "base/crc32c.h"
 
 namespace server {
+namespace {
+
+std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
+  std::map<std::string_view, int> counts;
+  for (const Audience::Report* one : reports)
+    counts[ProgramOf(one->name())] += one->tries() ? 1 : 0;
+  return counts;
+}
+
+}  // namespace
 
 std::string_view ProgramOf(std::string_view name) { return name.substr(0, name.find('@')); }
 
@@ -63,20 +73,31 @@ std::string Audience::UntriedKey(const Reports& all, const Reports& canaries) co
   return "";
 }
 
+std::optional<std::string_view> Audience::UntriedProgram(const Reports& all,
+                                                         const Reports& canaries) {
+  const auto tried = TriersByProgram(canaries);
+  for (const auto& [program, count] : TriersByProgram(all)) {
+    if (count > 1 && !tried.contains(program)) return program;
+  }
+  return std::nullopt;
+}
+
 Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
   // Those in trouble would fail or hold up a good change.
   const auto has_trouble = [](const Report* one) {
     return one->accepted_revision() == 0 || one->refused_revision() != 0 ||
            !one->needs_restart().empty();
   };
-  std::ranges::sort(others, {},
-                    [&](const Report* one) { return std::pair(has_trouble(one), one->id()); });
-  std::map<std::string_view, int> of_program;
-  for (const Report* canary : canaries) ++of_program[ProgramOf(canary->name())];
+  // UntriedProgram does not ask for a program with one instance.
+  const auto sizes = TriersByProgram(others);
+  std::ranges::sort(others, {}, [&](const Report* one) {
+    return std::tuple(has_trouble(one), sizes.at(ProgramOf(one->name())) < 2, one->id());
+  });
+  auto chosen = TriersByProgram(canaries);
   std::set<size_t> untried = Untried(canaries);
   std::map<const Report*, std::tuple<bool, bool, int>> ranks;
   for (const Report* one : others)
-    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), of_program[ProgramOf(one->name())]++};
+    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), chosen[ProgramOf(one->name())]++};
   std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
   return others;
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -30,6 +31,9 @@ class Audience {
   bool Has(const Report& report) const { return !KeysOf(report).empty(); }
   // A key that one of `all` reads, and none of `canaries`. Empty if there is none.
   std::string UntriedKey(const Reports& all, const Reports& canaries) const;
+  // A program of which several instances could try the change, and none does.
+  static std::optional<std::string_view> UntriedProgram(const Reports& all,
+                                                        const Reports& canaries);
   // The order in which stages take further applications. It reaches all keys and all programs
   // early, and is otherwise that of the ids.
   Reports Order(Reports others, const Reports& canaries) const;

@@ -70,10 +70,13 @@ struct RolloutDriver::Scene {
   // These canaries are connected.
   Audience::Reports living;
   std::vector<Canary> canaries;
+  bool is_cut = false;
 };
 
 void RolloutDriver::SortOut(const datum::applications::ListResponse& listing, Scene* scene) {
   std::set<uint64_t> silent(listing.removed_ids().begin(), listing.removed_ids().end());
+  // A member that is silent at the first look may have hung only a moment ago.
+  if (!silent_members_) silent_members_ = silent;
   const auto note_end = [scene](const Application& one) {
     const auto& report = one.report();
     if (report.stops()) scene->stopped.insert(report.id());
@@ -83,6 +86,7 @@ void RolloutDriver::SortOut(const datum::applications::ListResponse& listing, Sc
   for (const auto& member : listing.members()) {
     if (member.outcome() != datum::applications::MemberApplications::ANSWERED)
       silent.insert(member.id());
+    scene->is_cut |= member.left_out() > 0;
     for (const Application& one : member.departed()) note_end(one);
     for (const Application& one : member.applications()) {
       note_end(one);
@@ -91,8 +95,10 @@ void RolloutDriver::SortOut(const datum::applications::ListResponse& listing, Sc
       if (newest == nullptr || scene->TriedMs(one) > scene->TriedMs(*newest)) newest = &one;
     }
   }
-  if (silent_members_ && !std::ranges::includes(*silent_members_, silent)) NoteFault();
+  if (!std::ranges::includes(*silent_members_, silent)) NoteFault();
   silent_members_ = std::move(silent);
+  // A canary that is left out has not died.
+  if (scene->is_cut) NoteFault();
   for (const auto& [id, one] : scene->listed) {
     if (!scene->stopped.contains(id) && audience_.Has(one->report()))
       scene->audience.push_back(&one->report());
@@ -225,12 +231,13 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
       continue;
     return now_ < signs.heard_at + 3 * kGapMax ? "" : canary.name() + " gives no sign of health";
   }
-  const bool is_last = scene.rollout().stage() + 1 == strategy.stages_size();
-  const std::string untried = is_last ? audience_.UntriedKey(scene.audience, scene.living) : "";
-  if (!untried.empty()) {
-    return absl::StrCat(
-        "no canary reads ", store::KeyInError(untried),
-        ", but other applications do. Promote the rollout, or abort it and use larger stages");
+  if (scene.rollout().stage() + 1 == strategy.stages_size()) {
+    constexpr char kAdvice[] = ". Promote the rollout, or abort it and use larger stages";
+    if (const std::string key = audience_.UntriedKey(scene.audience, scene.living); !key.empty())
+      return absl::StrCat("no canary reads ", store::KeyInError(key), ", but other applications do",
+                          kAdvice);
+    if (const auto program = Audience::UntriedProgram(scene.audience, scene.living))
+      return absl::StrCat("no instance of ", store::KeyInError(*program), " has tried it", kAdvice);
   }
   step->set_pass(true);
   return "";
@@ -254,6 +261,9 @@ std::optional<RolloutDriver::Step> RolloutDriver::Look(
   CallRoll(&scene, &step);
 
   std::string waiting = DoubtAbout(scene.canaries, rollout.strategy());
+  if (scene.is_cut && !store::HasPassedAll(rollout))
+    waiting =
+        "a member has more readers of these keys than it can list. Promote or abort the rollout";
   if (rollout.is_paused())
     waiting = rollout.was_restored() ? "the cluster was restored. Resume or abort the rollout"
                                      : "it is paused";

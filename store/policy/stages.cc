@@ -34,18 +34,21 @@ std::vector<std::string> MergedStages(const std::set<const Policy*>& policies) {
     for (int place = 0; const std::string& text : policy->rollout().stages())
       all.emplace(place++, Stage::Of(text).kind, Stage::Of(text).number, text);
   }
-  std::vector<std::string> merged;
+  Strategy merged;
   // Nobody knows whether a count is below another policy's share or label.
   const auto begins_with_count = [](const Policy* one) {
     return Stage::Of(one->rollout().stages(0)).kind == Stage::kCount;
   };
   if (std::ranges::any_of(policies, begins_with_count) &&
       !std::ranges::all_of(policies, begins_with_count))
-    merged.emplace_back("1");
+    merged.add_stages("1");
   for (const auto& [place, kind, number, text] : all) {
-    if (merged.size() < kStagesMax && std::ranges::count(merged, text) == 0) merged.push_back(text);
+    if (std::count(merged.stages().begin(), merged.stages().end(), text) > 0) continue;
+    merged.add_stages(text);
+    // An author must be able to name these stages.
+    if (!CheckStrategy(merged).ok()) merged.mutable_stages()->RemoveLast();
   }
-  return merged;
+  return {merged.stages().begin(), merged.stages().end()};
 }
 
 }  // namespace
@@ -75,7 +78,8 @@ absl::Status CheckStrategy(const Strategy& strategy) {
           " is no count like 2, no share from 1% to 100%, and no label like zone=a of up to ",
           kStageBytesMax, " bytes");
     }
-    if (stage.kind != Stage::kLabel && stage.number <= largest[stage.kind])
+    if (largest[Stage::kShare] == 100 ||
+        (stage.kind != Stage::kLabel && stage.number <= largest[stage.kind]))
       return InvalidRollout("the stage ", text, " includes the earlier ones, so it must be larger");
     largest[stage.kind] = stage.number;
   }

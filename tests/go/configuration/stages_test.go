@@ -116,6 +116,7 @@ func TestAPersonSteersARollout(t *testing.T) {
 	t.Parallel()
 	f := newSynced(newRig(t, 1), 4)
 	f.refused("must be larger", "put", "/p/a", "new", "--rollout=50%,25%")
+	f.refused("must be larger", "put", "/p/a", "new", "--rollout=100%,1")
 	f.refused("is no count", "apply", folder(t, files{"a": "new"}), "--prefix=/p", "--rollout=0", "--dry-run")
 	apply := f.rollOut("new", "zone=2,zone=1,75%", "--bake=1h")
 	apply.await("no application with the label zone=2")
@@ -309,4 +310,16 @@ func TestOneZoneCannotSpeakForAnother(t *testing.T) {
 	apply.await("on 5 of 5")
 	signalAll(f.programs[1:2], syscall.SIGTERM)
 	apply.await("web@1 has stopped")
+}
+
+func TestARolloutWaitsForAProgramWithoutACanary(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 2)
+	for i := range 2 {
+		start(t, f.command("sync", t.TempDir()+"/live", "--prefix=/p", fmt.Sprint("--name=pay@", i)))
+	}
+	f.awaitTriers("/p/", 4)
+	f.rollOut("new", "zone=0", "--bake=1ms").await(`no instance of "pay" has tried it`)
+	f.ctl("rollout", "abort", "1")
+	f.rollOut("new", "2", "--bake=1ms").ends(0, "Written as revision 3")
 }

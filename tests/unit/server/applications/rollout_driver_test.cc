@@ -45,6 +45,8 @@ class World {
             "txn { compare { key: '/p/a' target: MOD } success { request_put { key: '/p/a' } } }",
             "policy { propose { ttl_seconds: 9 begins: true strategy { timeout_ms: 9000 bake_ms: ",
             kBakeMs, strategy, "} } }"));
+    // A member has hung just before.
+    if (has_silent_member_) Scatter();
   }
 
   void Run() {
@@ -98,13 +100,17 @@ class World {
       store::ApplyText(*machine_, absl::StrCat("policy { steer { id: 1 action: ", action, "} }"));
   }
 
+  void Scatter() {
+    for (Process& each : fleet_) each.away_ticks = static_cast<int>(random_.Below(10));
+  }
+
   void MakeFaults() {
     if (random_.Chance(0.1)) Steer(random_.Chance(0.3) ? "PAUSE" : "RESUME");
     if (random_.Chance(0.05)) gap_ms_ = 3'600'000;
     if (random_.Chance(0.03)) {
       driver_ = NewDriver();
       driver_->NoteFault();
-      for (Process& each : fleet_) each.away_ticks = static_cast<int>(random_.Below(10));
+      Scatter();
     }
     if (!steps_.empty() && random_.Chance(0.3)) Apply(steps_[random_.Below(steps_.size())]);
   }
@@ -176,6 +182,12 @@ class World {
       *member.add_applications()->mutable_report() = each.report;
     }
     member.MergeFrom(departed_);
+    if (has_silent_member_)
+      listing.add_members()->set_outcome(datum::applications::MemberApplications::UNREACHABLE);
+    if (loses && is_crowded_) {
+      member.set_left_out(member.applications_size() / 2);
+      member.mutable_applications()->DeleteSubrange(0, member.applications_size() / 2);
+    }
     if (is_healthy) healthy_ms_ += std::min<int64_t>(gap_ms_, 1000);
     const auto step = driver_->Look(Record(), canaries, listing,
                                     std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)));
@@ -191,6 +203,8 @@ class World {
   base::Random random_;
   const Effect effect_;
   const int64_t effect_ms_ = static_cast<int64_t>(random_.Below(kBakeMs));
+  const bool is_crowded_ = random_.Chance(0.1);
+  const bool has_silent_member_ = random_.Chance(0.2);
   const std::unique_ptr<store::KvMachine> machine_ = store::OpenRaised();
   std::unique_ptr<RolloutDriver> driver_ = NewDriver();
   std::vector<Process> fleet_;
@@ -215,6 +229,7 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   Audience::Reports all;
   for (size_t i = 0; i < fleet.size(); ++i) {
     fleet[i].set_id(i);
+    fleet[i].set_tries(true);
     fleet[i].set_name(absl::StrCat(i == 2 ? "mail@" : "web@", i));
     fleet[i].add_prefixes(i == 3 ? "/us/" : "/eu/");
     all.push_back(&fleet[i]);
@@ -222,6 +237,8 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   EXPECT_EQ(audience.Order(all, {}), (Audience::Reports{all[0], all[3], all[2], all[1]}));
   EXPECT_EQ(audience.UntriedKey(all, {all[0]}), "/us/a");
   EXPECT_EQ(audience.UntriedKey(all, {all[0], all[3]}), "");
+  EXPECT_EQ(Audience::UntriedProgram(all, {all[2]}), "web");
+  EXPECT_EQ(Audience::UntriedProgram(all, {all[0]}), std::nullopt);
 }
 
 }  // namespace
