@@ -38,32 +38,24 @@ std::vector<EarlierLease> FindEarlierLeases(const State& state, const Comeback& 
   return leases;
 }
 
-void RenewWithout(const NamingParts& parts, const Client& client, int64_t lease,
-                  const std::vector<std::string>& dropped) {
-  const auto keys = parts.state->KeysOfLease(lease);
-  if (!keys.ok() || keys->empty()) return;
-  std::vector<etcdserverpb::RequestOp> deletes;
-  for (const std::string& key : dropped) {
-    if (deletes.size() < kBatchMax) deletes.push_back(DeleteIfOn(lease, key));
-  }
-  etcdserverpb::TxnRequest txn = CheckOfWriteRights(*keys);
-  txn.MergeFrom(TxnOf(std::move(deletes)));
-  client.Call<etcdserverpb::TxnResponse>(kTxnMethod, txn, [&parts, lease](const auto& allowed) {
-    if (!allowed.ok()) return;
-    parts.leases->KeepAlive(lease, parts.gate->Now() + parts.gate->options().request_timeout,
-                            [](const auto&) {});
-  });
+void RenewEarlier(const NamingParts& parts, int64_t lease) {
+  parts.leases->KeepAlive(lease, parts.gate->Now() + parts.gate->options().request_timeout,
+                          [](const auto&) {});
 }
 
 // The other keys may be those of a living connection that shares an address. Its renewals keep the
 // TTL high. Of several clients without a lease, the one that wants most of the keys acts first.
-void AdoptIfNeglected(const NamingParts& parts, const Client& client, const EarlierLease& lease) {
+void AdoptIfNeglected(const NamingParts& parts, const EarlierLease& lease) {
   const auto wanted = std::ssize(lease.wanted);
   const int64_t neglected_ttl = 15 + 30 * wanted / (wanted + std::ssize(lease.others));
-  const auto adopt = [&parts, client = client.shared_from_this(), lease,
-                      neglected_ttl](const auto& time) {
-    if (time.ok() && time->found() && time->ttl() <= neglected_ttl)
-      RenewWithout(parts, *client, lease.id, lease.others);
+  const auto adopt = [&parts, lease, neglected_ttl](const auto& time) {
+    if (!time.ok() || !time->found() || time->ttl() > neglected_ttl) return;
+    RenewEarlier(parts, lease.id);
+    // These keys would have expired, so the client needs no right to them.
+    etcdserverpb::InternalRaftRequest command;
+    for (size_t i = 0; i < std::min(lease.others.size(), kBatchMax); ++i)
+      *command.mutable_txn()->add_success() = DeleteIfOn(lease.id, lease.others[i]);
+    PublishAsServer(*parts.gate, std::move(command), [](const absl::Status&) {});
   };
   parts.leases->TimeToLive(lease.id, /*keys=*/false,
                            parts.gate->Now() + parts.gate->options().request_timeout, adopt);
@@ -71,21 +63,23 @@ void AdoptIfNeglected(const NamingParts& parts, const Client& client, const Earl
 
 }  // namespace
 
-std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key) {
+std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key,
+                                     const std::string* value) {
   std::vector<int64_t> leases;
   const auto take = [&](std::string_view, const store::Datum& datum) {
-    if (datum.lease != 0) leases.push_back(datum.lease);
+    if (datum.lease != 0 && (value == nullptr || datum.value == *value))
+      leases.push_back(datum.lease);
     return leases.size() < kBatchMax;
   };
   const auto scan = [&](const std::shared_ptr<const store::View>& view) {
-    return view->keys().WithoutValues().Scan({key, store::EndOfPrefix(key)}, store::kNewest, take);
+    return view->keys().Scan({key, store::EndOfPrefix(key)}, store::kNewest, take);
   };
   // The state reports its own damage.
   state.WithView(scan).IgnoreError();
   return leases;
 }
 
-bool KeepEarlierLeases(const NamingParts& parts, const Client& client, const Comeback& comeback) {
+bool KeepEarlierLeases(const NamingParts& parts, const Comeback& comeback) {
   std::vector<EarlierLease> leases = FindEarlierLeases(*parts.state, comeback);
   // The client's own earlier lease fits best.
   std::ranges::stable_sort(leases, {}, [](const EarlierLease& lease) {
@@ -96,9 +90,9 @@ bool KeepEarlierLeases(const NamingParts& parts, const Client& client, const Com
     size_t kept = 0;
     for (const std::string& key : lease.wanted) kept += unkept.erase(SessionKeyOf(key));
     if (lease.others.empty() || !comeback.is_complete) {
-      RenewWithout(parts, client, lease.id, {});
+      RenewEarlier(parts, lease.id);
     } else if (kept > 0) {
-      AdoptIfNeglected(parts, client, lease);
+      AdoptIfNeglected(parts, lease);
     }
   }
   return !leases.empty();

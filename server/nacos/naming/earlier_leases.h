@@ -17,11 +17,13 @@
 
 namespace server::nacos {
 
-// The leases of a key with kSessionSuffix and of its spare keys.
-std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key);
+// The leases of a key with kSessionSuffix and of its spare keys. With `value`, only of those that
+// have it.
+std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key,
+                                     const std::string* value = nullptr);
 
 struct Comeback {
-  // The keys that the client cannot write.
+  // The keys that the client has the right to write, but no room.
   std::set<std::string> wanted;
   int64_t own_lease = 0;
   // The client has had the time to ask for all its instances.
@@ -29,6 +31,6 @@ struct Comeback {
 };
 
 // To be called every few seconds. Returns false if no earlier lease has a wanted key.
-bool KeepEarlierLeases(const NamingParts& parts, const Client& client, const Comeback& comeback);
+bool KeepEarlierLeases(const NamingParts& parts, const Comeback& comeback);
 
 }  // namespace server::nacos

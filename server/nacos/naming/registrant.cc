@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/nacos/naming/earlier_leases.h"
 #include "server/nacos/naming/instance.h"
+#include "server/replica/errors.h"
 #include "store/kv/view.h"
 
 namespace server::nacos {
@@ -127,20 +128,48 @@ void Registrant::SetLease(int64_t lease) {
   if (lease != 0) owners_->by_lease[lease] = this;
 }
 
+void Registrant::OnNoRoom(const absl::Status& failure) {
+  Waiting& first = waiting_.front();
+  std::vector<std::string> keys;
+  bool has_earlier = false;
+  first.is_stored = failure == ErrorStatus(WireError::kNoSpace);
+  for (const auto& [key, value] : first.registration.values) {
+    keys.push_back(SessionKeyOf(key));
+    has_earlier |= !LeasesOfAddress(*parts_.state, keys.back()).empty();
+    first.is_stored &= !LeasesOfAddress(*parts_.state, keys.back(), &value).empty();
+  }
+  if (has_earlier && !first.has_rights) {
+    calls_ = true;
+    return first.registration.client->Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, CheckOfWriteRights(keys), OnLoop(&Registrant::OnRightsChecked));
+  }
+  KeepEarlierInstances();
+  // After an error, Java's and Python's clients would not ask for their other services.
+  if (has_earlier && first.is_stored && first.registration.done)
+    std::exchange(first.registration.done, nullptr)(absl::OkStatus());
+  Postpone(failure);
+}
+
+void Registrant::OnRightsChecked(const absl::StatusOr<etcdserverpb::TxnResponse>& checked) {
+  calls_ = false;
+  asked_at_ = parts_.gate->Now();
+  waiting_.front().has_rights = checked.ok();
+  if (checked.ok()) return;
+  absl::IsResourceExhausted(checked.status()) ? Postpone(checked.status())
+                                              : OnFailure(checked.status());
+}
+
 void Registrant::KeepEarlierInstances() {
   const base::TimePoint now = parts_.gate->Now();
-  if (now < keeps_earlier_at_) return;
-  keeps_earlier_at_ = now + kRenewPause;
-  Comeback comeback = {.own_lease = lease_};
+  if (now < earlier_renewed_at_ + kRenewPause) return;
+  Comeback comeback = {.own_lease = lease_, .is_complete = now >= asked_at_ + kComebackPause};
   for (const Waiting& one : waiting_) {
-    for (const auto& [key, value] : one.registration.values)
-      comeback.wanted.insert(SessionKeyOf(key));
+    comeback.is_complete &= one.has_rights && one.is_stored;
+    for (const auto& [key, value] : one.registration.values) {
+      if (one.has_rights) comeback.wanted.insert(SessionKeyOf(key));
+    }
   }
-  if (std::exchange(wanted_, comeback.wanted.size()) < comeback.wanted.size())
-    wanted_more_at_ = now;
-  comeback.is_complete = now >= wanted_more_at_ + kComebackPause;
-  if (KeepEarlierLeases(parts_, *waiting_.front().registration.client, comeback))
-    earlier_renewed_at_ = now;
+  if (KeepEarlierLeases(parts_, comeback)) earlier_renewed_at_ = now;
 }
 
 void Registrant::Advance() {
@@ -268,7 +297,11 @@ void Registrant::OnFailure(const absl::Status& failure) {
     if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
     return FinishFirst(failure);
   }
-  if (absl::IsResourceExhausted(failure)) KeepEarlierInstances();
+  absl::IsResourceExhausted(failure) ? OnNoRoom(failure) : Postpone(failure);
+}
+
+void Registrant::Postpone(const absl::Status& failure) {
+  Waiting& first = waiting_.front();
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };

@@ -86,6 +86,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // The client's token has ended, which must not end what the client has registered.
     bool is_by_server = false;
+    // Known only if there was no room: the client may write the keys, and leases have equal ones.
+    bool has_rights = false;
+    bool is_stored = false;
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -96,6 +99,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   bool Awaits(std::string_view prefix) const;
   void SetLease(int64_t lease);
+  void OnNoRoom(const absl::Status& failure);
+  void OnRightsChecked(const absl::StatusOr<etcdserverpb::TxnResponse>& checked);
   void KeepEarlierInstances();
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
@@ -106,6 +111,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void OnGranted(const absl::StatusOr<int64_t>& lease);
   void OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& written);
   void OnFailure(const absl::Status& failure);
+  void Postpone(const absl::Status& failure);
   void Hold(const std::string& prefix, std::map<std::string, std::string> values);
   void FinishFirst(const absl::Status& outcome);
 
@@ -116,11 +122,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // That of the last write, with its token.
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
-  base::TimePoint keeps_earlier_at_{};
-  base::TimePoint earlier_renewed_at_{};
-  // How many keys the client could not write, and when that number has last grown.
-  size_t wanted_ = 0;
-  base::TimePoint wanted_more_at_{};
+  base::TimePoint earlier_renewed_at_ = base::TimePoint::min();
+  // When the client has last asked for instances on an earlier lease.
+  base::TimePoint asked_at_{};
   base::TimePoint renew_at_;
   // By prefix.
   std::map<std::string, Held> held_;
