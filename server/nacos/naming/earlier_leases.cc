@@ -53,9 +53,11 @@ void AdoptIfNeglected(const NamingParts& parts, const EarlierLease& lease) {
     RenewEarlier(parts, lease.id);
     // These keys would have expired, so the client needs no right to them.
     etcdserverpb::InternalRaftRequest command;
-    for (size_t i = 0; i < std::min(lease.others.size(), kBatchMax); ++i)
-      *command.mutable_txn()->add_success() = DeleteIfOn(lease.id, lease.others[i]);
-    PublishAsServer(*parts.gate, std::move(command), [](const absl::Status&) {});
+    for (const std::string& key : lease.others) {
+      *command.mutable_txn()->add_success() = DeleteIfOn(lease.id, key);
+      if (command.txn().success_size() == kBatchMax || &key == &lease.others.back())
+        PublishAsServer(*parts.gate, std::exchange(command, {}), [](const absl::Status&) {});
+    }
   };
   parts.leases->TimeToLive(lease.id, /*keys=*/false,
                            parts.gate->Now() + parts.gate->options().request_timeout, adopt);
@@ -63,16 +65,14 @@ void AdoptIfNeglected(const NamingParts& parts, const EarlierLease& lease) {
 
 }  // namespace
 
-std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key,
-                                     const std::string* value) {
+std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key) {
   std::vector<int64_t> leases;
   const auto take = [&](std::string_view, const store::Datum& datum) {
-    if (datum.lease != 0 && (value == nullptr || datum.value == *value))
-      leases.push_back(datum.lease);
+    if (datum.lease != 0) leases.push_back(datum.lease);
     return leases.size() < kBatchMax;
   };
   const auto scan = [&](const std::shared_ptr<const store::View>& view) {
-    return view->keys().Scan({key, store::EndOfPrefix(key)}, store::kNewest, take);
+    return view->keys().WithoutValues().Scan({key, store::EndOfPrefix(key)}, store::kNewest, take);
   };
   // The state reports its own damage.
   state.WithView(scan).IgnoreError();

@@ -17,10 +17,8 @@
 
 namespace server::nacos {
 
-// The leases of a key with kSessionSuffix and of its spare keys. With `value`, only of those that
-// have it.
-std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key,
-                                     const std::string* value = nullptr);
+// The leases of a key with kSessionSuffix and of its spare keys.
+std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key);
 
 struct Comeback {
   // The keys that the client has the right to write, but no room.

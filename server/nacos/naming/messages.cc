@@ -16,6 +16,7 @@
 #include "server/nacos/naming/naming.h"
 #include "server/nacos/naming/persistent.h"
 #include "server/nacos/naming/service_list.h"
+#include "server/nacos/naming/writes.h"
 #include "server/replica/errors.h"
 
 namespace server::nacos {
@@ -29,6 +30,8 @@ absl::StatusOr<ServiceId> ServiceInMessage(const GrpcRequest& request) {
 
 StatusDone AnswerWithType(const Message& request) {
   return [request](const absl::Status& status) {
+    // After an ErrorResponse, clients reconnect and skip their other services.
+    if (IsLasting(status)) return request->Answer(status);
     if (!status.ok()) return request->AnswerRepeatable(status);
     request->Answer(JsonObject().Text("type", (*request)["type"]));
   };

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "server/nacos/naming/earlier_leases.h"
 #include "server/nacos/naming/instance.h"
-#include "server/replica/errors.h"
 #include "store/kv/view.h"
 
 namespace server::nacos {
@@ -129,47 +128,43 @@ void Registrant::SetLease(int64_t lease) {
 }
 
 void Registrant::OnNoRoom(const absl::Status& failure) {
-  Waiting& first = waiting_.front();
-  std::vector<std::string> keys;
-  bool has_earlier = false;
-  first.is_stored = failure == ErrorStatus(WireError::kNoSpace);
-  for (const auto& [key, value] : first.registration.values) {
-    keys.push_back(SessionKeyOf(key));
-    has_earlier |= !LeasesOfAddress(*parts_.state, keys.back()).empty();
-    first.is_stored &= !LeasesOfAddress(*parts_.state, keys.back(), &value).empty();
+  const Registration& first = waiting_.front().registration;
+  std::vector<std::string> unchecked;
+  for (const auto& [key, value] : first.values) {
+    std::string address = SessionKeyOf(key);
+    if (!kept_.contains(address) && !LeasesOfAddress(*parts_.state, address).empty())
+      unchecked.push_back(std::move(address));
   }
-  if (has_earlier && !first.has_rights) {
+  if (!unchecked.empty()) {
     calls_ = true;
-    return first.registration.client->Call<etcdserverpb::TxnResponse>(
-        kTxnMethod, CheckOfWriteRights(keys), OnLoop(&Registrant::OnRightsChecked));
+    return first.client->Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, CheckOfWriteRights(unchecked),
+        [unchecked, done = OnLoop(&Registrant::OnRightsChecked)](const auto& checked) {
+          checked.ok() ? done(unchecked) : done(checked.status());
+        });
   }
   KeepEarlierInstances();
-  // After an error, Java's and Python's clients would not ask for their other services.
-  if (has_earlier && first.is_stored && first.registration.done)
-    std::exchange(first.registration.done, nullptr)(absl::OkStatus());
   Postpone(failure);
 }
 
-void Registrant::OnRightsChecked(const absl::StatusOr<etcdserverpb::TxnResponse>& checked) {
+void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
   calls_ = false;
+  if (absl::IsResourceExhausted(keys.status())) return Postpone(keys.status());
+  if (!keys.ok()) return OnFailure(keys.status());
+  kept_.insert(keys->begin(), keys->end());
   asked_at_ = parts_.gate->Now();
-  waiting_.front().has_rights = checked.ok();
-  if (checked.ok()) return;
-  absl::IsResourceExhausted(checked.status()) ? Postpone(checked.status())
-                                              : OnFailure(checked.status());
 }
 
 void Registrant::KeepEarlierInstances() {
   const base::TimePoint now = parts_.gate->Now();
-  if (now < earlier_renewed_at_ + kRenewPause) return;
+  if (kept_.empty() || now < earlier_renewed_at_ + kRenewPause) return;
   Comeback comeback = {.own_lease = lease_, .is_complete = now >= asked_at_ + kComebackPause};
   for (const Waiting& one : waiting_) {
-    comeback.is_complete &= one.has_rights && one.is_stored;
-    for (const auto& [key, value] : one.registration.values) {
-      if (one.has_rights) comeback.wanted.insert(SessionKeyOf(key));
-    }
+    for (const auto& [key, value] : one.registration.values)
+      comeback.wanted.insert(kept_.extract(SessionKeyOf(key)));
   }
   if (KeepEarlierLeases(parts_, comeback)) earlier_renewed_at_ = now;
+  kept_ = std::move(comeback.wanted);
 }
 
 void Registrant::Advance() {
@@ -308,7 +303,8 @@ void Registrant::Postpone(const absl::Status& failure) {
   if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same))
     return FinishFirst(failure);
   // One service that is at its limit must not hold up the others.
-  if (first.registration.done && parts_.gate->Now() >= first.answer_by)
+  const bool is_one_of_several = IsLasting(failure) && !waiting_.back().registration.done;
+  if (first.registration.done && (is_one_of_several || parts_.gate->Now() >= first.answer_by))
     std::exchange(first.registration.done, nullptr)(failure);
   waiting_.splice(waiting_.end(), waiting_, waiting_.begin());
   const bool is_awaited = std::ranges::any_of(
@@ -329,6 +325,7 @@ void Registrant::FinishFirst(const absl::Status& outcome) {
   if (const StatusDone& done = waiting_.front().registration.done) done(outcome);
   memory_.Set(bytes_ -= waiting_.front().bytes);
   waiting_.pop_front();
+  if (waiting_.empty()) kept_.clear();
 }
 
 void Registrant::OnLost(std::string_view key) {

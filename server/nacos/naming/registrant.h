@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -86,9 +87,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // The client's token has ended, which must not end what the client has registered.
     bool is_by_server = false;
-    // Known only if there was no room: the client may write the keys, and leases have equal ones.
-    bool has_rights = false;
-    bool is_stored = false;
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -100,7 +98,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   bool Awaits(std::string_view prefix) const;
   void SetLease(int64_t lease);
   void OnNoRoom(const absl::Status& failure);
-  void OnRightsChecked(const absl::StatusOr<etcdserverpb::TxnResponse>& checked);
+  void OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys);
   void KeepEarlierInstances();
   void Advance();
   etcdserverpb::TxnRequest Plan(const Registration& registration);
@@ -123,7 +121,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
   base::TimePoint earlier_renewed_at_ = base::TimePoint::min();
-  // When the client has last asked for instances on an earlier lease.
+  // Waiting keys that are on earlier leases and that the client may write, and when one last
+  // joined.
+  std::set<std::string> kept_;
   base::TimePoint asked_at_{};
   base::TimePoint renew_at_;
   // By prefix.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/nacos/naming/instance.h"
 #include "server/replica/errors.h"
+#include "store/format/errors.h"
 #include "store/format/state_format.h"
 
 namespace server::nacos {
@@ -38,6 +39,14 @@ void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Do
 
 bool IsLeaseGone(const absl::Status& status) {
   return status == ErrorStatus(WireError::kLeaseNotFound);
+}
+
+bool IsLasting(const absl::Status& failure) {
+  const std::string text(failure.message());
+  if (text.starts_with("datum: limit ")) return !text.ends_with(" a second");
+  return failure == ErrorStatus(WireError::kNoSpace) ||
+         text.starts_with(
+             std::string(store::ErrorStatus(store::Error::kLeaseUnderReview).message()));
 }
 
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys) {

@@ -41,6 +41,8 @@ absl::Status CheckEphemeralFormat(const Gate& gate);
 
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
 bool IsLeaseGone(const absl::Status& status);
+// True if the quota, a limit of keys or bytes, or a policy has refused a write.
+bool IsLasting(const absl::Status& failure);
 
 // Writes nothing, and needs no space.
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys);

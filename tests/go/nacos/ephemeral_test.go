@@ -211,7 +211,7 @@ func TestAPushIsRepeatedUntilItIsAcknowledged(t *testing.T) {
 	}
 }
 
-func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
+func TestARefusedRegistrationSparesItsConnectionAndIsMadeUpFor(t *testing.T) {
 	web, client := startOne(t, "--quota-backend-bytes=100000")
 	for err := error(nil); err == nil; {
 		_, err = client.Put(patient(t), "filler", randomText(3000))
@@ -219,7 +219,7 @@ func TestAFailedRegistrationMayBeRepeatedAndIsMadeUpFor(t *testing.T) {
 	beyondMargin := At("a", Fields{"large": randomText(13_000)})
 	body, _ := json.Marshal(orders(Fields{"type": "registerInstance", "instance": beyondMargin}))
 	answer, err := Connect(t, web.Address, clientIP).Send("InstanceRequest", body)
-	if CodeOf(err) != 500 || answer.Type != "ErrorResponse" {
+	if CodeOf(err) != 500 || answer.Type != "InstanceResponse" {
 		t.Fatal(answer.Type, err)
 	}
 	must.Return[*clientv3.CompactResponse](t)(client.Compact(patient(t), revisionOf(t, client)))

@@ -77,24 +77,22 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	keys := func() int64 {
 		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count
 	}
-	for _, names := range [][]string{{"orders", "kept", "dropped"}, {"orders", "other"}, {"changed", "skipped"}} {
+	for _, names := range [][]string{{"orders", "kept", "dropped"}, {"orders", "other"}} {
 		connection := Connect(t, web.Address, clientIP)
 		for _, name := range names {
 			must.Succeed(t, connection.Register(name, At("a", nil)))
 		}
 	}
-	must.Happen(t, "the shared address has its spare key", func() bool { return keys() == 7 })
+	must.Happen(t, "the shared address has its spare key", func() bool { return keys() == 5 })
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
-	// After this error, a real client does not get to its second service.
-	wantCode(t, "a change", Connect(t, web.Address, clientIP).Register("changed", At("a", Fields{"v": "2"})), 500)
 	first, second := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
 	for connection, name := range map[*GRPC]string{first: "kept", second: "other"} {
-		must.Succeed(t, connection.Register("orders", At("a", nil)))
-		must.Succeed(t, connection.Register(name, At("a", nil)))
+		wantCode(t, "the takeover", connection.Register("orders", At("a", nil)), 500)
+		wantCode(t, "the takeover", connection.Register(name, At("a", nil)), 500)
 	}
 	must.Succeed(t, changeByGRPC(first, "InstanceRequest", "deregisterInstance", "a", true))
-	must.Happen(t, "two keys go", func() bool { return keys() <= 5 })
-	for name, want := range map[string]string{"orders": "a:80", "kept": "a:80", "other": "a:80", "skipped": "a:80", "dropped": ""} {
+	must.Happen(t, "two keys go", func() bool { return keys() <= 3 })
+	for name, want := range map[string]string{"orders": "a:80", "kept": "a:80", "other": "a:80", "dropped": ""} {
 		var list service
 		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
 		if got := list.addresses(); got != want {

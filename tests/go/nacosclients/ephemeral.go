@@ -4,12 +4,16 @@ package nacosclients
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
+	"os"
+	"os/exec"
 	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 	"datum.dev/tests/nacos"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // withEphemeralInstances lets the client register and subscribe, through a restart of its member.
@@ -37,4 +41,30 @@ func (s *scene) withEphemeralInstances(command []string) {
 	s.await(t, "instances", "10.0.0.1 10.0.0.2 10.0.0.3")
 	s.do("leave", "cart", "10.0.0.1")
 	s.await(t, "instances", "10.0.0.2 10.0.0.3")
+}
+
+// withRefusedServices is for clients with gRPC, which register all services again after a restart.
+// They repeat the refused ones too, in any order.
+func (s *scene) withRefusedServices(command []string) {
+	const services, group = 6, "/nacos/service/public/DEFAULT_GROUP/"
+	t, member := s.t, s.cluster.Member(0)
+	must.Succeed(t, exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+member.Endpoint(), "--dial-timeout=20s", "--command-timeout=1m",
+		"limit", "set", "tiny", "--prefix="+group+"refused", "--bytes=1").Run())
+	store := must.Return[*clientv3.Client](t)(member.Connect())
+	defer store.Close()
+	s.program = start(t, command, s.cluster, "")
+	for i := range services {
+		s.do("join", fmt.Sprint("allowed", i), "10.0.0.1")
+	}
+	for i := range services {
+		if result, _ := s.ask("join", fmt.Sprint("refused", i), "10.0.0.1"); result == "true" {
+			t.Fatal("a registration has passed the limit")
+		}
+	}
+	revision := must.Return[*clientv3.GetResponse](t)(store.Get(t.Context(), group)).Header.Revision
+	must.Succeed(t, errors.Join(member.Kill9(), s.cluster.RestartAll()))
+	must.Happen(t, "the new connection has all allowed services", func() bool {
+		taken, err := store.Get(t.Context(), group, clientv3.WithPrefix(), clientv3.WithMinModRev(revision+1))
+		return err == nil && len(taken.Kvs) == services
+	})
 }

@@ -74,6 +74,13 @@ func (c client) test(t *testing.T) {
 			s.withEphemeralInstances(command)
 		})
 	}
+	if c.instances || c.folder == "python" {
+		t.Run("refused services", func(t *testing.T) {
+			t.Parallel()
+			s := &scene{client: c, t: t, cluster: nacos.Start(t, 1)}
+			s.withRefusedServices(command)
+		})
+	}
 	t.Run("three members that are cut off", func(t *testing.T) {
 		if c.within == 0 {
 			t.Parallel()
