@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/crc32c.h"
+#include "store/format/errors.h"
 
 namespace server {
 namespace {
@@ -54,32 +55,41 @@ bool Audience::TakeOut(const Report& report, std::set<size_t>* untried) const {
   return untried->size() < before;
 }
 
-std::set<size_t> Audience::Untried(const Reports& canaries) const {
+std::set<size_t> Audience::UntriedKeys(const Reports& canaries) const {
   std::set<size_t> untried;
   for (size_t i = 0; i < keys_.size(); ++i) untried.insert(untried.end(), i);
   for (const Report* canary : canaries) TakeOut(*canary, &untried);
   return untried;
 }
 
-std::string Audience::UntriedKey(const Reports& all, const Reports& canaries) const {
-  const std::set<size_t> untried = Untried(canaries);
-  if (untried.empty()) return "";
-  for (const Report* report : all) {
-    for (const auto& [first, end] : KeysOf(*report)) {
-      const auto found = untried.lower_bound(first);
-      if (found != untried.end() && *found < end) return keys_[*found];
-    }
-  }
-  return "";
-}
-
-std::optional<std::string_view> Audience::UntriedProgram(const Reports& all,
-                                                         const Reports& canaries) {
+std::optional<Audience::Untried> Audience::FindUntried(const Reports& all,
+                                                       const Reports& canaries) const {
+  Untried untried;
   const auto tried = TriersByProgram(canaries);
   for (const auto& [program, count] : TriersByProgram(all)) {
-    if (count > 1 && !tried.contains(program)) return program;
+    untried.set_program(std::string(program));
+    if (count > 1 && !tried.contains(program)) return untried;
+  }
+  const std::set<size_t> keys = UntriedKeys(canaries);
+  if (keys.empty()) return std::nullopt;
+  for (const Report* report : all) {
+    for (const auto& [first, end] : KeysOf(*report)) {
+      const auto found = keys.lower_bound(first);
+      if (found == keys.end() || *found >= end) continue;
+      untried.set_key(static_cast<uint32_t>(*found));
+      return untried;
+    }
   }
   return std::nullopt;
+}
+
+std::string Audience::LackOf(const Untried& untried, const Reports& canaries) const {
+  if (untried.has_program() && !TriersByProgram(canaries).contains(untried.program()))
+    return "no instance of " + store::KeyInError(untried.program()) + " has tried it";
+  if (untried.has_key() && UntriedKeys(canaries).contains(untried.key()))
+    return "no canary reads " + store::KeyInError(keys_[untried.key()]) +
+           ", but other applications do";
+  return "";
 }
 
 Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
@@ -88,13 +98,13 @@ Audience::Reports Audience::Order(Reports others, const Reports& canaries) const
     return one->accepted_revision() == 0 || one->refused_revision() != 0 ||
            !one->needs_restart().empty();
   };
-  // UntriedProgram does not ask for a program with one instance.
+  // FindUntried does not ask for a program with one instance.
   const auto sizes = TriersByProgram(others);
   std::ranges::sort(others, {}, [&](const Report* one) {
     return std::tuple(has_trouble(one), sizes.at(ProgramOf(one->name())) < 2, one->id());
   });
   auto chosen = TriersByProgram(canaries);
-  std::set<size_t> untried = Untried(canaries);
+  std::set<size_t> untried = UntriedKeys(canaries);
   std::map<const Report*, std::tuple<bool, bool, int>> ranks;
   for (const Report* one : others)
     ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), chosen[ProgramOf(one->name())]++};

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "proto/applications.pb.h"
+#include "proto/policy_records.pb.h"
 
 namespace server {
 
@@ -25,15 +26,16 @@ class Audience {
  public:
   using Report = datum::applications::ReportRequest;
   using Reports = std::vector<const Report*>;
+  using Untried = datum::policy::RolloutStep::Untried;
 
   explicit Audience(std::vector<std::string> keys);
 
   bool Has(const Report& report) const { return !KeysOf(report).empty(); }
-  // A key that one of `all` reads, and none of `canaries`. Empty if there is none.
-  std::string UntriedKey(const Reports& all, const Reports& canaries) const;
-  // A program of which several instances could try the change, and none does.
-  static std::optional<std::string_view> UntriedProgram(const Reports& all,
-                                                        const Reports& canaries);
+  // A program of which several instances could try the change and none does, or else a key that one
+  // of `all` reads and none of `canaries`.
+  std::optional<Untried> FindUntried(const Reports& all, const Reports& canaries) const;
+  // Says what lacks a canary. Empty if one covers it.
+  std::string LackOf(const Untried& untried, const Reports& canaries) const;
   // The order in which stages take further applications. It reaches all keys and all programs
   // early, and is otherwise that of the ids.
   Reports Order(Reports others, const Reports& canaries) const;
@@ -43,7 +45,7 @@ class Audience {
   using Spans = std::vector<std::pair<size_t, size_t>>;
 
   Spans KeysOf(const Report& report) const;
-  std::set<size_t> Untried(const Reports& canaries) const;
+  std::set<size_t> UntriedKeys(const Reports& canaries) const;
   // Returns true if the application reads any of them.
   bool TakeOut(const Report& report, std::set<size_t>* untried) const;
 

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "server/applications/verdicts.h"
-#include "store/format/errors.h"
 #include "store/policy/stages.h"
 
 namespace server {
@@ -25,6 +24,7 @@ constexpr int64_t kTimeoutMinMs = 5'000;
 // The value may be what makes a program stop. So many canaries of that program must show otherwise.
 constexpr int kLivingForEachStop = 3;
 constexpr char kHasStopped[] = " has stopped. If the change is not the cause, resume the rollout";
+constexpr char kMayMove[] = "applications may still be on their way to another member";
 
 bool IsLabel(const std::string& stage) {
   return store::Stage::Of(stage).kind == store::Stage::kLabel;
@@ -57,6 +57,7 @@ std::string DoubtAbout(const std::vector<Canary>& canaries, const store::Strateg
 
 struct RolloutDriver::Scene {
   const datum::policy::Rollout& rollout() const { return record.proposal().rollout(); }
+  bool is_last() const { return rollout().stage() + 1 == rollout().strategy().stages_size(); }
   int64_t TriedMs(const Application& one) const {
     return one.report().rollout() == record.proposal().id() ? one.report().tried_ms() : 0;
   }
@@ -148,8 +149,7 @@ void RolloutDriver::CallRoll(Scene* scene, Step* step) {
 std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& taken,
                                   Step* step) const {
   // A stage chooses once, so it must see the whole fleet.
-  if (now_ < fault_at_ + Verdicts::kTimeToMove)
-    return "applications may still be on their way to another member";
+  if (now_ < fault_at_ + Verdicts::kTimeToMove) return kMayMove;
   const std::string& text = scene.rollout().strategy().stages(scene.rollout().stage());
   const store::Stage stage = store::Stage::Of(text);
   const bool is_label = stage.kind == store::Stage::kLabel;
@@ -197,6 +197,12 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
 
 std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step* step) {
   const store::Strategy& strategy = scene.rollout().strategy();
+  if (scene.is_last() && audience_.LackOf(scene.record.untried(), scene.living).empty()) {
+    if (auto untried = audience_.FindUntried(scene.audience, scene.living)) {
+      *step->mutable_untried() = *std::move(untried);
+      return "";
+    }
+  }
   std::string lack = NameWith(
       Canary::NEEDS_RESTART, scene.canaries,
       " needs a restart for some settings, so it cannot try them. Promote or abort the rollout");
@@ -231,14 +237,9 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
       continue;
     return now_ < signs.heard_at + 3 * kGapMax ? "" : canary.name() + " gives no sign of health";
   }
-  if (scene.rollout().stage() + 1 == strategy.stages_size()) {
-    constexpr char kAdvice[] = ". Promote the rollout, or abort it and use larger stages";
-    if (const std::string key = audience_.UntriedKey(scene.audience, scene.living); !key.empty())
-      return absl::StrCat("no canary reads ", store::KeyInError(key), ", but other applications do",
-                          kAdvice);
-    if (const auto program = Audience::UntriedProgram(scene.audience, scene.living))
-      return absl::StrCat("no instance of ", store::KeyInError(*program), " has tried it", kAdvice);
-  }
+  lack = audience_.LackOf(scene.record.untried(), scene.living);
+  if (!lack.empty()) return lack + ". Promote the rollout, or abort it and use larger stages";
+  if (scene.is_last() && now_ < fault_at_ + Verdicts::kTimeToMove) return kMayMove;
   step->set_pass(true);
   return "";
 }

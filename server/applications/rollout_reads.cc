@@ -26,6 +26,8 @@ absl::Status ReadRollout(const Gate* gate, const store::View& view, const store:
   ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, request.id()));
   const auto seen = policy::AsSeenBy(caller, view, gate->CalendarMs(), *record, plan);
   if (!seen.has_value()) return store::ErrorStatus(store::Error::kProposalNotFound);
+  // After a switch, the other cluster goes on with it.
+  if (store::IsRolling(*seen)) RETURN_IF_ERROR(gate->CheckInCharge());
   FillHeader(*gate, view.numbers.revision, response->mutable_header());
   *response->mutable_proposal() = *seen;
   if (!record->has_culprit()) return absl::OkStatus();
@@ -53,6 +55,7 @@ absl::Status ReadOutcome(const Gate* gate, const store::View& view, const store:
   const store::Access access(*view.auth, caller);
   if (!store::CheckMayRead(plan, access).ok())
     return store::ErrorStatus(store::Error::kWaitNotFound);
+  if (!record->outcome().is_over()) RETURN_IF_ERROR(gate->CheckInCharge());
   FillHeader(*gate, view.numbers.revision, response->mutable_header());
   datum::policy::Outcome& outcome = *response->mutable_outcome() = record->outcome();
   if (outcome.has_verdict()) HideInVerdict(access, outcome.mutable_verdict());

@@ -183,6 +183,7 @@ absl::Status PolicyTable::Store(ProposalRecord record, PolicyState* state) {
   if (record.proposal().state() != Proposal::OPEN) {
     ASSIGN_OR_RETURN(const int64_t freed, Write(PolicyRecordName(kValueRecords, id), nullptr));
     record.set_plan_bytes(record.plan_bytes() - freed);
+    record.clear_untried();
     // Clear would keep their memory.
     google::protobuf::RepeatedPtrField<datum::policy::Canary>().Swap(record.mutable_canaries());
   }

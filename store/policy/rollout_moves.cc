@@ -48,6 +48,7 @@ bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
   if (HasPassedAll(rollout)) return step.write();
   if (HasChosen(rollout)) {
     if (step.has_baked_ms()) record->set_baked_ms(step.baked_ms());
+    if (step.has_untried()) *record->mutable_untried() = step.untried();
     if (step.pass()) EndStage(record);
     return false;
   }
@@ -89,6 +90,7 @@ void HaltIfRestored(uint64_t parent, ProposalRecord* record) {
   if (record->parent() == parent) return;
   record->set_parent(parent);
   record->clear_canaries();
+  record->clear_untried();
   record->clear_baked_ms();
   Rollout& rollout = NextEdition(record);
   rollout.clear_stage();

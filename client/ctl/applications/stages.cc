@@ -140,8 +140,14 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
     request.set_action(action);
     request.set_stage(shown.proposal().rollout().stage());
     request.set_reason(wanted.reason);
-    ASSIGN_OR_RETURN(const auto response, client.RolloutSteer(request));
-    *shown.mutable_proposal() = response.proposal();
+    auto response = client.RolloutSteer(request);
+    // The commands that follow the rollout may use up a limit of requests.
+    for (int left = 200; left > 0 && absl::IsResourceExhausted(response.status()); --left) {
+      absl::SleepFor(absl::Milliseconds(25));
+      response = client.RolloutSteer(request);
+    }
+    RETURN_IF_ERROR(response.status());
+    *shown.mutable_proposal() = response->proposal();
     shown.clear_progress();
   } else if (wanted.follows) {
     ASSIGN_OR_RETURN(*shown.mutable_proposal(), FollowProposal(*command, shown.proposal()));

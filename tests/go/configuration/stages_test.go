@@ -315,11 +315,21 @@ func TestOneZoneCannotSpeakForAnother(t *testing.T) {
 func TestARolloutWaitsForAProgramWithoutACanary(t *testing.T) {
 	t.Parallel()
 	f := newSynced(newRig(t, 1), 2)
+	var others []*program
 	for i := range 2 {
-		start(t, f.command("sync", t.TempDir()+"/live", "--prefix=/p", fmt.Sprint("--name=pay@", i)))
+		others = append(others, start(t, f.command("sync", t.TempDir()+"/live", "--prefix=/p", fmt.Sprint("--name=pay@", i))))
 	}
 	f.awaitTriers("/p/", 4)
-	f.rollOut("new", "zone=0", "--bake=1ms").await(`no instance of "pay" has tried it`)
-	f.ctl("rollout", "abort", "1")
-	f.rollOut("new", "2", "--bake=1ms").ends(0, "Written as revision 3")
+	f.rollOut("good", "2", "--bake=1ms").ends(0, "Written as revision 3")
+	f.allHave("good")
+	f.awaitTriers("/p/", 4)
+	const lack = `no instance of "pay" has tried it`
+	f.rollOut("new", "zone=0", "--bake=1ms").await(lack)
+	// The next leader never sees that program.
+	signalAll(others, syscall.SIGKILL)
+	must.Succeed(t, f.Member(0).Restart())
+	follower := start(t, f.command("rollout", "show", "2", "--wait"))
+	follower.await(lack)
+	f.ctl("rollout", "promote", "2")
+	follower.ends(0, "written")
 }

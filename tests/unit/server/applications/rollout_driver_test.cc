@@ -235,10 +235,13 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
     all.push_back(&fleet[i]);
   }
   EXPECT_EQ(audience.Order(all, {}), (Audience::Reports{all[0], all[3], all[2], all[1]}));
-  EXPECT_EQ(audience.UntriedKey(all, {all[0]}), "/us/a");
-  EXPECT_EQ(audience.UntriedKey(all, {all[0], all[3]}), "");
-  EXPECT_EQ(Audience::UntriedProgram(all, {all[2]}), "web");
-  EXPECT_EQ(Audience::UntriedProgram(all, {all[0]}), std::nullopt);
+  const auto lack = [&](const Audience::Reports& then, const Audience::Reports& now) {
+    return audience.LackOf(audience.FindUntried(all, then).value_or(Audience::Untried()), now);
+  };
+  EXPECT_EQ(lack({all[0]}, {all[0]}), R"(no canary reads "/us/a", but other applications do)");
+  EXPECT_EQ(lack({all[0]}, {all[0], all[3]}), "");
+  EXPECT_EQ(lack({all[2]}, {all[2]}), R"(no instance of "web" has tried it)");
+  EXPECT_FALSE(audience.FindUntried(all, {all[0], all[3]}).has_value());
 }
 
 }  // namespace
