@@ -15,8 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "base/status.h"
+#include "server/api/lease_service.h"
 #include "server/nacos/configs.h"
 #include "server/replica/errors.h"
+#include "store/format/state_format.h"
 #include "store/kv/view.h"
 
 namespace server::nacos {
@@ -158,7 +160,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       return GrantLease(
           *client_, one.ttl,
           [self = shared_from_this(), &one, index](const absl::StatusOr<int64_t>& lease) {
-            if (!lease.ok()) return self->done_(lease.status());
+            if (!lease.ok()) return self->OnFailure(lease.status());
             one.lease = *lease;
             one.is_new = true;
             self->Lease(index + 1);
@@ -187,10 +189,37 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         [self = shared_from_this()](const auto& written) {
           if (IsLeaseGone(written.status()) || (written.ok() && !written->succeeded()))
             return self->Begin();
-          if (!written.ok()) return self->done_(written.status());
+          if (!written.ok()) return self->OnFailure(written.status());
           self->done_(self->times_);
         },
         Room::kWithMargin);
+  }
+
+  // A registered instance needs no room of its own to become healthy again.
+  void OnFailure(const absl::Status& failure) {
+    auto& [beat, healthy] = keys_;
+    if (!absl::IsResourceExhausted(failure) || beat.lease == 0 || beat.is_new ||
+        !healthy.is_wanted || !HasRoomForHealth(parts_) ||
+        parts_.gate->options().format() < store::kFormatOfWiderRegistry)
+      return done_(failure);
+    etcdserverpb::InternalRaftRequest command;
+    command.set_uses_margin(true);
+    const bool has_lease = healthy.lease != 0;
+    if (has_lease) {
+      RequireRevision(beat.key, beat.revision, command.mutable_txn());
+      *command.mutable_txn()->add_success() = PutOp(healthy.key, "", healthy.lease);
+    } else {
+      // As random as the other id. If it is taken, the next beat tries again.
+      healthy.lease = std::max<int64_t>(beat.lease ^ parts_.state->revision(), 1);
+      command.mutable_lease_grant()->set_id(healthy.lease);
+      command.mutable_lease_grant()->set_ttl(
+          std::max(healthy.ttl.count(), LeaseTtlMin(parts_.gate->options().election_timeout)));
+    }
+    PublishAsServer(*parts_.gate, std::move(command),
+                    [self = shared_from_this(), has_lease, failure](const absl::Status& written) {
+                      if (!written.ok()) return self->done_(written);
+                      has_lease ? self->done_(self->times_) : self->OnFailure(failure);
+                    });
   }
 
   const NamingParts& parts_;

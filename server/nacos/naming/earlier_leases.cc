@@ -13,6 +13,9 @@
 namespace server::nacos {
 namespace {
 
+// With fewer seconds, a lease could end before the next look.
+constexpr int64_t kLastTtl = 12;
+
 struct EarlierLease {
   int64_t id = 0;
   std::vector<std::string> wanted;
@@ -45,9 +48,10 @@ void RenewEarlier(const NamingParts& parts, int64_t lease) {
 
 // The other keys may be those of a living connection that shares an address. Its renewals keep the
 // TTL high. Of several clients without a lease, the one that wants most of the keys acts first.
-void AdoptIfNeglected(const NamingParts& parts, const EarlierLease& lease) {
+void AdoptIfNeglected(const NamingParts& parts, const EarlierLease& lease, bool is_complete) {
   const auto wanted = std::ssize(lease.wanted);
-  const int64_t neglected_ttl = 15 + 30 * wanted / (wanted + std::ssize(lease.others));
+  const int64_t lead = 3 + 30 * wanted / (wanted + std::ssize(lease.others));
+  const int64_t neglected_ttl = kLastTtl + (is_complete ? lead : 0);
   const auto adopt = [&parts, lease, neglected_ttl](const auto& time) {
     if (!time.ok() || !time->found() || time->ttl() > neglected_ttl) return;
     RenewEarlier(parts, lease.id);
@@ -89,10 +93,10 @@ bool KeepEarlierLeases(const NamingParts& parts, const Comeback& comeback) {
   for (const EarlierLease& lease : leases) {
     size_t kept = 0;
     for (const std::string& key : lease.wanted) kept += unkept.erase(SessionKeyOf(key));
-    if (lease.others.empty() || !comeback.is_complete) {
+    if (lease.others.empty()) {
       RenewEarlier(parts, lease.id);
     } else if (kept > 0) {
-      AdoptIfNeglected(parts, lease);
+      AdoptIfNeglected(parts, lease, comeback.is_complete);
     }
   }
   return !leases.empty();

@@ -125,10 +125,8 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
     if (doubts_.size() < kDoubtsMax) doubts_[hash] = in_a_row;
     return;
   }
-  // Instances that come and go must not grow a full store without end.
   const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
-  const int64_t quota = parts_.quota_bytes;
-  if (healthy && is_wider && quota > 0 && parts_.state->size_bytes() - quota > quota / 8) return;
+  if (healthy && is_wider && !HasRoomForHealth(parts_)) return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;

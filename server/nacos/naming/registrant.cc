@@ -284,7 +284,8 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
 
 void Registrant::OnFailure(const absl::Status& failure) {
   Waiting& first = waiting_.front();
-  if (first.registration.makes_spares && IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
+  const bool has_old_token = IsRefusal(failure) && !absl::IsPermissionDenied(failure);
+  if (first.registration.makes_spares && (has_old_token || absl::IsResourceExhausted(failure)) &&
       !std::exchange(first.is_by_server, true))
     return;
   if (IsRefusal(failure) || absl::IsInvalidArgument(failure) || first.is_by_server) {

@@ -85,7 +85,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     Registration registration;
     base::TimePoint answer_by;
     size_t bytes = 0;
-    // The client's token has ended, which must not end what the client has registered.
+    // Neither the end of its token nor a lack of room may end what the client has registered.
     bool is_by_server = false;
   };
 

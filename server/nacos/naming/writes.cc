@@ -2,6 +2,7 @@
 
 #include "server/nacos/naming/writes.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -47,6 +48,11 @@ bool IsLasting(const absl::Status& failure) {
   return failure == ErrorStatus(WireError::kNoSpace) ||
          text.starts_with(
              std::string(store::ErrorStatus(store::Error::kLeaseUnderReview).message()));
+}
+
+bool HasRoomForHealth(const NamingParts& parts) {
+  const int64_t quota = parts.quota_bytes;
+  return quota <= 0 || parts.state->size_bytes() - quota <= std::max<int64_t>(quota / 4, 1 << 20);
 }
 
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys) {

@@ -64,14 +64,18 @@ func TestAFullBeatWithoutAClusterKeepsAnInstanceDisabled(t *testing.T) {
 	}
 }
 
-func TestALimitOfRequestsStopsNoBeat(t *testing.T) {
-	web, client := startOne(t)
-	must.Succeed(t, changeByHTTP(web, "POST", "a", ""))
+func setLimit(t *testing.T, client *clientv3.Client, flag string) {
 	said, err := exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+client.Endpoints()[0], "--command-timeout=1m", "--dial-timeout=20s",
-		"limit", "set", "few", "--prefix=/nacos/", "--requests=1").CombinedOutput()
+		"limit", "set", "few", "--prefix=/nacos/", flag).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
+}
+
+func TestALimitOfRequestsStopsNoBeat(t *testing.T) {
+	web, client := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", ""))
+	setLimit(t, client, "--requests=1")
 	must.Happen(t, "queries reach the limit", func() bool { return CodeOf(changeByHTTP(web, "GET", "a", "")) == 429 })
 	for range 10 {
 		wantBeat(t, web, "a", "", 10200)

@@ -34,7 +34,7 @@ func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 	wantCode(t, "beyond the margin", connection.Register("other", large), 500)
 
 	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
-	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large), 500)
+	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large, At("c", nil)), 500)
 	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
 		t.Error("nobody renews the lease of the old connection")
 	}
@@ -85,6 +85,12 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	}
 	must.Happen(t, "the shared address has its spare key", func() bool { return keys() == 5 })
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
+	brief := Connect(t, web.Address, clientIP)
+	wantCode(t, "the takeover", brief.Register("kept", At("a", nil)), 500)
+	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
+		t.Error("a program that keeps restarting would keep the other services of the lease")
+	}
+	brief.Close()
 	first, second := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
 	for connection, name := range map[*GRPC]string{first: "kept", second: "other"} {
 		wantCode(t, "the takeover", connection.Register("orders", At("a", nil)), 500)
@@ -97,6 +103,39 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
 		if got := list.addresses(); got != want {
 			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestASpareKeyPassesALimit(t *testing.T) {
+	web, client := startOne(t)
+	setLimit(t, client, "--keys=1")
+	for range 2 {
+		must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
+	}
+	must.Happen(t, "the first worker has its spare key", func() bool {
+		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
+	})
+}
+
+func TestABeatNeedsNoRoomToRestoreHealth(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	web := HTTP{Address: member.NacosAddress}
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	defer client.Close()
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.ip.delete.timeout%3D600000"))
+	const key = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80+healthy"
+	wasHealthy := func() bool {
+		return must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), key)).Deleted == 1
+	}
+	wasHealthy()
+	setLimit(t, client, "--keys=1")
+	for _, quota := range []string{"1000000", "1"} {
+		must.Succeed(t, member.Restart("--quota-backend-bytes="+quota))
+		wantBeat(t, web, "a", "", 10200)
+		if !wasHealthy() || changeByHTTP(web, "POST", "b", "") == nil {
+			t.Fatalf("with the quota %s, the beat has no effect, or a new instance has room", quota)
 		}
 	}
 }
