@@ -12,6 +12,8 @@
 namespace server {
 namespace {
 
+constexpr int kUntriedProgramsMax = 256;
+
 std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
   std::map<std::string_view, int> counts;
   for (const Audience::Report* one : reports)
@@ -62,34 +64,34 @@ std::set<size_t> Audience::UntriedKeys(const Reports& canaries) const {
   return untried;
 }
 
-std::optional<Audience::Untried> Audience::FindUntried(const Reports& all,
-                                                       const Reports& canaries) const {
+Audience::Untried Audience::FindUntried(const Untried& earlier, const Reports& all,
+                                        const Reports& canaries) const {
   Untried untried;
-  const auto tried = TriersByProgram(canaries);
+  auto known = TriersByProgram(canaries);
+  const auto add = [&](std::string_view program) {
+    if (untried.programs_size() < kUntriedProgramsMax && known.emplace(program, 0).second)
+      untried.add_programs(std::string(program));
+  };
+  std::ranges::for_each(earlier.programs(), add);
   for (const auto& [program, count] : TriersByProgram(all)) {
-    untried.set_program(std::string(program));
-    if (count > 1 && !tried.contains(program)) return untried;
+    if (count > 1) add(program);
   }
-  const std::set<size_t> keys = UntriedKeys(canaries);
-  if (keys.empty()) return std::nullopt;
-  for (const Report* report : all) {
-    for (const auto& [first, end] : KeysOf(*report)) {
-      const auto found = keys.lower_bound(first);
-      if (found == keys.end() || *found >= end) continue;
-      untried.set_key(static_cast<uint32_t>(*found));
-      return untried;
-    }
+  std::set<size_t> unread = UntriedKeys(all);
+  for (const uint32_t key : earlier.keys()) unread.erase(key);
+  for (const size_t key : UntriedKeys(canaries)) {
+    if (!unread.contains(key)) untried.add_keys(static_cast<uint32_t>(key));
   }
-  return std::nullopt;
+  return untried;
 }
 
-std::string Audience::LackOf(const Untried& untried, const Reports& canaries) const {
-  if (untried.has_program() && !TriersByProgram(canaries).contains(untried.program()))
-    return "no instance of " + store::KeyInError(untried.program()) + " has tried it";
-  if (untried.has_key() && UntriedKeys(canaries).contains(untried.key()))
-    return "no canary reads " + store::KeyInError(keys_[untried.key()]) +
-           ", but other applications do";
-  return "";
+std::string Audience::LackOf(const Untried& untried) const {
+  std::string programs;
+  for (const std::string& one : untried.programs())
+    programs += (programs.empty() ? "" : " or ") + store::KeyInError(one);
+  if (!programs.empty()) return "no instance of " + programs + " has tried it";
+  if (untried.keys().empty()) return "";
+  return "no canary reads " + store::KeyInError(keys_.at(untried.keys(0))) +
+         ", but other applications do";
 }
 
 Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {

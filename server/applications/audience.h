@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -31,11 +30,11 @@ class Audience {
   explicit Audience(std::vector<std::string> keys);
 
   bool Has(const Report& report) const { return !KeysOf(report).empty(); }
-  // A program of which several instances could try the change and none does, or else a key that one
-  // of `all` reads and none of `canaries`.
-  std::optional<Untried> FindUntried(const Reports& all, const Reports& canaries) const;
-  // Says what lacks a canary. Empty if one covers it.
-  std::string LackOf(const Untried& untried, const Reports& canaries) const;
+  // The keys that `all` read, the programs of which several instances could try the change, and
+  // those of `earlier`, unless a canary covers them.
+  Untried FindUntried(const Untried& earlier, const Reports& all, const Reports& canaries) const;
+  // Empty if nothing is untried.
+  std::string LackOf(const Untried& untried) const;
   // The order in which stages take further applications. It reaches all keys and all programs
   // early, and is otherwise that of the ids.
   Reports Order(Reports others, const Reports& canaries) const;

@@ -57,7 +57,6 @@ std::string DoubtAbout(const std::vector<Canary>& canaries, const store::Strateg
 
 struct RolloutDriver::Scene {
   const datum::policy::Rollout& rollout() const { return record.proposal().rollout(); }
-  bool is_last() const { return rollout().stage() + 1 == rollout().strategy().stages_size(); }
   int64_t TriedMs(const Application& one) const {
     return one.report().rollout() == record.proposal().id() ? one.report().tried_ms() : 0;
   }
@@ -72,6 +71,7 @@ struct RolloutDriver::Scene {
   Audience::Reports living;
   std::vector<Canary> canaries;
   bool is_cut = false;
+  bool lacks_member = false;
 };
 
 void RolloutDriver::SortOut(const datum::applications::ListResponse& listing, Scene* scene) {
@@ -85,8 +85,10 @@ void RolloutDriver::SortOut(const datum::applications::ListResponse& listing, Sc
       scene->failed[report.id()] = &one;
   };
   for (const auto& member : listing.members()) {
-    if (member.outcome() != datum::applications::MemberApplications::ANSWERED)
+    if (member.outcome() != datum::applications::MemberApplications::ANSWERED) {
       silent.insert(member.id());
+      scene->lacks_member = true;
+    }
     scene->is_cut |= member.left_out() > 0;
     for (const Application& one : member.departed()) note_end(one);
     for (const Application& one : member.applications()) {
@@ -197,11 +199,10 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
 
 std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step* step) {
   const store::Strategy& strategy = scene.rollout().strategy();
-  if (scene.is_last() && audience_.LackOf(scene.record.untried(), scene.living).empty()) {
-    if (auto untried = audience_.FindUntried(scene.audience, scene.living)) {
-      *step->mutable_untried() = *std::move(untried);
-      return "";
-    }
+  const auto untried = audience_.FindUntried(scene.record.untried(), scene.audience, scene.living);
+  if (untried.SerializeAsString() != scene.record.untried().SerializeAsString()) {
+    *step->mutable_untried() = untried;
+    return "";
   }
   std::string lack = NameWith(
       Canary::NEEDS_RESTART, scene.canaries,
@@ -237,9 +238,13 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
       continue;
     return now_ < signs.heard_at + 3 * kGapMax ? "" : canary.name() + " gives no sign of health";
   }
-  lack = audience_.LackOf(scene.record.untried(), scene.living);
-  if (!lack.empty()) return lack + ". Promote the rollout, or abort it and use larger stages";
-  if (scene.is_last() && now_ < fault_at_ + Verdicts::kTimeToMove) return kMayMove;
+  if (scene.rollout().stage() + 1 == strategy.stages_size()) {
+    lack = audience_.LackOf(untried);
+    if (!lack.empty()) return lack + ". Promote the rollout, or abort it and use larger stages";
+    // An application notices a member that hangs only by its timeouts.
+    if (now_ < fault_at_ + (scene.lacks_member ? kTimeToReturn : Verdicts::kTimeToMove))
+      return kMayMove;
+  }
   step->set_pass(true);
   return "";
 }

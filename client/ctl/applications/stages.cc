@@ -123,6 +123,16 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
   return kDone;
 }
 
+// The commands that follow the rollout may use up a limit of requests.
+auto Insist(const auto& call) {
+  auto response = call();
+  for (int left = 200; left > 0 && absl::IsResourceExhausted(response.status()); --left) {
+    absl::SleepFor(absl::Milliseconds(25));
+    response = call();
+  }
+  return response;
+}
+
 // Without an action, it only shows the rollout.
 Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::Action action) {
   const Client& client = *command->client;
@@ -130,7 +140,7 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
   // Nothing must hold up an abort.
   if (action != SteerRequest::ABORT) {
     RETURN_IF_ERROR(CheckServerHasRollouts(client));
-    ASSIGN_OR_RETURN(shown, ReadProgress(client, wanted.id));
+    ASSIGN_OR_RETURN(shown, Insist([&] { return ReadProgress(client, wanted.id); }));
     if (!shown.proposal().has_rollout())
       return absl::NotFoundError(absl::StrCat("proposal ", wanted.id, " has no stages"));
   }
@@ -140,14 +150,8 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
     request.set_action(action);
     request.set_stage(shown.proposal().rollout().stage());
     request.set_reason(wanted.reason);
-    auto response = client.RolloutSteer(request);
-    // The commands that follow the rollout may use up a limit of requests.
-    for (int left = 200; left > 0 && absl::IsResourceExhausted(response.status()); --left) {
-      absl::SleepFor(absl::Milliseconds(25));
-      response = client.RolloutSteer(request);
-    }
-    RETURN_IF_ERROR(response.status());
-    *shown.mutable_proposal() = response->proposal();
+    ASSIGN_OR_RETURN(const auto response, Insist([&] { return client.RolloutSteer(request); }));
+    *shown.mutable_proposal() = response.proposal();
     shown.clear_progress();
   } else if (wanted.follows) {
     ASSIGN_OR_RETURN(*shown.mutable_proposal(), FollowProposal(*command, shown.proposal()));

@@ -56,11 +56,12 @@ class World {
       Tick(/*loses=*/tick < 80);
     }
     for (const auto& step : steps_) Apply(step);
-    const bool waits = effect_ == kStops || effect_ == kNeedsRestart;
-    EXPECT_EQ(Record().proposal().state(), effect_ == kNone ? Proposal::WRITTEN
-                                           : waits          ? Proposal::OPEN
-                                                            : Proposal::FAILED);
-    EXPECT_EQ(machine_->revision(), effect_ == kNone ? 2 : 1);
+    const bool waits = effect_ == kStops || effect_ == kNeedsRestart || has_visitors_;
+    const bool passes = effect_ == kNone && !has_visitors_;
+    EXPECT_EQ(Record().proposal().state(), waits    ? Proposal::OPEN
+                                           : passes ? Proposal::WRITTEN
+                                                    : Proposal::FAILED);
+    EXPECT_EQ(machine_->revision(), passes ? 2 : 1);
     EXPECT_TRUE(effect_ == kNone || Record().proposal().rollout().stage() == 0);
     EXPECT_TRUE(!waits || !driver_->progress().waiting().empty());
   }
@@ -181,6 +182,10 @@ class World {
       if (is_canary) Try(&each);
       *member.add_applications()->mutable_report() = each.report;
     }
+    const auto& rollout = Record().proposal().rollout();
+    for (int i = 0; has_visitors_ && rollout.stage() == 0 && store::HasChosen(rollout) && i < 2;
+         ++i)
+      (*member.add_applications()->mutable_report() = Start(0).report).set_name("visitor");
     member.MergeFrom(departed_);
     if (has_silent_member_)
       listing.add_members()->set_outcome(datum::applications::MemberApplications::UNREACHABLE);
@@ -205,6 +210,8 @@ class World {
   const int64_t effect_ms_ = static_cast<int64_t>(random_.Below(kBakeMs));
   const bool is_crowded_ = random_.Chance(0.1);
   const bool has_silent_member_ = random_.Chance(0.2);
+  // Another program runs only while the first stage bakes.
+  const bool has_visitors_ = effect_ == kNone && random_.Chance(0.2);
   const std::unique_ptr<store::KvMachine> machine_ = store::OpenRaised();
   std::unique_ptr<RolloutDriver> driver_ = NewDriver();
   std::vector<Process> fleet_;
@@ -236,12 +243,14 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   }
   EXPECT_EQ(audience.Order(all, {}), (Audience::Reports{all[0], all[3], all[2], all[1]}));
   const auto lack = [&](const Audience::Reports& then, const Audience::Reports& now) {
-    return audience.LackOf(audience.FindUntried(all, then).value_or(Audience::Untried()), now);
+    return audience.LackOf(audience.FindUntried(audience.FindUntried({}, all, then), now, now));
   };
   EXPECT_EQ(lack({all[0]}, {all[0]}), R"(no canary reads "/us/a", but other applications do)");
   EXPECT_EQ(lack({all[0]}, {all[0], all[3]}), "");
   EXPECT_EQ(lack({all[2]}, {all[2]}), R"(no instance of "web" has tried it)");
-  EXPECT_FALSE(audience.FindUntried(all, {all[0], all[3]}).has_value());
+  fleet[3].set_name("mail@3");
+  EXPECT_EQ(lack({}, {}), R"(no instance of "mail" or "web" has tried it)");
+  EXPECT_EQ(lack({}, {all[2]}), R"(no instance of "web" has tried it)");
 }
 
 }  // namespace
