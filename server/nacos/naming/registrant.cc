@@ -28,6 +28,15 @@ size_t BytesOfValues(const std::map<std::string, std::string>& values) {
   return bytes;
 }
 
+// A spare key has passed the limits, so its delete must not make room for a further instance.
+void StayOnSpareKeys(const std::map<std::string, std::string>& held,
+                     std::map<std::string, std::string>* wanted) {
+  for (const auto& [key, value] : held) {
+    if (key.ends_with(kSessionSuffix)) continue;
+    if (auto one = wanted->extract(SessionKeyOf(key))) (*wanted)[key] = std::move(one.mapped());
+  }
+}
+
 struct StoredKey {
   int64_t lease = 0;
   int64_t version = 0;
@@ -97,8 +106,9 @@ void Registrant::Enqueue(Registration registration) {
 }
 
 bool Registrant::Awaits(std::string_view prefix) const {
-  return std::ranges::any_of(waiting_,
-                             [&](const Waiting& one) { return one.registration.prefix == prefix; });
+  return std::ranges::any_of(waiting_, [&](const Waiting& one) {
+    return !one.yields && one.registration.prefix == prefix;
+  });
 }
 
 void Registrant::EnqueueLost() {
@@ -118,8 +128,10 @@ void Registrant::EnqueueLost() {
     again.makes_spares |= is_taken;
   }
   Enqueue(std::move(again));
-  // Ahead of the writes that keep failing.
+  // Ahead of the writes that keep failing, but only once for each of their tries.
   waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
+  for (Waiting& one : waiting_) one.yields &= one.registration.prefix != held->first;
+  retry_at_ = base::TimePoint::min();
 }
 
 void Registrant::SetLease(int64_t lease) {
@@ -168,10 +180,10 @@ void Registrant::KeepEarlierInstances() {
 }
 
 void Registrant::Advance() {
-  while (!calls_ && parts_.gate->Now() >= retry_at_) {
+  while (!calls_) {
     EnqueueLost();
-    if (waiting_.empty()) return;
-    const Registration& next = waiting_.front().registration;
+    if (waiting_.empty() || parts_.gate->Now() < retry_at_) return;
+    Registration& next = waiting_.front().registration;
     if (parts_.gate->Now() < stays_until_ && Ends(next)) return;
     if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok()) {
       OnFailure(format);
@@ -181,6 +193,8 @@ void Registrant::Advance() {
       calls_ = true;
       return GrantLease(*next.client, kTtl, OnLoop(&Registrant::OnGranted));
     }
+    if (const auto held = held_.find(next.prefix); held != held_.end())
+      StayOnSpareKeys(held->second.values, &next.values);
     const etcdserverpb::TxnRequest txn = Plan(next);
     calls_ = true;
     if (txn.success().empty()) {
@@ -277,6 +291,7 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
     for (const auto& [key, value] : held.values) held.doubtful.insert(key);
     if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(written.status());
   }
+  waiting_.front().yields = absl::IsResourceExhausted(written.status()) && held.doubtful.empty();
   if (held.values.empty() && held.doubtful.empty()) held_.erase(registration.prefix);
   if (!IsLeaseGone(written.status())) return OnFailure(written.status());
   SetLease(0);
@@ -301,13 +316,17 @@ void Registrant::Postpone(const absl::Status& failure) {
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };
-  if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same))
-    return FinishFirst(failure);
-  // One service that is at its limit must not hold up the others.
-  const bool is_one_of_several = IsLasting(failure) && !waiting_.back().registration.done;
-  if (first.registration.done && (is_one_of_several || parts_.gate->Now() >= first.answer_by))
-    std::exchange(first.registration.done, nullptr)(failure);
-  waiting_.splice(waiting_.end(), waiting_, waiting_.begin());
+  if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same)) {
+    // This may be a repair, and the later write may fail too.
+    if (!first.registration.done) lost_.insert(first.registration.prefix);
+    FinishFirst(failure);
+  } else {
+    // Quick tries of a hopeless write would use up the user's limit of requests.
+    if (first.registration.done && (IsLasting(failure) || parts_.gate->Now() >= first.answer_by))
+      std::exchange(first.registration.done, nullptr)(failure);
+    // One service that is at its limit must not hold up the others.
+    waiting_.splice(waiting_.end(), waiting_, waiting_.begin());
+  }
   const bool is_awaited = std::ranges::any_of(
       waiting_, [](const Waiting& one) { return one.registration.done != nullptr; });
   retry_at_ = parts_.gate->Now() + (is_awaited ? kRetryPause / 40 : kRetryPause);

@@ -87,6 +87,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t bytes = 0;
     // Neither the end of its token nor a lack of room may end what the client has registered.
     bool is_by_server = false;
+    // It has changed nothing and may wait for ever, so a repair of its service goes ahead.
+    bool yields = false;
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.

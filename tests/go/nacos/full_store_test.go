@@ -107,12 +107,13 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	}
 }
 
-func TestASpareKeyPassesALimit(t *testing.T) {
+func TestASpareKeyPassesALimitAndARefusedUpdate(t *testing.T) {
 	web, client := startOne(t)
 	setLimit(t, client, "--keys=1")
-	for range 2 {
-		must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
-	}
+	first := Connect(t, web.Address, clientIP)
+	must.Succeed(t, first.Register("orders", At("a", nil)))
+	wantCode(t, "a larger batch", first.Register("orders", At("a", nil), At("b", nil)), 500)
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
 	must.Happen(t, "the first worker has its spare key", func() bool {
 		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
 	})
