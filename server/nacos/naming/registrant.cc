@@ -291,7 +291,14 @@ void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& writ
     for (const auto& [key, value] : held.values) held.doubtful.insert(key);
     if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(written.status());
   }
-  waiting_.front().yields = absl::IsResourceExhausted(written.status()) && held.doubtful.empty();
+  // A repair must not undo an earlier try whose answer was lost.
+  const auto was_changed = [&](const std::string& key) {
+    const StoredKey stored = ReadKey(*parts_.state, key);
+    const auto own = held.values.find(key);
+    return stored.lease == lease_ && (own == held.values.end() || own->second != stored.value);
+  };
+  waiting_.front().yields = absl::IsResourceExhausted(written.status()) &&
+                            std::ranges::none_of(held.doubtful, was_changed);
   if (held.values.empty() && held.doubtful.empty()) held_.erase(registration.prefix);
   if (!IsLeaseGone(written.status())) return OnFailure(written.status());
   SetLease(0);
@@ -316,6 +323,7 @@ void Registrant::Postpone(const absl::Status& failure) {
   const auto is_same = [&](const Waiting& one) {
     return one.registration.prefix == first.registration.prefix;
   };
+  const auto is_awaited = [](const Waiting& one) { return one.registration.done != nullptr; };
   if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same)) {
     // This may be a repair, and the later write may fail too.
     if (!first.registration.done) lost_.insert(first.registration.prefix);
@@ -324,12 +332,13 @@ void Registrant::Postpone(const absl::Status& failure) {
     // Quick tries of a hopeless write would use up the user's limit of requests.
     if (first.registration.done && (IsLasting(failure) || parts_.gate->Now() >= first.answer_by))
       std::exchange(first.registration.done, nullptr)(failure);
-    // One service that is at its limit must not hold up the others.
-    waiting_.splice(waiting_.end(), waiting_, waiting_.begin());
+    // One service that is at its limit must neither hold up the others, nor take their requests.
+    const auto place =
+        is_awaited(first) ? std::ranges::find_if_not(waiting_, is_awaited) : waiting_.end();
+    waiting_.splice(place, waiting_, waiting_.begin());
   }
-  const bool is_awaited = std::ranges::any_of(
-      waiting_, [](const Waiting& one) { return one.registration.done != nullptr; });
-  retry_at_ = parts_.gate->Now() + (is_awaited ? kRetryPause / 40 : kRetryPause);
+  const bool hurries = std::ranges::any_of(waiting_, is_awaited);
+  retry_at_ = parts_.gate->Now() + (hurries ? kRetryPause / 40 : kRetryPause);
 }
 
 void Registrant::Hold(const std::string& prefix, std::map<std::string, std::string> values) {
