@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,6 +14,12 @@ import (
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
+
+// A renewal can follow the answer. A longer wait would also see that of the new connection's lease.
+func renewsSoon(t *testing.T, member *launcher.Member) bool {
+	time.Sleep(2 * time.Second)
+	return must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) > 0
+}
 
 func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 	t.Parallel()
@@ -35,7 +42,7 @@ func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 
 	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
 	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large, At("c", nil)), 500)
-	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) == 0 {
+	if !renewsSoon(t, member) {
 		t.Error("nobody renews the lease of the old connection")
 	}
 }
@@ -63,7 +70,7 @@ func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
 	// This quota leaves no margin.
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
-	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
+	if renewsSoon(t, member) {
 		t.Error("a user without the right renews the lease")
 	}
 }
@@ -87,7 +94,7 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	brief := Connect(t, web.Address, clientIP)
 	wantCode(t, "the takeover", brief.Register("kept", At("a", nil)), 500)
-	if must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) != 0 {
+	if renewsSoon(t, member) {
 		t.Error("a program that keeps restarting would keep the other services of the lease")
 	}
 	brief.Close()
