@@ -110,6 +110,8 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 	good := f.rollOut(shopWith("welcome"), "1,25%", "10s")
 	for _, size := range []int{1, 5} {
 		good.await(fmt.Sprint("on ", size, " of 20"))
+		// The line comes when the stage has chosen, and the values are still on their way.
+		must.Happen(t, "the canaries have the value", func() bool { return len(f.reached("welcome")) >= size })
 		must.Succeed(t, must.Return[*launcher.Member](t)(f.Leader(t.Context())).Kill9())
 		if got := f.reached("welcome"); len(got) != size {
 			t.Fatalf("a stage of %d has reached %v", size, got)
