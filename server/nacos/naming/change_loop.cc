@@ -6,15 +6,18 @@
 
 namespace server::nacos {
 
-void ChangeLoop::Start(const std::string& name, Hooks hooks) {
-  hooks_ = std::move(hooks);
+void ChangeLoop::Start(const std::string& name) {
   thread_.Start(name, [this] {
     for (bool stops = false; !stops;) {
-      jobs_.Wait(hooks_.step());
       stops = jobs_.closed();
-      for (auto& job : jobs_.TakeNow()) std::exchange(job, nullptr)();
+      jobs_.Wait(Turn());
     }
   });
+}
+
+base::TimePoint ChangeLoop::Turn() {
+  for (auto& job : jobs_.TakeNow()) std::exchange(job, nullptr)();
+  return hooks_.step();
 }
 
 void ChangeLoop::Stop() {

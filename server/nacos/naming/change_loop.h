@@ -9,6 +9,7 @@
 #include <atomic>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/batch_queue.h"
@@ -27,9 +28,12 @@ class ChangeLoop {
     std::function<base::TimePoint()> step;
   };
 
+  explicit ChangeLoop(Hooks hooks) : hooks_(std::move(hooks)) {}
   ~ChangeLoop() { Stop(); }
 
-  void Start(const std::string& name, Hooks hooks);
+  void Start(const std::string& name);
+  // Runs the jobs that wait, and then the step. The thread repeats this, or a test in its place.
+  base::TimePoint Turn();
   // Runs the jobs that wait, and ends the thread.
   void Stop();
 
@@ -41,7 +45,7 @@ class ChangeLoop {
   void TellAll();
 
  private:
-  Hooks hooks_;
+  const Hooks hooks_;
   base::BatchQueue<std::function<void()>> jobs_;
   std::atomic<size_t> waiting_bytes_ = 0;
   std::atomic<bool> tells_all_ = false;

@@ -2,33 +2,50 @@
 //
 // earlier_leases.h: keeps the instances of a client that has reconnected to a store without room.
 //
-// The client cannot move its keys to a new lease, but renewals and deletes need no space. So the
-// member renews the earlier lease, and deletes the keys that the client has not asked for again.
+// The client cannot move its keys to a new lease, but renewals need no space. So the member renews
+// an earlier lease if the client has asked for all its keys again. Any other lease must end, and
+// the client inherits its own keys shortly before.
 //
-// Threads: any.
+// Threads: one.
 
 #pragma once
 
+#include <chrono>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "server/nacos/naming/write_plan.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
-// The leases of a key with kSessionSuffix and of its spare keys.
-std::vector<int64_t> LeasesOfAddress(const State& state, const std::string& key);
+inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
-struct Comeback {
-  // The keys that the client has the right to write, but no room.
-  std::set<std::string> wanted;
-  int64_t own_lease = 0;
-  // The client has had the time to ask for all its instances.
-  bool is_complete = false;
+class EarlierLeases {
+ public:
+  // Gets the wanted keys of a lease that is about to end. Runs on any thread.
+  using Inherit = std::function<void(std::vector<std::string> keys)>;
+
+  explicit EarlierLeases(const NamingParts* parts) : parts_(*parts) {}
+
+  // The keys of these values that only other leases have, and that Keep has not got yet.
+  std::vector<std::string> FindUnchecked(const SessionValues& values, int64_t own_lease) const;
+  // Requires: the client has the right to write these keys, but no room.
+  void Keep(const std::vector<std::string>& keys) { kept_.insert(keys.begin(), keys.end()); }
+
+  bool IsDue() const { return !kept_.empty() && parts_.gate->Now() >= renew_at_; }
+  // Forgets the kept keys that are not among `wanted`.
+  void Renew(const std::set<std::string>& wanted, int64_t own_lease, const Inherit& inherit);
+  // When an earlier lease last had a kept key.
+  base::TimePoint renewed_at() const { return renewed_at_; }
+
+ private:
+  const NamingParts& parts_;
+  std::set<std::string> kept_;
+  base::TimePoint renew_at_ = base::TimePoint::min();
+  base::TimePoint renewed_at_ = base::TimePoint::min();
 };
-
-// To be called every few seconds. Returns false if no earlier lease has a wanted key.
-bool KeepEarlierLeases(const NamingParts& parts, const Comeback& comeback);
 
 }  // namespace server::nacos

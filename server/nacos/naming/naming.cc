@@ -17,7 +17,10 @@ Naming::Naming(const NamingParts& given, size_t cache_bytes,
       subscriptions(&cache, parts.state, parts.backend->clock),
       registrar(&parts),
       janitor(&parts),
-      prober(&parts, probe_networks) {}
+      prober(&parts, probe_networks) {
+  subscriptions.loop().Start("nacos pushes");
+  registrar.loop().Start("nacos instances");
+}
 
 void Naming::Drop(const std::shared_ptr<Session>& session) {
   subscriptions.Drop(session);

@@ -5,56 +5,14 @@
 #include <algorithm>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "server/nacos/naming/earlier_leases.h"
 #include "server/nacos/naming/instance.h"
-#include "store/kv/view.h"
+#include "store/format/state_format.h"
 
 namespace server::nacos {
 namespace {
 
-constexpr base::Duration kRenewPause = std::chrono::seconds(5);
-// Long enough for an election, and shorter than the timeout of clients.
-constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
-constexpr base::Duration kRetryPause = std::chrono::seconds(2);
 // The time in which a living connection answers a probe and writes its spare key.
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
-// A client that comes back asks for its next service within this time, even by Python's timer.
-constexpr base::Duration kComebackPause = std::chrono::seconds(30);
-
-size_t BytesOfValues(const std::map<std::string, std::string>& values) {
-  size_t bytes = 0;
-  for (const auto& [key, value] : values) bytes += 384 + 2 * key.size() + value.size();
-  return bytes;
-}
-
-// A spare key has passed the limits, so its delete must not make room for a further instance.
-void StayOnSpareKeys(const std::map<std::string, std::string>& held,
-                     std::map<std::string, std::string>* wanted) {
-  for (const auto& [key, value] : held) {
-    if (key.ends_with(kSessionSuffix)) continue;
-    if (auto one = wanted->extract(SessionKeyOf(key))) (*wanted)[key] = std::move(one.mapped());
-  }
-}
-
-struct StoredKey {
-  int64_t lease = 0;
-  int64_t version = 0;
-  std::string value;
-};
-
-// Empty if the key is missing. The state reports its own damage.
-StoredKey ReadKey(const State& state, const std::string& key) {
-  StoredKey stored;
-  const auto take = [&](const store::Datum& datum) {
-    stored = {datum.lease, datum.timestamp, std::string(datum.value)};
-  };
-  state
-      .WithView(
-          [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
-      .IgnoreError();
-  return stored;
-}
 
 }  // namespace
 
@@ -64,6 +22,8 @@ Registrant::Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owner
       loop_(loop),
       owners_(owners),
       session_(std::move(session)),
+      earlier_(parts),
+      queue_(session_->identity().account),
       memory_(session_->identity().account) {}
 
 template <typename Result>
@@ -79,59 +39,181 @@ auto Registrant::OnLoop(void (Registrant::*method)(const Result&)) {
 }
 
 void Registrant::Change(Registration registration) {
-  const absl::Status claimed = memory_.TrySet(bytes_ + BytesOfValues(registration.values));
-  if (!claimed.ok()) return registration.done(claimed);
-  // It replaces what has failed before, and goes ahead of the other failures.
-  std::list<Waiting> failed;
-  for (auto next = std::next(waiting_.begin(), calls_ ? 1 : 0); next != waiting_.end();) {
-    const auto one = next++;
-    if (one->registration.done) continue;
-    if (one->registration.prefix != registration.prefix) {
-      failed.splice(failed.end(), waiting_, one);
-      continue;
-    }
-    bytes_ -= one->bytes;
-    waiting_.erase(one);
-  }
-  Enqueue(std::move(registration));
-  waiting_.splice(waiting_.end(), failed);
-  retry_at_ = base::TimePoint::min();
+  queue_.Add(std::move(registration), parts_.gate->Now());
   Advance();
 }
 
-void Registrant::Enqueue(Registration registration) {
-  const size_t bytes = 512 + 2 * registration.prefix.size() + BytesOfValues(registration.values);
-  memory_.Set(bytes_ += bytes);
-  waiting_.push_back({std::move(registration), parts_.gate->Now() + kAnswerPatience, bytes});
-}
-
-bool Registrant::Awaits(std::string_view prefix) const {
-  return std::ranges::any_of(waiting_, [&](const Waiting& one) {
-    return !one.yields && one.registration.prefix == prefix;
-  });
+void Registrant::Advance() {
+  EnqueueLost();
+  while (queue_.current() == nullptr) {
+    const base::TimePoint now = parts_.gate->Now();
+    const WriteQueue::Write* const next = queue_.Next(now);
+    if (next == nullptr || (now < stays_until_ && !next->is_repair && Ends(next->registration)))
+      return;
+    queue_.Begin();
+    Try();
+  }
 }
 
 void Registrant::EnqueueLost() {
   if (session_->heard_at() <= lost_at_) return;
-  // The values of a prefix are not known before its waiting writes have ended.
-  const auto lost = std::ranges::find_if_not(lost_, std::bind_front(&Registrant::Awaits, this));
-  if (lost == lost_.end()) return;
-  const auto held = held_.find(lost_.extract(lost).value());
-  if (held == held_.end()) return;
-  Registration again = {.prefix = held->first, .client = client_};
-  const bool may_share = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
-  for (const auto& [key, value] : held->second.values) {
-    const int64_t lease = ReadKey(*parts_.state, key).lease;
-    const bool is_taken =
-        may_share && lease != 0 && lease_ != 0 && lease != lease_ && key.ends_with(kSessionSuffix);
-    again.values[is_taken ? absl::StrCat(key, ".", absl::Hex(lease_)) : key] = value;
-    again.makes_spares |= is_taken;
+  for (const std::string& prefix : std::exchange(lost_, {})) queue_.AddRepair(prefix);
+}
+
+bool Registrant::Ends(const Registration& registration) const {
+  const auto held = held_.find(registration.prefix);
+  return held != held_.end() && std::ranges::any_of(held->second.values, [&](const auto& own) {
+           return !registration.values.contains(SessionKeyOf(own.first));
+         });
+}
+
+const Client& Registrant::ClientOfWrite() {
+  return queue_.current()->is_repair ? *client_ : *queue_.current()->registration.client;
+}
+
+void Registrant::Try() {
+  const WriteQueue::Write& write = *queue_.current();
+  if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok())
+    return OnFailure(format);
+  if (!write.unchecked_refusal.ok()) return CheckRights();
+  const auto held = held_.find(write.registration.prefix);
+  if (write.is_repair && held == held_.end()) return queue_.Finish(absl::OkStatus());
+  if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
+    return Grant();
+  attempt_ = {Plan(write)};
+  attempt_->plan.operations.empty() ? OnWritten(absl::OkStatus()) : Send();
+}
+
+void Registrant::Grant() {
+  const auto done = OnLoop(&Registrant::OnGranted);
+  if (queue_.current()->is_repair && Plan(*queue_.current()).makes_spares)
+    return GrantLeaseAsServer(*parts_.gate, kTtl, done);
+  GrantLease(ClientOfWrite(), kTtl, done);
+}
+
+WritePlan Registrant::Plan(const WriteQueue::Write& write) {
+  const Registration& registration = write.registration;
+  const WritePlanner planner(parts_.state, &held_[registration.prefix], lease_,
+                             /*has_room=*/!write.is_refused);
+  if (write.is_repair)
+    return planner.Repair(queue_.RefusedIn(registration.prefix),
+                          parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
+  WritePlan plan = planner.Register(registration.values);
+  // Later, the lease of an earlier connection has ended, and the key is another client's.
+  const bool may_have_left_key =
+      plan.operations.empty() && !registration.left_key.empty() &&
+      !left_.contains(std::hash<std::string>()(registration.prefix)) &&
+      parts_.gate->Now() < std::max(session_->opened_at(), earlier_.renewed_at()) + kTtl;
+  // In a full store, another client with this address could not write the key again.
+  if (may_have_left_key &&
+      (!parts_.state->no_space() || KeysOfAddress(*parts_.state, registration.left_key).size() < 2))
+    plan.operations.push_back(DeleteOp(registration.left_key));
+  return plan;
+}
+
+void Registrant::Send() {
+  const auto done = OnLoop(&Registrant::OnWritten);
+  etcdserverpb::InternalRaftRequest command;
+  *command.mutable_txn() = TxnOf(attempt_->plan.operations);
+  if (!attempt_->is_by_server)
+    return ClientOfWrite().Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
+        Room::kWithMargin);
+  // The margin has admitted the takeover that this spare key answers.
+  command.set_uses_margin(true);
+  PublishAsServer(*parts_.gate, std::move(command), done);
+}
+
+void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
+  if (!lease.ok()) return OnFailure(lease.status());
+  client_ = ClientOfWrite().shared_from_this();
+  SetLease(*lease);
+  renew_at_ = parts_.gate->Now() + kLeaseRenewPause;
+  queue_.Repeat();
+}
+
+void Registrant::OnWritten(const absl::Status& outcome) {
+  // Neither the end of its token nor a lack of room may end what the client has registered.
+  const bool has_old_token = IsRefusal(outcome) && !absl::IsPermissionDenied(outcome);
+  if (attempt_->plan.makes_spares && (has_old_token || absl::IsResourceExhausted(outcome)) &&
+      !std::exchange(attempt_->is_by_server, true))
+    return Send();
+  Attempt attempt = *std::exchange(attempt_, std::nullopt);
+  WritePlan& plan = attempt.plan;
+  const std::string& prefix = queue_.current()->registration.prefix;
+  Holding& held = held_.at(prefix);
+  if (outcome.ok()) {
+    client_ = ClientOfWrite().shared_from_this();
+    if (HasTakenOver(*parts_.state, plan)) stays_until_ = parts_.gate->Now() + kSpareTime;
+    if (plan.values.empty() && !queue_.current()->is_repair && left_.size() < kBatchMax)
+      left_.insert(std::hash<std::string>()(prefix));
+    for (const std::string& key : plan.touched) held.doubtful.erase(key);
+    for (const auto& [key, value] : plan.values) held.doubtful.erase(key);
+    // Somebody may have deleted them before they had an owner here.
+    attempt.changed.insert(plan.taken.begin(), plan.taken.end());
+    Hold(prefix, std::move(plan.values));
+  } else if (absl::IsUnavailable(outcome) || absl::IsDeadlineExceeded(outcome)) {
+    held.doubtful.merge(plan.touched);
+    if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(outcome);
   }
-  Enqueue(std::move(again));
-  // Ahead of the writes that keep failing, but only once for each of their tries.
-  waiting_.splice(waiting_.begin(), waiting_, std::prev(waiting_.end()));
-  for (Waiting& one : waiting_) one.yields &= one.registration.prefix != held->first;
-  retry_at_ = base::TimePoint::min();
+  if (held.values.empty() && held.doubtful.empty()) held_.erase(prefix);
+  loop_->Tell({attempt.changed.begin(), attempt.changed.end()});
+  if (outcome.ok()) return queue_.Finish(outcome);
+  if (!IsLeaseGone(outcome)) return OnFailure(outcome);
+  SetLease(0);
+  queue_.Repeat();
+}
+
+void Registrant::OnFailure(const absl::Status& failure) {
+  if (IsRefusal(failure) || absl::IsInvalidArgument(failure)) {
+    // The token may have ended. On its next connection the client registers all with a new one.
+    if (!queue_.current()->registration.done)
+      session_->OnEnd(absl::UnavailableError(failure.message()));
+    return queue_.Finish(failure);
+  }
+  if (!IsLasting(failure)) return queue_.Postpone(failure, parts_.gate->Now());
+  queue_.current()->unchecked_refusal = failure;
+  CheckRights();
+}
+
+void Registrant::CheckRights() {
+  const std::vector<std::string> keys =
+      earlier_.FindUnchecked(queue_.current()->registration.values, lease_);
+  if (keys.empty()) return OnRightsChecked(keys);
+  ClientOfWrite().Call<etcdserverpb::TxnResponse>(
+      kTxnMethod, CheckOfWriteRights(keys),
+      [keys, done = OnLoop(&Registrant::OnRightsChecked)](const auto& checked) {
+        checked.ok() ? done(keys) : done(checked.status());
+      });
+}
+
+void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
+  if (!keys.ok() && !IsLasting(keys.status())) return OnFailure(keys.status());
+  if (keys.ok() && !keys->empty()) {
+    client_ = ClientOfWrite().shared_from_this();
+    earlier_.Keep(*keys);
+  }
+  queue_.Postpone(std::exchange(queue_.current()->unchecked_refusal, {}), parts_.gate->Now());
+}
+
+void Registrant::Inherit(const std::vector<std::string>& keys) {
+  const std::set<std::string> wanted = queue_.Keys();
+  std::map<std::string, SessionValues> services;
+  for (const std::string& key : keys) {
+    StoredKey stored = ReadKey(*parts_.state, key);
+    if (stored.lease != 0 && wanted.contains(SessionKeyOf(key)))
+      services[std::string(InstanceKey::Of(key).prefix)][SessionKeyOf(key)] =
+          std::move(stored.value);
+  }
+  for (auto& [prefix, values] : services) {
+    for (const auto& [key, value] : held_[prefix].values) {
+      values.erase(SessionKeyOf(key));
+      values[key] = value;
+    }
+    Hold(prefix, std::move(values));
+    // It finds these keys taken, and so writes spare ones.
+    queue_.AddRepair(prefix);
+  }
 }
 
 void Registrant::SetLease(int64_t lease) {
@@ -139,242 +221,34 @@ void Registrant::SetLease(int64_t lease) {
   if (lease != 0) owners_->by_lease[lease] = this;
 }
 
-void Registrant::OnNoRoom(const absl::Status& failure) {
-  const Registration& first = waiting_.front().registration;
-  std::vector<std::string> unchecked;
-  for (const auto& [key, value] : first.values) {
-    std::string address = SessionKeyOf(key);
-    if (!kept_.contains(address) && !LeasesOfAddress(*parts_.state, address).empty())
-      unchecked.push_back(std::move(address));
-  }
-  if (!unchecked.empty()) {
-    calls_ = true;
-    return first.client->Call<etcdserverpb::TxnResponse>(
-        kTxnMethod, CheckOfWriteRights(unchecked),
-        [unchecked, done = OnLoop(&Registrant::OnRightsChecked)](const auto& checked) {
-          checked.ok() ? done(unchecked) : done(checked.status());
-        });
-  }
-  KeepEarlierInstances();
-  Postpone(failure);
+void Registrant::Hold(const std::string& prefix, SessionValues values) {
+  SessionValues& held = held_.at(prefix).values;
+  for (const auto& [key, value] : held) owners_->by_key.erase({key, this});
+  memory_.Set(bytes_ += BytesOf(values) - BytesOf(held));
+  held = std::move(values);
+  for (const auto& [key, value] : held) owners_->by_key.emplace(key, this);
 }
 
-void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
-  calls_ = false;
-  if (absl::IsResourceExhausted(keys.status())) return Postpone(keys.status());
-  if (!keys.ok()) return OnFailure(keys.status());
-  kept_.insert(keys->begin(), keys->end());
-  asked_at_ = parts_.gate->Now();
+bool Registrant::Defers(const std::string& key) {
+  if (!attempt_ || !attempt_->plan.touched.contains(key)) return false;
+  attempt_->changed.insert(key);
+  return true;
 }
 
-void Registrant::KeepEarlierInstances() {
-  const base::TimePoint now = parts_.gate->Now();
-  if (kept_.empty() || now < earlier_renewed_at_ + kRenewPause) return;
-  Comeback comeback = {.own_lease = lease_, .is_complete = now >= asked_at_ + kComebackPause};
-  for (const Waiting& one : waiting_) {
-    for (const auto& [key, value] : one.registration.values)
-      comeback.wanted.insert(kept_.extract(SessionKeyOf(key)));
-  }
-  if (KeepEarlierLeases(parts_, comeback)) earlier_renewed_at_ = now;
-  kept_ = std::move(comeback.wanted);
-}
-
-void Registrant::Advance() {
-  while (!calls_) {
-    EnqueueLost();
-    if (waiting_.empty() || parts_.gate->Now() < retry_at_) return;
-    Registration& next = waiting_.front().registration;
-    if (parts_.gate->Now() < stays_until_ && Ends(next)) return;
-    if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok()) {
-      OnFailure(format);
-      continue;
-    }
-    if (lease_ == 0 && !next.values.empty()) {
-      calls_ = true;
-      return GrantLease(*next.client, kTtl, OnLoop(&Registrant::OnGranted));
-    }
-    if (const auto held = held_.find(next.prefix); held != held_.end())
-      StayOnSpareKeys(held->second.values, &next.values);
-    const etcdserverpb::TxnRequest txn = Plan(next);
-    calls_ = true;
-    if (txn.success().empty()) {
-      OnWritten(etcdserverpb::TxnResponse());
-    } else {
-      Write(txn);
-    }
-  }
-}
-
-void Registrant::Write(const etcdserverpb::TxnRequest& txn) {
-  const auto done = OnLoop(&Registrant::OnWritten);
-  if (!waiting_.front().is_by_server)
-    return waiting_.front().registration.client->Call<etcdserverpb::TxnResponse>(
-        kTxnMethod, txn, done, Room::kWithMargin);
-  etcdserverpb::InternalRaftRequest command;
-  *command.mutable_txn() = txn;
-  // The margin has admitted the takeover that this spare key answers.
-  command.set_uses_margin(true);
-  PublishAsServer(*parts_.gate, std::move(command), [done](const absl::Status& written) {
-    written.ok() ? done(etcdserverpb::TxnResponse()) : done(written);
-  });
-}
-
-bool Registrant::Ends(const Registration& registration) const {
-  const auto held = held_.find(registration.prefix);
-  return !registration.makes_spares && held != held_.end() &&
-         std::ranges::any_of(held->second.values, [&](const auto& own) {
-           return !registration.values.contains(SessionKeyOf(own.first));
-         });
-}
-
-void Registrant::NoteTakeovers(const Registration& written) {
-  const Held& held = held_.at(written.prefix);
-  for (const auto& [key, value] : written.values) {
-    if (!held.values.contains(key) && ReadKey(*parts_.state, key).version > 1)
-      stays_until_ = parts_.gate->Now() + kSpareTime;
-  }
-}
-
-etcdserverpb::TxnRequest Registrant::Plan(const Registration& registration) {
-  std::vector<etcdserverpb::RequestOp> operations;
-  const auto [entry, is_new] = held_.try_emplace(registration.prefix);
-  Held& held = entry->second;
-  std::set<std::string> unwanted = held.doubtful;
-  for (const auto& [key, value] : held.values) unwanted.insert(key);
-  // Later, the lease of an earlier connection has ended, and the key is another client's.
-  if (unwanted.empty() && !registration.left_key.empty() &&
-      !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-      parts_.gate->Now() < std::max(session_->opened_at(), earlier_renewed_at_) + kTtl) {
-    // In a full store, another client with this address could not write the key again.
-    if (!parts_.state->no_space() ||
-        LeasesOfAddress(*parts_.state, registration.left_key).size() < 2)
-      operations.push_back(DeleteOp(registration.left_key));
-  }
-  for (const auto& [key, value] : registration.values) {
-    unwanted.erase(key);
-    if (!is_new && !held.doubtful.contains(key)) {
-      const StoredKey stored = ReadKey(*parts_.state, key);
-      if (stored.lease == lease_ && stored.value == value) continue;
-    }
-    operations.push_back(PutOp(key, value, lease_));
-  }
-  for (const std::string& key : unwanted) operations.push_back(DeleteIfOn(lease_, key));
-  return TxnOf(std::move(operations));
-}
-
-void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
-  calls_ = false;
-  if (!lease.ok()) return OnFailure(lease.status());
-  SetLease(*lease);
-  renew_at_ = parts_.gate->Now() + kRenewPause;
-}
-
-void Registrant::OnWritten(const absl::StatusOr<etcdserverpb::TxnResponse>& written) {
-  calls_ = false;
-  Registration& registration = waiting_.front().registration;
-  if (written.ok()) {
-    client_ = registration.client;
-    NoteTakeovers(registration);
-    if (registration.values.empty() && left_.size() < kBatchMax)
-      left_.insert(std::hash<std::string>()(registration.prefix));
-    std::vector<std::string> keys;
-    keys.reserve(registration.values.size());
-    for (const auto& [key, value] : registration.values) keys.push_back(key);
-    Hold(registration.prefix, std::move(registration.values));
-    // Somebody may have deleted them before they had an owner here.
-    loop_->Tell(std::move(keys));
-    return FinishFirst(absl::OkStatus());
-  }
-  Held& held = held_.at(registration.prefix);
-  if (absl::IsUnavailable(written.status()) || absl::IsDeadlineExceeded(written.status())) {
-    for (const auto& [key, value] : registration.values) held.doubtful.insert(key);
-    for (const auto& [key, value] : held.values) held.doubtful.insert(key);
-    if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(written.status());
-  }
-  // A repair must not undo an earlier try whose answer was lost.
-  const auto was_changed = [&](const std::string& key) {
-    const StoredKey stored = ReadKey(*parts_.state, key);
-    const auto own = held.values.find(key);
-    return stored.lease == lease_ && (own == held.values.end() || own->second != stored.value);
-  };
-  waiting_.front().yields = absl::IsResourceExhausted(written.status()) &&
-                            std::ranges::none_of(held.doubtful, was_changed);
-  if (held.values.empty() && held.doubtful.empty()) held_.erase(registration.prefix);
-  if (!IsLeaseGone(written.status())) return OnFailure(written.status());
-  SetLease(0);
-}
-
-void Registrant::OnFailure(const absl::Status& failure) {
-  Waiting& first = waiting_.front();
-  const bool has_old_token = IsRefusal(failure) && !absl::IsPermissionDenied(failure);
-  if (first.registration.makes_spares && (has_old_token || absl::IsResourceExhausted(failure)) &&
-      !std::exchange(first.is_by_server, true))
-    return;
-  if (IsRefusal(failure) || absl::IsInvalidArgument(failure) || first.is_by_server) {
-    // The token may have ended. On its next connection the client registers all with a new one.
-    if (!first.registration.done) session_->OnEnd(absl::UnavailableError(failure.message()));
-    return FinishFirst(failure);
-  }
-  absl::IsResourceExhausted(failure) ? OnNoRoom(failure) : Postpone(failure);
-}
-
-void Registrant::Postpone(const absl::Status& failure) {
-  Waiting& first = waiting_.front();
-  const auto is_same = [&](const Waiting& one) {
-    return one.registration.prefix == first.registration.prefix;
-  };
-  const auto is_awaited = [](const Waiting& one) { return one.registration.done != nullptr; };
-  if (std::any_of(std::next(waiting_.begin()), waiting_.end(), is_same)) {
-    // This may be a repair, and the later write may fail too.
-    if (!first.registration.done) lost_.insert(first.registration.prefix);
-    FinishFirst(failure);
-  } else {
-    // Quick tries of a hopeless write would use up the user's limit of requests.
-    if (first.registration.done && (IsLasting(failure) || parts_.gate->Now() >= first.answer_by))
-      std::exchange(first.registration.done, nullptr)(failure);
-    // One service that is at its limit must neither hold up the others, nor take their requests.
-    const auto place =
-        is_awaited(first) ? std::ranges::find_if_not(waiting_, is_awaited) : waiting_.end();
-    waiting_.splice(place, waiting_, waiting_.begin());
-  }
-  const bool hurries = std::ranges::any_of(waiting_, is_awaited);
-  retry_at_ = parts_.gate->Now() + (hurries ? kRetryPause / 40 : kRetryPause);
-}
-
-void Registrant::Hold(const std::string& prefix, std::map<std::string, std::string> values) {
-  Held& held = held_.at(prefix);
-  for (const auto& [key, value] : held.values) owners_->by_key.erase({key, this});
-  bytes_ += BytesOfValues(values) - BytesOfValues(held.values);
-  held = {std::move(values)};
-  for (const auto& [key, value] : held.values) owners_->by_key.emplace(key, this);
-  if (held.values.empty()) held_.erase(prefix);
-}
-
-void Registrant::FinishFirst(const absl::Status& outcome) {
-  if (const StatusDone& done = waiting_.front().registration.done) done(outcome);
-  memory_.Set(bytes_ -= waiting_.front().bytes);
-  waiting_.pop_front();
-  if (waiting_.empty()) kept_.clear();
-}
-
-void Registrant::OnLost(std::string_view key) {
-  const std::string prefix(InstanceKey::Of(key).prefix);
-  // Its own write may be the cause.
-  if (calls_ && waiting_.front().registration.prefix == prefix &&
-      !waiting_.front().registration.values.contains(std::string(key)))
-    return;
+void Registrant::OnLost(const std::string& key) {
+  if (Defers(key)) return;
+  EnqueueLost();
   // The client may have given this connection up, and deregistered on another one.
   if (lost_.empty()) {
     lost_at_ = parts_.gate->Now();
     session_->Probe();
   }
-  lost_.insert(prefix);
+  lost_.emplace(InstanceKey::Of(key).prefix);
 }
 
 void Registrant::Compare(const std::string& key, std::string_view value) {
-  const std::string prefix(InstanceKey::Of(key).prefix);
-  if (client_ == nullptr || Awaits(prefix)) return;
-  Held& held = held_[prefix];
+  if (Defers(key)) return;
+  Holding& held = held_[std::string(InstanceKey::Of(key).prefix)];
   if (const auto own = held.values.find(key); own != held.values.end() && own->second == value)
     return;
   if (held.doubtful.size() < kBatchMax) held.doubtful.insert(key);
@@ -383,16 +257,19 @@ void Registrant::Compare(const std::string& key, std::string_view value) {
 
 void Registrant::Tick() {
   Advance();
+  if (earlier_.IsDue()) earlier_.Renew(queue_.Keys(), lease_, OnLoop(&Registrant::Inherit));
   const base::TimePoint now = parts_.gate->Now();
   if (lease_ == 0 || now < renew_at_) return;
-  renew_at_ = now + kRenewPause;
+  renew_at_ = now + kLeaseRenewPause;
   // If the lease is gone, so are its keys, and OnLost is called for them.
   parts_.leases->KeepAlive(lease_, renew_at_, [](const auto&) {});
 }
 
 int64_t Registrant::End() {
-  while (!waiting_.empty()) FinishFirst(absl::UnavailableError("datum: the stream has ended"));
-  while (!held_.empty()) Hold(std::string(held_.begin()->first), {});
+  // The write may be a takeover.
+  if (attempt_ && !attempt_->plan.taken.empty()) stays_until_ = parts_.gate->Now() + kSpareTime;
+  queue_.FailAll(absl::UnavailableError("datum: the stream has ended"));
+  for (const auto& [prefix, holding] : held_) Hold(prefix, {});
   owners_->by_lease.erase(lease_);
   return lease_;
 }

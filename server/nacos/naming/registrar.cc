@@ -27,10 +27,10 @@ constexpr base::Duration kDeadAfter = std::chrono::seconds(27);
 }  // namespace
 
 Registrar::Registrar(const NamingParts* parts)
-    : parts_(*parts), tick_at_(parts->gate->Now()), troubled_at_(tick_at_) {
-  loop_.Start("nacos instances",
-              {std::bind_front(&Registrar::OnChanges, this), [this] { return Step(); }});
-}
+    : parts_(*parts),
+      tick_at_(parts->gate->Now()),
+      troubled_at_(tick_at_),
+      loop_({std::bind_front(&Registrar::OnChanges, this), [this] { return Step(); }}) {}
 
 void Registrar::Change(const std::shared_ptr<Session>& session, Registration registration) {
   const StatusDone done = registration.done;

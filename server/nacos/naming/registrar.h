@@ -29,7 +29,7 @@ class Registrar {
   // The instances stay.
   void Stop();
 
-  // Its names are the keys of sessions.
+  // The owner starts it. Its names are the keys of sessions.
   ChangeLoop& loop() { return loop_; }
 
  private:

@@ -37,10 +37,10 @@ bool MustWait(Session* session, int64_t last_push, size_t bytes) {
 }  // namespace
 
 Subscriptions::Subscriptions(ServiceCache* cache, const State* state, const base::Clock* clock)
-    : cache_(cache), state_(state), clock_(clock) {
-  loop_.Start("nacos pushes",
-              {std::bind_front(&Subscriptions::OnChanges, this), [this] { return Step(); }});
-}
+    : cache_(cache),
+      state_(state),
+      clock_(clock),
+      loop_({std::bind_front(&Subscriptions::OnChanges, this), [this] { return Step(); }}) {}
 
 Subscriptions::Rendered Subscriptions::Render(const Service& service,
                                               const InstanceFilter& filter) {

@@ -45,7 +45,7 @@ class Subscriptions {
   void List(std::string prefix, int entries_max, datum::console::MemberWatchers list,
             const std::function<void(const datum::console::MemberWatchers&)>& done);
 
-  // Its names are prefixes.
+  // The owner starts it. Its names are prefixes.
   ChangeLoop& loop() { return loop_; }
 
  private:

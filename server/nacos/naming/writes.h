@@ -40,6 +40,9 @@ absl::Status CheckFormat(const Gate& gate, base::Format format, const char* what
 absl::Status CheckEphemeralFormat(const Gate& gate);
 
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
+// Needs neither rights nor room. Requires: format 7.
+void GrantLeaseAsServer(const Gate& gate, std::chrono::seconds ttl,
+                        const Client::Done<int64_t>& done);
 bool IsLeaseGone(const absl::Status& status);
 // True if the quota, a limit of keys or bytes, or a policy has refused a write.
 bool IsLasting(const absl::Status& failure);

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/write_plan.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/nacos/naming/instance.h"
+#include "server/nacos/naming/writes.h"
+#include "store/kv/view.h"
+
+namespace server::nacos {
+
+StoredKey ReadKey(const State& state, const std::string& key) {
+  StoredKey stored;
+  const auto take = [&](const store::Datum& datum) {
+    stored = {datum.lease, datum.timestamp, std::string(datum.value)};
+  };
+  state
+      .WithView(
+          [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
+      .IgnoreError();
+  return stored;
+}
+
+size_t BytesOf(const SessionValues& values) {
+  size_t bytes = 0;
+  for (const auto& [key, value] : values) bytes += 384 + 2 * key.size() + value.size();
+  return bytes;
+}
+
+std::map<int64_t, std::string> KeysOfAddress(const State& state, const std::string& key) {
+  std::map<int64_t, std::string> keys;
+  const auto take = [&](std::string_view found, const store::Datum& datum) {
+    if (datum.lease != 0) keys.emplace(datum.lease, found);
+    return keys.size() < kBatchMax;
+  };
+  const auto scan = [&](const std::shared_ptr<const store::View>& view) {
+    return view->keys().WithoutValues().Scan({key, store::EndOfPrefix(key)}, store::kNewest, take);
+  };
+  state.WithView(scan).IgnoreError();
+  return keys;
+}
+
+WritePlan WritePlanner::Register(SessionValues wanted) const {
+  // A spare key has passed the limits, so its delete must not make room for a further instance.
+  for (const auto& [key, value] : holding_.values) {
+    if (key.ends_with(kSessionSuffix)) continue;
+    if (auto one = wanted.extract(SessionKeyOf(key))) wanted[key] = std::move(one.mapped());
+  }
+  return Plan(std::move(wanted), {});
+}
+
+WritePlan WritePlanner::Repair(const SessionValues& refused, bool may_share) const {
+  SessionValues values;
+  bool makes_spares = false;
+  for (const auto& [key, value] : holding_.values) {
+    auto keys = KeysOfAddress(state_, key);
+    const bool is_taken =
+        may_share && key.ends_with(kSessionSuffix) && !keys.empty() && keys[lease_] != key;
+    values[is_taken ? absl::StrCat(key, ".", absl::Hex(lease_)) : key] = value;
+    makes_spares |= is_taken;
+  }
+  WritePlan plan = Plan(std::move(values), refused);
+  plan.makes_spares = makes_spares;
+  return plan;
+}
+
+WritePlan WritePlanner::Plan(SessionValues values, const SessionValues& spared) const {
+  WritePlan plan = {std::move(values)};
+  std::set<std::string> unwanted = holding_.doubtful;
+  std::erase_if(unwanted, [&](const std::string& key) { return spared.contains(key); });
+  for (const auto& [key, value] : holding_.values) unwanted.insert(key);
+  for (const auto& [key, value] : plan.values) {
+    unwanted.erase(key);
+    const StoredKey stored = ReadKey(state_, key);
+    if (stored.lease != lease_ || !holding_.values.contains(key)) plan.taken.push_back(key);
+    // This member may not have applied a doubtful write yet. Without room, it cannot make sure.
+    const bool may_be_outdated = has_room_ && holding_.doubtful.contains(key);
+    if (stored.lease == lease_ && stored.value == value && !may_be_outdated) continue;
+    plan.operations.push_back(PutOp(key, value, lease_));
+    plan.touched.insert(key);
+  }
+  for (const std::string& key : unwanted) plan.operations.push_back(DeleteIfOn(lease_, key));
+  plan.touched.merge(unwanted);
+  return plan;
+}
+
+bool HasTakenOver(const State& state, const WritePlan& plan) {
+  return std::ranges::any_of(
+      plan.taken, [&state](const std::string& key) { return ReadKey(state, key).version > 1; });
+}
+
+}  // namespace server::nacos

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// write_plan.h: finds the writes that give a gRPC connection its instances in one service.
+//
+// Threads: any. Errors: a key that cannot be read counts as missing. The state reports its damage.
+
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "proto/etcd/rpc.pb.h"
+#include "server/replica/replica.h"
+
+namespace server::nacos {
+
+// By key.
+using SessionValues = std::map<std::string, std::string>;
+
+// The memory to claim for them.
+size_t BytesOf(const SessionValues& values);
+
+struct StoredKey {
+  int64_t lease = 0;
+  int64_t version = 0;
+  std::string value;
+};
+
+// Empty if the key is missing.
+StoredKey ReadKey(const State& state, const std::string& key);
+// A key with kSessionSuffix and its spare keys, by their leases.
+std::map<int64_t, std::string> KeysOfAddress(const State& state, const std::string& key);
+
+// What a connection has in one service.
+struct Holding {
+  // Those of its last successful write.
+  SessionValues values;
+  // These keys may be on its lease with other values, as after a write whose outcome is unknown.
+  std::set<std::string> doubtful;
+};
+
+struct WritePlan {
+  // The connection holds these once the operations have succeeded.
+  SessionValues values;
+  std::vector<etcdserverpb::RequestOp> operations;
+  // The keys of the operations.
+  std::set<std::string> touched;
+  // These keys come to the lease, perhaps from another connection.
+  std::vector<std::string> taken;
+  bool makes_spares = false;
+};
+
+class WritePlanner {
+ public:
+  // `state` and `holding` must outlive this.
+  WritePlanner(const State* state, const Holding* holding, int64_t lease, bool has_room)
+      : state_(*state), holding_(*holding), lease_(lease), has_room_(has_room) {}
+
+  WritePlan Register(SessionValues wanted) const;
+  // Restores the values of the holding, and with `may_share` moves those to spare keys that another
+  // connection has taken. Leaves alone the further keys of a registration that waits for room.
+  WritePlan Repair(const SessionValues& refused, bool may_share) const;
+
+ private:
+  WritePlan Plan(SessionValues values, const SessionValues& spared) const;
+
+  const State& state_;
+  const Holding& holding_;
+  const int64_t lease_;
+  const bool has_room_;
+};
+
+// True if the plan, now written, has replaced the key of another connection.
+bool HasTakenOver(const State& state, const WritePlan& plan);
+
+}  // namespace server::nacos

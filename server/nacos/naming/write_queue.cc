@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/naming/write_queue.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace server::nacos {
+namespace {
+
+// Long enough for an election, and shorter than the timeout of clients.
+constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
+constexpr base::Duration kPauseIfAwaited = std::chrono::milliseconds(50);
+constexpr base::Duration kPauseAfterFailure = std::chrono::milliseconds(500);
+// Quick tries of a hopeless write would use up the user's limit of requests.
+constexpr base::Duration kPauseAfterRefusal = std::chrono::seconds(2);
+
+bool IsAwaited(const WriteQueue::Write& write) { return write.registration.done != nullptr; }
+
+}  // namespace
+
+WriteQueue::Write WriteQueue::Claim(Write write) {
+  write.bytes = 512 + 3 * write.registration.prefix.size() + BytesOf(write.registration.values);
+  memory_.Set(bytes_ += write.bytes);
+  due_from_ = base::TimePoint::min();
+  return write;
+}
+
+void WriteQueue::Drop(const Write& write) { memory_.Set(bytes_ -= write.bytes); }
+
+void WriteQueue::DropRefused(const Name& name) {
+  if (const auto refused = refused_.extract(name)) Drop(refused.mapped());
+}
+
+bool WriteQueue::IsDue(const std::string& prefix, bool is_repair) const {
+  return std::ranges::any_of(due_, [&](const Write& one) {
+    return one.is_repair == is_repair && one.registration.prefix == prefix;
+  });
+}
+
+void WriteQueue::Add(Registration registration, base::TimePoint now) {
+  const absl::Status claimed = memory_.TrySet(bytes_ + BytesOf(registration.values));
+  if (!claimed.ok()) return registration.done(claimed);
+  DropRefused({registration.prefix, false});
+  const auto earlier = std::ranges::find_if(due_, [&](const Write& one) {
+    return !one.is_repair && !IsAwaited(one) && one.registration.prefix == registration.prefix;
+  });
+  if (earlier != due_.end()) {
+    Drop(*earlier);
+    due_.erase(earlier);
+  }
+  due_.push_back(
+      Claim({.registration = std::move(registration), .answer_by = now + kAnswerPatience}));
+}
+
+void WriteQueue::AddRepair(const std::string& prefix) {
+  DropRefused({prefix, true});
+  // A spare key must exist before the other connection can leave.
+  if (!IsDue(prefix, true)) due_.push_front(Claim({.registration = {prefix}, .is_repair = true}));
+}
+
+const WriteQueue::Write* WriteQueue::Next(base::TimePoint now) {
+  if (now < due_from_) return nullptr;
+  if (due_.empty()) {
+    if (refused_.empty() || now < refused_from_) return nullptr;
+    const auto next = refused_.upper_bound(last_refused_);
+    auto refused = refused_.extract(next == refused_.end() ? refused_.begin() : next);
+    last_refused_ = refused.key();
+    due_.push_back(std::move(refused.mapped()));
+  }
+  // The registration may have been written although its answer was lost. A repair would undo it.
+  while (due_.front().is_repair && IsDue(due_.front().registration.prefix, false))
+    due_.splice(due_.end(), due_, due_.begin());
+  return &due_.front();
+}
+
+void WriteQueue::Begin() {
+  current_ = std::move(due_.front());
+  due_.pop_front();
+}
+
+void WriteQueue::Finish(const absl::Status& outcome) {
+  if (IsAwaited(*current_)) current_->registration.done(outcome);
+  Drop(*std::exchange(current_, std::nullopt));
+}
+
+void WriteQueue::Repeat() { due_.push_front(*std::exchange(current_, std::nullopt)); }
+
+void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
+  // A limit of requests tells nothing new. After an unknown outcome, the write may have found room.
+  const bool is_refused = current_->is_refused =
+      IsLasting(failure) || (current_->is_refused && absl::IsResourceExhausted(failure));
+  if (IsDue(current_->registration.prefix, current_->is_repair)) {
+    Finish(failure);
+  } else {
+    Write write = *std::exchange(current_, std::nullopt);
+    if (IsAwaited(write) && (is_refused || now >= write.answer_by))
+      std::exchange(write.registration.done, nullptr)(failure);
+    if (is_refused) {
+      const Name name(write.registration.prefix, write.is_repair);
+      refused_.emplace(name, std::move(write));
+    } else {
+      due_.push_back(std::move(write));
+    }
+  }
+  if (is_refused) {
+    refused_from_ = now + kPauseAfterRefusal;
+  } else {
+    due_from_ = now + (std::ranges::any_of(due_, IsAwaited) ? kPauseIfAwaited : kPauseAfterFailure);
+  }
+}
+
+void WriteQueue::FailAll(const absl::Status& failure) {
+  if (current_) Finish(failure);
+  while (!due_.empty()) {
+    Begin();
+    Finish(failure);
+  }
+}
+
+const SessionValues& WriteQueue::RefusedIn(const std::string& prefix) const {
+  static const SessionValues kNone;
+  const auto refused = refused_.find({prefix, false});
+  return refused == refused_.end() ? kNone : refused->second.registration.values;
+}
+
+std::set<std::string> WriteQueue::Keys() const {
+  std::set<std::string> keys;
+  const auto add = [&keys](const Write& write) {
+    for (const auto& [key, value] : write.registration.values) keys.insert(key);
+  };
+  if (current_) add(*current_);
+  std::ranges::for_each(due_, add);
+  for (const auto& [name, write] : refused_) add(write);
+  return keys;
+}
+
+}  // namespace server::nacos
