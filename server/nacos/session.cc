@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "glog/logging.h"
 #include "proto/nacos.pb.h"
 #include "server/http/respond.h"
 
@@ -205,7 +206,12 @@ void Sessions::Add(Connection connection, const std::shared_ptr<Session>& sessio
   std::vector<Found> waited;
   {
     const std::lock_guard lock(mutex_);
-    sessions_[connection] = session;
+    const std::shared_ptr<Session> earlier = std::exchange(sessions_[connection], session);
+    // A call does not name its stream, so it counts for the newest one.
+    LOG_IF_EVERY_N(WARNING, earlier != nullptr && !earlier->was_dismissed(), 100)
+        << "nacos clients may share a connection client=" << session->identity().peer
+        << " help=\"they would replace each other's instances. Let proxies forward TCP, not "
+           "HTTP/2\"";
     while (auto next = waiting_.extract(connection))
       waited.push_back(std::move(next.mapped().found));
   }

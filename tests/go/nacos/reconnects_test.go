@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -54,4 +55,18 @@ func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {
 		}
 	}
 	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
+}
+
+func TestAMemberWarnsOfClientsThatShareAConnection(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	warns := func() bool { return strings.Contains(member.Log(), "nacos clients may share a connection") }
+	pooled := Connect(t, member.NacosAddress, clientIP)
+	must.Succeed(t, pooled.Register("orders", At("a", nil)))
+	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("b", nil)))
+	if warns() {
+		t.Fatal("it warns of two connections")
+	}
+	must.Succeed(t, pooled.SetUp(clientIP))
+	must.Happen(t, "the warning", warns)
 }
