@@ -62,6 +62,7 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .secrets = [member] { return TicketSecretsOf(*member); },
       .check_open = [calls] { return calls->CheckOpen(); },
       .leases = &member->leases,
+      .members = SurveyPartsOf(member),
       .cache_bytes = member->config.queue_bytes,
       .probe_networks = member->config.nacos_probe_networks,
       .space = {static_cast<int64_t>(member->config.quota_backend_bytes),

@@ -48,9 +48,11 @@ Face::Face(const Parts& parts)
                .configs = &configs_,
                .await_room = [this](auto write) { trimmer_.AwaitRoom(std::move(write)); }},
       listening_(gate_, state_, parts.methods),
-      naming_(std::make_unique<Naming>(NamingParts{&backend_, gate_, state_, parts.leases,
-                                                   parts.token_ttl, parts.space.quota_bytes},
-                                       parts.cache_bytes, parts.probe_networks)),
+      naming_(std::make_unique<Naming>(
+          NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl,
+                      parts.space.quota_bytes, std::bind_front(&NeededKeys::Gather, &needed_keys_)},
+          parts.cache_bytes, parts.probe_networks)),
+      needed_keys_(parts.members, std::bind_front(&Registrar::ListNeededKeys, &naming_->registrar)),
       trimmer_(&backend_, gate_, state_, parts.space),
       sessions_(&backend_,
                 [this](const std::shared_ptr<Session>& closed) {
@@ -116,11 +118,13 @@ void Face::BeginStop() {
   sessions_.Check(ErrorStatus(WireError::kStopped));
   listening_.Stop();
   naming_->Stop();
+  needed_keys_.survey().BeginStop();
   trimmer_.Stop();
 }
 
 void Face::FinishStop() {
   threads_.Stop();
+  needed_keys_.survey().FinishStop();
   trimmer_.Join();
 }
 

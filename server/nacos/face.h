@@ -25,6 +25,7 @@
 #include "server/nacos/grpc_face.h"
 #include "server/nacos/http_face.h"
 #include "server/nacos/listening.h"
+#include "server/nacos/needed_keys.h"
 #include "server/nacos/session.h"
 #include "server/nacos/trimmer.h"
 #include "server/replica/gate.h"
@@ -50,6 +51,7 @@ class Face {
     // Fails while the member serves no client at all.
     std::function<absl::Status()> check_open = absl::OkStatus;
     LeaseClock* leases = nullptr;
+    Survey::Parts members;
     // For services. Configurations get half as much again.
     size_t cache_bytes = 0;
     // See Prober.
@@ -106,6 +108,7 @@ class Face {
   const Backend backend_;
   Listening listening_;
   const std::unique_ptr<Naming> naming_;
+  NeededKeys needed_keys_;
   Trimmer trimmer_;
   Sessions sessions_;
   HttpRoutes http_;

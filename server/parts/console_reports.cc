@@ -13,20 +13,6 @@ namespace {
 
 constexpr size_t kPrefixesMax = 10;
 
-Survey::Parts SurveyPartsOf(LocalMember* member) {
-  const PeerIdentity& identity = member->peers.identity();
-  return {.state = &member->state,
-          .book = &member->book,
-          .peers = &member->peers,
-          .dialer = &member->dialer,
-          .peer_registry = &member->peer_registry,
-          .clock = &member->clock,
-          .self = {.id = identity.self,
-                   .name = member->config.name,
-                   .peer_urls = identity.peer_urls,
-                   .client_urls = member->config.advertise_client_urls}};
-}
-
 ClusterReport::Sources ClusterSourcesOf(const LocalMember* member) {
   return {.node =
               [member] {
@@ -67,6 +53,20 @@ WatchersReport::AddOthers ListenersOf(nacos::Face* nacos) {
 }
 
 }  // namespace
+
+Survey::Parts SurveyPartsOf(LocalMember* member) {
+  const PeerIdentity& identity = member->peers.identity();
+  return {.state = &member->state,
+          .book = &member->book,
+          .peers = &member->peers,
+          .dialer = &member->dialer,
+          .peer_registry = &member->peer_registry,
+          .clock = &member->clock,
+          .self = {.id = identity.self,
+                   .name = member->config.name,
+                   .peer_urls = identity.peer_urls,
+                   .client_urls = member->config.advertise_client_urls}};
+}
 
 ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, Services* services,
                                nacos::Face* nacos)

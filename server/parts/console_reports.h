@@ -23,6 +23,8 @@
 
 namespace server {
 
+Survey::Parts SurveyPartsOf(LocalMember* member);
+
 class ConsoleReports {
  public:
   // Adds methods to `calls` and to the peer port. All arguments must outlive this object. `nacos`

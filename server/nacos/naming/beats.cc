@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "base/status.h"
+#include "server/api/lease_service.h"
 #include "server/nacos/configs.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
@@ -201,21 +202,23 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         !healthy.is_wanted || !HasRoomForHealth(parts_) ||
         parts_.gate->options().format() < store::kFormatOfWiderRegistry)
       return done_(failure);
-    const auto self = shared_from_this();
-    if (healthy.lease == 0)
-      return GrantLeaseAsServer(*parts_.gate, healthy.ttl,
-                                [self, failure](const absl::StatusOr<int64_t>& lease) {
-                                  if (!lease.ok()) return self->done_(lease.status());
-                                  self->keys_[1].lease = *lease;
-                                  self->OnFailure(failure);
-                                });
     etcdserverpb::InternalRaftRequest command;
-    command.set_uses_margin(true);
-    RequireRevision(beat.key, beat.revision, command.mutable_txn());
-    *command.mutable_txn()->add_success() = PutOp(healthy.key, "", healthy.lease);
-    PublishAsServer(*parts_.gate, std::move(command), [self](const absl::Status& written) {
-      written.ok() ? self->done_(self->times_) : self->done_(written);
-    });
+    const bool has_lease = healthy.lease != 0;
+    if (has_lease) {
+      RequireRevision(beat.key, beat.revision, command.mutable_txn());
+      *command.mutable_txn()->add_success() = PutOp(healthy.key, "", healthy.lease);
+    } else {
+      // As random as the other id. If it is taken, the next beat tries again.
+      healthy.lease = std::max<int64_t>(beat.lease ^ parts_.state->revision(), 1);
+      command.mutable_lease_grant()->set_id(healthy.lease);
+      command.mutable_lease_grant()->set_ttl(
+          std::max(healthy.ttl.count(), LeaseTtlMin(parts_.gate->options().election_timeout)));
+    }
+    KeepAsServer(*parts_.gate, std::move(command),
+                 [self = shared_from_this(), has_lease, failure](const absl::Status& written) {
+                   if (!written.ok()) return self->done_(written);
+                   has_lease ? self->done_(self->times_) : self->OnFailure(failure);
+                 });
   }
 
   const NamingParts& parts_;

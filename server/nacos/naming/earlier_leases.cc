@@ -3,61 +3,88 @@
 #include "server/nacos/naming/earlier_leases.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
+#include <vector>
 
 #include "server/nacos/naming/instance.h"
+#include "server/nacos/naming/write_plan.h"
 
 namespace server::nacos {
 namespace {
 
-// A living connection would have renewed its lease long before. Several looks are still left.
-constexpr int64_t kNeglectedTtl = 25;
+// A living connection would have renewed its lease long before. Some looks are still left.
+constexpr int64_t kNeglectedTtl = 18;
+// Until then, the clients can ask for further keys, as if the lease had not been renewed.
+constexpr std::chrono::seconds kPrunePause{kNeglectedTtl};
 
-bool IsOnlyOfOthers(const State& state, const std::string& key, int64_t own_lease) {
-  const auto keys = KeysOfAddress(state, key);
-  return !keys.empty() && !keys.contains(own_lease);
+std::vector<std::string> UnneededKeys(const State& state, int64_t lease,
+                                      const std::set<std::string>& needed) {
+  // The state reports its own damage.
+  std::vector<std::string> keys = state.KeysOfLease(lease).value_or(std::vector<std::string>());
+  std::erase_if(keys, [&](const std::string& key) {
+    return !InstanceKey::Of(key).is_of_session() || needed.contains(key);
+  });
+  return keys;
 }
 
 }  // namespace
 
-std::vector<std::string> EarlierLeases::FindUnchecked(const SessionValues& values,
-                                                      int64_t own_lease) const {
-  std::vector<std::string> keys;
-  for (const auto& [key, value] : values) {
-    if (!kept_.contains(key) && IsOnlyOfOthers(*parts_.state, key, own_lease)) keys.push_back(key);
-  }
-  return keys;
+bool AddStandIns(const State& state, const std::string& key, std::string_view value,
+                 int64_t own_lease, KeysByLease* stand_ins) {
+  std::map<int64_t, std::string> all = KeysOfAddress(state, key);
+  if (all.empty() || all.contains(own_lease)) return false;
+  // A dead worker at the same address may have had other values.
+  const auto differs = [&](const auto& one) { return ReadKey(state, one.second).value != value; };
+  if (!std::ranges::all_of(all, differs)) std::erase_if(all, differs);
+  for (auto& [lease, found] : all) (*stand_ins)[lease].insert(std::move(found));
+  return true;
 }
 
-void EarlierLeases::Renew(const std::set<std::string>& wanted, int64_t own_lease,
-                          const Inherit& inherit) {
+void EarlierLeases::Keep(KeysByLease needed) {
   const base::TimePoint now = parts_.gate->Now();
-  renew_at_ = now + kLeaseRenewPause;
-  std::erase_if(kept_, [&](const std::string& key) {
-    return !wanted.contains(key) || !IsOnlyOfOthers(*parts_.state, key, own_lease);
+  due_at_ = now + kLeaseRenewPause;
+  needed_ = std::move(needed);
+  for (const auto& [lease, keys] : needed_)
+    UnneededKeys(*parts_.state, lease, keys).empty() ? Renew(lease) : RenewIfNeglected(lease);
+  for (const auto& [lease, at] : prune_at_) {
+    if (now >= at) Prune(lease);
+  }
+}
+
+std::set<std::string> EarlierLeases::NeededOf(int64_t lease) const {
+  return needed_.contains(lease) ? needed_.at(lease) : std::set<std::string>();
+}
+
+void EarlierLeases::Renew(int64_t lease) const {
+  parts_.leases->KeepAlive(lease, due_at_, [](const auto&) {});
+}
+
+// The other keys may be those of a living connection that shares an address.
+void EarlierLeases::RenewIfNeglected(int64_t lease) {
+  parts_.leases->TimeToLive(lease, /*keys=*/false, due_at_, [this, lease](const auto& time) {
+    if (!time.ok() || !time->found() || time->ttl() > kNeglectedTtl) return;
+    loop_.Post([this, lease] {
+      Renew(lease);
+      prune_at_.try_emplace(lease, parts_.gate->Now() + kPrunePause);
+    });
   });
-  if (!kept_.empty()) renewed_at_ = now;
-  std::map<int64_t, std::vector<std::string>> leases;
-  for (const std::string& address : kept_) {
-    for (auto& [lease, key] : KeysOfAddress(*parts_.state, address))
-      leases[lease].push_back(std::move(key));
-  }
-  const auto is_unwanted = [this](const std::string& key) {
-    return InstanceKey::Of(key).is_of_session() && !kept_.contains(SessionKeyOf(key));
-  };
-  for (auto& [lease, keys] : leases) {
-    const auto all = parts_.state->KeysOfLease(lease);
-    if (all.ok() && std::ranges::none_of(*all, is_unwanted)) {
-      parts_.leases->KeepAlive(lease, renew_at_, [](const auto&) {});
-      continue;
+}
+
+void EarlierLeases::Prune(int64_t lease) {
+  const auto prune = [this, lease](const std::set<std::string>& needed) {
+    prune_at_.erase(lease);
+    // These keys would have expired, so no client needs a right to them.
+    const std::vector<std::string> keys = UnneededKeys(*parts_.state, lease, needed);
+    etcdserverpb::InternalRaftRequest command;
+    for (const std::string& key : keys) {
+      *command.mutable_txn()->add_success() = DeleteIfOn(lease, key);
+      if (command.txn().success_size() == kBatchMax || &key == &keys.back())
+        PublishAsServer(*parts_.gate, std::exchange(command, {}), [](const absl::Status&) {});
     }
-    parts_.leases->TimeToLive(lease, /*keys=*/false, renew_at_,
-                              [inherit, own = std::move(keys)](const auto& time) {
-                                if (time.ok() && time->found() && time->ttl() <= kNeglectedTtl)
-                                  inherit(own);
-                              });
-  }
+  };
+  parts_.gather_needed_keys(lease, [this, prune](absl::StatusOr<std::set<std::string>> needed) {
+    if (needed.ok()) loop_.Post(std::bind_front(prune, *std::move(needed)));
+  });
 }
 
 }  // namespace server::nacos

@@ -1,51 +1,57 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// earlier_leases.h: keeps the instances of a client that has reconnected to a store without room.
+// earlier_leases.h: keeps the instances of clients that have reconnected to a store without room.
 //
-// The client cannot move its keys to a new lease, but renewals need no space. So the member renews
-// an earlier lease if the client has asked for all its keys again. Any other lease must end, and
-// the client inherits its own keys shortly before.
+// A client cannot move its keys to a new lease, but renewals and deletes need no space. So the
+// member renews the earlier lease, and deletes the keys that no member's clients need.
 //
-// Threads: one.
+// Threads: that of its loop.
 
 #pragma once
 
 #include <chrono>
-#include <functional>
+#include <cstdint>
+#include <map>
 #include <set>
 #include <string>
-#include <vector>
+#include <string_view>
 
-#include "server/nacos/naming/write_plan.h"
+#include "server/nacos/naming/change_loop.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
 inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
+using KeysByLease = std::map<int64_t, std::set<std::string>>;
+
+// Adds the keys of other leases that stand for an instance which a connection cannot write.
+// Returns false if there are none, or if its own lease has the address.
+bool AddStandIns(const State& state, const std::string& key, std::string_view value,
+                 int64_t own_lease, KeysByLease* stand_ins);
+
 class EarlierLeases {
  public:
-  // Gets the wanted keys of a lease that is about to end. Runs on any thread.
-  using Inherit = std::function<void(std::vector<std::string> keys)>;
+  // Both must outlive this.
+  EarlierLeases(const NamingParts* parts, ChangeLoop* loop) : parts_(*parts), loop_(*loop) {}
 
-  explicit EarlierLeases(const NamingParts* parts) : parts_(*parts) {}
-
-  // The keys of these values that only other leases have, and that Keep has not got yet.
-  std::vector<std::string> FindUnchecked(const SessionValues& values, int64_t own_lease) const;
-  // Requires: the client has the right to write these keys, but no room.
-  void Keep(const std::vector<std::string>& keys) { kept_.insert(keys.begin(), keys.end()); }
-
-  bool IsDue() const { return !kept_.empty() && parts_.gate->Now() >= renew_at_; }
-  // Forgets the kept keys that are not among `wanted`.
-  void Renew(const std::set<std::string>& wanted, int64_t own_lease, const Inherit& inherit);
-  // When an earlier lease last had a kept key.
-  base::TimePoint renewed_at() const { return renewed_at_; }
+  bool is_idle() const { return needed_.empty() && prune_at_.empty(); }
+  bool IsDue() const { return is_idle() || parts_.gate->Now() >= due_at_; }
+  // Gets the stand-ins of all connections of this member.
+  void Keep(KeysByLease needed);
+  std::set<std::string> NeededOf(int64_t lease) const;
 
  private:
+  void Renew(int64_t lease) const;
+  void RenewIfNeglected(int64_t lease);
+  void Prune(int64_t lease);
+
   const NamingParts& parts_;
-  std::set<std::string> kept_;
-  base::TimePoint renew_at_ = base::TimePoint::min();
-  base::TimePoint renewed_at_ = base::TimePoint::min();
+  ChangeLoop& loop_;
+  KeysByLease needed_;
+  // The leases that it has renewed although they have further keys.
+  std::map<int64_t, base::TimePoint> prune_at_;
+  base::TimePoint due_at_;
 };
 
 }  // namespace server::nacos

@@ -22,7 +22,7 @@ Registrant::Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owner
       loop_(loop),
       owners_(owners),
       session_(std::move(session)),
-      earlier_(parts),
+      came_back_at_(session_->opened_at()),
       queue_(session_->identity().account),
       memory_(session_->identity().account) {}
 
@@ -79,16 +79,9 @@ void Registrant::Try() {
   const auto held = held_.find(write.registration.prefix);
   if (write.is_repair && held == held_.end()) return queue_.Finish(absl::OkStatus());
   if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
-    return Grant();
+    return GrantLease(ClientOfWrite(), kTtl, OnLoop(&Registrant::OnGranted));
   attempt_ = {Plan(write)};
   attempt_->plan.operations.empty() ? OnWritten(absl::OkStatus()) : Send();
-}
-
-void Registrant::Grant() {
-  const auto done = OnLoop(&Registrant::OnGranted);
-  if (queue_.current()->is_repair && Plan(*queue_.current()).makes_spares)
-    return GrantLeaseAsServer(*parts_.gate, kTtl, done);
-  GrantLease(ClientOfWrite(), kTtl, done);
 }
 
 WritePlan Registrant::Plan(const WriteQueue::Write& write) {
@@ -100,10 +93,9 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
   // Later, the lease of an earlier connection has ended, and the key is another client's.
-  const bool may_have_left_key =
-      plan.operations.empty() && !registration.left_key.empty() &&
-      !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-      parts_.gate->Now() < std::max(session_->opened_at(), earlier_.renewed_at()) + kTtl;
+  const bool may_have_left_key = plan.operations.empty() && !registration.left_key.empty() &&
+                                 !left_.contains(std::hash<std::string>()(registration.prefix)) &&
+                                 parts_.gate->Now() < came_back_at_ + kTtl;
   // In a full store, another client with this address could not write the key again.
   if (may_have_left_key &&
       (!parts_.state->no_space() || KeysOfAddress(*parts_.state, registration.left_key).size() < 2))
@@ -120,8 +112,7 @@ void Registrant::Send() {
         kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
         Room::kWithMargin);
   // The margin has admitted the takeover that this spare key answers.
-  command.set_uses_margin(true);
-  PublishAsServer(*parts_.gate, std::move(command), done);
+  KeepAsServer(*parts_.gate, std::move(command), done);
 }
 
 void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
@@ -133,10 +124,11 @@ void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
 }
 
 void Registrant::OnWritten(const absl::Status& outcome) {
-  // Neither the end of its token nor a lack of room may end what the client has registered.
-  const bool has_old_token = IsRefusal(outcome) && !absl::IsPermissionDenied(outcome);
-  if (attempt_->plan.makes_spares && (has_old_token || absl::IsResourceExhausted(outcome)) &&
-      !std::exchange(attempt_->is_by_server, true))
+  // No old token, lack of room or newer schema may end what the client has registered.
+  const bool may_pass =
+      IsRefusal(outcome) ? !absl::IsPermissionDenied(outcome)
+                         : absl::IsResourceExhausted(outcome) || absl::IsInvalidArgument(outcome);
+  if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
     return Send();
   Attempt attempt = *std::exchange(attempt_, std::nullopt);
   WritePlan& plan = attempt.plan;
@@ -177,8 +169,12 @@ void Registrant::OnFailure(const absl::Status& failure) {
 }
 
 void Registrant::CheckRights() {
-  const std::vector<std::string> keys =
-      earlier_.FindUnchecked(queue_.current()->registration.values, lease_);
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : queue_.current()->registration.values) {
+    if (permitted_.contains(key)) continue;
+    const auto leases = KeysOfAddress(*parts_.state, key);
+    if (!leases.empty() && !leases.contains(lease_)) keys.push_back(key);
+  }
   if (keys.empty()) return OnRightsChecked(keys);
   ClientOfWrite().Call<etcdserverpb::TxnResponse>(
       kTxnMethod, CheckOfWriteRights(keys),
@@ -189,31 +185,18 @@ void Registrant::CheckRights() {
 
 void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
   if (!keys.ok() && !IsLasting(keys.status())) return OnFailure(keys.status());
-  if (keys.ok() && !keys->empty()) {
-    client_ = ClientOfWrite().shared_from_this();
-    earlier_.Keep(*keys);
-  }
+  if (keys.ok()) permitted_.insert(keys->begin(), keys->end());
   queue_.Postpone(std::exchange(queue_.current()->unchecked_refusal, {}), parts_.gate->Now());
 }
 
-void Registrant::Inherit(const std::vector<std::string>& keys) {
-  const std::set<std::string> wanted = queue_.Keys();
-  std::map<std::string, SessionValues> services;
-  for (const std::string& key : keys) {
-    StoredKey stored = ReadKey(*parts_.state, key);
-    if (stored.lease != 0 && wanted.contains(SessionKeyOf(key)))
-      services[std::string(InstanceKey::Of(key).prefix)][SessionKeyOf(key)] =
-          std::move(stored.value);
-  }
-  for (auto& [prefix, values] : services) {
-    for (const auto& [key, value] : held_[prefix].values) {
-      values.erase(SessionKeyOf(key));
-      values[key] = value;
-    }
-    Hold(prefix, std::move(values));
-    // It finds these keys taken, and so writes spare ones.
-    queue_.AddRepair(prefix);
-  }
+void Registrant::AddEarlierKeys(KeysByLease* needed) {
+  if (permitted_.empty()) return;
+  const auto wanted = queue_.Wanted();
+  std::erase_if(permitted_, [&](const std::string& key) {
+    return !wanted.contains(key) ||
+           !AddStandIns(*parts_.state, key, wanted.at(key), lease_, needed);
+  });
+  if (!permitted_.empty()) came_back_at_ = parts_.gate->Now();
 }
 
 void Registrant::SetLease(int64_t lease) {
@@ -257,7 +240,6 @@ void Registrant::Compare(const std::string& key, std::string_view value) {
 
 void Registrant::Tick() {
   Advance();
-  if (earlier_.IsDue()) earlier_.Renew(queue_.Keys(), lease_, OnLoop(&Registrant::Inherit));
   const base::TimePoint now = parts_.gate->Now();
   if (lease_ == 0 || now < renew_at_) return;
   renew_at_ = now + kLeaseRenewPause;

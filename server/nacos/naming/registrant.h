@@ -53,6 +53,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void Compare(const std::string& key, std::string_view value);
   // Renews the lease, and goes on after failures. To be called several times a second.
   void Tick();
+  // Adds the keys of other leases that stand for its instances while these have no room.
+  void AddEarlierKeys(KeysByLease* needed);
   // Answers those that wait. Returns the lease, or 0. It must be the last call.
   int64_t End();
 
@@ -80,7 +82,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   bool Ends(const Registration& registration) const;
   // These work on the write that is under way.
   void Try();
-  void Grant();
   WritePlan Plan(const WriteQueue::Write& write);
   void Send();
   // The quota refuses a write before its rights are checked, and a stranger must renew no lease.
@@ -91,8 +92,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void OnFailure(const absl::Status& failure);
   const Client& ClientOfWrite();
 
-  // Takes instances from an earlier lease, with their stored values.
-  void Inherit(const std::vector<std::string>& keys);
   // True if the end of the attempt will look at this key again.
   bool Defers(const std::string& key);
   void SetLease(int64_t lease);
@@ -106,7 +105,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
   base::TimePoint renew_at_;
-  EarlierLeases earlier_;
+  // Keys that have no room and that other leases have, and that the client may write.
+  std::set<std::string> permitted_;
+  // When it has connected, or has last needed a key of an earlier lease.
+  base::TimePoint came_back_at_;
   WriteQueue queue_;
   std::optional<Attempt> attempt_;
   // By prefix.

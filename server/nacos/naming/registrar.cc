@@ -62,6 +62,11 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
   });
 }
 
+void Registrar::ListNeededKeys(int64_t lease, const Client::Done<std::set<std::string>>& done) {
+  if (!loop_.Post([=, this] { done(earlier_.NeededOf(lease)); }))
+    done(ErrorStatus(WireError::kStopped));
+}
+
 void Registrar::Stop() {
   loop_.Stop();
   for (const auto& [session, connection] : std::exchange(connections_, {}))
@@ -128,7 +133,7 @@ bool Registrar::Watch(Connection* connection) const {
 }
 
 base::TimePoint Registrar::Step() {
-  if (connections_.empty() && unrevoked_.empty()) return base::kForever;
+  if (connections_.empty() && unrevoked_.empty() && earlier_.is_idle()) return base::kForever;
   const base::TimePoint now = parts_.gate->Now();
   if (now < tick_at_) return tick_at_;
   NoteTrouble();
@@ -145,6 +150,11 @@ base::TimePoint Registrar::Step() {
     if (!was_dismissed) Revoke(lease, now);
     registrant.session().OnEnd(absl::UnavailableError("datum: the client has not answered"));
     connections_.erase(one);
+  }
+  if (earlier_.IsDue()) {
+    KeysByLease needed;
+    for (const auto& [session, one] : connections_) one.registrant->AddEarlierKeys(&needed);
+    earlier_.Keep(std::move(needed));
   }
   return tick_at_ = now + kTickPause;
 }

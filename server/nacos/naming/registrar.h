@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ class Registrar {
 
   void Change(const std::shared_ptr<Session>& session, Registration registration);
   void Drop(const std::shared_ptr<Session>& session);
+  // The keys of an earlier lease that the clients of this member need.
+  void ListNeededKeys(int64_t lease, const Client::Done<std::set<std::string>>& done);
   // The instances stay.
   void Stop();
 
@@ -56,6 +59,7 @@ class Registrar {
   base::TimePoint tick_at_;
   // When this member last refused clients, or did not run.
   base::TimePoint troubled_at_;
+  EarlierLeases earlier_{&parts_, &loop_};
   ChangeLoop loop_;
 };
 

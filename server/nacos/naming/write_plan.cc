@@ -50,29 +50,37 @@ WritePlan WritePlanner::Register(SessionValues wanted) const {
     if (key.ends_with(kSessionSuffix)) continue;
     if (auto one = wanted.extract(SessionKeyOf(key))) wanted[key] = std::move(one.mapped());
   }
-  return Plan(std::move(wanted), {});
+  return Plan(std::move(wanted), OwnKeys());
 }
 
 WritePlan WritePlanner::Repair(const SessionValues& refused, bool may_share) const {
   SessionValues values;
+  std::set<std::string> unwanted = OwnKeys();
+  std::erase_if(unwanted, [&](const std::string& key) {
+    return refused.contains(key) && !holding_.values.contains(key);
+  });
   bool makes_spares = false;
   for (const auto& [key, value] : holding_.values) {
-    auto keys = KeysOfAddress(state_, key);
+    const int64_t lease = ReadKey(state_, key).lease;
     const bool is_taken =
-        may_share && key.ends_with(kSessionSuffix) && !keys.empty() && keys[lease_] != key;
+        may_share && lease != 0 && lease != lease_ && key.ends_with(kSessionSuffix);
+    if (is_taken && !holding_.doubtful.contains(key)) unwanted.erase(key);
     values[is_taken ? absl::StrCat(key, ".", absl::Hex(lease_)) : key] = value;
     makes_spares |= is_taken;
   }
-  WritePlan plan = Plan(std::move(values), refused);
+  WritePlan plan = Plan(std::move(values), std::move(unwanted));
   plan.makes_spares = makes_spares;
   return plan;
 }
 
-WritePlan WritePlanner::Plan(SessionValues values, const SessionValues& spared) const {
+std::set<std::string> WritePlanner::OwnKeys() const {
+  std::set<std::string> keys = holding_.doubtful;
+  for (const auto& [key, value] : holding_.values) keys.insert(key);
+  return keys;
+}
+
+WritePlan WritePlanner::Plan(SessionValues values, std::set<std::string> unwanted) const {
   WritePlan plan = {std::move(values)};
-  std::set<std::string> unwanted = holding_.doubtful;
-  std::erase_if(unwanted, [&](const std::string& key) { return spared.contains(key); });
-  for (const auto& [key, value] : holding_.values) unwanted.insert(key);
   for (const auto& [key, value] : plan.values) {
     unwanted.erase(key);
     const StoredKey stored = ReadKey(state_, key);

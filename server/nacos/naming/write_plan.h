@@ -65,7 +65,9 @@ class WritePlanner {
   WritePlan Repair(const SessionValues& refused, bool may_share) const;
 
  private:
-  WritePlan Plan(SessionValues values, const SessionValues& spared) const;
+  std::set<std::string> OwnKeys() const;
+  // Deletes the unwanted keys that are not among the values.
+  WritePlan Plan(SessionValues values, std::set<std::string> unwanted) const;
 
   const State& state_;
   const Holding& holding_;

@@ -66,6 +66,7 @@ const WriteQueue::Write* WriteQueue::Next(base::TimePoint now) {
     const auto next = refused_.upper_bound(last_refused_);
     auto refused = refused_.extract(next == refused_.end() ? refused_.begin() : next);
     last_refused_ = refused.key();
+    refused_from_ = now + kPauseAfterRefusal;
     due_.push_back(std::move(refused.mapped()));
   }
   // The registration may have been written although its answer was lost. A repair would undo it.
@@ -80,6 +81,8 @@ void WriteQueue::Begin() {
 }
 
 void WriteQueue::Finish(const absl::Status& outcome) {
+  // The others may have room now too.
+  if (outcome.ok() && current_->is_refused) refused_from_ = base::TimePoint::min();
   if (IsAwaited(*current_)) current_->registration.done(outcome);
   Drop(*std::exchange(current_, std::nullopt));
 }
@@ -90,6 +93,7 @@ void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
   // A limit of requests tells nothing new. After an unknown outcome, the write may have found room.
   const bool is_refused = current_->is_refused =
       IsLasting(failure) || (current_->is_refused && absl::IsResourceExhausted(failure));
+  if (is_refused && refused_.empty()) refused_from_ = now + kPauseAfterRefusal;
   if (IsDue(current_->registration.prefix, current_->is_repair)) {
     Finish(failure);
   } else {
@@ -103,11 +107,8 @@ void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
       due_.push_back(std::move(write));
     }
   }
-  if (is_refused) {
-    refused_from_ = now + kPauseAfterRefusal;
-  } else {
+  if (!is_refused)
     due_from_ = now + (std::ranges::any_of(due_, IsAwaited) ? kPauseIfAwaited : kPauseAfterFailure);
-  }
 }
 
 void WriteQueue::FailAll(const absl::Status& failure) {
@@ -124,15 +125,15 @@ const SessionValues& WriteQueue::RefusedIn(const std::string& prefix) const {
   return refused == refused_.end() ? kNone : refused->second.registration.values;
 }
 
-std::set<std::string> WriteQueue::Keys() const {
-  std::set<std::string> keys;
-  const auto add = [&keys](const Write& write) {
-    for (const auto& [key, value] : write.registration.values) keys.insert(key);
+std::map<std::string_view, std::string_view> WriteQueue::Wanted() const {
+  std::map<std::string_view, std::string_view> wanted;
+  const auto add = [&wanted](const Write& write) {
+    for (const auto& [key, value] : write.registration.values) wanted[key] = value;
   };
   if (current_) add(*current_);
   std::ranges::for_each(due_, add);
   for (const auto& [name, write] : refused_) add(write);
-  return keys;
+  return wanted;
 }
 
 }  // namespace server::nacos

@@ -14,8 +14,8 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -71,8 +71,8 @@ class WriteQueue {
 
   // The values of the service's registration that waits for room, or none.
   const SessionValues& RefusedIn(const std::string& prefix) const;
-  // Those of all registrations.
-  std::set<std::string> Keys() const;
+  // Those of all registrations. They are valid until the next change.
+  std::map<std::string_view, std::string_view> Wanted() const;
 
  private:
   // A prefix, and whether the write is a repair.

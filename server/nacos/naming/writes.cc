@@ -7,8 +7,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/random.h"
-#include "server/api/lease_service.h"
 #include "server/nacos/naming/instance.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
@@ -39,21 +37,6 @@ void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Do
         done(granted->id());
       },
       Room::kWithMargin);
-}
-
-void GrantLeaseAsServer(const Gate& gate, std::chrono::seconds ttl,
-                        const Client::Done<int64_t>& done) {
-  // If the id is taken, the next try has another one.
-  base::Random random(gate.Now().time_since_epoch().count() ^ gate.options().member_id);
-  const auto id = static_cast<int64_t>(random.Between(1, std::numeric_limits<int64_t>::max()));
-  etcdserverpb::InternalRaftRequest command;
-  command.set_uses_margin(true);
-  command.mutable_lease_grant()->set_id(id);
-  command.mutable_lease_grant()->set_ttl(
-      std::max(ttl.count(), LeaseTtlMin(gate.options().election_timeout)));
-  PublishAsServer(gate, std::move(command), [done, id](const absl::Status& granted) {
-    granted.ok() ? done(id) : done(granted);
-  });
 }
 
 bool IsLeaseGone(const absl::Status& status) {
@@ -93,6 +76,13 @@ void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command
         const bool is_applied = outcome.kind == raft::PublishOutcome::Kind::kApplied;
         done(is_applied ? FromStore(outcome.result.status) : FromPublish(outcome.kind, false));
       });
+}
+
+void KeepAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
+                  const StatusDone& done) {
+  command.set_uses_margin(true);
+  command.set_checked_edition(std::numeric_limits<int64_t>::max());
+  PublishAsServer(gate, std::move(command), done);
 }
 
 etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease) {

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ struct NamingParts {
   // After this time, clients log in again.
   std::chrono::seconds token_ttl{};
   int64_t quota_bytes = 0;
+  // Asks all members for the keys of an earlier lease that their clients need.
+  std::function<void(int64_t lease, Client::Done<std::set<std::string>>)> gather_needed_keys;
 };
 
 using StatusDone = std::function<void(const absl::Status&)>;
@@ -40,9 +43,6 @@ absl::Status CheckFormat(const Gate& gate, base::Format format, const char* what
 absl::Status CheckEphemeralFormat(const Gate& gate);
 
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
-// Needs neither rights nor room. Requires: format 7.
-void GrantLeaseAsServer(const Gate& gate, std::chrono::seconds ttl,
-                        const Client::Done<int64_t>& done);
 bool IsLeaseGone(const absl::Status& status);
 // True if the quota, a limit of keys or bytes, or a policy has refused a write.
 bool IsLasting(const absl::Status& failure);
@@ -56,6 +56,10 @@ etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys
 // For what no client has asked, and for clients whose token may have ended.
 void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
                      const StatusDone& done);
+// The same for puts that keep a registered instance. They pass limits, the quota, and the checks of
+// values. Requires: format 7.
+void KeepAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
+                  const StatusDone& done);
 
 etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease = 0);
 etcdserverpb::RequestOp DeleteOp(const std::string& key);

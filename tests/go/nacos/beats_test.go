@@ -64,12 +64,15 @@ func TestAFullBeatWithoutAClusterKeepsAnInstanceDisabled(t *testing.T) {
 	}
 }
 
-func setLimit(t *testing.T, client *clientv3.Client, flag string) {
-	said, err := exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+client.Endpoints()[0], "--command-timeout=1m", "--dial-timeout=20s",
-		"limit", "set", "few", "--prefix=/nacos/", flag).CombinedOutput()
-	if err != nil {
+func administer(t *testing.T, client *clientv3.Client, arguments ...string) {
+	arguments = append(arguments, "--endpoints="+client.Endpoints()[0], "--command-timeout=1m", "--dial-timeout=20s")
+	if said, err := exec.Command(os.Getenv("DATUMCTL"), arguments...).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
+}
+
+func setLimit(t *testing.T, client *clientv3.Client, flag string) {
+	administer(t, client, "limit", "set", "few", "--prefix=/nacos/", flag)
 }
 
 func TestALimitOfRequestsStopsNoBeat(t *testing.T) {

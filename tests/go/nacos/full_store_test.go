@@ -5,6 +5,7 @@ package nacos
 import (
 	"fmt"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,9 +115,37 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	}
 }
 
-func TestASpareKeyPassesALimitAndARefusedUpdate(t *testing.T) {
+func TestWithoutAMarginClientsOfTwoMembersKeepTheirPartsOfOneLease(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 2)
+	connection := Connect(t, cluster.Member(0).NacosAddress, clientIP)
+	for _, name := range []string{"orders", "shared", "dropped"} {
+		must.Succeed(t, connection.Register(name, At("a", nil)))
+	}
+	killAll(t, cluster)
+	for _, member := range cluster.Members {
+		must.Succeed(t, member.Launch("--quota-backend-bytes=1"))
+	}
+	for i, name := range []string{"orders", "shared"} {
+		must.Succeed(t, cluster.Member(i).WaitReady(Patience))
+		wantCode(t, "the takeover", Connect(t, cluster.Member(i).NacosAddress, clientIP).Register(name, At("a", nil)), 500)
+	}
+	client := must.Return[*clientv3.Client](t)(cluster.Member(0).Connect())
+	defer client.Close()
+	var left *clientv3.GetResponse
+	must.Happen(t, "a key goes", func() bool {
+		left = must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+		return left.Count < 3
+	})
+	if left.Count != 2 || strings.Contains(string(left.Kvs[0].Key), "dropped") {
+		t.Errorf("these keys are left: %v", left.Kvs)
+	}
+}
+
+func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {
 	web, client := startOne(t)
 	setLimit(t, client, "--keys=1")
+	administer(t, client, "policy", "set", "/nacos/", "--syntax")
 	first := Connect(t, web.Address, clientIP)
 	must.Succeed(t, first.Register("orders", At("a", nil)))
 	wantCode(t, "a larger batch", first.Register("orders", At("a", nil), At("b", nil)), 500)

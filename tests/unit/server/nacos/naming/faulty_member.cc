@@ -46,6 +46,7 @@ FaultyMember::FaultyMember(base::Random* random)
                       command.mutable_lease_grant()->set_id(++last_lease_);
                       Serve(call, command, /*needs_space=*/true, done);
                     });
+  parts_.gather_needed_keys = std::bind_front(&Registrar::ListNeededKeys, &registrar_);
   AgeLeases();
 }
 

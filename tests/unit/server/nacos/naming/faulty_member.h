@@ -88,7 +88,7 @@ class FaultyMember final : private Replica, private LeaseClock {
   Gate gate_;
   rpc::Registry methods_;
   Backend backend_;
-  NamingParts parts_{&backend_, &gate_, &state_, this};
+  NamingParts parts_{.backend = &backend_, .gate = &gate_, .state = &state_, .leases = this};
   Registrar registrar_{&parts_};
 };
 
