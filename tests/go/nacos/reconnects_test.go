@@ -67,6 +67,6 @@ func TestAMemberWarnsOfClientsThatShareAConnection(t *testing.T) {
 	if warns() {
 		t.Fatal("it warns of two connections")
 	}
-	must.Succeed(t, pooled.SetUp(clientIP))
+	must.Succeed(t, (&GRPC{connection: pooled.connection, Pushes: make(chan Payload, 1)}).SetUp(clientIP))
 	must.Happen(t, "the warning", warns)
 }
