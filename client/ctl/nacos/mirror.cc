@@ -69,6 +69,11 @@ struct Copier {
     }
     for (const Instance& one : present) {
       if (IsCopy(one)) continue;
+      // Its provider has moved without a deregistration, and must not wait until it expires.
+      if (one.ephemeral && !one.healthy && one.enabled && wanted.contains(one.Address())) {
+        copies.emplace(one.Address(), one);
+        continue;
+      }
       wanted.erase(one.Address());
       round.failure.Update(Receive(one));
     }
@@ -193,7 +198,7 @@ MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
   std::array<Listed, 2> lists;
   for (const size_t side : {0, 1}) {
     if (!(*is_up)[side]) continue;
-    lists[side] = sides[side]->Instances(service);
+    lists[side] = sides[side]->Instances(service, &round.failure);
     round.failure.Update(lists[side].status());
     if (absl::IsUnavailable(lists[side].status())) (*is_up)[side] = false;
   }

@@ -3,6 +3,7 @@
 #include "client/ctl/nacos/registry.h"
 
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -16,14 +17,16 @@ using server::nacos::Json;
 constexpr char kInstancePath[] = "/v1/ns/instance";
 constexpr char kV3InstancePath[] = "/v3/admin/ns/instance";
 
-absl::Status AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances) {
+void AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances,
+                  absl::Status* left_out) {
   for (const Json& host : hosts.children) {
-    ASSIGN_OR_RETURN(instances->emplace_back(), Registry::Instance::Of(host));
-    server::nacos::Metadata& metadata = instances->back().metadata;
+    absl::StatusOr<Registry::Instance> instance = Registry::Instance::Of(host);
+    left_out->Update(instance.status());
+    if (!instance.ok()) continue;
+    server::nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
     if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
       metadata[kOfflineMark] = kByItself;
   }
-  return absl::OkStatus();
 }
 
 http_client::Query AddressOf(const std::string& service, const Registry::Instance& instance) {
@@ -100,7 +103,8 @@ absl::StatusOr<std::set<std::string>> Registry::ServicesOfVersion(const std::str
 }
 
 // Nacos's lists for operators have one cluster each.
-absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std::string& service) {
+absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std::string& service,
+                                                                       absl::Status* left_out) {
   std::vector<Instance> instances;
   const auto found =
       Get("/v1/ns/service", "clusters", "/v3/admin/ns/service", {{"serviceName", service}});
@@ -117,20 +121,21 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std
                           {"clusterName", is_v3_ ? cluster.name : cluster["name"].text},
                           {"pageNo", "1"},
                           {"pageSize", "1000000"}}));
-    RETURN_IF_ERROR(AddInstances(hosts, &instances));
+    AddInstances(hosts, &instances, left_out);
   }
   return instances;
 }
 
-absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::string& service) {
-  auto all = AllInstances(service);
+absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::string& service,
+                                                                    absl::Status* left_out) {
+  auto all = AllInstances(service, left_out);
   // A cluster may just have lost its last instance.
-  if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service) : all;
+  if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service, left_out) : all;
   if (all.ok() ? !all->empty() : absl::IsUnavailable(all.status())) return all;
   ASSIGN_OR_RETURN(const Json hosts, Get("/v1/ns/instance/list", "hosts",
                                          "/v3/admin/ns/instance/list", {{"serviceName", service}}));
   std::vector<Instance> instances;
-  RETURN_IF_ERROR(AddInstances(hosts, &instances));
+  AddInstances(hosts, &instances, left_out);
   return instances;
 }
 

@@ -41,8 +41,10 @@ class Registry {
 
   // Each as GROUP@@NAME. It finds out the version, so no other call may run meanwhile.
   absl::StatusOr<std::set<std::string>> Services(const std::string& group);
-  // Lacks the disabled ones if the server has no list for operators.
-  absl::StatusOr<std::vector<Instance>> Instances(const std::string& service);
+  // Lacks the disabled ones if the server has no list for operators. Also lacks those that Datum
+  // would refuse, and puts the first such error into `left_out`.
+  absl::StatusOr<std::vector<Instance>> Instances(const std::string& service,
+                                                  absl::Status* left_out);
 
   // Finds a disabled one too. Errors: also NotFound.
   absl::Status Find(const std::string& service, const Instance& instance);
@@ -71,7 +73,8 @@ class Registry {
   absl::StatusOr<server::nacos::Json> Get(const char* v1_path, const char* v1_field,
                                           const char* v3_path, Query query);
   absl::StatusOr<std::set<std::string>> ServicesOfVersion(const std::string& group);
-  absl::StatusOr<std::vector<Instance>> AllInstances(const std::string& service);
+  absl::StatusOr<std::vector<Instance>> AllInstances(const std::string& service,
+                                                     absl::Status* left_out);
 
   NacosHttp http_;
   const std::string namespace_id_;

@@ -130,3 +130,31 @@ func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	must.Succeed(t, errors.Join(old.Wipe(), old.Restart(), changeByHTTP(oldWeb, "POST", "e", "ephemeral=false")))
 	awaitInstances(t, web, "d:80 e:80")
 }
+
+func TestACopyReplacesTheDeadOriginalOfAMovedProvider(t *testing.T) {
+	t.Parallel()
+	web, old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, changeByHTTP(old, "POST", "a", "healthy=false&metadata=preserved.ip.delete.timeout=600000"))
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
+	startMirror(t, old.Address, web.Address)
+	must.Happen(t, "the old side has a healthy instance", func() bool {
+		var list service
+		must.Succeed(t, old.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}, "healthyOnly": {"true"}}, &list))
+		return list.addresses() == "a:80"
+	})
+}
+
+func TestTheMirrorLeavesOutOnlyTheInstanceThatDatumRefuses(t *testing.T) {
+	t.Parallel()
+	routes := http.NewServeMux()
+	for path, body := range map[string]string{"service/list": `{"doms":["orders"]}`,
+		"instance/list": `{"hosts":[{"ip":"odd","port":80,"metadata":{"":"x"}},{"ip":"a","port":80}]}`} {
+		routes.HandleFunc("/nacos/v1/ns/"+path, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(body)) })
+	}
+	source := httptest.NewServer(routes)
+	t.Cleanup(source.Close)
+	web := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	mirror := startMirror(t, source.Listener.Addr().String(), web.Address)
+	awaitInstances(t, web, "a:80")
+	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "metadata") })
+}
