@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/percent.h"
 #include "base/status.h"
 #include "server/nacos/naming/naming.h"
 #include "server/nacos/naming/service_list.h"
@@ -46,11 +47,13 @@ absl::StatusOr<HttpAnswer> GetTargets(Naming* naming, const HttpRequest& request
     return absl::NotFoundError(
         "the path must end with /namespaceId/NAMESPACE, or that and /service/SERVICE");
   }
+  const std::string tenant = path.empty() ? "" : base::PercentDecoded(path[1]);
+  const std::string name = path.size() < 4 ? "" : base::PercentDecoded(path[3]);
   std::string json = "[";
   rpc::MemoryClaim memory(request.client().account());
   const auto add = [&](const std::string& prefix) -> absl::Status {
     const ServiceId id = ServiceId::OfPrefix(prefix);
-    if (path.size() == 4 && id.name != path[3]) return absl::OkStatus();
+    if (!name.empty() && id.name != name && id.name != path[3]) return absl::OkStatus();
     ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
     for (const auto& place : service->places) {
       for (const Host& host : place->hosts)
@@ -62,7 +65,7 @@ absl::StatusOr<HttpAnswer> GetTargets(Naming* naming, const HttpRequest& request
     return memory.TrySet(json.capacity());
   };
   RETURN_IF_ERROR(path.empty() ? Descend(request.client(), kServicePrefix, 3, add)
-                               : Descend(request.client(), kServicePrefix + path[1] + "/", 2, add));
+                               : Descend(request.client(), kServicePrefix + tenant + "/", 2, add));
   return HttpAnswer::OfJson(std::move(json) + "]");
 }
 

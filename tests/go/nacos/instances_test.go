@@ -156,3 +156,16 @@ func TestAnOperatorsChangeOfAPersistentInstanceOutlastsOtherChanges(t *testing.T
 	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "endsSwitch=true"))
 	wantInstances(t, web.Address, "a:80")
 }
+
+func TestPrometheusFindsAServiceByItsEncodedName(t *testing.T) {
+	web, _ := startOne(t)
+	connection := Connect(t, web.Address, clientIP)
+	for i, name := range []string{"订单", "a b", "a+b", "a/b", "providers:Shop::"} {
+		must.Succeed(t, connection.Register(name, At(fmt.Sprint("host", i), nil)))
+		var found []struct{ Targets []string }
+		must.Succeed(t, web.JSON("GET", "/nacos/prometheus/namespaceId/public/service/"+url.PathEscape(name), nil, &found))
+		if fmt.Sprint(found) != fmt.Sprintf("[{[host%d:80]}]", i) {
+			t.Errorf("%s has the targets %v", name, found)
+		}
+	}
+}
