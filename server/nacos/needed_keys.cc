@@ -25,30 +25,36 @@ std::string JoinNeededKeys(const std::vector<Survey::Reply>& replies) {
   return all.SerializeAsString();
 }
 
+void AnswerWithNeeds(const AskForNeeds& list, const std::string& bytes,
+                     const rpc::UnaryDone& done) {
+  NeededKeysQuestion question;
+  if (!rpc::Parse(bytes, &question))
+    return done(absl::InvalidArgumentError("the question is damaged"), "");
+  list({question.leases().begin(), question.leases().end()}, [done](const auto& needs) {
+    if (!needs.ok()) return done(needs.status(), "");
+    NeededKeysAnswer answer;
+    answer.mutable_leases()->Add(needs->leases.begin(), needs->leases.end());
+    answer.mutable_keys()->Add(needs->keys.begin(), needs->keys.end());
+    done(absl::OkStatus(), answer.SerializeAsString());
+  });
+}
+
 }  // namespace
 
-NeededKeys::NeededKeys(Survey::Parts parts, std::function<void(int64_t, const Done&)> list_own)
+NeededKeys::NeededKeys(Survey::Parts parts, AskForNeeds list_own)
     : survey_(std::move(parts), "needed keys", "/datum.Peer/NeededKeys",
-              [list = std::move(list_own)](const std::string& bytes, const rpc::UnaryDone& done) {
-                NeededKeysQuestion question;
-                if (!rpc::Parse(bytes, &question))
-                  return done(absl::InvalidArgumentError("the question is damaged"), "");
-                list(question.lease(), [done](const auto& keys) {
-                  NeededKeysAnswer answer;
-                  if (keys.ok()) answer.mutable_keys()->Add(keys->begin(), keys->end());
-                  done(keys.status(), answer.SerializeAsString());
-                });
-              }) {}
+              std::bind_front(AnswerWithNeeds, std::move(list_own))) {}
 
-void NeededKeys::Gather(int64_t lease, const Done& done) {
+void NeededKeys::Gather(const std::vector<int64_t>& leases, const Client::Done<Needs>& done) {
   NeededKeysQuestion question;
-  question.set_lease(lease);
+  question.mutable_leases()->Add(leases.begin(), leases.end());
   survey_.Ask(question.SerializeAsString(), JoinNeededKeys,
               [done](const absl::Status& status, const std::string& bytes) {
                 NeededKeysAnswer all;
                 if (!status.ok() || !rpc::Parse(bytes, &all) || all.is_partial())
                   return done(absl::UnavailableError("a member has not answered"));
-                done(std::set<std::string>(all.keys().begin(), all.keys().end()));
+                done(Needs{{all.leases().begin(), all.leases().end()},
+                           {all.keys().begin(), all.keys().end()}});
               });
 }
 

@@ -12,11 +12,6 @@
 namespace server::nacos {
 namespace {
 
-// A living connection would have renewed its lease long before. Some looks are still left.
-constexpr int64_t kNeglectedTtl = 18;
-// Until then, the clients can ask for further keys, as if the lease had not been renewed.
-constexpr std::chrono::seconds kPrunePause{kNeglectedTtl};
-
 std::vector<std::string> UnneededKeys(const State& state, int64_t lease,
                                       const std::set<std::string>& needed) {
   // The state reports its own damage.
@@ -40,51 +35,46 @@ bool AddStandIns(const State& state, const std::string& key, std::string_view va
   return true;
 }
 
-void EarlierLeases::Keep(KeysByLease needed) {
-  const base::TimePoint now = parts_.gate->Now();
-  due_at_ = now + kLeaseRenewPause;
+void EarlierLeases::Keep(KeysByLease needed, base::TimePoint counts_from) {
+  due_at_ = parts_.gate->Now() + kLeaseRenewPause;
   needed_ = std::move(needed);
-  for (const auto& [lease, keys] : needed_)
-    UnneededKeys(*parts_.state, lease, keys).empty() ? Renew(lease) : RenewIfNeglected(lease);
-  for (const auto& [lease, at] : prune_at_) {
-    if (now >= at) Prune(lease);
+  for (const auto& [lease, keys] : needed_) {
+    parts_.leases->KeepAlive(lease, due_at_, [](const auto&) {});
+    if (!UnneededKeys(*parts_.state, lease, keys).empty()) unneeded_since_.try_emplace(lease);
   }
-}
-
-std::set<std::string> EarlierLeases::NeededOf(int64_t lease) const {
-  return needed_.contains(lease) ? needed_.at(lease) : std::set<std::string>();
-}
-
-void EarlierLeases::Renew(int64_t lease) const {
-  parts_.leases->KeepAlive(lease, due_at_, [](const auto&) {});
-}
-
-// The other keys may be those of a living connection that shares an address.
-void EarlierLeases::RenewIfNeglected(int64_t lease) {
-  parts_.leases->TimeToLive(lease, /*keys=*/false, due_at_, [this, lease](const auto& time) {
-    if (!time.ok() || !time->found() || time->ttl() > kNeglectedTtl) return;
-    loop_.Post([this, lease] {
-      Renew(lease);
-      prune_at_.try_emplace(lease, parts_.gate->Now() + kPrunePause);
-    });
+  // It watches a lease even after its client has left. Otherwise a program that keeps restarting
+  // would renew the other keys for ever.
+  std::vector<int64_t> leases;
+  leases.reserve(unneeded_since_.size());
+  for (const auto& [lease, keys] : unneeded_since_) leases.push_back(lease);
+  if (leases.empty()) return;
+  parts_.gather_needs(leases, [=, this](absl::StatusOr<Needs> needs) {
+    if (needs.ok())
+      loop_.Post([=, this, all = *std::move(needs)] { Sweep(leases, all, counts_from); });
   });
 }
 
-void EarlierLeases::Prune(int64_t lease) {
-  const auto prune = [this, lease](const std::set<std::string>& needed) {
-    prune_at_.erase(lease);
-    // These keys would have expired, so no client needs a right to them.
-    const std::vector<std::string> keys = UnneededKeys(*parts_.state, lease, needed);
-    etcdserverpb::InternalRaftRequest command;
-    for (const std::string& key : keys) {
-      *command.mutable_txn()->add_success() = DeleteIfOn(lease, key);
-      if (command.txn().success_size() == kBatchMax || &key == &keys.back())
-        PublishAsServer(*parts_.gate, std::exchange(command, {}), [](const absl::Status&) {});
-    }
+void EarlierLeases::Sweep(const std::vector<int64_t>& leases, const Needs& needs,
+                          base::TimePoint counts_from) {
+  const base::TimePoint now = parts_.gate->Now();
+  etcdserverpb::InternalRaftRequest command;
+  // These keys would have expired, so no client needs a right to them.
+  const auto publish = [&] {
+    PublishAsServer(*parts_.gate, std::exchange(command, {}), [](const absl::Status&) {});
   };
-  parts_.gather_needed_keys(lease, [this, prune](absl::StatusOr<std::set<std::string>> needed) {
-    if (needed.ok()) loop_.Post(std::bind_front(prune, *std::move(needed)));
-  });
+  for (const int64_t lease : leases) {
+    auto earlier = std::move(unneeded_since_[lease]);
+    unneeded_since_.erase(lease);
+    if (needs.leases.contains(lease)) continue;
+    for (const std::string& key : UnneededKeys(*parts_.state, lease, needs.keys)) {
+      const base::TimePoint since = earlier.try_emplace(key, now).first->second;
+      unneeded_since_[lease][key] = since;
+      if (now < std::max(since, counts_from) + kSessionTtl) continue;
+      *command.mutable_txn()->add_success() = DeleteIfOn(lease, key);
+      if (command.txn().success_size() == kBatchMax) publish();
+    }
+  }
+  if (command.has_txn()) publish();
 }
 
 }  // namespace server::nacos

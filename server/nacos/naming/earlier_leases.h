@@ -3,7 +3,8 @@
 // earlier_leases.h: keeps the instances of clients that have reconnected to a store without room.
 //
 // A client cannot move its keys to a new lease, but renewals and deletes need no space. So the
-// member renews the earlier lease, and deletes the keys that no member's clients need.
+// member renews the earlier lease. A key of that lease goes once no client of any member has needed
+// it for as long as a lease lives.
 //
 // Threads: that of its loop.
 
@@ -15,12 +16,15 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/nacos/naming/change_loop.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
+// Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
+inline constexpr std::chrono::seconds kSessionTtl{60};
 inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
 using KeysByLease = std::map<int64_t, std::set<std::string>>;
@@ -35,22 +39,21 @@ class EarlierLeases {
   // Both must outlive this.
   EarlierLeases(const NamingParts* parts, ChangeLoop* loop) : parts_(*parts), loop_(*loop) {}
 
-  bool is_idle() const { return needed_.empty() && prune_at_.empty(); }
+  bool is_idle() const { return needed_.empty() && unneeded_since_.empty(); }
   bool IsDue() const { return is_idle() || parts_.gate->Now() >= due_at_; }
-  // Gets the stand-ins of all connections of this member.
-  void Keep(KeysByLease needed);
-  std::set<std::string> NeededOf(int64_t lease) const;
+  // Gets the stand-ins of all connections of this member. Before `counts_from`, clients may have
+  // been unable to ask for their keys.
+  void Keep(KeysByLease needed, base::TimePoint counts_from);
+  const KeysByLease& needed() const { return needed_; }
 
  private:
-  void Renew(int64_t lease) const;
-  void RenewIfNeglected(int64_t lease);
-  void Prune(int64_t lease);
+  void Sweep(const std::vector<int64_t>& leases, const Needs& needs, base::TimePoint counts_from);
 
   const NamingParts& parts_;
   ChangeLoop& loop_;
   KeysByLease needed_;
-  // The leases that it has renewed although they have further keys.
-  std::map<int64_t, base::TimePoint> prune_at_;
+  // By lease and key.
+  std::map<int64_t, std::map<std::string, base::TimePoint>> unneeded_since_;
   base::TimePoint due_at_;
 };
 

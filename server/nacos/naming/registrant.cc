@@ -79,7 +79,7 @@ void Registrant::Try() {
   const auto held = held_.find(write.registration.prefix);
   if (write.is_repair && held == held_.end()) return queue_.Finish(absl::OkStatus());
   if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
-    return GrantLease(ClientOfWrite(), kTtl, OnLoop(&Registrant::OnGranted));
+    return GrantLease(ClientOfWrite(), kSessionTtl, OnLoop(&Registrant::OnGranted));
   attempt_ = {Plan(write)};
   attempt_->plan.operations.empty() ? OnWritten(absl::OkStatus()) : Send();
 }
@@ -89,13 +89,13 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
   const WritePlanner planner(parts_.state, &held_[registration.prefix], lease_,
                              /*has_room=*/!write.is_refused);
   if (write.is_repair)
-    return planner.Repair(queue_.RefusedIn(registration.prefix),
+    return planner.Repair(queue_.WaitingIn(registration.prefix),
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
   // Later, the lease of an earlier connection has ended, and the key is another client's.
   const bool may_have_left_key = plan.operations.empty() && !registration.left_key.empty() &&
                                  !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-                                 parts_.gate->Now() < came_back_at_ + kTtl;
+                                 parts_.gate->Now() < came_back_at_ + kSessionTtl;
   // In a full store, another client with this address could not write the key again.
   if (may_have_left_key &&
       (!parts_.state->no_space() || KeysOfAddress(*parts_.state, registration.left_key).size() < 2))
@@ -142,7 +142,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
     for (const std::string& key : plan.touched) held.doubtful.erase(key);
     for (const auto& [key, value] : plan.values) held.doubtful.erase(key);
     // Somebody may have deleted them before they had an owner here.
-    attempt.changed.insert(plan.taken.begin(), plan.taken.end());
+    for (const auto& [key, version] : plan.taken) attempt.changed.insert(key);
     Hold(prefix, std::move(plan.values));
   } else if (absl::IsUnavailable(outcome) || absl::IsDeadlineExceeded(outcome)) {
     held.doubtful.merge(plan.touched);

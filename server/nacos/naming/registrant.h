@@ -8,7 +8,6 @@
 
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -32,9 +31,6 @@ namespace server::nacos {
 
 class Registrant : public std::enable_shared_from_this<Registrant> {
  public:
-  // Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
-  static constexpr std::chrono::seconds kTtl{60};
-
   // Maps keys and leases to this member's registrants.
   struct Owners {
     // The keys point into the registrants.

@@ -62,9 +62,17 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
   });
 }
 
-void Registrar::ListNeededKeys(int64_t lease, const Client::Done<std::set<std::string>>& done) {
-  if (!loop_.Post([=, this] { done(earlier_.NeededOf(lease)); }))
-    done(ErrorStatus(WireError::kStopped));
+void Registrar::ListNeeds(const std::vector<int64_t>& leases, const Client::Done<Needs>& done) {
+  const bool posted = loop_.Post([=, this] {
+    Needs needs;
+    for (const int64_t lease : leases) {
+      if (owners_.by_lease.contains(lease)) needs.leases.insert(lease);
+      if (const auto found = earlier_.needed().find(lease); found != earlier_.needed().end())
+        needs.keys.insert(found->second.begin(), found->second.end());
+    }
+    done(std::move(needs));
+  });
+  if (!posted) done(ErrorStatus(WireError::kStopped));
 }
 
 void Registrar::Stop() {
@@ -74,7 +82,7 @@ void Registrar::Stop() {
 }
 
 void Registrar::Revoke(int64_t lease, base::TimePoint from) {
-  if (lease == 0 || parts_.gate->Now() > from + Registrant::kTtl) return;
+  if (lease == 0 || parts_.gate->Now() > from + kSessionTtl) return;
   if (parts_.gate->Now() < from) {
     unrevoked_[lease] = from;
     return;
@@ -154,7 +162,10 @@ base::TimePoint Registrar::Step() {
   if (earlier_.IsDue()) {
     KeysByLease needed;
     for (const auto& [session, one] : connections_) one.registrant->AddEarlierKeys(&needed);
-    earlier_.Keep(std::move(needed));
+    // After a restore, clients log in again only by their timers.
+    const auto log_in_time =
+        parts_.state->auth_enabled() ? parts_.token_ttl : std::chrono::seconds();
+    earlier_.Keep(std::move(needed), troubled_at_ + log_in_time);
   }
   return tick_at_ = now + kTickPause;
 }

@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -27,8 +26,8 @@ class Registrar {
 
   void Change(const std::shared_ptr<Session>& session, Registration registration);
   void Drop(const std::shared_ptr<Session>& session);
-  // The keys of an earlier lease that the clients of this member need.
-  void ListNeededKeys(int64_t lease, const Client::Done<std::set<std::string>>& done);
+  // Those of the clients of this member.
+  void ListNeeds(const std::vector<int64_t>& leases, const Client::Done<Needs>& done);
   // The instances stay.
   void Stop();
 

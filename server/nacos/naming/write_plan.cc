@@ -53,11 +53,11 @@ WritePlan WritePlanner::Register(SessionValues wanted) const {
   return Plan(std::move(wanted), OwnKeys());
 }
 
-WritePlan WritePlanner::Repair(const SessionValues& refused, bool may_share) const {
+WritePlan WritePlanner::Repair(const SessionValues& waiting, bool may_share) const {
   SessionValues values;
   std::set<std::string> unwanted = OwnKeys();
   std::erase_if(unwanted, [&](const std::string& key) {
-    return refused.contains(key) && !holding_.values.contains(key);
+    return waiting.contains(key) && !holding_.values.contains(key);
   });
   bool makes_spares = false;
   for (const auto& [key, value] : holding_.values) {
@@ -84,10 +84,13 @@ WritePlan WritePlanner::Plan(SessionValues values, std::set<std::string> unwante
   for (const auto& [key, value] : plan.values) {
     unwanted.erase(key);
     const StoredKey stored = ReadKey(state_, key);
-    if (stored.lease != lease_ || !holding_.values.contains(key)) plan.taken.push_back(key);
     // This member may not have applied a doubtful write yet. Without room, it cannot make sure.
     const bool may_be_outdated = has_room_ && holding_.doubtful.contains(key);
-    if (stored.lease == lease_ && stored.value == value && !may_be_outdated) continue;
+    const bool is_stored = stored.lease == lease_ && stored.value == value && !may_be_outdated;
+    const bool is_held = holding_.values.contains(key);
+    if (is_stored && is_held) continue;
+    plan.taken[key] = (is_held && stored.lease == lease_ ? stored.version : 0) + 1;
+    if (is_stored) continue;
     plan.operations.push_back(PutOp(key, value, lease_));
     plan.touched.insert(key);
   }
@@ -97,8 +100,9 @@ WritePlan WritePlanner::Plan(SessionValues values, std::set<std::string> unwante
 }
 
 bool HasTakenOver(const State& state, const WritePlan& plan) {
-  return std::ranges::any_of(
-      plan.taken, [&state](const std::string& key) { return ReadKey(state, key).version > 1; });
+  return std::ranges::any_of(plan.taken, [&state](const auto& one) {
+    return ReadKey(state, one.first).version > one.second;
+  });
 }
 
 }  // namespace server::nacos

@@ -48,8 +48,8 @@ struct WritePlan {
   std::vector<etcdserverpb::RequestOp> operations;
   // The keys of the operations.
   std::set<std::string> touched;
-  // These keys come to the lease, perhaps from another connection.
-  std::vector<std::string> taken;
+  // These keys may come from another connection. Each has the version that it reaches otherwise.
+  std::map<std::string, int64_t> taken;
   bool makes_spares = false;
 };
 
@@ -61,8 +61,8 @@ class WritePlanner {
 
   WritePlan Register(SessionValues wanted) const;
   // Restores the values of the holding, and with `may_share` moves those to spare keys that another
-  // connection has taken. Leaves alone the further keys of a registration that waits for room.
-  WritePlan Repair(const SessionValues& refused, bool may_share) const;
+  // connection has taken. Leaves alone the further keys of a registration that waits.
+  WritePlan Repair(const SessionValues& waiting, bool may_share) const;
 
  private:
   std::set<std::string> OwnKeys() const;

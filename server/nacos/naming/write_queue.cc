@@ -10,12 +10,13 @@ namespace {
 
 // Long enough for an election, and shorter than the timeout of clients.
 constexpr base::Duration kAnswerPatience = std::chrono::seconds(2);
-constexpr base::Duration kPauseIfAwaited = std::chrono::milliseconds(50);
+constexpr base::Duration kPauseIfUrgent = std::chrono::milliseconds(50);
 constexpr base::Duration kPauseAfterFailure = std::chrono::milliseconds(500);
 // Quick tries of a hopeless write would use up the user's limit of requests.
 constexpr base::Duration kPauseAfterRefusal = std::chrono::seconds(2);
 
 bool IsAwaited(const WriteQueue::Write& write) { return write.registration.done != nullptr; }
+bool IsUrgent(const WriteQueue::Write& write) { return IsAwaited(write) || write.failure.ok(); }
 
 }  // namespace
 
@@ -32,8 +33,9 @@ void WriteQueue::DropRefused(const Name& name) {
   if (const auto refused = refused_.extract(name)) Drop(refused.mapped());
 }
 
-bool WriteQueue::IsDue(const std::string& prefix, bool is_repair) const {
-  return std::ranges::any_of(due_, [&](const Write& one) {
+std::list<WriteQueue::Write>::const_iterator WriteQueue::FindDue(const std::string& prefix,
+                                                                 bool is_repair) const {
+  return std::ranges::find_if(due_, [&](const Write& one) {
     return one.is_repair == is_repair && one.registration.prefix == prefix;
   });
 }
@@ -56,7 +58,8 @@ void WriteQueue::Add(Registration registration, base::TimePoint now) {
 void WriteQueue::AddRepair(const std::string& prefix) {
   DropRefused({prefix, true});
   // A spare key must exist before the other connection can leave.
-  if (!IsDue(prefix, true)) due_.push_front(Claim({.registration = {prefix}, .is_repair = true}));
+  if (FindDue(prefix, true) == due_.end())
+    due_.push_front(Claim({.registration = {prefix}, .is_repair = true}));
 }
 
 const WriteQueue::Write* WriteQueue::Next(base::TimePoint now) {
@@ -69,9 +72,11 @@ const WriteQueue::Write* WriteQueue::Next(base::TimePoint now) {
     refused_from_ = now + kPauseAfterRefusal;
     due_.push_back(std::move(refused.mapped()));
   }
-  // The registration may have been written although its answer was lost. A repair would undo it.
-  while (due_.front().is_repair && IsDue(due_.front().registration.prefix, false))
-    due_.splice(due_.end(), due_, due_.begin());
+  // A repair would undo a registration whose answer was lost. It passes only one that a limit
+  // holds.
+  if (const auto asked = FindDue(due_.front().registration.prefix, false);
+      asked != due_.end() && !absl::IsResourceExhausted(asked->failure))
+    due_.splice(due_.begin(), due_, asked);
   return &due_.front();
 }
 
@@ -90,11 +95,12 @@ void WriteQueue::Finish(const absl::Status& outcome) {
 void WriteQueue::Repeat() { due_.push_front(*std::exchange(current_, std::nullopt)); }
 
 void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
+  current_->failure = failure;
   // A limit of requests tells nothing new. After an unknown outcome, the write may have found room.
   const bool is_refused = current_->is_refused =
       IsLasting(failure) || (current_->is_refused && absl::IsResourceExhausted(failure));
   if (is_refused && refused_.empty()) refused_from_ = now + kPauseAfterRefusal;
-  if (IsDue(current_->registration.prefix, current_->is_repair)) {
+  if (FindDue(current_->registration.prefix, current_->is_repair) != due_.end()) {
     Finish(failure);
   } else {
     Write write = *std::exchange(current_, std::nullopt);
@@ -108,7 +114,7 @@ void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
     }
   }
   if (!is_refused)
-    due_from_ = now + (std::ranges::any_of(due_, IsAwaited) ? kPauseIfAwaited : kPauseAfterFailure);
+    due_from_ = now + (std::ranges::any_of(due_, IsUrgent) ? kPauseIfUrgent : kPauseAfterFailure);
 }
 
 void WriteQueue::FailAll(const absl::Status& failure) {
@@ -119,8 +125,9 @@ void WriteQueue::FailAll(const absl::Status& failure) {
   }
 }
 
-const SessionValues& WriteQueue::RefusedIn(const std::string& prefix) const {
+const SessionValues& WriteQueue::WaitingIn(const std::string& prefix) const {
   static const SessionValues kNone;
+  if (const auto due = FindDue(prefix, false); due != due_.end()) return due->registration.values;
   const auto refused = refused_.find({prefix, false});
   return refused == refused_.end() ? kNone : refused->second.registration.values;
 }

@@ -45,6 +45,8 @@ class WriteQueue {
     bool is_repair = false;
     base::TimePoint answer_by;
     size_t bytes = 0;
+    // That of its last try.
+    absl::Status failure;
     // A try has found no room.
     bool is_refused = false;
     // Such an error, while the client's rights are not checked yet.
@@ -69,8 +71,8 @@ class WriteQueue {
   void Repeat();
   void FailAll(const absl::Status& failure);
 
-  // The values of the service's registration that waits for room, or none.
-  const SessionValues& RefusedIn(const std::string& prefix) const;
+  // The values of the service's first registration that waits, or none.
+  const SessionValues& WaitingIn(const std::string& prefix) const;
   // Those of all registrations. They are valid until the next change.
   std::map<std::string_view, std::string_view> Wanted() const;
 
@@ -81,7 +83,7 @@ class WriteQueue {
   Write Claim(Write write);
   void Drop(const Write& write);
   void DropRefused(const Name& name);
-  bool IsDue(const std::string& prefix, bool is_repair) const;
+  std::list<Write>::const_iterator FindDue(const std::string& prefix, bool is_repair) const;
 
   std::optional<Write> current_;
   std::list<Write> due_;

@@ -22,6 +22,15 @@
 
 namespace server::nacos {
 
+// What clients need of some leases.
+struct Needs {
+  // These belong to living connections, which need all their keys.
+  std::set<int64_t> leases;
+  std::set<std::string> keys;
+};
+using AskForNeeds =
+    std::function<void(const std::vector<int64_t>& leases, const Client::Done<Needs>& done)>;
+
 // All must outlive those who use them.
 struct NamingParts {
   const Backend* backend = nullptr;
@@ -31,8 +40,8 @@ struct NamingParts {
   // After this time, clients log in again.
   std::chrono::seconds token_ttl{};
   int64_t quota_bytes = 0;
-  // Asks all members for the keys of an earlier lease that their clients need.
-  std::function<void(int64_t lease, Client::Done<std::set<std::string>>)> gather_needed_keys;
+  // Asks all members.
+  AskForNeeds gather_needs;
 };
 
 using StatusDone = std::function<void(const absl::Status&)>;

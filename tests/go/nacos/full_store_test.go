@@ -5,7 +5,6 @@ package nacos
 import (
 	"fmt"
 	"net/url"
-	"strings"
 	"testing"
 	"time"
 
@@ -95,9 +94,6 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	brief := Connect(t, web.Address, clientIP)
 	wantCode(t, "the takeover", brief.Register("kept", At("a", nil)), 500)
-	if renewsSoon(t, member) {
-		t.Error("a program that keeps restarting would keep the other services of the lease")
-	}
 	brief.Close()
 	first, second := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
 	for connection, name := range map[*GRPC]string{first: "kept", second: "other"} {
@@ -105,12 +101,20 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 		wantCode(t, "the takeover", connection.Register(name, At("a", nil)), 500)
 	}
 	must.Succeed(t, changeByGRPC(first, "InstanceRequest", "deregisterInstance", "a", true))
-	must.Happen(t, "two keys go", func() bool { return keys() <= 3 })
-	for name, want := range map[string]string{"orders": "a:80", "kept": "a:80", "other": "a:80", "dropped": ""} {
+	onlyDroppedGoes(t, web, "orders", "kept", "other")
+}
+
+// onlyDroppedGoes waits until the service "dropped" is empty. The others must still have their instance.
+func onlyDroppedGoes(t *testing.T, web HTTP, others ...string) {
+	addresses := func(name string) string {
 		var list service
 		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
-		if got := list.addresses(); got != want {
-			t.Errorf("%s has %q, want %q", name, got, want)
+		return list.addresses()
+	}
+	must.Happen(t, "the dropped instance goes", func() bool { return addresses("dropped") == "" })
+	for _, name := range others {
+		if got := addresses(name); got != "a:80" {
+			t.Errorf("%s has %q", name, got)
 		}
 	}
 }
@@ -130,16 +134,7 @@ func TestWithoutAMarginClientsOfTwoMembersKeepTheirPartsOfOneLease(t *testing.T)
 		must.Succeed(t, cluster.Member(i).WaitReady(Patience))
 		wantCode(t, "the takeover", Connect(t, cluster.Member(i).NacosAddress, clientIP).Register(name, At("a", nil)), 500)
 	}
-	client := must.Return[*clientv3.Client](t)(cluster.Member(0).Connect())
-	defer client.Close()
-	var left *clientv3.GetResponse
-	must.Happen(t, "a key goes", func() bool {
-		left = must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
-		return left.Count < 3
-	})
-	if left.Count != 2 || strings.Contains(string(left.Kvs[0].Key), "dropped") {
-		t.Errorf("these keys are left: %v", left.Kvs)
-	}
+	onlyDroppedGoes(t, HTTP{Address: cluster.Member(0).NacosAddress}, "orders", "shared")
 }
 
 func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {

@@ -46,7 +46,7 @@ FaultyMember::FaultyMember(base::Random* random)
                       command.mutable_lease_grant()->set_id(++last_lease_);
                       Serve(call, command, /*needs_space=*/true, done);
                     });
-  parts_.gather_needed_keys = std::bind_front(&Registrar::ListNeededKeys, &registrar_);
+  parts_.gather_needs = std::bind_front(&Registrar::ListNeeds, &registrar_);
   AgeLeases();
 }
 
@@ -173,7 +173,7 @@ void FaultyMember::AgeLeases() {
 
 void FaultyMember::KeepAlive(int64_t lease, base::TimePoint, KeepAliveDone done) {
   if (!has_quorum) return done(ErrorStatus(WireError::kNoLeader));
-  done(leases_.contains(lease) ? leases_[lease] = Registrant::kTtl.count() : 0);
+  done(leases_.contains(lease) ? leases_[lease] = kSessionTtl.count() : 0);
 }
 
 void FaultyMember::TimeToLive(int64_t lease, bool, base::TimePoint, TimeToLiveDone done) {

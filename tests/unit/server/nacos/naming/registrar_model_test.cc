@@ -9,6 +9,7 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,7 +28,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using Instances = std::map<std::string, std::string>;
 
-constexpr int kServices = 4;
 // Longer than a lease that nobody renews any more.
 constexpr seconds kTimeToSettle{130};
 
@@ -41,6 +41,8 @@ struct Wishes {
   Instances last;
   int number = 0;
   bool is_acknowledged = true;
+  // The last acknowledged wish on this connection. Empty once a later one may have been written.
+  Instances held;
   // Keys that the member has acknowledged, and that each later wish has too.
   std::set<std::string> promised;
   // All instances of the wishes since the last acknowledged one, with that one.
@@ -58,7 +60,8 @@ class Scenario {
  public:
   Scenario(uint64_t seed, bool prints, std::map<std::string, int>* seen)
       : random_(seed), prints_(prints), seen_(*seen) {
-    for (bool& has : has_) has = random_.Chance(0.5);
+    for (uint64_t count = random_.Between(1, 5); count > 0; --count)
+      faults_.push_back(random_.Chance(0.3) ? kLimits : static_cast<Fault>(random_.Below(kFaults)));
     member_.on_change = [this] { CheckNoGap(); };
     for (Provider& provider : providers_) Connect(&provider);
     AnswerProbes();
@@ -67,7 +70,7 @@ class Scenario {
   void Run() {
     for (int step = 0; step < 60; ++step) {
       Provider* const provider = &providers_[random_.Below(providers_.size())];
-      random_.Chance(0.6) ? Act(provider) : Disturb(provider);
+      random_.Chance(0.75) ? Act(provider) : Disturb(provider);
       member_.Run(milliseconds(random_.Below(random_.Chance(0.5) ? 40 : 2500)));
     }
     Note("only limits and the quota stay");
@@ -105,15 +108,18 @@ class Scenario {
       absl::StrAppend(&all, "\n    ", key, " ", one.value, " on ", one.lease);
     return all;
   }
+  bool Meets(Fault fault) const { return std::ranges::count(faults_, fault) > 0; }
   int64_t NumberOf(const Provider* provider) const { return provider - providers_.data(); }
 
   // As the real clients do, it asks for all its instances on each connection.
   void Connect(Provider* provider) {
     provider->stream = std::make_shared<LoneStream>();
-    provider->session = std::make_shared<Session>(Listener::Identity{.account = account_},
-                                                  provider->stream, &member_.clock());
+    provider->session = std::allocate_shared<Session>(std::pmr::polymorphic_allocator<>(&sessions_),
+                                                      Listener::Identity{.account = account_},
+                                                      provider->stream, &member_.clock());
     provider->token = std::to_string(++tokens_);
-    for (const auto& [prefix, wishes] : provider->services) {
+    for (auto& [prefix, wishes] : provider->services) {
+      wishes.held.clear();
       if (!wishes.last.empty()) Ask(provider, prefix, wishes.last);
     }
   }
@@ -130,7 +136,7 @@ class Scenario {
       if (provider.session == nullptr) continue;
       if (!std::exchange(provider.stream->written, {}).empty()) provider.session->Hear();
       if (!provider.session->was_dismissed()) continue;
-      EXPECT_TRUE(has_[kReconnects]) << "the member has ended a stream without a cause";
+      EXPECT_TRUE(Meets(kReconnects)) << "the member has ended a stream without a cause";
       Note(absl::StrCat(NumberOf(&provider), " reconnects"));
       member_.registrar().Drop(provider.session);
       Connect(&provider);
@@ -148,6 +154,7 @@ class Scenario {
     wishes.is_acknowledged = false;
     wishes.possible.insert(instances.begin(), instances.end());
     std::erase_if(wishes.promised, [&](const auto& key) { return !instances.contains(key); });
+    ForgetReplaced(&wishes);
     const auto done = [=, this, number = wishes_](const absl::Status& status) {
       Note(absl::StrCat(name, " ends: ", status.ToString()));
       --unanswered_;
@@ -166,13 +173,14 @@ class Scenario {
 
   void OnAcknowledged(Wishes* wishes) {
     wishes->is_acknowledged = true;
+    wishes->held = wishes->last;
     wishes->possible = {wishes->last.begin(), wishes->last.end()};
     for (const auto& [key, value] : wishes->last) wishes->promised.insert(key);
     CheckNoGap();
   }
 
   void Act(Provider* provider) {
-    const std::string prefix = PrefixOf(random_.Below(kServices));
+    const std::string prefix = PrefixOf(random_.Below(services_));
     if (random_.Chance(0.05)) {
       Close(provider);
       // A new process has addresses of its own, and so no key of the old one.
@@ -197,9 +205,8 @@ class Scenario {
   }
 
   void Disturb(Provider* provider) {
-    const auto fault = static_cast<Fault>(random_.Below(kFaults));
-    if (!has_[fault]) return;
-    const bool begins = random_.Chance(0.6);
+    const Fault fault = faults_[random_.Below(faults_.size())];
+    const bool begins = random_.Chance(0.75);
     Note(absl::StrCat("fault ", fault, begins ? " begins" : " ends", " at ", NumberOf(provider)));
     const auto keys = std::ssize(member_.stored());
     if (fault == kLimits && random_.Chance(0.5)) {
@@ -250,16 +257,30 @@ class Scenario {
     return values;
   }
 
+  bool Has(const Instances::value_type& instance) const {
+    return ValuesAt(instance.first).contains(instance.second);
+  }
+
+  void ForgetReplaced(Wishes* wishes) const {
+    const auto is_held = [wishes](const auto& one) {
+      return wishes->held.contains(one.first) && wishes->held.at(one.first) == one.second;
+    };
+    const auto is_new = [&](const auto& one) { return !is_held(one) && Has(one); };
+    if (!wishes->is_acknowledged && (std::ranges::all_of(wishes->last, is_held) ||
+                                     std::ranges::any_of(wishes->possible, is_new)))
+      wishes->held.clear();
+  }
+
   bool MayHaveGap(const std::string& key) const {
     // Only a living connection that reaches a quorum can write its spare key in time.
-    return has_[kOperator] ||
-           (IsShared(key) && (has_[kReconnects] || has_[kElections] || has_[kRequestLimit]));
+    return Meets(kOperator) || (IsShared(key) && (Meets(kReconnects) || Meets(kElections)));
   }
 
   void CheckNoGap() {
     Note("stored:" + Listing());
-    for (const Provider& provider : providers_) {
-      for (const auto& [prefix, wishes] : provider.services) {
+    for (Provider& provider : providers_) {
+      for (auto& [prefix, wishes] : provider.services) {
+        ForgetReplaced(&wishes);
         for (const std::string& key : wishes.promised) {
           if (MayHaveGap(key)) continue;
           ++seen_[IsShared(key) ? "shared without a gap" : "own without a gap"];
@@ -296,18 +317,16 @@ class Scenario {
 
   void CheckSettled(const Wishes& wishes, const std::string& who) {
     if (HasRoomFor(std::ssize(wishes.last))) {
-      for (const auto& [key, value] : wishes.last)
-        EXPECT_TRUE(ValuesAt(key).contains(value)) << who << " lacks " << key << Listing();
+      for (const auto& instance : wishes.last)
+        EXPECT_TRUE(Has(instance)) << who << " lacks " << instance.first << Listing();
       seen_["written after a failure"] += wishes.is_acknowledged ? 0 : 1;
     }
     // A refused wish must not hold up the repair of the instances that it would replace.
-    std::set<std::string> missing;
-    for (const auto& [key, value] : wishes.possible) {
-      if (ValuesAt(key).empty()) missing.insert(key);
-    }
-    for (const std::string& key : wishes.promised) {
-      EXPECT_FALSE(missing.contains(key) && HasRoomFor(std::ssize(missing)))
-          << who << " has not got back " << key << Listing();
+    const auto needs_room = [this](const auto& one) { return IsShared(one.first) || !Has(one); };
+    if (!HasRoomFor(std::ranges::count_if(wishes.held, needs_room))) return;
+    for (const auto& instance : wishes.held) {
+      seen_["held behind a refused wish"] += wishes.is_acknowledged ? 0 : 1;
+      EXPECT_TRUE(Has(instance)) << who << " has not got back " << instance.first << Listing();
     }
   }
 
@@ -324,9 +343,12 @@ class Scenario {
   base::Random random_;
   const bool prints_;
   std::map<std::string, int>& seen_;
-  std::array<bool, kFaults> has_{};
+  const uint64_t services_ = random_.Between(1, 4);
+  std::vector<Fault> faults_;
   const std::shared_ptr<rpc::MemoryAccount> account_ =
       std::make_shared<rpc::ClientMemory>(1 << 30)->OpenAccount(0);
+  // The registrar visits sessions in the order of their addresses, which a seed must repeat.
+  std::pmr::monotonic_buffer_resource sessions_{1 << 18};
   std::array<Provider, 3> providers_;
   std::map<const Provider*, int> generations_;
   int tokens_ = 0;
@@ -343,9 +365,9 @@ TEST(RegistrarModelTest, KeepsEachLivingProviderAndNoOther) {
     SCOPED_TRACE(absl::StrCat("DATUM_SEED=", seed));
     Scenario(seed, /*prints=*/false, &seen).Run();
   }
-  for (const char* const what :
-       {"acknowledged", "refused", "failed", "own without a gap", "shared without a gap",
-        "spare keys", "written after a failure", "hopeless connections"})
+  for (const char* const what : {"acknowledged", "refused", "failed", "own without a gap",
+                                 "shared without a gap", "spare keys", "written after a failure",
+                                 "held behind a refused wish", "hopeless connections"})
     EXPECT_GT(seen[what], 0) << what;
 }
 
