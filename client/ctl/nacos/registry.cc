@@ -37,6 +37,13 @@ http_client::Query AddressOf(const std::string& service, const Registry::Instanc
           {"ephemeral", instance.ephemeral ? "true" : "false"}};
 }
 
+// Nacos ignores the further parameter.
+http_client::Query AddressOfCopy(const std::string& service, const Registry::Instance& copy) {
+  http_client::Query query = AddressOf(service, copy);
+  if (!copy.ephemeral) query[server::nacos::kOnlyCopyName] = "true";
+  return query;
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
@@ -144,7 +151,7 @@ absl::Status Registry::Find(const std::string& service, const Instance& instance
 }
 
 absl::Status Registry::Register(const std::string& service, const Instance& instance) {
-  Query query = AddressOf(service, instance);
+  Query query = AddressOfCopy(service, instance);
   query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
                 {"enabled", instance.enabled ? "true" : "false"},
                 {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
@@ -180,7 +187,7 @@ absl::Status Registry::Override(const std::string& service, const Instance& inst
 }
 
 absl::Status Registry::Deregister(const std::string& service, const Instance& instance) {
-  return Call("DELETE", kInstancePath, kV3InstancePath, AddressOf(service, instance)).status();
+  return Call("DELETE", kInstancePath, kV3InstancePath, AddressOfCopy(service, instance)).status();
 }
 
 absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const Instance& instance,

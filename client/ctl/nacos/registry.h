@@ -25,7 +25,7 @@ namespace client {
 // offline. Its value is kByItself if Datum says that no operator has done so. Nacos does not tell.
 inline constexpr char kOfflineMark[] = "datum.mirror.offline";
 inline constexpr char kByItself[] = "itself";
-inline constexpr char kCopyMark[] = "datum.mirror";
+using server::nacos::kCopyMark;
 
 class Registry {
  public:
@@ -52,6 +52,7 @@ class Registry {
   // Only there can an override be ended. In Nacos, it hides the instance's own values from then on.
   bool is_datum() const { return http_.name() != "Nacos"; }
   bool Recovers() const { return http_.Recovers(); }
+  // These three are for copies.
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);
   absl::Status Deregister(const std::string& service, const Instance& instance);

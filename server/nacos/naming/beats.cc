@@ -25,8 +25,6 @@ namespace server::nacos {
 namespace {
 
 constexpr int64_t kBeatTimeMaxMs = int64_t{24} * 3600 * 1000;
-// Python's client 1.0 registers there if the application names no cluster, and beats without one.
-constexpr char kClusterOfPython[] = "None";
 
 std::chrono::seconds TtlOf(int64_t ms) {
   return std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(ms));

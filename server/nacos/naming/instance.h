@@ -33,6 +33,12 @@ inline constexpr char kDeleteTimeoutName[] = "preserved.ip.delete.timeout";
 
 // A parameter of Datum's own for an update: the instance's own `enabled` counts again.
 inline constexpr char kEndsSwitchName[] = "endsSwitch";
+// One for a registration or its end: it leaves a persistent instance alone that has no kCopyMark.
+inline constexpr char kOnlyCopyName[] = "onlyCopy";
+// In the metadata of the instances that a mirror has copied.
+inline constexpr char kCopyMark[] = "datum.mirror";
+// Python's client 1.0 registers there if the application names no cluster, and names none later.
+inline constexpr char kClusterOfPython[] = "None";
 
 inline constexpr char kSessionSuffix[] = "+session";
 inline constexpr char kBeatSuffix[] = "+beat";

@@ -28,10 +28,6 @@ constexpr int kBeatTaken = 10'200;
 constexpr int kBeatUnknown = 20'404;
 constexpr int kInstanceUnknown = 21'003;
 
-bool NamesCluster(const HttpRequest& request) {
-  return !request["clusterName"].empty() || !request["cluster"].empty();
-}
-
 absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceId& service) {
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request));
   const bool registers = request->exchange().request().method == "POST";

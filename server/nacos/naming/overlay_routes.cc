@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The HTTP routes by which operators change instances.
+// The HTTP routes by which operators and mirrors change instances.
 
 #include <array>
 #include <functional>
@@ -30,7 +30,8 @@ struct Editable {
 
 // It must neither undo another update nor bring back an instance that was deregistered meanwhile.
 absl::Status Edit(const Client& client, const std::string& key,
-                  absl::FunctionRef<absl::Status(Editable*)> change) {
+                  absl::FunctionRef<absl::Status(Editable*)> change,
+                  Room room = Room::kWithMargin) {
   // Edits of one address take turns on this member, so that only other members can fail an attempt.
   static std::array<std::mutex, 64> turns;
   const std::lock_guard turn(turns[std::hash<std::string>()(key) % turns.size()]);
@@ -59,7 +60,7 @@ absl::Status Edit(const Client& client, const std::string& key,
     }
     if (txn.success().empty()) txn = CheckOfWriteRights({key});
     ASSIGN_OR_RETURN(const auto response,
-                     client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn, Room::kWithMargin));
+                     client.Ask<etcdserverpb::TxnResponse>(kTxnMethod, txn, room));
     if (response.succeeded()) return absl::OkStatus();
   }
   return absl::AbortedError("datum: others keep changing this instance");
@@ -78,17 +79,20 @@ void Override(const HttpRequest& request, const Instance& given, bool resets, Ov
   if (FlagOf(request[kEndsSwitchName], false)) overlay->enabled.reset();
 }
 
-// As released, this changes the instance itself. The overlay keeps the weight and the switch
-// through the next registration.
+// As released, this also changes the instance itself, but not its provider's metadata. The overlay
+// keeps the change through the next registration.
 absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
                               bool has_overlays, Editable* keys) {
   ASSIGN_OR_RETURN(const Json json, PersistentIn(*keys));
   ASSIGN_OR_RETURN(Instance instance, InstanceOf(request, json));
   instance.ephemeral = false;
-  keys->persistent = instance.Encode(service);
   Overlay overlay = Overlay::Decode(keys->overlay);
   Override(request, instance, /*resets=*/false, &overlay);
-  if (!request["metadata"].empty()) overlay.metadata.clear();
+  if (has_overlays && !request["metadata"].empty()) {
+    ASSIGN_OR_RETURN(Metadata own, MetadataOf(json["metadata"]));
+    overlay.metadata = std::exchange(instance.metadata, std::move(own));
+  }
+  keys->persistent = instance.Encode(service);
   const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();
   keys->overlay = has_overlays && !is_empty ? overlay.Encode() : "";
   return absl::OkStatus();
@@ -98,8 +102,13 @@ absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& servi
 absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
                                           const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
-  ASSIGN_OR_RETURN(const Instance given, InstanceOf(request));
+  ASSIGN_OR_RETURN(Instance given, InstanceOf(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
+  if (!NamesCluster(request) && service->Find(given.Address()) == nullptr) {
+    Instance of_python = given;
+    of_python.cluster = kClusterOfPython;
+    if (service->Find(of_python.Address()) != nullptr) given = std::move(of_python);
+  }
   const auto place = service->Find(given.Address());
   // Nacos does not wrap the answer to a PATCH in v2.
   HttpAnswer ok = is_patch && request.ApiVersion() == 2 ? HttpAnswer::Text("ok") : OkFor(request);
@@ -126,6 +135,22 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
     return absl::OkStatus();
   }));
   return ok;
+}
+
+// The provider may have arrived since the mirror has seen the copy, and would never register again.
+absl::StatusOr<HttpAnswer> ChangeCopy(bool registers, const HttpRequest& request) {
+  ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
+  ASSIGN_OR_RETURN(const Instance copy, InstanceOf(request));
+  if (copy.ephemeral)
+    return absl::InvalidArgumentError("Param 'onlyCopy' is illegal, it needs ephemeral=false");
+  const auto change = [&](Editable* keys) {
+    const absl::StatusOr<Json> stored = PersistentIn(*keys);
+    if (!stored.ok() || !(*stored)["metadata"][kCopyMark].name.empty())
+      keys->persistent = registers ? copy.Encode(id) : "";
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(Edit(request.client(), copy.Key(id), change, Room::kQuota));
+  return OkFor(request);
 }
 
 absl::StatusOr<HttpAnswer> SetHealth(const HttpRequest& request) {
@@ -183,6 +208,10 @@ void AddOverlayRoutes(Naming* naming, HttpRoutes* routes) {
     routes->AddBlocking("PUT" + root + "/instance", std::bind_front(UpdateInstance, naming, false));
     routes->AddBlocking("PATCH" + root + "/instance",
                         std::bind_front(UpdateInstance, naming, true));
+    routes->AddBlocking("POST" + root + "/instance?" + kOnlyCopyName,
+                        std::bind_front(ChangeCopy, true));
+    routes->AddBlocking("DELETE" + root + "/instance?" + kOnlyCopyName,
+                        std::bind_front(ChangeCopy, false));
     routes->AddBlocking("PUT" + root + "/health/instance", SetHealth);
     routes->AddBlocking("PUT" + root + "/instance/metadata/batch",
                         std::bind_front(ChangeMetadata, naming, true));

@@ -71,6 +71,10 @@ absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old,
   return Instance::Of(json);
 }
 
+bool NamesCluster(const HttpRequest& request) {
+  return !request["clusterName"].empty() || !request["cluster"].empty();
+}
+
 HttpAnswer OkFor(const HttpRequest& request) {
   return request.ApiVersion() == 1 ? HttpAnswer::Text("ok") : HttpAnswer::Result(R"("ok")");
 }

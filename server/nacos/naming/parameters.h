@@ -33,6 +33,7 @@ absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
 // A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.
 absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old = {},
                                     Json first = {});
+bool NamesCluster(const HttpRequest& request);
 
 // In the form of the request's version of the API.
 HttpAnswer OkFor(const HttpRequest& request);

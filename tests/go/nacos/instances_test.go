@@ -141,6 +141,8 @@ func TestAnOperatorsChangeOfAPersistentInstanceOutlastsOtherChanges(t *testing.T
 	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false&enabled=false&metadata=own=1"))
 	for _, call := range [][2]string{
 		{"PUT", instancePath + "?" + address + "enabled=false&weight=5"},
+		// Java's updateInstance always sends metadata.
+		{"PUT", instancePath + "?" + address + "metadata=%7B%7D"},
 		{"PUT", "/nacos/v3/admin/ns/instance/partial?" + address + "metadata=tag=1"},
 		// Nacos's client for maintainers sends the defaults of all fields.
 		{"PUT", "/nacos/v3/admin/ns/health/instance?" + address + "healthy=false&enabled=true&weight=1&metadata=%7B%7D"},
@@ -155,6 +157,13 @@ func TestAnOperatorsChangeOfAPersistentInstanceOutlastsOtherChanges(t *testing.T
 	}
 	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "endsSwitch=true"))
 	wantInstances(t, web.Address, "a:80")
+}
+
+func TestAnUpdateWithoutAClusterFindsPythonsInstance(t *testing.T) {
+	web, _ := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "clusterName=None&ephemeral=false"))
+	must.Succeed(t, changeByHTTP(web, "PUT", "a", "enable=False"))
+	wantInstances(t, web.Address, "")
 }
 
 func TestPrometheusFindsAServiceByItsEncodedName(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"datum.dev/tests/launcher"
@@ -157,4 +158,35 @@ func TestTheMirrorLeavesOutOnlyTheInstanceThatDatumRefuses(t *testing.T) {
 	mirror := startMirror(t, source.Listener.Addr().String(), web.Address)
 	awaitInstances(t, web, "a:80")
 	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "metadata") })
+}
+
+func TestTheMirrorSparesAPersistentProviderThatOvertakesItsCall(t *testing.T) {
+	for _, method := range []string{"POST", "DELETE"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			web, old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+			proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: web.Address})
+			var overtaken atomic.Bool
+			late := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+				if request.Method == method && strings.HasSuffix(request.URL.Path, "/instance") {
+					defer overtaken.Store(changeByHTTP(web, "POST", "a", "ephemeral=false&metadata=own=1") == nil)
+				}
+				proxy.ServeHTTP(w, request)
+			}))
+			t.Cleanup(late.Close)
+			must.Succeed(t, changeByHTTP(old, "POST", "a", "ephemeral=false"))
+			mirror := startMirror(t, old.Address, late.Listener.Addr().String())
+			awaitInstances(t, web, "a:80")
+			if method == "DELETE" {
+				must.Succeed(t, changeByHTTP(old, "DELETE", "a", "ephemeral=false"))
+			}
+			must.Happen(t, "the provider overtakes the call", overtaken.Load)
+			must.Succeed(t, mirror.Kill9())
+			var one instance
+			must.Succeed(t, web.JSON("GET", instancePath, url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &one))
+			if one.Metadata["own"] != "1" {
+				t.Errorf("a copy has replaced it: %+v", one)
+			}
+		})
+	}
 }
