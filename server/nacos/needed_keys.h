@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "server/console/reports/survey.h"
@@ -17,14 +18,21 @@ namespace server::nacos {
 
 class NeededKeys {
  public:
-  // `list_own` gives the answer of this member.
-  NeededKeys(Survey::Parts parts, AskForNeeds list_own);
+  // `list_own` gives the answer of this member. `gate` must outlive this.
+  NeededKeys(const Survey::Parts& parts, const Gate* gate, AskForNeeds list_own);
 
-  // Fails if a member that may have clients has not answered.
+  // Fails if a member has not answered that another one is connected to, and so may have clients.
   void Gather(const std::vector<int64_t>& leases, const Client::Done<Needs>& done);
   Survey& survey() { return survey_; }
 
  private:
+  void Answer(const std::string& bytes, const rpc::UnaryDone& done) const;
+  std::string Join(const std::vector<Survey::Reply>& replies) const;
+
+  const Survey::Parts parts_;
+  const Gate& gate_;
+  const AskForNeeds list_own_;
+  // Declared last, because its thread uses the others.
   Survey survey_;
 };
 

@@ -35,13 +35,20 @@ bool AddStandIns(const State& state, const std::string& key, std::string_view va
   return true;
 }
 
-void EarlierLeases::Keep(KeysByLease needed, base::TimePoint counts_from) {
-  due_at_ = parts_.gate->Now() + kLeaseRenewPause;
-  needed_ = std::move(needed);
-  for (const auto& [lease, keys] : needed_) {
-    parts_.leases->KeepAlive(lease, due_at_, [](const auto&) {});
+void EarlierLeases::Add(const KeysByLease& needed) {
+  for (const auto& [lease, keys] : needed) {
+    const auto [entry, is_new] = needed_.try_emplace(lease);
+    entry->second.insert(keys.begin(), keys.end());
+    if (!is_new) continue;
+    parts_.leases->KeepAlive(lease, parts_.gate->Now() + kLeaseRenewPause, [](const auto&) {});
     if (!UnneededKeys(*parts_.state, lease, keys).empty()) unneeded_since_.try_emplace(lease);
   }
+}
+
+void EarlierLeases::Keep(const KeysByLease& needed, base::TimePoint counts_from) {
+  due_at_ = parts_.gate->Now() + kLeaseRenewPause;
+  needed_.clear();
+  Add(needed);
   // It watches a lease even after its client has left. Otherwise a program that keeps restarting
   // would renew the other keys for ever.
   std::vector<int64_t> leases;
@@ -49,8 +56,10 @@ void EarlierLeases::Keep(KeysByLease needed, base::TimePoint counts_from) {
   for (const auto& [lease, keys] : unneeded_since_) leases.push_back(lease);
   if (leases.empty()) return;
   parts_.gather_needs(leases, [=, this](absl::StatusOr<Needs> needs) {
-    if (needs.ok())
-      loop_.Post([=, this, all = *std::move(needs)] { Sweep(leases, all, counts_from); });
+    loop_.Post([=, this, all = std::move(needs)] {
+      if (all.ok()) return Sweep(leases, *all, std::max(counts_from, failed_at_));
+      failed_at_ = parts_.gate->Now();
+    });
   });
 }
 

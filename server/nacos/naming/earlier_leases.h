@@ -40,10 +40,12 @@ class EarlierLeases {
   EarlierLeases(const NamingParts* parts, ChangeLoop* loop) : parts_(*parts), loop_(*loop) {}
 
   bool is_idle() const { return needed_.empty() && unneeded_since_.empty(); }
-  bool IsDue() const { return is_idle() || parts_.gate->Now() >= due_at_; }
+  bool IsDue() const { return parts_.gate->Now() >= due_at_; }
   // Gets the stand-ins of all connections of this member. Before `counts_from`, clients may have
   // been unable to ask for their keys.
-  void Keep(KeysByLease needed, base::TimePoint counts_from);
+  void Keep(const KeysByLease& needed, base::TimePoint counts_from);
+  // Renews these at once, because their leases may be about to end.
+  void Add(const KeysByLease& needed);
   const KeysByLease& needed() const { return needed_; }
 
  private:
@@ -55,6 +57,8 @@ class EarlierLeases {
   // By lease and key.
   std::map<int64_t, std::map<std::string, base::TimePoint>> unneeded_since_;
   base::TimePoint due_at_;
+  // When a member last failed to say what its clients need.
+  base::TimePoint failed_at_;
 };
 
 }  // namespace server::nacos

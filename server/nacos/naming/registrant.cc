@@ -13,14 +13,17 @@ namespace {
 
 // The time in which a living connection answers a probe and writes its spare key.
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
+// One delete of a prefix makes all connections repair at once.
+constexpr size_t kRepairBytesMax = 4 << 20;
 
 }  // namespace
 
 Registrant::Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners,
-                       std::shared_ptr<Session> session)
+                       EarlierLeases* earlier, std::shared_ptr<Session> session)
     : parts_(*parts),
       loop_(loop),
       owners_(owners),
+      earlier_(earlier),
       session_(std::move(session)),
       came_back_at_(session_->opened_at()),
       queue_(session_->identity().account),
@@ -48,7 +51,9 @@ void Registrant::Advance() {
   while (queue_.current() == nullptr) {
     const base::TimePoint now = parts_.gate->Now();
     const WriteQueue::Write* const next = queue_.Next(now);
-    if (next == nullptr || (now < stays_until_ && !next->is_repair && Ends(next->registration)))
+    if (next == nullptr) return;
+    if (next->is_repair ? owners_->repair_bytes > kRepairBytesMax
+                        : now < stays_until_ && Ends(next->registration))
       return;
     queue_.Begin();
     Try();
@@ -81,6 +86,8 @@ void Registrant::Try() {
   if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
     return GrantLease(ClientOfWrite(), kSessionTtl, OnLoop(&Registrant::OnGranted));
   attempt_ = {Plan(write)};
+  if (write.is_repair) attempt_->repair_bytes = BytesOf(attempt_->plan.values);
+  owners_->repair_bytes += attempt_->repair_bytes;
   attempt_->plan.operations.empty() ? OnWritten(absl::OkStatus()) : Send();
 }
 
@@ -131,6 +138,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
   if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
     return Send();
   Attempt attempt = *std::exchange(attempt_, std::nullopt);
+  owners_->repair_bytes -= attempt.repair_bytes;
   WritePlan& plan = attempt.plan;
   const std::string& prefix = queue_.current()->registration.prefix;
   Holding& held = held_.at(prefix);
@@ -185,7 +193,13 @@ void Registrant::CheckRights() {
 
 void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
   if (!keys.ok() && !IsLasting(keys.status())) return OnFailure(keys.status());
-  if (keys.ok()) permitted_.insert(keys->begin(), keys->end());
+  KeysByLease needed;
+  for (const std::string& key : keys.value_or(std::vector<std::string>())) {
+    if (AddStandIns(*parts_.state, key, queue_.current()->registration.values.at(key), lease_,
+                    &needed))
+      permitted_.insert(key);
+  }
+  earlier_->Add(needed);
   queue_.Postpone(std::exchange(queue_.current()->unchecked_refusal, {}), parts_.gate->Now());
 }
 
@@ -250,6 +264,7 @@ void Registrant::Tick() {
 int64_t Registrant::End() {
   // The write may be a takeover.
   if (attempt_ && !attempt_->plan.taken.empty()) stays_until_ = parts_.gate->Now() + kSpareTime;
+  if (attempt_) owners_->repair_bytes -= attempt_->repair_bytes;
   queue_.FailAll(absl::UnavailableError("datum: the stream has ended"));
   for (const auto& [prefix, holding] : held_) Hold(prefix, {});
   owners_->by_lease.erase(lease_);

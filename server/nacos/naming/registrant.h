@@ -36,9 +36,11 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     // The keys point into the registrants.
     std::set<std::pair<std::string_view, Registrant*>> by_key;
     std::map<int64_t, Registrant*> by_lease;
+    // The values of their repairs that are under way. No request has claimed the copies of those.
+    size_t repair_bytes = 0;
   };
 
-  Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners,
+  Registrant(const NamingParts* parts, ChangeLoop* loop, Owners* owners, EarlierLeases* earlier,
              std::shared_ptr<Session> session);
 
   void Change(Registration registration);
@@ -66,6 +68,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     // Its keys that have changed meanwhile. It may be the cause itself.
     std::set<std::string> changed;
     bool is_by_server = false;
+    size_t repair_bytes = 0;
   };
 
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
@@ -96,6 +99,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   const NamingParts& parts_;
   ChangeLoop* const loop_;
   Owners* const owners_;
+  EarlierLeases* const earlier_;
   const std::shared_ptr<Session> session_;
   // That of the last successful call, with its token.
   std::shared_ptr<const Client> client_;

@@ -42,7 +42,7 @@ void Registrar::Change(const std::shared_ptr<Session>& session, Registration reg
     if (connections_.empty()) tick_at_ = parts_.gate->Now();
     std::shared_ptr<Registrant>& registrant = connections_[session.get()].registrant;
     if (registrant == nullptr)
-      registrant = std::make_shared<Registrant>(&parts_, &loop_, &owners_, session);
+      registrant = std::make_shared<Registrant>(&parts_, &loop_, &owners_, &earlier_, session);
     registrant->Change(std::move(registration));
   });
   if (!posted) done(ErrorStatus(WireError::kStopped));
@@ -165,7 +165,7 @@ base::TimePoint Registrar::Step() {
     // After a restore, clients log in again only by their timers.
     const auto log_in_time =
         parts_.state->auth_enabled() ? parts_.token_ttl : std::chrono::seconds();
-    earlier_.Keep(std::move(needed), troubled_at_ + log_in_time);
+    earlier_.Keep(needed, troubled_at_ + log_in_time);
   }
   return tick_at_ = now + kTickPause;
 }

@@ -95,6 +95,10 @@ bool FaultyMember::HasRoomFor(int64_t more_keys, int64_t more_bytes) const {
   });
 }
 
+int64_t FaultyMember::TtlOf(const std::string& key) const {
+  return stored_.contains(key) ? leases_.at(stored_.at(key).lease) : 0;
+}
+
 absl::Status FaultyMember::Admit(const rpc::Call& call, bool needs_space) {
   const std::string token(call.Metadata("token").value_or(""));
   ++calls[token];

@@ -44,6 +44,9 @@ class FaultyMember final : private Replica, private LeaseClock {
   // True if neither the limit nor the quota would refuse this change of the stored keys.
   bool HasRoomFor(int64_t more_keys, int64_t more_bytes) const;
 
+  // The seconds that the key's lease has left. 0 if the key is missing.
+  int64_t TtlOf(const std::string& key) const;
+
   const Backend& backend() const { return backend_; }
   const base::Clock& clock() const { return clock_; }
   Registrar& registrar() { return registrar_; }

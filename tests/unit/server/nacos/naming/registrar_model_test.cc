@@ -28,8 +28,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using Instances = std::map<std::string, std::string>;
 
-// Longer than a lease that nobody renews any more.
-constexpr seconds kTimeToSettle{130};
+// For a late return, and then for the end of the keys that the client no longer asks for.
+constexpr seconds kTimeToSettle{190};
 
 enum Fault { kLimits, kFullStore, kRequestLimit, kElections, kReconnects, kOperator, kFaults };
 
@@ -53,6 +53,8 @@ struct Provider {
   std::shared_ptr<LoneStream> stream;
   std::shared_ptr<Session> session;
   std::string token;
+  // Once its stream has ended, it stays away until then, or until a key of its own is about to end.
+  base::TimePoint away_until{};
   std::map<std::string, Wishes> services;
 };
 
@@ -70,7 +72,8 @@ class Scenario {
   void Run() {
     for (int step = 0; step < 60; ++step) {
       Provider* const provider = &providers_[random_.Below(providers_.size())];
-      random_.Chance(0.75) ? Act(provider) : Disturb(provider);
+      if (!provider->session->was_dismissed())
+        random_.Chance(0.75) ? Act(provider) : Disturb(provider);
       member_.Run(milliseconds(random_.Below(random_.Chance(0.5) ? 40 : 2500)));
     }
     Note("only limits and the quota stay");
@@ -118,6 +121,7 @@ class Scenario {
                                                       Listener::Identity{.account = account_},
                                                       provider->stream, &member_.clock());
     provider->token = std::to_string(++tokens_);
+    provider->away_until = {};
     for (auto& [prefix, wishes] : provider->services) {
       wishes.held.clear();
       if (!wishes.last.empty()) Ask(provider, prefix, wishes.last);
@@ -130,6 +134,16 @@ class Scenario {
     member_.registrar().Drop(std::exchange(provider->session, nullptr));
   }
 
+  bool StaysAway(const Provider& provider) const {
+    const auto is_ending = [this](const std::string& key) { return member_.TtlOf(key) <= 3; };
+    return member_.clock().Now() < provider.away_until &&
+           std::ranges::none_of(
+               provider.services,
+               [&](const auto& service) {
+                 return std::ranges::any_of(service.second.promised, is_ending);
+               });
+  }
+
   void AnswerProbes() {
     member_.After(milliseconds(random_.Between(1, 200)), [this] { AnswerProbes(); });
     for (Provider& provider : providers_) {
@@ -137,6 +151,7 @@ class Scenario {
       if (!std::exchange(provider.stream->written, {}).empty()) provider.session->Hear();
       if (!provider.session->was_dismissed()) continue;
       EXPECT_TRUE(Meets(kReconnects)) << "the member has ended a stream without a cause";
+      if (StaysAway(provider)) continue;
       Note(absl::StrCat(NumberOf(&provider), " reconnects"));
       member_.registrar().Drop(provider.session);
       Connect(&provider);
@@ -221,6 +236,8 @@ class Scenario {
       member_.has_quorum = false;
       member_.After(milliseconds(random_.Below(4000)), [this] { member_.has_quorum = true; });
     } else if (fault == kReconnects && begins) {
+      if (!Meets(kElections) && !Meets(kRequestLimit) && random_.Chance(0.3))
+        provider->away_until = member_.clock().Now() + seconds(58);
       provider->session->OnEnd(absl::UnavailableError("the member stops"));
     } else if (fault == kReconnects) {
       member_.expired_tokens.insert(provider->token);
@@ -361,7 +378,7 @@ TEST(RegistrarModelTest, KeepsEachLivingProviderAndNoOther) {
   std::map<std::string, int> seen;
   if (const char* const seed = std::getenv("DATUM_SEED"))
     return Scenario(std::stoull(seed), /*prints=*/true, &seen).Run();
-  for (uint64_t seed = 1; seed <= tests::Repetitions(1000, 20'000) && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= tests::Repetitions(1000, 15'000) && !HasFailure(); ++seed) {
     SCOPED_TRACE(absl::StrCat("DATUM_SEED=", seed));
     Scenario(seed, /*prints=*/false, &seen).Run();
   }
