@@ -52,8 +52,7 @@ Face::Face(const Parts& parts)
           NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl,
                       parts.space.quota_bytes, std::bind_front(&NeededKeys::Gather, &needed_keys_)},
           parts.cache_bytes, parts.probe_networks)),
-      needed_keys_(parts.members, gate_,
-                   std::bind_front(&Registrar::ListNeeds, &naming_->registrar)),
+      needed_keys_(parts.members, std::bind_front(&Registrar::ListNeeds, &naming_->registrar)),
       trimmer_(&backend_, gate_, state_, parts.space),
       sessions_(&backend_,
                 [this](const std::shared_ptr<Session>& closed) {

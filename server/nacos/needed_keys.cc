@@ -16,9 +16,8 @@ namespace server::nacos {
 using datum::nacos::NeededKeysAnswer;
 using datum::nacos::NeededKeysQuestion;
 
-NeededKeys::NeededKeys(const Survey::Parts& parts, const Gate* gate, AskForNeeds list_own)
+NeededKeys::NeededKeys(const Survey::Parts& parts, AskForNeeds list_own)
     : parts_(parts),
-      gate_(*gate),
       list_own_(std::move(list_own)),
       survey_(parts, "needed keys", "/datum.Peer/NeededKeys",
               std::bind_front(&NeededKeys::Answer, this)) {}
@@ -46,8 +45,10 @@ std::string NeededKeys::Join(const std::vector<Survey::Reply>& replies) const {
   }
   const auto has_no_clients = [&](const Survey::Reply& reply) {
     // Only an older member can serve Nacos's clients without this method.
-    if (absl::IsUnimplemented(reply.answer.status()))
-      return gate_.options().format() >= store::kFormatOfWiderRegistry;
+    if (absl::IsUnimplemented(reply.answer.status())) {
+      const auto build = parts_.peers->BuildOf(reply.member.id);
+      return build && build->newest_format >= store::kFormatOfWiderRegistry;
+    }
     return std::ranges::count(all.connected_members(), reply.member.id) == 0;
   };
   for (const Survey::Reply& reply : replies) {

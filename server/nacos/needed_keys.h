@@ -18,8 +18,8 @@ namespace server::nacos {
 
 class NeededKeys {
  public:
-  // `list_own` gives the answer of this member. `gate` must outlive this.
-  NeededKeys(const Survey::Parts& parts, const Gate* gate, AskForNeeds list_own);
+  // `list_own` gives the answer of this member.
+  NeededKeys(const Survey::Parts& parts, AskForNeeds list_own);
 
   // Fails if a member has not answered that another one is connected to, and so may have clients.
   void Gather(const std::vector<int64_t>& leases, const Client::Done<Needs>& done);
@@ -30,7 +30,6 @@ class NeededKeys {
   std::string Join(const std::vector<Survey::Reply>& replies) const;
 
   const Survey::Parts parts_;
-  const Gate& gate_;
   const AskForNeeds list_own_;
   // Declared last, because its thread uses the others.
   Survey survey_;

@@ -132,6 +132,9 @@ struct Copier {
       round.changes += old != nullptr ? 0 : 1;
       RETURN_IF_ERROR(to.Register(service, copy));
       address.was_taken = true;
+      if (old != nullptr && old->ephemeral != copy.ephemeral && IsCopy(*old) &&
+          IsCopyFrom(source, *old))
+        return to.Deregister(service, *old);
       // Nacos does not know a new copy at once.
       if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
     } else if (beats && copy.ephemeral) {

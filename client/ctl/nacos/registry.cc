@@ -26,6 +26,8 @@ void AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances,
     server::nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
     if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
       metadata[kOfflineMark] = kByItself;
+    // They would be listed again once this instance has left.
+    AddInstances(host["hiddenCopies"], instances, left_out);
   }
 }
 

@@ -115,6 +115,11 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
                                  })
                             .status());
       }
+      overlay_ = {};
+      const auto take = [&](const store::Datum& datum) { overlay_ = Overlay::Decode(datum.value); };
+      RETURN_IF_ERROR(view->keys()
+                          .Get(instance_.Key(service_) + kOverlaySuffix, store::kNewest, take)
+                          .status());
       if (kind_ != BeatKind::kFull || keys_[0].lease != 0) return absl::OkStatus();
       // Only an unhealthy record may be one that an ephemeral provider has left behind.
       const auto note = [&](const store::Datum& persistent) {
@@ -137,6 +142,11 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       return absl::NotFoundError("no matched ip found");
     const Instance& wanted = is_known && kind_ != BeatKind::kRegister ? *stored : instance_;
     ASSIGN_OR_RETURN(times_, BeatTimes::Of(wanted.metadata));
+    if (follows_overlay_ && !overlay_.metadata.empty()) {
+      Instance listed = wanted;
+      overlay_.ApplyTo(&listed);
+      times_ = BeatTimes::Of(listed.metadata).value_or(times_);
+    }
     ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
     // Its times may have changed too.
     if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
@@ -168,8 +178,19 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         one.lease, parts_.gate->Now() + parts_.gate->options().request_timeout,
         [self = shared_from_this(), index](const absl::StatusOr<int64_t>& ttl) {
           if (!ttl.ok()) return self->done_(ttl.status());
-          *ttl == 0 ? self->Begin() : self->Lease(index + 1);
+          *ttl == 0 ? self->Begin() : self->OnRenewed(index, *ttl);
         });
+  }
+
+  // An operator may have changed the times. The key then moves to a new lease.
+  void OnRenewed(size_t index, int64_t ttl) {
+    const int64_t wanted = keys_[index].ttl.count();
+    if (!follows_overlay_ || ttl == wanted ||
+        std::max(ttl, wanted) <= LeaseTtlMin(parts_.gate->options().election_timeout))
+      return Lease(index + 1);
+    changes_times_ = true;
+    keys_[index].lease = 0;
+    Lease(index);
   }
 
   void Write() {
@@ -195,6 +216,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
 
   // A registered instance needs no room of its own to become healthy again.
   void OnFailure(const absl::Status& failure) {
+    // The leases that it has need no room.
+    if (changes_times_ && std::exchange(follows_overlay_, false)) return Begin();
     auto& [beat, healthy] = keys_;
     if (!absl::IsResourceExhausted(failure) || beat.lease == 0 || beat.is_new ||
         !healthy.is_wanted || !HasRoomForHealth(parts_) ||
@@ -230,6 +253,9 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   const bool says_ephemeral_;
   int attempts_ = 0;
   bool is_persistent_ = false;
+  Overlay overlay_;
+  bool follows_overlay_ = true;
+  bool changes_times_ = false;
   BeatTimes times_;
   // Those with kBeatSuffix and with kHealthySuffix.
   std::array<Leased, 2> keys_;

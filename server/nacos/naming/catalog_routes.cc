@@ -45,6 +45,8 @@ absl::StatusOr<HttpAnswer> ListAllInstances(Naming* naming, const HttpRequest& r
     if (!page.Has(count++)) continue;
     std::string& json = items.emplace_back(host->json);
     if (!host->enabled && !host->is_switched) json.insert(1, R"("disabledItself":true,)");
+    if (!host->hidden_copies.empty())
+      json.insert(1, R"("hiddenCopies":[)" + host->hidden_copies + "],");
   }
   return JsonFor(request, version == 3
                               ? JsonList(items)

@@ -87,7 +87,13 @@ std::optional<double> NumberUpTo(double most, const std::string& text) {
                                                                           : std::nullopt;
 }
 
-std::string JsonNumber(double number) { return absl::StrFormat("%.15g", number); }
+// Spring's weights are floats, and a mirror must read the same number from a copy.
+std::string JsonNumber(double number) {
+  std::string brief = absl::StrFormat("%.15g", number);
+  double read = 0;
+  return absl::SimpleAtod(brief, &read) && read == number ? brief
+                                                          : absl::StrFormat("%.17g", number);
+}
 
 absl::StatusOr<Instance> Instance::Of(const Json& json) {
   Instance instance = {.ip = json["ip"].text,
@@ -151,7 +157,10 @@ std::string Overlay::Encode() const {
 void Overlay::ApplyTo(Instance* instance) const {
   instance->weight = weight.value_or(instance->weight);
   instance->enabled = enabled.value_or(instance->enabled);
-  for (const auto& [name, value] : metadata) instance->metadata[name] = value;
+  for (const auto& [name, value] : metadata) {
+    // The marks of an edited copy must not stick to the provider that moves to its address.
+    if (!name.starts_with(kCopyMark)) instance->metadata[name] = value;
+  }
 }
 
 }  // namespace server::nacos

@@ -2,6 +2,7 @@
 //
 // The HTTP routes by which operators and mirrors change instances.
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <mutex>
@@ -91,6 +92,10 @@ absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& servi
   if (has_overlays && !request["metadata"].empty()) {
     ASSIGN_OR_RETURN(Metadata own, MetadataOf(json["metadata"]));
     overlay.metadata = std::exchange(instance.metadata, std::move(own));
+    // An editor sends the provider's entries back, and these must follow its next registration.
+    std::erase_if(overlay.metadata, [&](const auto& entry) {
+      return std::ranges::count(instance.metadata, entry) > 0;
+    });
   }
   keys->persistent = instance.Encode(service);
   const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();

@@ -81,6 +81,10 @@ void Registrant::Try() {
   if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok())
     return OnFailure(format);
   if (!write.unchecked_refusal.ok()) return CheckRights();
+  const std::string& left_key = write.registration.left_key;
+  if (!write.knows_owner && MayHaveLeftKey(write.registration) &&
+      (permitted_.contains(left_key) || IsFullAt(*parts_.state, left_key)))
+    return AskForOwner();
   const auto held = held_.find(write.registration.prefix);
   if (write.is_repair && held == held_.end()) return queue_.Finish(absl::OkStatus());
   if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
@@ -99,15 +103,33 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
     return planner.Repair(queue_.WaitingIn(registration.prefix),
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
-  // Later, the lease of an earlier connection has ended, and the key is another client's.
-  const bool may_have_left_key = plan.operations.empty() && !registration.left_key.empty() &&
-                                 !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-                                 parts_.gate->Now() < came_back_at_ + kSessionTtl;
-  // In a full store, another client with this address could not write the key again.
-  if (may_have_left_key &&
-      (!parts_.state->no_space() || KeysOfAddress(*parts_.state, registration.left_key).size() < 2))
-    plan.operations.push_back(DeleteOp(registration.left_key));
+  if (MayHaveLeftKey(registration)) plan.operations.push_back(DeleteOp(registration.left_key));
   return plan;
+}
+
+bool Registrant::MayHaveLeftKey(const Registration& registration) const {
+  const auto held = held_.find(registration.prefix);
+  // Later, the lease of an earlier connection has ended, and the key is another client's.
+  return !registration.left_key.empty() &&
+         (held == held_.end() || (held->second.values.empty() && held->second.doubtful.empty())) &&
+         !left_.contains(std::hash<std::string>()(registration.prefix)) &&
+         parts_.gate->Now() < came_back_at_ + kSessionTtl;
+}
+
+void Registrant::AskForOwner() {
+  const std::string& key = queue_.current()->registration.left_key;
+  const int64_t lease = ReadKey(*parts_.state, key).lease;
+  if (permitted_.erase(key) > 0) earlier_->Remove(lease, key);
+  parts_.gather_needs(
+      {lease}, [lease, key, done = OnLoop(&Registrant::OnOwnerKnown)](const auto& needs) {
+        done(!needs.ok() || needs->leases.contains(lease) || needs->keys.contains(key));
+      });
+}
+
+void Registrant::OnOwnerKnown(const bool& may_be_needed) {
+  queue_.current()->knows_owner = true;
+  if (may_be_needed) queue_.current()->registration.left_key.clear();
+  queue_.Repeat();
 }
 
 void Registrant::Send() {

@@ -163,6 +163,15 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
     std::ranges::for_each(batch.children, add);
   }
   if (!by_session) add(Json::Parse(by_beats ? values.beat : values.persistent).value_or(Json()));
+  const auto hide = [&](const std::string& value, bool is_ephemeral) {
+    absl::StatusOr<Instance> copy = Instance::Of(Json::Parse(value).value_or(Json()));
+    if (!copy.ok() || !copy->metadata.contains(kCopyMark) || place.hosts.empty()) return;
+    copy->ephemeral = is_ephemeral;
+    std::string& hidden = place.hosts.front().hidden_copies;
+    hidden += (hidden.empty() ? "" : ",") + copy->Encode(service_.id);
+  };
+  if (by_session && !values.beat.empty()) hide(values.beat, true);
+  if ((by_session || by_beats) && !values.persistent.empty()) hide(values.persistent, false);
   return place;
 }
 
@@ -175,7 +184,8 @@ void ServiceBuilder::FinishPlace() {
     place = std::make_shared<const Place>(PlaceOf(values));
   if (place->hosts.empty()) return;
   service_.hosts += place->hosts.size();
-  for (const Host& host : place->hosts) service_.json_bytes += host.json.size();
+  for (const Host& host : place->hosts)
+    service_.json_bytes += host.json.size() + host.hidden_copies.size();
   service_.places.push_back(std::move(place));
 }
 

@@ -30,6 +30,8 @@ struct Host {
   std::string json;
   // An operator has set `enabled`.
   bool is_switched = false;
+  // The JSON of a mirror's copies at its address, which it hides. Separated by commas.
+  std::string hidden_copies;
 };
 
 // What is registered at one address.

@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
@@ -127,4 +128,33 @@ func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
 	if host := wantInstances(t, web.Address, "a:80").Hosts[0]; host.Weight != 7 {
 		t.Error(host)
 	}
+}
+
+func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	web := HTTP{Address: member.NacosAddress}
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	defer client.Close()
+	afterABeat := func(want string) {
+		t.Helper()
+		var answer struct{ ClientBeatInterval int }
+		must.Succeed(t, web.JSON("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &answer))
+		got := []int64{int64(answer.ClientBeatInterval)}
+		for _, key := range must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs {
+			if key.Lease != 0 {
+				got = append(got, must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(key.Lease))).GrantedTTL)
+			}
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("the interval and the TTLs are %v, want %s", got, want)
+		}
+	}
+	const times = "metadata=preserved.heart.beat.interval=%d,preserved.heart.beat.timeout=%d,preserved.ip.delete.timeout=%d"
+	must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprintf(times, 5000, 200_000, 300_000)))
+	must.Succeed(t, changeByHTTP(web, "PUT", "a", fmt.Sprintf(times, 40_000, 400_000, 500_000)))
+	afterABeat("[40000 500 400]")
+	must.Succeed(t, changeByHTTP(web, "PUT", "a", fmt.Sprintf(times, 600_000, 700_000, 800_000)))
+	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
+	afterABeat("[5000 500 400]")
 }

@@ -159,6 +159,18 @@ func TestAnOperatorsChangeOfAPersistentInstanceOutlastsOtherChanges(t *testing.T
 	wantInstances(t, web.Address, "a:80")
 }
 
+func TestAnEditOfACopyDoesNotStickToItsProvider(t *testing.T) {
+	web, _ := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false&metadata=datum.mirror=true,v=1"))
+	must.Succeed(t, changeByHTTP(web, "PUT", "a", "metadata=datum.mirror=edited,v=1,lane=gray"))
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false&metadata=v=2"))
+	var one instance
+	must.Succeed(t, web.JSON("GET", instancePath, url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &one))
+	if got := fmt.Sprint(one.Metadata); got != "map[lane:gray v:2]" {
+		t.Error(got)
+	}
+}
+
 func TestAnUpdateWithoutAClusterFindsPythonsInstance(t *testing.T) {
 	web, _ := startOne(t)
 	must.Succeed(t, changeByHTTP(web, "POST", "a", "clusterName=None&ephemeral=false"))

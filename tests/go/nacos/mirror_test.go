@@ -14,6 +14,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
@@ -187,6 +190,28 @@ func TestTheMirrorSparesAPersistentProviderThatOvertakesItsCall(t *testing.T) {
 			if one.Metadata["own"] != "1" {
 				t.Errorf("a copy has replaced it: %+v", one)
 			}
+		})
+	}
+}
+
+func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
+	for _, side := range []string{"moves", "stays"} {
+		t.Run(side, func(t *testing.T) {
+			web, client := startOne(t)
+			old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+			const key = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80"
+			stored := func() []*mvccpb.KeyValue {
+				return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), key)).Kvs
+			}
+			must.Succeed(t, changeByHTTP(old, "POST", "a", "ephemeral=false&weight=0.10000000149011612"))
+			startMirror(t, old.Address, web.Address)
+			must.Happen(t, "the copy", func() bool { return len(stored()) == 1 })
+			if value := string(stored()[0].Value); !strings.Contains(value, `"weight":0.10000000149011612,`) {
+				t.Errorf("the copy has another weight: %s", value)
+			}
+			now := map[string]HTTP{"moves": web, "stays": old}[side]
+			must.Succeed(t, Connect(t, now.Address, clientIP).Register("orders", At("a", nil)))
+			must.Happen(t, "the end of the copy", func() bool { return len(stored()) == 0 })
 		})
 	}
 }
