@@ -12,7 +12,8 @@
 namespace server::nacos {
 namespace {
 
-std::vector<std::string> UnneededKeys(const State& state, int64_t lease, const auto& needed) {
+std::vector<std::string> UnneededKeys(const State& state, int64_t lease,
+                                      const std::set<std::string>& needed) {
   // The state reports its own damage.
   std::vector<std::string> keys = state.KeysOfLease(lease).value_or(std::vector<std::string>());
   std::erase_if(keys, [&](const std::string& key) {
@@ -42,10 +43,6 @@ void EarlierLeases::Add(const KeysByLease& needed) {
     parts_.leases->KeepAlive(lease, parts_.gate->Now() + kLeaseRenewPause, [](const auto&) {});
     if (!UnneededKeys(*parts_.state, lease, keys).empty()) unneeded_since_.try_emplace(lease);
   }
-}
-
-void EarlierLeases::Remove(int64_t lease, const std::string& key) {
-  if (const auto keys = needed_.find(lease); keys != needed_.end()) keys->second.extract(key);
 }
 
 void EarlierLeases::Keep(const KeysByLease& needed, base::TimePoint counts_from) {

@@ -27,8 +27,7 @@ namespace server::nacos {
 inline constexpr std::chrono::seconds kSessionTtl{60};
 inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
-// A key counts once for each connection.
-using KeysByLease = std::map<int64_t, std::multiset<std::string>>;
+using KeysByLease = std::map<int64_t, std::set<std::string>>;
 
 // Adds the keys of other leases that stand for an instance which a connection cannot write.
 // Returns false if there are none, or if its own lease has the address.
@@ -47,8 +46,6 @@ class EarlierLeases {
   void Keep(const KeysByLease& needed, base::TimePoint counts_from);
   // Renews these at once, because their leases may be about to end.
   void Add(const KeysByLease& needed);
-  // One connection no longer needs the key.
-  void Remove(int64_t lease, const std::string& key);
   const KeysByLease& needed() const { return needed_; }
 
  private:

@@ -3,6 +3,7 @@
 #include "server/nacos/naming/registrant.h"
 
 #include <algorithm>
+#include <limits>
 #include <vector>
 
 #include "server/nacos/naming/instance.h"
@@ -15,6 +16,8 @@ namespace {
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
 // One delete of a prefix makes all connections repair at once.
 constexpr size_t kRepairBytesMax = 4 << 20;
+// The server grants only positive ids.
+constexpr int64_t kNoSuchLease = std::numeric_limits<int64_t>::min();
 
 }  // namespace
 
@@ -81,10 +84,6 @@ void Registrant::Try() {
   if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok())
     return OnFailure(format);
   if (!write.unchecked_refusal.ok()) return CheckRights();
-  const std::string& left_key = write.registration.left_key;
-  if (!write.knows_owner && MayHaveLeftKey(write.registration) &&
-      (permitted_.contains(left_key) || IsFullAt(*parts_.state, left_key)))
-    return AskForOwner();
   const auto held = held_.find(write.registration.prefix);
   if (write.is_repair && held == held_.end()) return queue_.Finish(absl::OkStatus());
   if (lease_ == 0 && !(write.is_repair ? held->second.values : write.registration.values).empty())
@@ -103,45 +102,57 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
     return planner.Repair(queue_.WaitingIn(registration.prefix),
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
-  if (MayHaveLeftKey(registration)) plan.operations.push_back(DeleteOp(registration.left_key));
+  // Later, the lease of an earlier connection has ended, and the key is another client's.
+  const bool may_have_left_key = plan.operations.empty() && !registration.left_key.empty() &&
+                                 !left_.contains(std::hash<std::string>()(registration.prefix)) &&
+                                 parts_.gate->Now() < came_back_at_ + kSessionTtl;
+  if (!may_have_left_key) return plan;
+  const std::string& key = registration.left_key;
+  const bool is_full = parts_.state->no_space();
+  // Another client with this address could not get the key back.
+  const bool spares_it = CanRepairWithoutRoom()
+                             ? is_full && KeysOfAddress(*parts_.state, key).size() > 1
+                             : is_full || permitted_.contains(key);
+  // No key is on that lease, so this only checks the right.
+  plan.operations.push_back(spares_it ? DeleteIfOn(kNoSuchLease, key) : DeleteOp(key));
   return plan;
 }
 
-bool Registrant::MayHaveLeftKey(const Registration& registration) const {
-  const auto held = held_.find(registration.prefix);
-  // Later, the lease of an earlier connection has ended, and the key is another client's.
-  return !registration.left_key.empty() &&
-         (held == held_.end() || (held->second.values.empty() && held->second.doubtful.empty())) &&
-         !left_.contains(std::hash<std::string>()(registration.prefix)) &&
-         parts_.gate->Now() < came_back_at_ + kSessionTtl;
-}
-
-void Registrant::AskForOwner() {
-  const std::string& key = queue_.current()->registration.left_key;
-  const int64_t lease = ReadKey(*parts_.state, key).lease;
-  if (permitted_.erase(key) > 0) earlier_->Remove(lease, key);
-  parts_.gather_needs(
-      {lease}, [lease, key, done = OnLoop(&Registrant::OnOwnerKnown)](const auto& needs) {
-        done(!needs.ok() || needs->leases.contains(lease) || needs->keys.contains(key));
-      });
-}
-
-void Registrant::OnOwnerKnown(const bool& may_be_needed) {
-  queue_.current()->knows_owner = true;
-  if (may_be_needed) queue_.current()->registration.left_key.clear();
-  queue_.Repeat();
+bool Registrant::CanRepairWithoutRoom() const {
+  return parts_.gate->options().format() >= store::kFormatOfWiderRegistry && HasRoomToKeep(parts_);
 }
 
 void Registrant::Send() {
-  const auto done = OnLoop(&Registrant::OnWritten);
+  ClientOfWrite().Call<etcdserverpb::TxnResponse>(
+      kTxnMethod, TxnOf(attempt_->plan.operations),
+      [done = OnLoop(&Registrant::OnWritten)](const auto& written) { done(written.status()); },
+      Room::kWithMargin);
+}
+
+// No old token, lack of room or newer schema may end what the client has registered.
+bool Registrant::SendAsServer(const absl::Status& failure) {
+  const WritePlan& plan = attempt_->plan;
+  const bool is_exhausted = absl::IsResourceExhausted(failure);
+  const bool spare_may_pass = IsRefusal(failure) ? !absl::IsPermissionDenied(failure)
+                                                 : is_exhausted || absl::IsInvalidArgument(failure);
+  const bool may_pass = plan.makes_spares ? spare_may_pass
+                                          : queue_.current()->is_repair && is_exhausted &&
+                                                IsLasting(failure) && CanRepairWithoutRoom();
+  if (!may_pass || std::exchange(attempt_->is_by_server, true)) return false;
   etcdserverpb::InternalRaftRequest command;
-  *command.mutable_txn() = TxnOf(attempt_->plan.operations);
-  if (!attempt_->is_by_server)
-    return ClientOfWrite().Call<etcdserverpb::TxnResponse>(
-        kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
-        Room::kWithMargin);
-  // The margin has admitted the takeover that this spare key answers.
-  KeepAsServer(*parts_.gate, std::move(command), done);
+  *command.mutable_txn() = TxnOf(plan.operations);
+  const auto done = OnLoop(&Registrant::OnWritten);
+  // The margin has admitted the takeover that a spare key answers.
+  if (plan.makes_spares) {
+    KeepAsServer(*parts_.gate, std::move(command), done);
+    return true;
+  }
+  ClientOfWrite().Call<etcdserverpb::TxnResponse>(
+      kTxnMethod, CheckOfWriteRights({plan.touched.begin(), plan.touched.end()}),
+      [gate = parts_.gate, command = std::move(command), done](const auto& checked) {
+        checked.ok() ? KeepAsServer(*gate, command, done) : done(checked.status());
+      });
+  return true;
 }
 
 void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
@@ -153,12 +164,7 @@ void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
 }
 
 void Registrant::OnWritten(const absl::Status& outcome) {
-  // No old token, lack of room or newer schema may end what the client has registered.
-  const bool may_pass =
-      IsRefusal(outcome) ? !absl::IsPermissionDenied(outcome)
-                         : absl::IsResourceExhausted(outcome) || absl::IsInvalidArgument(outcome);
-  if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
-    return Send();
+  if (SendAsServer(outcome)) return;
   Attempt attempt = *std::exchange(attempt_, std::nullopt);
   owners_->repair_bytes -= attempt.repair_bytes;
   WritePlan& plan = attempt.plan;

@@ -79,17 +79,15 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   // True if the registration ends an instance of this connection.
   bool Ends(const Registration& registration) const;
-  // True if the deregistration may be about the key of an earlier connection.
-  bool MayHaveLeftKey(const Registration& registration) const;
+  bool CanRepairWithoutRoom() const;
   // These work on the write that is under way.
   void Try();
   WritePlan Plan(const WriteQueue::Write& write);
   void Send();
+  // False if the server may not repeat the failed attempt in its own name.
+  bool SendAsServer(const absl::Status& failure);
   // The quota refuses a write before its rights are checked, and a stranger must renew no lease.
   void CheckRights();
-  // Without room, another client with the address could not write a deleted key again.
-  void AskForOwner();
-  void OnOwnerKnown(const bool& may_be_needed);
   void OnGranted(const absl::StatusOr<int64_t>& lease);
   void OnWritten(const absl::Status& outcome);
   void OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys);

@@ -51,8 +51,6 @@ class WriteQueue {
     bool is_refused = false;
     // Such an error, while the client's rights are not checked yet.
     absl::Status unchecked_refusal;
-    // The members have said whether another client needs `left_key`.
-    bool knows_owner = false;
   };
 
   explicit WriteQueue(std::shared_ptr<rpc::MemoryAccount> account) : memory_(std::move(account)) {}

@@ -51,16 +51,7 @@ bool IsLasting(const absl::Status& failure) {
              std::string(store::ErrorStatus(store::Error::kLeaseUnderReview).message()));
 }
 
-bool IsFullAt(const State& state, const std::string& key) {
-  const auto is_reached = [](int64_t used, int64_t most) { return most != 0 && used >= most; };
-  return state.no_space() || std::ranges::any_of(state.limits(), [&](const store::LimitState& one) {
-           return key.starts_with(one.limit().prefix()) &&
-                  (is_reached(one.keys(), one.limit().keys_max()) ||
-                   is_reached(one.bytes() + one.retained_bytes(), one.limit().bytes_max()));
-         });
-}
-
-bool HasRoomForHealth(const NamingParts& parts) {
+bool HasRoomToKeep(const NamingParts& parts) {
   const int64_t quota = parts.quota_bytes;
   return quota <= 0 || parts.state->size_bytes() - quota <= std::max<int64_t>(quota / 4, 1 << 20);
 }

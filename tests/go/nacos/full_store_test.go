@@ -137,14 +137,14 @@ func TestWithoutAMarginClientsOfTwoMembersKeepTheirPartsOfOneLease(t *testing.T)
 	onlyDroppedGoes(t, HTTP{Address: cluster.Member(0).NacosAddress}, "orders", "shared")
 }
 
-func TestARefusedWorkersDeregistrationSparesTheLivingOne(t *testing.T) {
+func TestARefusedWorkersDeregistrationDoesNotEndTheLivingOne(t *testing.T) {
 	web, client := startOne(t)
 	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
 	setLimit(t, client, "--bytes=100")
 	second := Connect(t, web.Address, clientIP)
 	wantCode(t, "a larger value", second.Register("orders", At("a", Fields{"worker": "2"})), 500)
 	must.Succeed(t, changeByGRPC(second, "InstanceRequest", "deregisterInstance", "a", true))
-	wantInstances(t, web.Address, "a:80")
+	awaitInstances(t, web, "a:80")
 }
 
 func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {
