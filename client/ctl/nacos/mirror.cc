@@ -20,6 +20,7 @@ namespace client {
 namespace {
 
 using Instance = Registry::Instance;
+using server::nacos::kStandInMark;
 using Listed = absl::StatusOr<std::vector<Instance>>;
 
 constexpr char kSourceMark[] = "datum.mirror.source";
@@ -68,14 +69,17 @@ struct Copier {
       if (!is_whole && IsCopyFrom(source, one)) wanted.emplace(one.Address(), one);
     }
     for (const Instance& one : present) {
-      if (IsCopy(one)) continue;
-      // Its provider has moved without a deregistration, and must not wait until it expires.
-      if (one.ephemeral && !one.healthy && one.enabled && wanted.contains(one.Address())) {
+      const auto twin = wanted.find(one.Address());
+      // Its provider may have moved without a deregistration, and must not wait until it expires.
+      const bool is_silent = !IsCopy(one) && one.ephemeral && !one.healthy && one.enabled;
+      if (twin != wanted.end() && (is_silent || one.metadata.contains(kStandInMark))) {
         copies.emplace(one.Address(), one);
-        continue;
+        if (to.is_datum()) twin->second.metadata[kStandInMark] = "true";
+      } else if (!IsCopy(one)) {
+        const bool has_twin = wanted.erase(one.Address()) > 0;
+        Known(one).has_own_switch = !one.enabled && (has_twin || Known(one).has_own_switch);
+        round.failure.Update(Receive(one));
       }
-      wanted.erase(one.Address());
-      round.failure.Update(Receive(one));
     }
     // New copies come first, so that the list is not empty in between.
     for (const auto& [address, instance] : wanted) {
@@ -122,8 +126,12 @@ struct Copier {
     address.arrives_offline = is_offline && copy.metadata.at(kOfflineMark) != kByItself;
     const bool was_offline = old != nullptr && old->metadata.contains(kOfflineMark);
     // A switch from before a restart of the mirror shows only when the copy itself is online.
-    if (was_new && old != nullptr && !old->enabled && !was_offline) address.is_switched_off = true;
-    if (was_offline && !is_offline) address.is_new = true;
+    if (was_new && old != nullptr && !old->enabled && !was_offline && !address.has_own_switch)
+      address.is_switched_off = true;
+    if (was_offline && !is_offline) {
+      address.is_new = true;
+      address.has_own_switch = false;
+    }
     const bool has_other_weight = old != nullptr && old->weight != copy.weight;
     address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
     // A server without a list for operators hides a copy that is offline.
@@ -138,7 +146,8 @@ struct Copier {
       // Nacos does not know a new copy at once.
       if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
     } else if (beats && copy.ephemeral) {
-      RETURN_IF_ERROR(to.Beat(service, copy));
+      RETURN_IF_ERROR(copy.metadata.contains(kStandInMark) ? to.Register(service, copy)
+                                                           : to.Beat(service, copy));
     }
     // The operator's switch also holds for the instance itself, from the moment that it arrives.
     if (address.is_switched_off != is_offline && ((to.is_datum() && address.arrives_offline) ||

@@ -34,6 +34,8 @@ struct KnownAddress {
   bool arrives_offline = false;
   // An operator's switch on this side is off because of the instance.
   bool is_switched_off = false;
+  // The instance was registered on both sides, and offline on this one. That switch is not ours.
+  bool has_own_switch = false;
   // The last round has made the first copy here, or has put it online.
   bool is_new = false;
   // Two sources may have the address. Their mirrors must not take the copy from each other forever.

@@ -136,7 +136,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     RETURN_IF_ERROR(Read(caller));
     auto& [beat, healthy] = keys_;
     const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
-    const bool is_known = beat.lease != 0 && stored.ok();
+    const bool is_known =
+        beat.lease != 0 && stored.ok() && !stored->metadata.contains(kStandInMark);
     // An ephemeral twin would hide the persistent instance.
     if ((kind_ == BeatKind::kLight || is_persistent_) && !is_known)
       return absl::NotFoundError("no matched ip found");

@@ -157,9 +157,11 @@ std::string Overlay::Encode() const {
 void Overlay::ApplyTo(Instance* instance) const {
   instance->weight = weight.value_or(instance->weight);
   instance->enabled = enabled.value_or(instance->enabled);
+  // The marks and times of an edited copy must not stick to the provider that moves to its address.
+  const bool is_of_copy = metadata.contains(kCopyMark);
   for (const auto& [name, value] : metadata) {
-    // The marks of an edited copy must not stick to the provider that moves to its address.
-    if (!name.starts_with(kCopyMark)) instance->metadata[name] = value;
+    const bool is_time = name == kBeatTimeoutName || name == kDeleteTimeoutName;
+    if (!name.starts_with(kCopyMark) && !(is_of_copy && is_time)) instance->metadata[name] = value;
   }
 }
 

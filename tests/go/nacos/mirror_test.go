@@ -135,17 +135,31 @@ func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	awaitInstances(t, web, "d:80 e:80")
 }
 
-func TestACopyReplacesTheDeadOriginalOfAMovedProvider(t *testing.T) {
+func TestACopyStandsInForASilentOriginalUntilThatOneBeats(t *testing.T) {
 	t.Parallel()
 	web, old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
-	must.Succeed(t, changeByHTTP(old, "POST", "a", "healthy=false&metadata=preserved.ip.delete.timeout=600000"))
-	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "healthy=false&metadata=preserved.ip.delete.timeout=600000"))
+	must.Succeed(t, Connect(t, old.Address, clientIP).Register("orders", At("a", nil)))
 	startMirror(t, old.Address, web.Address)
-	must.Happen(t, "the old side has a healthy instance", func() bool {
-		var list service
-		must.Succeed(t, old.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}, "healthyOnly": {"true"}}, &list))
-		return list.addresses() == "a:80"
-	})
+	must.Happen(t, "a healthy instance", func() bool { return listed(t, web).Hosts[0].Healthy })
+	wantBeat(t, web, "a", "", 20404)
+}
+
+func TestTheMirrorLeavesTheSwitchOfAProviderOnBothSides(t *testing.T) {
+	t.Parallel()
+	web, old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	here, there := Connect(t, web.Address, clientIP), Connect(t, old.Address, clientIP)
+	must.Succeed(t, errors.Join(here.Register("orders", At("a", nil)), there.Register("orders", At("a", nil))))
+	must.Succeed(t, changeByHTTP(web, "PUT", "a", "enabled=false"))
+	startMirror(t, old.Address, web.Address)
+	// Each further instance takes a round.
+	want := ""
+	for _, ip := range []string{"b", "c", "d", "e", "f"} {
+		must.Succeed(t, Connect(t, old.Address, clientIP).Register("orders", At(ip, nil)))
+		want = strings.TrimSpace(want + " " + ip + ":80")
+		awaitInstances(t, web, want)
+		here.Close()
+	}
 }
 
 func TestTheMirrorLeavesOutOnlyTheInstanceThatDatumRefuses(t *testing.T) {
