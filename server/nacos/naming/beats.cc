@@ -221,7 +221,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     if (changes_times_ && std::exchange(follows_overlay_, false)) return Begin();
     auto& [beat, healthy] = keys_;
     if (!absl::IsResourceExhausted(failure) || beat.lease == 0 || beat.is_new ||
-        !healthy.is_wanted || !HasRoomToKeep(parts_) ||
+        !healthy.is_wanted || !HasRoomForHealth(parts_) ||
         parts_.gate->options().format() < store::kFormatOfWiderRegistry)
       return done_(failure);
     etcdserverpb::InternalRaftRequest command;

@@ -151,18 +151,19 @@ std::string Overlay::Encode() const {
   JsonObject json;
   if (weight) json.Raw("weight", JsonNumber(*weight));
   if (enabled) json.Flag("enabled", *enabled);
-  return json.Raw("metadata", EncodeMetadata(metadata)).Finish();
+  // The marks and times of an edited copy must not stick to the provider that moves to its address.
+  Metadata own = metadata;
+  std::erase_if(own, [this](const auto& entry) {
+    const bool is_time = entry.first == kBeatTimeoutName || entry.first == kDeleteTimeoutName;
+    return entry.first.starts_with(kCopyMark) || (is_time && metadata.contains(kCopyMark));
+  });
+  return json.Raw("metadata", EncodeMetadata(own)).Finish();
 }
 
 void Overlay::ApplyTo(Instance* instance) const {
   instance->weight = weight.value_or(instance->weight);
   instance->enabled = enabled.value_or(instance->enabled);
-  // The marks and times of an edited copy must not stick to the provider that moves to its address.
-  const bool is_of_copy = metadata.contains(kCopyMark);
-  for (const auto& [name, value] : metadata) {
-    const bool is_time = name == kBeatTimeoutName || name == kDeleteTimeoutName;
-    if (!name.starts_with(kCopyMark) && !(is_of_copy && is_time)) instance->metadata[name] = value;
-  }
+  for (const auto& [name, value] : metadata) instance->metadata[name] = value;
 }
 
 }  // namespace server::nacos

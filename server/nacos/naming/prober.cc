@@ -126,7 +126,7 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
     return;
   }
   const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
-  if (healthy && is_wider && !HasRoomToKeep(parts_)) return;
+  if (healthy && is_wider && !HasRoomForHealth(parts_)) return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;

@@ -16,7 +16,7 @@ namespace {
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
 // One delete of a prefix makes all connections repair at once.
 constexpr size_t kRepairBytesMax = 4 << 20;
-// The server grants only positive ids.
+// A delete of keys on this lease only checks the right. The server grants positive ids.
 constexpr int64_t kNoSuchLease = std::numeric_limits<int64_t>::min();
 
 }  // namespace
@@ -108,51 +108,22 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
                                  parts_.gate->Now() < came_back_at_ + kSessionTtl;
   if (!may_have_left_key) return plan;
   const std::string& key = registration.left_key;
-  const bool is_full = parts_.state->no_space();
-  // Another client with this address could not get the key back.
-  const bool spares_it = CanRepairWithoutRoom()
-                             ? is_full && KeysOfAddress(*parts_.state, key).size() > 1
-                             : is_full || permitted_.contains(key);
-  // No key is on that lease, so this only checks the right.
-  plan.operations.push_back(spares_it ? DeleteIfOn(kNoSuchLease, key) : DeleteOp(key));
+  // The key may be that of another client with this address, which must be able to write it again.
+  const bool may_delete = !permitted_.contains(key) && FitsAgain(*parts_.state, key);
+  plan.operations.push_back(may_delete ? DeleteOp(key) : DeleteIfOn(kNoSuchLease, key));
   return plan;
 }
 
-bool Registrant::CanRepairWithoutRoom() const {
-  return parts_.gate->options().format() >= store::kFormatOfWiderRegistry && HasRoomToKeep(parts_);
-}
-
 void Registrant::Send() {
-  ClientOfWrite().Call<etcdserverpb::TxnResponse>(
-      kTxnMethod, TxnOf(attempt_->plan.operations),
-      [done = OnLoop(&Registrant::OnWritten)](const auto& written) { done(written.status()); },
-      Room::kWithMargin);
-}
-
-// No old token, lack of room or newer schema may end what the client has registered.
-bool Registrant::SendAsServer(const absl::Status& failure) {
-  const WritePlan& plan = attempt_->plan;
-  const bool is_exhausted = absl::IsResourceExhausted(failure);
-  const bool spare_may_pass = IsRefusal(failure) ? !absl::IsPermissionDenied(failure)
-                                                 : is_exhausted || absl::IsInvalidArgument(failure);
-  const bool may_pass = plan.makes_spares ? spare_may_pass
-                                          : queue_.current()->is_repair && is_exhausted &&
-                                                IsLasting(failure) && CanRepairWithoutRoom();
-  if (!may_pass || std::exchange(attempt_->is_by_server, true)) return false;
-  etcdserverpb::InternalRaftRequest command;
-  *command.mutable_txn() = TxnOf(plan.operations);
   const auto done = OnLoop(&Registrant::OnWritten);
-  // The margin has admitted the takeover that a spare key answers.
-  if (plan.makes_spares) {
-    KeepAsServer(*parts_.gate, std::move(command), done);
-    return true;
-  }
-  ClientOfWrite().Call<etcdserverpb::TxnResponse>(
-      kTxnMethod, CheckOfWriteRights({plan.touched.begin(), plan.touched.end()}),
-      [gate = parts_.gate, command = std::move(command), done](const auto& checked) {
-        checked.ok() ? KeepAsServer(*gate, command, done) : done(checked.status());
-      });
-  return true;
+  etcdserverpb::InternalRaftRequest command;
+  *command.mutable_txn() = TxnOf(attempt_->plan.operations);
+  if (!attempt_->is_by_server)
+    return ClientOfWrite().Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
+        Room::kWithMargin);
+  // The margin has admitted the takeover that this spare key answers.
+  KeepAsServer(*parts_.gate, std::move(command), done);
 }
 
 void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
@@ -164,7 +135,12 @@ void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
 }
 
 void Registrant::OnWritten(const absl::Status& outcome) {
-  if (SendAsServer(outcome)) return;
+  // No old token, lack of room or newer schema may end what the client has registered.
+  const bool may_pass =
+      IsRefusal(outcome) ? !absl::IsPermissionDenied(outcome)
+                         : absl::IsResourceExhausted(outcome) || absl::IsInvalidArgument(outcome);
+  if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
+    return Send();
   Attempt attempt = *std::exchange(attempt_, std::nullopt);
   owners_->repair_bytes -= attempt.repair_bytes;
   WritePlan& plan = attempt.plan;

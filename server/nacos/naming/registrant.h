@@ -79,13 +79,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void EnqueueLost();
   // True if the registration ends an instance of this connection.
   bool Ends(const Registration& registration) const;
-  bool CanRepairWithoutRoom() const;
   // These work on the write that is under way.
   void Try();
   WritePlan Plan(const WriteQueue::Write& write);
   void Send();
-  // False if the server may not repeat the failed attempt in its own name.
-  bool SendAsServer(const absl::Status& failure);
   // The quota refuses a write before its rights are checked, and a stranger must renew no lease.
   void CheckRights();
   void OnGranted(const absl::StatusOr<int64_t>& lease);

@@ -16,13 +16,27 @@ namespace server::nacos {
 StoredKey ReadKey(const State& state, const std::string& key) {
   StoredKey stored;
   const auto take = [&](const store::Datum& datum) {
-    stored = {datum.lease, datum.timestamp, std::string(datum.value)};
+    stored = {datum.lease, datum.timestamp, std::string(datum.value),
+              std::string(datum.origin.user)};
   };
   state
       .WithView(
           [&](const auto& view) { return view->keys().Get(key, store::kNewest, take).status(); })
       .IgnoreError();
   return stored;
+}
+
+bool FitsAgain(const State& state, const std::string& key) {
+  const StoredKey stored = ReadKey(state, key);
+  const auto is_above = [](int64_t use, int64_t most) { return most != 0 && use > most; };
+  const auto refuses = [&](const store::LimitState& one) {
+    store::Use use = {one.keys(), one.bytes() + one.retained_bytes()};
+    // Under a retention rule, the deleted datum goes on counting.
+    store::CountDatum(one.limit(), {key, stored.writer, stored.value.size()}, 1, &use);
+    return use.keys > one.keys() && (is_above(one.keys(), one.limit().keys_max()) ||
+                                     is_above(use.bytes, one.limit().bytes_max()));
+  };
+  return !state.no_space() && std::ranges::none_of(state.limits(), refuses);
 }
 
 size_t BytesOf(const SessionValues& values) {

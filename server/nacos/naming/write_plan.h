@@ -27,10 +27,13 @@ struct StoredKey {
   int64_t lease = 0;
   int64_t version = 0;
   std::string value;
+  std::string writer;
 };
 
 // Empty if the key is missing.
 StoredKey ReadKey(const State& state, const std::string& key);
+// False if the quota or a limit may refuse the key's datum once it is deleted.
+bool FitsAgain(const State& state, const std::string& key);
 // A key with kSessionSuffix and its spare keys, by their leases.
 std::map<int64_t, std::string> KeysOfAddress(const State& state, const std::string& key);
 

@@ -51,7 +51,7 @@ bool IsLasting(const absl::Status& failure) {
              std::string(store::ErrorStatus(store::Error::kLeaseUnderReview).message()));
 }
 
-bool HasRoomToKeep(const NamingParts& parts) {
+bool HasRoomForHealth(const NamingParts& parts) {
   const int64_t quota = parts.quota_bytes;
   return quota <= 0 || parts.state->size_bytes() - quota <= std::max<int64_t>(quota / 4, 1 << 20);
 }

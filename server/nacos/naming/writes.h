@@ -55,9 +55,9 @@ void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Do
 bool IsLeaseGone(const absl::Status& status);
 // True if the quota, a limit of keys or bytes, or a policy has refused a write.
 bool IsLasting(const absl::Status& failure);
-// A registered instance may get its key or its health back beyond the margin. But instances that
-// come and go must not grow a full store without end.
-bool HasRoomToKeep(const NamingParts& parts);
+// An instance may become healthy again beyond the margin. But instances that come and go must not
+// grow a full store without end.
+bool HasRoomForHealth(const NamingParts& parts);
 
 // Writes nothing, and needs no space.
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys);

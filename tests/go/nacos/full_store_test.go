@@ -143,8 +143,10 @@ func TestARefusedWorkersDeregistrationDoesNotEndTheLivingOne(t *testing.T) {
 	setLimit(t, client, "--bytes=100")
 	second := Connect(t, web.Address, clientIP)
 	wantCode(t, "a larger value", second.Register("orders", At("a", Fields{"worker": "2"})), 500)
-	must.Succeed(t, changeByGRPC(second, "InstanceRequest", "deregisterInstance", "a", true))
-	awaitInstances(t, web, "a:80")
+	for _, connection := range []*GRPC{second, Connect(t, web.Address, clientIP)} {
+		must.Succeed(t, changeByGRPC(connection, "InstanceRequest", "deregisterInstance", "a", true))
+		wantInstances(t, web.Address, "a:80")
+	}
 }
 
 func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {
