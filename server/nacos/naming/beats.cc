@@ -61,6 +61,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     std::chrono::seconds ttl{};
     bool is_wanted = true;
     bool is_new = false;
+    bool is_granted = false;
   };
 
   void GoOn(const absl::StatusOr<store::Caller>& caller) {
@@ -171,7 +172,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
           [self = shared_from_this(), &one, index](const absl::StatusOr<int64_t>& lease) {
             if (!lease.ok()) return self->OnFailure(lease.status());
             one.lease = *lease;
-            one.is_new = true;
+            one.is_new = one.is_granted = true;
             self->Lease(index + 1);
           });
     }
@@ -215,10 +216,20 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         Room::kWithMargin);
   }
 
+  // Otherwise each beat would leave two, which may last for a day.
+  void RevokeNewLeases() const {
+    for (const Leased& one : keys_) {
+      if (one.is_granted) RevokeAsServer(*parts_.gate, one.lease, [](const absl::Status&) {});
+    }
+  }
+
   // A registered instance needs no room of its own to become healthy again.
   void OnFailure(const absl::Status& failure) {
     // The leases that it has need no room.
-    if (changes_times_ && std::exchange(follows_overlay_, false)) return Begin();
+    if (changes_times_ && std::exchange(follows_overlay_, false)) {
+      if (!IsInDoubt(failure)) RevokeNewLeases();
+      return Begin();
+    }
     auto& [beat, healthy] = keys_;
     if (!absl::IsResourceExhausted(failure) || beat.lease == 0 || beat.is_new ||
         !healthy.is_wanted || !HasRoomForHealth(parts_) ||

@@ -156,7 +156,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
     // Somebody may have deleted them before they had an owner here.
     for (const auto& [key, version] : plan.taken) attempt.changed.insert(key);
     Hold(prefix, std::move(plan.values));
-  } else if (absl::IsUnavailable(outcome) || absl::IsDeadlineExceeded(outcome)) {
+  } else if (IsInDoubt(outcome)) {
     held.doubtful.merge(plan.touched);
     if (held.doubtful.size() > 2 * kBatchMax) session_->OnEnd(outcome);
   }

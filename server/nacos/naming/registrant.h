@@ -58,6 +58,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
 
   // Until then its keys must stay, because they may stand for a connection without a spare key.
   base::TimePoint stays_until() const { return stays_until_; }
+  bool has_taken_over() const { return stays_until_ != base::TimePoint::min(); }
   int64_t lease() const { return lease_; }
   Session& session() const { return *session_; }
 

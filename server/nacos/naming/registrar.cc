@@ -23,6 +23,15 @@ constexpr base::Duration kAfterTrouble = std::chrono::seconds(10);
 constexpr base::Duration kProbeAfter = std::chrono::seconds(12);
 constexpr base::Duration kProbePause = std::chrono::seconds(5);
 constexpr base::Duration kDeadAfter = std::chrono::seconds(27);
+// Longer than two of Python's health checks.
+constexpr base::Duration kSecondReconnect = std::chrono::seconds(15);
+
+// Python's client may reconnect twice for one failure, and then registers again only after 30 s.
+bool MayReconnectAgain(const Registrant& registrant, base::TimePoint now) {
+  const Session& session = registrant.session();
+  return registrant.has_taken_over() && now < session.opened_at() + kSecondReconnect &&
+         session.identity().user_agent.starts_with("Nacos-Python-Client");
+}
 
 }  // namespace
 
@@ -57,7 +66,8 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
     const base::TimePoint now = parts_.gate->Now();
     const bool may_have_fled =
         session->opened_at() < troubled_at_ && now < troubled_at_ + kAfterTrouble;
-    if (!session->was_dismissed() && !may_have_fled)
+    if (!session->was_dismissed() && !may_have_fled &&
+        !MayReconnectAgain(*connection.mapped().registrant, now))
       Revoke(lease, std::max(now, connection.mapped().registrant->stays_until()));
   });
 }
@@ -87,13 +97,10 @@ void Registrar::Revoke(int64_t lease, base::TimePoint from) {
     unrevoked_[lease] = from;
     return;
   }
-  etcdserverpb::InternalRaftRequest command;
-  command.mutable_lease_revoke()->set_id(lease);
-  PublishAsServer(*parts_.gate, std::move(command),
-                  [this, lease, from](const absl::Status& revoked) {
-                    if (!revoked.ok() && !IsLeaseGone(revoked) && parts_.gate->CheckInCharge().ok())
-                      loop_.Post([=, this] { unrevoked_[lease] = from; });
-                  });
+  RevokeAsServer(*parts_.gate, lease, [this, lease, from](const absl::Status& revoked) {
+    if (!revoked.ok() && !IsLeaseGone(revoked) && parts_.gate->CheckInCharge().ok())
+      loop_.Post([=, this] { unrevoked_[lease] = from; });
+  });
 }
 
 absl::Status Registrar::Check(const store::View& view, const std::string& key) {

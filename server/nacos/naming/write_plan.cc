@@ -31,9 +31,9 @@ bool FitsAgain(const State& state, const std::string& key) {
   const auto is_above = [](int64_t use, int64_t most) { return most != 0 && use > most; };
   const auto refuses = [&](const store::LimitState& one) {
     store::Use use = {one.keys(), one.bytes() + one.retained_bytes()};
-    // Under a retention rule, the deleted datum goes on counting.
+    // Another write may take its place, and under a retention rule it goes on counting.
     store::CountDatum(one.limit(), {key, stored.writer, stored.value.size()}, 1, &use);
-    return use.keys > one.keys() && (is_above(one.keys(), one.limit().keys_max()) ||
+    return use.keys > one.keys() && (is_above(use.keys, one.limit().keys_max()) ||
                                      is_above(use.bytes, one.limit().bytes_max()));
   };
   return !state.no_space() && std::ranges::none_of(state.limits(), refuses);

@@ -43,6 +43,10 @@ bool IsLeaseGone(const absl::Status& status) {
   return status == ErrorStatus(WireError::kLeaseNotFound);
 }
 
+bool IsInDoubt(const absl::Status& failure) {
+  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure);
+}
+
 bool IsLasting(const absl::Status& failure) {
   const std::string text(failure.message());
   if (text.starts_with("datum: limit ")) return !text.ends_with(" a second");
@@ -76,6 +80,12 @@ void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command
         const bool is_applied = outcome.kind == raft::PublishOutcome::Kind::kApplied;
         done(is_applied ? FromStore(outcome.result.status) : FromPublish(outcome.kind, false));
       });
+}
+
+void RevokeAsServer(const Gate& gate, int64_t lease, const StatusDone& done) {
+  etcdserverpb::InternalRaftRequest command;
+  command.mutable_lease_revoke()->set_id(lease);
+  PublishAsServer(gate, std::move(command), done);
 }
 
 void KeepAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,

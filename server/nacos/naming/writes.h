@@ -53,6 +53,8 @@ absl::Status CheckEphemeralFormat(const Gate& gate);
 
 void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Done<int64_t>& done);
 bool IsLeaseGone(const absl::Status& status);
+// True if the write may have been applied all the same.
+bool IsInDoubt(const absl::Status& failure);
 // True if the quota, a limit of keys or bytes, or a policy has refused a write.
 bool IsLasting(const absl::Status& failure);
 // An instance may become healthy again beyond the margin. But instances that come and go must not
@@ -65,8 +67,9 @@ etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys
 // For what no client has asked, and for clients whose token may have ended.
 void PublishAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
                      const StatusDone& done);
-// The same for puts that keep a registered instance. They pass limits, the quota, and the checks of
-// values. Requires: format 7.
+void RevokeAsServer(const Gate& gate, int64_t lease, const StatusDone& done);
+// PublishAsServer for puts that keep a registered instance. They pass limits, the quota, and the
+// checks of values. Requires: format 7.
 void KeepAsServer(const Gate& gate, etcdserverpb::InternalRaftRequest command,
                   const StatusDone& done);
 

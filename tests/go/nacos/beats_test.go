@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -155,6 +156,15 @@ func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
 	must.Succeed(t, changeByHTTP(web, "PUT", "a", fmt.Sprintf(times, 40_000, 400_000, 500_000)))
 	afterABeat("[40000 500 400]")
 	must.Succeed(t, changeByHTTP(web, "PUT", "a", fmt.Sprintf(times, 600_000, 700_000, 800_000)))
+	schema := filepath.Join(t.TempDir(), "schema.json")
+	must.Succeed(t, os.WriteFile(schema, []byte(`{"type": "array"}`), 0o600))
+	administer(t, client, "policy", "set", "/nacos/service/", "--schema="+schema, "--yes")
+	leases := func() int {
+		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases)
+	}
+	before := leases()
+	afterABeat("[5000 500 400]")
+	must.Happen(t, "the unused leases end", func() bool { return leases() <= before })
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	afterABeat("[5000 500 400]")
 }

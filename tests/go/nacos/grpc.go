@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,6 +30,8 @@ type GRPC struct {
 	Token string // sent as the header accessToken
 	// Nacos itself serves instances only on a connection that was set up with "naming".
 	Module string
+	// The name of the client's library. By default it is Java's.
+	Version string
 	// Has each push, after it was acknowledged. It is closed when the stream ends.
 	Pushes chan Payload
 
@@ -89,7 +92,7 @@ func (g *GRPC) SetUp(clientIP string) error {
 		return err
 	}
 	err = stream.SendMsg(&Payload{Type: "ConnectionSetupRequest", ClientIP: clientIP, Body: fmt.Appendf(nil,
-		`{"clientVersion":"Nacos-Java-Client:v2.5.2","tenant":"","labels":{"source":"sdk","module":%q}}`, g.Module)})
+		`{"clientVersion":%q,"tenant":"","labels":{"source":"sdk","module":%q}}`, cmp.Or(g.Version, "Nacos-Java-Client:v2.5.2"), g.Module)})
 	if err != nil {
 		return err
 	}

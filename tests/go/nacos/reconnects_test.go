@@ -70,3 +70,19 @@ func TestAMemberWarnsOfClientsThatShareAConnection(t *testing.T) {
 	must.Succeed(t, (&GRPC{connection: pooled.connection, Pushes: make(chan Payload, 1)}).SetUp(clientIP))
 	must.Happen(t, "the warning", warns)
 }
+
+func TestAnInstanceOutlastsTheSecondReconnectOfPython(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil), At("b", nil)))
+	must.Succeed(t, member.Restart())
+	python := must.Return[*GRPC](t)(Open(member.NacosAddress))
+	python.Version = "Nacos-Python-Client:v3.2.0"
+	must.Succeed(t, python.SetUp(clientIP))
+	must.Succeed(t, python.Register("orders", At("a", nil)))
+	python.Close()
+	java := Connect(t, member.NacosAddress, clientIP)
+	must.Succeed(t, java.Register("orders", At("b", nil)))
+	java.Close()
+	awaitInstances(t, HTTP{Address: member.NacosAddress}, "a:80")
+}
