@@ -21,6 +21,7 @@ namespace {
 
 constexpr int kPollMs = 50;
 constexpr std::string_view kStatusLine = "HTTP/1.1 200";
+constexpr std::string_view kEndOfHead = "\r\n\r\n";
 // An answer that is read to its end leaves no error in the instance's log.
 constexpr size_t kAnswerBytesMax = 64 << 10;
 
@@ -88,23 +89,37 @@ class Attempt {
     std::array<char, 4096> buffer{};
     const ssize_t size = recv(fd_, buffer.data(), buffer.size(), 0);
     if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-    head_ += std::string_view(buffer.data(), size).substr(0, kStatusLine.size() - head_.size());
-    int status = 0;
-    if (head_.size() == kStatusLine.size() && head_.starts_with("HTTP/") &&
-        absl::SimpleAtoi(head_.substr(kStatusLine.find(' ')), &status)) {
-      const bool is_busy = status == 503 || status == 302;
-      result_ = status == probe_.expected_status ? ProbeResult::kPassed
-                : is_busy                        ? ProbeResult::kFailed
-                                                 : ProbeResult::kRefused;
+    if (status_ < 200) {
+      head_.append(buffer.data(), size);
+      ReadStatus();
     }
     return (received_ += size) < kAnswerBytesMax;
+  }
+
+  void ReadStatus() {
+    while (head_.size() >= kStatusLine.size() && head_.starts_with("HTTP/") &&
+           absl::SimpleAtoi(head_.substr(kStatusLine.find(' '), 4), &status_)) {
+      if (status_ >= 200) {
+        const bool is_busy = status_ == 503 || status_ == 302;
+        End(status_ == probe_.expected_status ? ProbeResult::kPassed
+            : is_busy                         ? ProbeResult::kFailed
+                                              : ProbeResult::kRefused);
+        return;
+      }
+      // The final answer follows an interim one.
+      const size_t end = head_.find(kEndOfHead);
+      if (end == std::string::npos) return;
+      head_.erase(0, end + kEndOfHead.size());
+    }
   }
 
   const Probe& probe_;
   ProbeResult& result_;
   const int fd_;
   bool has_sent_ = false;
+  // The answer up to its final status.
   std::string head_;
+  int status_ = 0;
   size_t received_ = 0;
 };
 

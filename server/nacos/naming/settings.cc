@@ -84,8 +84,9 @@ std::string ClusterSettings::Request(const std::string& host) const {
       absl::StrAppend(&others, field.first, ": ", field.second, "\r\n");
     }
   }
-  return absl::StrCat("GET /", absl::StripPrefix(path, "/"), " HTTP/1.1\r\nHost: ", named_host,
-                      "\r\nConnection: close\r\n", others, "\r\n");
+  return absl::StrCat("GET /", absl::StripPrefix(path.substr(0, path.find('#')), "/"),
+                      " HTTP/1.1\r\nHost: ", named_host, "\r\nConnection: close\r\n", others,
+                      "\r\n");
 }
 
 ServiceSettings ServiceSettings::Decode(std::string_view value) {

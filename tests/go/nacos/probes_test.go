@@ -28,6 +28,7 @@ func startProvider(t *testing.T, web HTTP, ip, cluster string) *provider {
 	port := must.Return[[]int](t)(launcher.FreePorts(1))[0]
 	p := &provider{address: fmt.Sprint(ip, ":", port)}
 	p.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusEarlyHints)
 		if p.isIll.Load() || r.URL.Path != "/up" || r.Header.Get("Probe") != "a:b" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
@@ -66,7 +67,7 @@ func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
 	}
 	byTCP := startProvider(t, web, "127.0.0.2", "tcp")
 	must.Succeed(t, errors.Join(setChecker(web, "none", `{"type":"NONE"}`),
-		setChecker(web, "http", `{"type":"HTTP","path":"/up","headers":"Other:1|Probe:a:b"}`)))
+		setChecker(web, "http", `{"type":"HTTP","path":"/up#top","headers":"Other:1|Probe:a:b"}`)))
 	for _, checker := range []string{`{"type":"MYSQL"}`, `{"type":"HTTP","path":"/ a"}`, `{"type":"HTTP","headers":"a:b\r\nc:d"}`, "{"} {
 		wantCode(t, checker, setChecker(web, "http", checker), 400)
 	}
