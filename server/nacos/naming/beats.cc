@@ -216,8 +216,9 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         Room::kWithMargin);
   }
 
-  // Otherwise each beat would leave two, which may last for a day.
-  void RevokeNewLeases() const {
+  // Otherwise each refused call would leave two, which may last for a day.
+  void RevokeNewLeases(const absl::Status& failure) const {
+    if (IsInDoubt(failure)) return;
     for (const Leased& one : keys_) {
       if (one.is_granted) RevokeAsServer(*parts_.gate, one.lease, [](const absl::Status&) {});
     }
@@ -227,14 +228,16 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   void OnFailure(const absl::Status& failure) {
     // The leases that it has need no room.
     if (changes_times_ && std::exchange(follows_overlay_, false)) {
-      if (!IsInDoubt(failure)) RevokeNewLeases();
+      RevokeNewLeases(failure);
       return Begin();
     }
     auto& [beat, healthy] = keys_;
     if (!absl::IsResourceExhausted(failure) || beat.lease == 0 || beat.is_new ||
         !healthy.is_wanted || !HasRoomForHealth(parts_) ||
-        parts_.gate->options().format() < store::kFormatOfWiderRegistry)
+        parts_.gate->options().format() < store::kFormatOfWiderRegistry) {
+      RevokeNewLeases(failure);
       return done_(failure);
+    }
     etcdserverpb::InternalRaftRequest command;
     const bool has_lease = healthy.lease != 0;
     if (has_lease) {

@@ -103,7 +103,8 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
   // Later, the lease of an earlier connection has ended, and the key is another client's.
-  const bool may_have_left_key = plan.operations.empty() && !registration.left_key.empty() &&
+  const bool may_have_left_key = held_.at(registration.prefix).values.empty() &&
+                                 !registration.left_key.empty() &&
                                  !left_.contains(std::hash<std::string>()(registration.prefix)) &&
                                  parts_.gate->Now() < came_back_at_ + kSessionTtl;
   if (!may_have_left_key) return plan;

@@ -149,6 +149,15 @@ func TestARefusedWorkersDeregistrationDoesNotEndTheLivingOne(t *testing.T) {
 	}
 }
 
+func TestARefusedRegistrationByHTTPLeavesNoLease(t *testing.T) {
+	web, client := startOne(t)
+	setLimit(t, client, "--keys=1")
+	wantCode(t, "two keys", changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.timeout=600000,preserved.ip.delete.timeout=600000"), 429)
+	must.Happen(t, "its leases end", func() bool {
+		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases) == 0
+	})
+}
+
 func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {
 	web, client := startOne(t)
 	setLimit(t, client, "--keys=1")

@@ -164,12 +164,17 @@ class Scenario {
     Note(absl::StrCat(name, " of ", prefix, ": ",
                       absl::StrJoin(instances, " ", absl::PairFormatter("="))));
     Wishes& wishes = provider->services[prefix];
+    // A connection finds the key of an earlier one only if it has written nothing else there.
+    const bool was_single = wishes.possible.size() == 1;
     wishes.last = instances;
     wishes.number = wishes_;
     wishes.is_acknowledged = false;
     wishes.possible.insert(instances.begin(), instances.end());
     std::erase_if(wishes.promised, [&](const auto& key) { return !instances.contains(key); });
     ForgetReplaced(&wishes);
+    // Without room, the key may stay.
+    const bool may_check_left_key = !left_key.empty() && !Meets(kLimits) && !Meets(kFullStore) &&
+                                    !Meets(kOperator) && was_single;
     const auto done = [=, this, number = wishes_](const absl::Status& status) {
       Note(absl::StrCat(name, " ends: ", status.ToString()));
       --unanswered_;
@@ -179,6 +184,10 @@ class Scenario {
       // Go's client repeats nothing else.
       if (IsRefusal(status)) provider->session->OnEnd(status);
       if (status.ok()) OnAcknowledged(&asked->second);
+      if (status.ok() && may_check_left_key) {
+        ++seen_["deregistered at once"];
+        EXPECT_TRUE(ValuesAt(left_key).empty()) << left_key << " has stayed";
+      }
     };
     ++unanswered_;
     const auto client = std::make_shared<Client>(&member_.backend(), LoneCall(),
@@ -382,9 +391,10 @@ TEST(RegistrarModelTest, KeepsEachLivingProviderAndNoOther) {
     SCOPED_TRACE(absl::StrCat("DATUM_SEED=", seed));
     Scenario(seed, /*prints=*/false, &seen).Run();
   }
-  for (const char* const what : {"acknowledged", "refused", "failed", "own without a gap",
-                                 "shared without a gap", "spare keys", "written after a failure",
-                                 "held behind a refused wish", "hopeless connections"})
+  for (const char* const what :
+       {"acknowledged", "refused", "failed", "own without a gap", "shared without a gap",
+        "spare keys", "written after a failure", "held behind a refused wish",
+        "hopeless connections", "deregistered at once"})
     EXPECT_GT(seen[what], 0) << what;
 }
 
