@@ -133,7 +133,7 @@ void FaultyMember::Publish(std::string bytes, base::TimePoint, raft::PublishDone
     log_ends_at_ = std::max(log_ends_at_, clock_.now + milliseconds(random_.Between(1, ms_max)));
     events_.emplace(log_ends_at_, std::move(apply));
   };
-  if (has_quorum)
+  if (has_quorum || random_.Chance(0.3))
     return append(
         30, [=, this] { done({raft::PublishOutcome::Kind::kApplied, ApplyAndTell(command)}); });
   if (random_.Chance(0.6)) append(1500, [=, this] { ApplyAndTell(command); });

@@ -54,7 +54,8 @@ class FaultyMember final : private Replica, private LeaseClock {
 
   // Runs after each applied command.
   std::function<void()> on_change;
-  // Without a quorum, a write may be applied before its error, after it, or never.
+  // Without a steady quorum, most writes fail. They are applied before their error, after it, or
+  // never.
   bool has_quorum = true;
   // 0 is no maximum.
   int requests_per_second = 0;

@@ -155,7 +155,15 @@ class Scenario {
       Note(absl::StrCat(NumberOf(&provider), " reconnects"));
       member_.registrar().Drop(provider.session);
       Connect(&provider);
+      if (random_.Chance(0.5)) Deregister(&provider, PrefixOf(random_.Below(services_)));
     }
+  }
+
+  void Deregister(Provider* provider, const std::string& prefix) {
+    const Instances last = provider->services[prefix].last;
+    // A deregistration of a shared address may delete another connection's key, by design.
+    if (!last.empty() && !IsShared(last.begin()->first))
+      Ask(provider, prefix, {}, last.begin()->first);
   }
 
   void Ask(Provider* provider, const std::string& prefix, const Instances& instances,
@@ -211,12 +219,7 @@ class Scenario {
       ++generations_[provider];
       return Connect(provider);
     }
-    if (const Instances last = provider->services[prefix].last; random_.Chance(0.2)) {
-      // A deregistration of a shared address may delete another connection's key, by design.
-      if (!last.empty() && !IsShared(last.begin()->first))
-        Ask(provider, prefix, {}, last.begin()->first);
-      return;
-    }
+    if (random_.Chance(0.2)) return Deregister(provider, prefix);
     Instances instances;
     for (uint64_t count = random_.Between(1, 3); count > 0; --count) {
       const std::string host = random_.Chance(0.3)
@@ -242,17 +245,22 @@ class Scenario {
     } else if (fault == kRequestLimit) {
       member_.requests_per_second = begins ? static_cast<int>(random_.Between(3, 6)) : 0;
     } else if (fault == kElections) {
-      member_.has_quorum = false;
-      member_.After(milliseconds(random_.Below(4000)), [this] { member_.has_quorum = true; });
+      Elect();
     } else if (fault == kReconnects && begins) {
       if (!Meets(kElections) && !Meets(kRequestLimit) && random_.Chance(0.3))
         provider->away_until = member_.clock().Now() + seconds(58);
       provider->session->OnEnd(absl::UnavailableError("the member stops"));
+      if (Meets(kElections)) Elect();
     } else if (fault == kReconnects) {
       member_.expired_tokens.insert(provider->token);
     } else if (keys > 0) {
       Meddle();
     }
+  }
+
+  void Elect() {
+    member_.has_quorum = false;
+    member_.After(milliseconds(random_.Below(4000)), [this] { member_.has_quorum = true; });
   }
 
   // An operator deletes a key, revokes its lease, or rolls its value back.
