@@ -7,9 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <iterator>
 #include <list>
 #include <string_view>
 #include <vector>
@@ -21,7 +23,7 @@ namespace {
 
 constexpr int kPollMs = 50;
 constexpr std::string_view kStatusLine = "HTTP/1.1 200";
-constexpr std::string_view kEndOfHead = "\r\n\r\n";
+constexpr std::string_view kEndOfHead = "\n\n";
 // An answer that is read to its end leaves no error in the instance's log.
 constexpr size_t kAnswerBytesMax = 64 << 10;
 
@@ -90,7 +92,8 @@ class Attempt {
     const ssize_t size = recv(fd_, buffer.data(), buffer.size(), 0);
     if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
     if (status_ < 200) {
-      head_.append(buffer.data(), size);
+      // Lines may end with a bare LF (RFC 9112, section 2.2).
+      std::remove_copy(buffer.begin(), buffer.begin() + size, std::back_inserter(head_), '\r');
       ReadStatus();
     }
     return (received_ += size) < kAnswerBytesMax;

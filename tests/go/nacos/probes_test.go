@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -24,15 +25,21 @@ type provider struct {
 	address     string
 }
 
+type connectionKey struct{}
+
 func startProvider(t *testing.T, web HTTP, ip, cluster string) *provider {
 	port := must.Return[[]int](t)(launcher.FreePorts(1))[0]
 	p := &provider{address: fmt.Sprint(ip, ":", port)}
 	p.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusEarlyHints)
+		_, _ = r.Context().Value(connectionKey{}).(net.Conn).Write([]byte("HTTP/1.1 102 Processing\n\n"))
 		if p.isIll.Load() || r.URL.Path != "/up" || r.Header.Get("Probe") != "a:b" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
+	p.ConnContext = func(ctx context.Context, connection net.Conn) context.Context {
+		return context.WithValue(ctx, connectionKey{}, connection)
+	}
 	p.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
 			p.connections.Add(1)
